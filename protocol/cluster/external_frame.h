@@ -8,6 +8,7 @@
  *   table     varint length of the log's UUID, the UUID, le64 ID of the sender's table
  *   geometry  varints: length and region size in sectors, 1 for a disk log or else 0, number of legs
  *   numbers   one or three varints
+ *   modes     one byte, a fencing_set_t
  *   regions   a region set (common/region_set.h)
  *   extension feature flags and skippable records (extension.h)
  *

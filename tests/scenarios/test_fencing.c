@@ -30,6 +30,15 @@ static bool is_recovered(const struct small_cluster *cluster)
 	return header_on_disk(cluster, 0, 1).adopted[2] != 0;
 }
 
+static unsigned awaited_nodes(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 1);
+	unsigned count = status->silent_count;
+
+	core_status_free(status);
+	return count;
+}
+
 static void assert_status_says(struct small_cluster *cluster, const char *words)
 {
 	struct core_status *status = status_of(cluster, 1);
@@ -154,12 +163,12 @@ static void a_node_that_was_not_fenced_returns_unharmed(void **state)
 	members_are(cluster, 3);
 	node_is_fenced(cluster, 3);
 	pass_ms(cluster, 30000);
+	assert_int_equal(awaited_nodes(cluster), 1);
 	members_are(cluster, 7);
 	writes(cluster, 3, 9);
-	assert_false(is_recovered(cluster));
 	lose_writer(cluster);
 	pass_ms(cluster, 5000);
-	assert_true(is_recovered(cluster));
+	assert_int_equal(awaited_nodes(cluster), 0);
 	cluster_free(cluster);
 }
 

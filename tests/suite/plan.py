@@ -19,7 +19,7 @@ NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".
 QEMU_TESTS = ["path_and_leg_fail"]
 UML_TESTS = """external_sync shortcut_hazards site_lost three_legs site_with_data_wins devices_are_changed unrelated_device_hangs
     disks_that_do_not_fit lone_node foreign_listener foreign_mirror_of_one_name reload_beside_discarded_disk findings_and_restart
-    metadata_sectors conversion adopted_offsets""".split()
+    mixed_fencing fence_program metadata_sectors conversion adopted_offsets""".split()
 # The tests of --rest that have one node and mostly wait, so that two can share a processor.
 UML_REST_LIGHT = """release_disks release_0_3_disks release_0_4_disks release_commands release_0_4_commands external_faults
     external_reload external_lvm snapshots conversion_keeps_releases_out external_alone external_release release_snapshot
@@ -33,7 +33,7 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
     pacemaker_quorum pacemaker_power_cut pacemaker_maintenance pacemaker pacemaker_late_array
     pacemaker_gfs2 external_dlm external_quorum leg_hangs leg_is_replaced commands_online last_leg_fails daemons_killed
     release_upgrade release_0_3_upgrade release_0_4_upgrade package fio_on_gfs2 fio_on_ocfs2 postgres_failover
-    lvmlockd_recipe""".split()
+    lvmlockd_recipe sbd_does_not_reset pacemaker_without_dlm""".split()
 
 CLUSTERS = 2  # at a time
 LIGHT_CLUSTERS = 4

@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Fencing modes that differ or change, the fence program, and fencing that does not work."""
+
+import shutil
+import signal
+import time
+
+from umlcluster import checks, recipe
+from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.cluster import on_each
+from umlcluster.external.dlm import AGENT
+from umlcluster.fencing import PowerSwitch
+from umlcluster.lab import test, wait_until
+from umlcluster.mixed import RELEASE_0_4, Mixed, release_dir
+from umlcluster.pacemaker import CHANGE_SECONDS, Managed
+from umlcluster.sites import ManagedSites
+
+from .leg_tests import disk_returns, leg_state_wait
+from .site_tests import RECOVERY_SECONDS, Sites
+
+PROGRAM = "/run/share/fence-program"
+VERDICT_SECONDS = 15  # more than --fence-delay, and than DLM and the watch for heartbeats take
+NO_DLM = "Pacemaker without DLM"
+
+
+def expect_lasting(what, holds):
+    deadline = time.monotonic() + VERDICT_SECONDS
+    while time.monotonic() < deadline:
+        checks.expect(what, holds(), True)
+        time.sleep(0.5)
+
+
+def status_wait(busy, node, words):
+    wait_until(f"the status of {node.name} says {words!r}",
+               lambda: words in " ".join(busy.mirror.tell(node, "status").split()), poll_seconds=1)  # fmt: skip
+
+
+def program_install(busy, node):
+    shutil.copy2(AGENT, node.share)
+    shutil.copy2(f"{recipe.ROOT}/contrib/fence/fence-agent", node.share)
+    node.file_put("fence-program", '#!/bin/sh\nMIRRORLOGD_FENCE_DIR=/run/fence exec /run/share/fence-agent "$@"\n')
+    files = (f"printf 'agent=/run/share/fence_switch\\nport={each.name}\\n' >/run/fence/{each.name}" for each in busy.nodes)
+    node.shell("\n".join([f"chmod +x {PROGRAM}; mkdir /run/fence", *files]))
+
+
+def restart_with(busy, node, mode):
+    busy.daemons[node].stop()
+    busy.daemons[node].add_option(f"--fencing={mode}")
+    busy.daemons_start([node])
+
+
+def change_mode(busy, node, mode):
+    busy.deactivate(node)
+    restart_with(busy, node, mode)
+    busy.activate(node)
+
+
+def lose_node_and_disk(busy, victim):
+    """Returns the time. The node keeps running until it is fenced."""
+    busy.allowed = DISK_BROKEN + "|dlm: "
+    since = time.time()
+    busy.cluster.partition(victim)
+    on_each(lambda node: busy.mirror.disk_break(node, "leg0"), busy.others(victim))
+    return since
+
+
+def survivors_serve(busy, victim, since):
+    wait_until(f"{victim.name} is fenced", lambda: busy.switch.cuts)
+    busy.load.dead(victim)
+    leg_state_wait(busy, 0, "out")
+    busy.in_time("a node and a disk were lost", since, RECOVERY_SECONDS)
+    disk_returns(busy, busy.alive, "leg0")
+    busy.end()
+    checks.expect("fenced", [name for _, name in busy.switch.cuts], [victim.name])
+
+
+@test
+def mixed_fencing(lab):
+    """The daemon of a node without DLM is stopped. That node still reads, so no leg may be failed until it is back."""
+    sites = Sites(lab)
+    odd, first, _ = sites.nodes
+    change_mode(sites, odd, "none")
+    sites.daemons[odd].stop()
+    on_each(lambda node: sites.mirror.disk_break(node, "leg0"), sites.near)
+    expect_lasting("leg 0 stays", lambda: "leg0" in sites.mirror.legs())
+    status_wait(sites, first, "fencing modes differ: dlm here, none on node 1")
+    sites.daemons[odd].add_option("--fencing=dlm")
+    sites.daemons_start([odd])
+    status_wait(sites, odd, "--fencing=dlm is not in effect")
+    leg_state_wait(sites, 0, "out")
+    disk_returns(sites, sites.near, "leg0")
+    sites.end()
+
+
+class WithProgram(Busy):
+    def __init__(self, lab):
+        super().__init__(lab, fencing="program", daemon_options=[f"--fence-program={PROGRAM}"])
+        self.switch = PowerSwitch(self.cluster)
+
+    def prepare(self, nodes):
+        on_each(lambda node: program_install(self, node), nodes)
+
+    def corosync_stop(self, node):
+        self.cluster.corosync[node].signal(signal.SIGTERM)
+        self.cluster.corosync[node].wait(90)
+
+
+@test
+def fence_program_spares(lab):
+    """Restarts of corosync and the daemon, and a clean shutdown, fence nobody. A missing program is named, and proves nothing."""
+    busy = WithProgram(lab)
+    first, second, third = busy.nodes
+    busy.allowed = DISK_BROKEN
+    busy.corosync_stop(second)
+    busy.cluster.corosync_start(second)
+    busy.cluster.quorum_wait()
+    busy.deactivate(third)
+    busy.corosync_stop(third)
+    busy.daemons[second].kill()
+    expect_lasting("nobody is fenced", lambda: not busy.switch.cuts)
+    busy.daemons_start([second])
+    busy.cluster.corosync_start(third)
+    busy.cluster.quorum_wait()
+    first.run("mv", PROGRAM, f"{PROGRAM}.away")
+    lose_node_and_disk(busy, second)
+    status_wait(busy, first, f"the fence program {PROGRAM} (fence, node 2) cannot be run")
+    checks.expect("leg 0 stays", "leg0" in busy.mirror.legs(), True)
+    first.run("mv", f"{PROGRAM}.away", PROGRAM)
+    wait_until("leg 0 is out", lambda: "leg0" not in busy.mirror.legs())
+    since = time.time()
+    busy.activate(third)
+    survivors_serve(busy, second, since)
+
+
+@test
+def fence_program(lab):
+    """With --fencing=program and a plain fence agent, a node and a disk are lost together."""
+    busy = WithProgram(lab)
+    survivors_serve(busy, busy.nodes[0], lose_node_and_disk(busy, busy.nodes[0]))
+
+
+@test
+def upgrade_and_change_fencing(lab):
+    """Under load, a cluster of 0.4 is upgraded and then leaves DLM, both node by node. Then it loses a node and a disk."""
+    busy = Mixed(lab, release_dir(lab, RELEASE_0_4))
+    for node in busy.nodes:
+        busy.upgrade_by_reload(node)
+    for node in busy.nodes:
+        program_install(busy, node)
+        busy.daemons[node].add_option(f"--fence-program={PROGRAM}")
+        change_mode(busy, node, "program")
+        busy.load.progress_wait(busy.nodes)
+    for node in busy.nodes:
+        wait_until("the lockspace is left", lambda node=node: not node.run("ls", "/sys/kernel/dlm").strip())
+    survivors_serve(busy, busy.nodes[0], lose_node_and_disk(busy, busy.nodes[0]))
+
+
+@test
+def sbd_does_not_reset(lab):
+    """In maintenance mode, a node without Pacemaker loses its network. SBD lets it run, and it is reported as fenced."""
+    sites = ManagedSites(lab)
+    one, two = sites.nodes
+    sites.property("maintenance-mode", "true")
+    sites.crm_mon_wait("DISABLED")
+    two.shell("kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 1; done", seconds=CHANGE_SECONDS)
+    sites.cluster.partition(two)
+    wait_until("DLM gives its verdict", lambda: "is dead: its lock is free" in sites.daemons[one].log(), CHANGE_SECONDS)
+    expect_lasting("node 2 runs and is awaited", lambda: two.alive() and sites.daemons[one].status()["silent_nodes"] == [2])
+    status_wait(sites, one, "fencing has not worked")
+    sites.load.progress_wait(sites.nodes)
+    sites.kill(two)
+    sites.confirm_dead(two)
+    sites.good_wait()
+    sites.acknowledged_check()
+
+
+class WithoutDlm(Managed):
+    resources = ("mirrorlogd", "data")
+
+    def configure(self, writer):
+        options, resources, _ = recipe.commands(NO_DLM)
+        prepare = ["mount -t tmpfs none /etc/default; mount -t tmpfs none /srv; mkdir /srv/data", *options]
+        on_each(lambda node: node.shell("\n".join(prepare)), self.nodes)
+        self._mirror_create()
+        self.apply(*self.fencing_commands(), *resources)
+        self.running_wait(self.nodes, self.resources)
+
+    def server_wait(self):
+        return wait_until("the file system is mounted",
+                          lambda: next((node for node in self.alive if "files" in (self.running(node) or ())), None),
+                          CHANGE_SECONDS)  # fmt: skip
+
+
+@test
+def pacemaker_without_dlm(lab):
+    """The node with an ext4 file system is lost together with a disk, and another node takes over with all data."""
+    managed = WithoutDlm(lab, leg_mib=32, writer=False)
+    mkfs, *service = recipe.commands(NO_DLM)[2]
+    managed.good_wait()
+    managed.nodes[0].shell(mkfs, seconds=CHANGE_SECONDS)
+    managed.apply(*service)
+    victim = managed.server_wait()
+    digest = victim.shell("dd if=/dev/urandom of=/srv/data/file bs=1M count=4; sync -f /srv/data; md5sum /srv/data/file")
+    since = lose_node_and_disk(managed, victim)
+    managed.fenced_wait(victim, since)
+    server = managed.server_wait()
+    checks.expect("the file", server.shell("echo more >/srv/data/new; sync -f /srv/data; md5sum /srv/data/file"), digest)
+    lab.note(f"the file system was back after {time.time() - since:.0f} s and {len(managed.switch.cuts)} power cuts")
+    checks.expect("legs in sync", list(managed.mirror.legs()), ["leg1"])
+    checks.expect("fenced", {name for _, name in managed.switch.cuts}, {victim.name})
+    checks.expect("the dlm module is loaded", "dlm" in server.run("cat", "/proc/modules").split(), False)
