@@ -167,6 +167,7 @@ static void a_node_that_was_not_fenced_returns_unharmed(void **state)
 	members_are(cluster, 7);
 	writes(cluster, 3, 9);
 	lose_writer(cluster);
+	node_is_fenced(cluster, 3);
 	pass_ms(cluster, 5000);
 	assert_int_equal(awaited_nodes(cluster), 0);
 	cluster_free(cluster);
@@ -232,6 +233,44 @@ static void the_request_ends_when_a_lost_node_releases_its_slot(void **state)
 	cluster_free(cluster);
 }
 
+static void a_damaged_header_does_not_keep_the_program_from_a_crashed_node(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+
+	(void)state;
+	node_hangs(cluster, 3);
+	for (node_id_t node = 2; node <= 3; node++)
+		for (unsigned leg = 0; leg < 2; leg++)
+			memset(metadata_on_disk(cluster, leg) + superblock_header_offset(node), 0x55,
+			       SECTOR_BYTES);
+	node_changes_fencing(cluster, 2, FENCING_PROGRAM);
+	lose_writer(cluster);
+	members_are(cluster, 1);
+	pass_ms(cluster, 3000);
+	assert_true(fencing_is_asked(cluster, 1, 3));
+	assert_false(fencing_is_asked(cluster, 1, 2));
+	cluster_free(cluster);
+}
+
+static void a_failed_disk_does_not_get_a_node_fenced(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+
+	(void)state;
+	activate(cluster, 2);
+	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 0, 3, true);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	deactivate(cluster, 3);
+	lose_writer(cluster);
+	pass_ms(cluster, 3000);
+	assert_false(fencing_is_asked(cluster, 1, 3));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -245,6 +284,8 @@ int main(void)
 	    cmocka_unit_test(silence_during_the_wait_for_fencing_counts),
 	    cmocka_unit_test(the_program_is_not_asked_after_a_deactivation),
 	    cmocka_unit_test(the_request_ends_when_a_lost_node_releases_its_slot),
+	    cmocka_unit_test(a_damaged_header_does_not_keep_the_program_from_a_crashed_node),
+	    cmocka_unit_test(a_failed_disk_does_not_get_a_node_fenced),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -657,7 +657,8 @@ static bool program_has_fenced(struct sim *sim, struct sim_node *self, unsigned 
 {
 	if (self->ring->nodes & bit(target))
 		return false;
-	if (sim->nodes[target].fenced_boot >= boot)
+	if (sim->nodes[target].fenced_boot >= boot ||
+	    sim->nodes[target].fenced_boot == sim->nodes[target].boot)
 		return true;
 	if (self->program_ns[target] <= sim->now_ns)
 		self->program_ns[target] = plan_fence(sim, target, self->id);

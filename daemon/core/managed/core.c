@@ -41,6 +41,9 @@ struct core *core_new(const struct core_config *config)
 	own->calm_ns = DEFAULT(config->calm_ns, 10 * CORE_NS_PER_S);
 	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, 30 * CORE_NS_PER_S);
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, 60 * CORE_NS_PER_S);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		probes_add_modes(&core->host, node,
+				 (struct known_modes){.former = config->remembered_modes[node - 1]});
 	core->host.random = config->seed;
 	core->wake_ns = NEVER_NS;
 	bytes_writer_init(&core->reporter.frame);

@@ -86,18 +86,19 @@ static void observe(const struct context *context, unsigned leg)
 	seen->reading = heartbeat_last_reading(context, leg);
 }
 
-static void note_modes_of_writer(const struct context *context, node_id_t node)
+/* Empty unless the heartbeats show the mirror as active on that node. */
+static fencing_set_t modes_of_writer(const struct context *context, node_id_t node)
 {
-	struct known_modes modes = {0};
+	fencing_set_t modes = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = member_disk(context, leg);
 
 		if (disk != NULL && disk->nodes[node - 1].newest.active &&
 		    matches_header(context, node, &disk->nodes[node - 1].newest))
-			modes.recent |= disk->nodes[node - 1].newest.fencing;
+			modes |= disk->nodes[node - 1].newest.fencing;
 	}
-	probes_add_modes(context->host, node, modes);
+	return modes;
 }
 
 /* --- asking --- */
@@ -107,19 +108,28 @@ static void track_unreachable(const struct context *context)
 	struct liveness *liveness = context->liveness;
 	node_set_t nodes = nodes_unreachable(context);
 
-	if ((nodes & ~liveness->unreachable) != 0 && context->host->config.fencing == FENCING_PROGRAM)
+	if ((nodes & ~liveness->unreachable) != 0 && context->host->config.fencing == FENCING_PROGRAM) {
 		liveness->headers_ticket = peers_ask(context->peers);
+		liveness->lost_ns = context->host->now_ns;
+	}
 	liveness->unreachable = nodes;
 	liveness->confirmed = peers_answered(context->peers, liveness->headers_ticket)
 				  ? nodes
 				  : liveness->confirmed & nodes;
 }
 
-/* The program runs only for a node that is known not to have shut down cleanly. */
+/* The program runs only for a node that has not shut down cleanly. A disk that the others have failed cannot show that. */
 static bool may_ask(const struct context *context, node_id_t node)
 {
-	return context->host->config.fencing != FENCING_PROGRAM ||
-	       (node_set_has(context->liveness->confirmed, node) && !peers_unreadable(context->peers, node));
+	const struct liveness *liveness = context->liveness;
+
+	if (context->host->config.fencing != FENCING_PROGRAM)
+		return true;
+	if (!node_set_has(liveness->confirmed, node) || context_superblock_is_old(context))
+		return false;
+	return !peers_unreadable(context->peers, node) ||
+	       (modes_of_writer(context, node) != 0 &&
+		liveness->legs[peers_leg(context->peers)].reading.begun_ns >= liveness->lost_ns);
 }
 
 static unsigned rank(const struct context *context)
@@ -154,6 +164,9 @@ static void poll_at(const struct context *context, uint64_t at_ns)
 /* A rebuilding leg may lack the node's heartbeats, and with them its mode. */
 static bool is_silent(const struct context *context, const struct fence_watch *watch)
 {
+	/* The node may be writing to disks that only the others read. */
+	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
+		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct observed_disk *seen = &context->liveness->legs[leg];
 		uint64_t due_ns = later(later(seen->since_ns, watch->alive_ns) + SILENCE_NS,
@@ -173,7 +186,7 @@ static void judge(const struct context *context, node_id_t node)
 {
 	struct fence_watch *watch = watch_of(context, node);
 
-	note_modes_of_writer(context, node);
+	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
 	watch->alive_ns = later(watch->alive_ns, context->liveness->advanced_ns[node - 1]);
 	if (host_proof_for(context->host, node) == FENCING_NONE) {
 		host_unwatch(context->host, watch);

@@ -20,10 +20,10 @@ struct observed_disk {
 
 struct liveness {
 	struct observed_disk legs[LEGS];
-	uint64_t advanced_ns[SLOTS_MAX]; /* when a read has last found a new heartbeat */
-	node_set_t unreachable;		 /* at the last step */
-	node_set_t confirmed;		 /* those whose header was read after they had become so */
-	uint64_t headers_ticket;
+	uint64_t advanced_ns[SLOTS_MAX];  /* when a read has last found a new heartbeat */
+	node_set_t unreachable;		  /* at the last step */
+	node_set_t confirmed;		  /* those whose header was read after they had become so */
+	uint64_t lost_ns, headers_ticket; /* of the last such loss */
 	uint64_t polled_ns;
 };
 
