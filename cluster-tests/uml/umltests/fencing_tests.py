@@ -56,18 +56,18 @@ def change_mode(busy, node, mode):
 
 
 def lose_node_and_disk(busy, victim):
-    """Returns the time. The node keeps running until it is fenced."""
+    """Returns the time. A node that was only cut off would still vote through the disks."""
     busy.allowed = DISK_BROKEN + "|dlm: "
     since = time.time()
-    busy.cluster.partition(victim)
+    busy.kill(victim)
     on_each(lambda node: busy.mirror.disk_break(node, "leg0"), busy.others(victim))
     return since
 
 
 def survivors_serve(busy, victim, since):
     wait_until(f"{victim.name} is fenced", lambda: busy.switch.cuts)
-    busy.load.dead(victim)
     leg_state_wait(busy, 0, "out")
+    busy.lab.note(f"the leg was out after {time.time() - since:.1f} s")
     busy.in_time("a node and a disk were lost", since, RECOVERY_SECONDS)
     disk_returns(busy, busy.alive, "leg0")
     busy.end()
@@ -137,6 +137,13 @@ def fence_program(lab):
     """With --fencing=program and a plain fence agent, a node and a disk are lost together."""
     busy = WithProgram(lab)
     survivors_serve(busy, busy.nodes[0], lose_node_and_disk(busy, busy.nodes[0]))
+
+
+@test
+def fence_dlm(lab):
+    """The same with DLM."""
+    sites = Sites(lab)
+    survivors_serve(sites, sites.far, lose_node_and_disk(sites, sites.far))
 
 
 @test

@@ -98,7 +98,7 @@ static const char *state_problem(enum controld_state state)
 	case CONTROLD_UNKNOWN:
 	case CONTROLD_MISSING:
 		return "dlm_controld does not run, so this node cannot learn that another was fenced. Start "
-		       "it (systemctl start dlm), or choose --fencing=none";
+		       "it (systemctl start dlm), or choose another --fencing";
 	case CONTROLD_FOREIGN:
 		return "the socket of dlm_controld belongs to a process that does not run as root";
 	case CONTROLD_NO_FENCING:
