@@ -5,7 +5,7 @@
 
 #include "common/printable.h"
 #include "daemon/core/external/status.h"
-#include "daemon/port/cluster/cluster.h"
+#include "protocol/fencing.h"
 
 /* Waits that occur in normal operation are reported only once they have lasted this long. */
 #define DIAGNOSIS_STALL_NS (5 * CORE_NS_PER_S)

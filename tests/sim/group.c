@@ -516,18 +516,27 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 
 #define EXPULSION_NS (60 * SECOND) /* a node that no fault has touched for so long blocks nobody */
 
-bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
+static bool keeps_quorum_without(const struct sim *sim, unsigned node, unsigned count)
 {
 	const struct ring *ring = sim->nodes[node].ring;
 
-	return (sim->fencing || sim->mixes_fencing) && ring && ring->quorate &&
+	return ring && ring->quorate &&
 	       (2 * ((unsigned)__builtin_popcount(ring->nodes) - count) > sim->node_count || sim->two_node);
+}
+
+/* Whichever nodes these are. */
+bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
+{
+	for (unsigned other = 1; other <= sim->node_count && sim->mixes_fencing; other++)
+		if (sim->nodes[other].fencing != sim->nodes[node].fencing)
+			return false;
+	return sim->nodes[node].fencing != FENCING_NONE && keeps_quorum_without(sim, node, count);
 }
 
 /* As daemon/port/cluster/expel.c, which goes by the last ring. Corosync ends on the target, which is fenced like any lost node. */
 void group_expel(struct sim *sim, unsigned node, unsigned target)
 {
-	if (!group_can_expel(sim, node, 1) || !(sim->nodes[node].ring->nodes & bit(target)) ||
+	if (!keeps_quorum_without(sim, node, 1) || !(sim->nodes[node].ring->nodes & bit(target)) ||
 	    !sim->nodes[target].corosync_up)
 		return;
 	if (!disturbance_of_node(sim, target, sim_before(sim->now_ns, EXPULSION_NS)) &&

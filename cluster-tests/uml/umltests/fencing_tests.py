@@ -159,6 +159,7 @@ def upgrade_and_change_fencing(lab):
         busy.load.progress_wait(busy.nodes)
     for node in busy.nodes:
         wait_until("the lockspace is left", lambda node=node: not node.run("ls", "/sys/kernel/dlm").strip())
+    on_each(lambda node: node.shell("kill $(pidof dlm_controld); while pidof dlm_controld; do sleep 0.2; done"), busy.nodes)
     survivors_serve(busy, busy.nodes[0], lose_node_and_disk(busy, busy.nodes[0]))
 
 
