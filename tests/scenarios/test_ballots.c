@@ -1132,6 +1132,48 @@ static void a_voter_learns_the_decision_although_its_superblock_reads_are_stuck(
 	cluster_free(cluster);
 }
 
+static void a_leader_that_keeps_losing_the_lead_slows_down(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 5000);
+	for (unsigned flaps = 0; flaps < 50; flaps++) {
+		members_are(cluster, 1);
+		members_are(cluster, 3);
+		pass_ms(cluster, 100);
+	}
+	assert_in_range(generation_round(label_on_disk(cluster, 0).generation), 4, 20);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 3000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void an_old_write_error_does_not_keep_a_disk_that_hides_the_epoch(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	copies_wait(cluster, true);
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	tables_of_node_wait(cluster, 3);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	health_is(cluster, 2, "DD");
+	leg_fails(cluster, 1, 2, true);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1182,6 +1224,8 @@ int main(void)
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_objects_after_it_has_lost_that_disk),
 	    cmocka_unit_test(a_leader_that_knows_of_a_lost_cache_does_not_follow_the_majority),
 	    cmocka_unit_test(a_voter_learns_the_decision_although_its_superblock_reads_are_stuck),
+	    cmocka_unit_test(a_leader_that_keeps_losing_the_lead_slows_down),
+	    cmocka_unit_test(an_old_write_error_does_not_keep_a_disk_that_hides_the_epoch),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,8 +20,10 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
 	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
+	/* No table is loaded before the epoch was read from each leg in sync. */
+	leg_set_t usable = superblock_is_spread(context) ? disks_present(context) : disks_working(context);
 
-	return context->devices.now != DEVICES_SUSPENDED && (others & ~disks_present(context)) == 0 &&
+	return context->devices.now != DEVICES_SUSPENDED && (others & ~usable) == 0 &&
 	       !devices_are_suspending(failure->devices);
 }
 

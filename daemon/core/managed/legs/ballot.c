@@ -17,6 +17,10 @@
 #define BLOCKED_NS (10 * CORE_NS_PER_S)
 #define DUEL_NS	   (20 * NS_PER_MS) /* for each node ID, so that two leaders do not outbid each other in step */
 
+/* After more defeats than these in one epoch, the pause doubles with each, so many times. */
+#define QUICK_DEFEATS 3
+#define DOUBLINGS_MAX 7
+
 enum ballot_state {
 	BALLOT_IDLE,
 	BALLOT_WITHDRAWING,
@@ -76,6 +80,22 @@ static bool lose(struct ballot *ballot)
 	return end(ballot);
 }
 
+/*
+ * A leader resigns until it has read a higher ballot, and the next node then begins a still higher one. Where messages take about
+ * as long as disk I/O, the two alternate until both pause for longer than that.
+ */
+static void note_defeat(struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	if (!context_shares_epoch(context, ballot->defeats.basis))
+		ballot->defeats = (struct defeats){.basis = context->superblock.generation};
+	ballot->defeats.count += ballot->defeats.count < QUICK_DEFEATS + DOUBLINGS_MAX;
+	if (ballot->defeats.count > QUICK_DEFEATS)
+		ballot->defeats.retry_ns = context->host->now_ns +
+					   (DUEL_NS << (ballot->defeats.count - QUICK_DEFEATS));
+}
+
 static bool has_failed(const struct ballot *ballot, leg_set_t kept)
 {
 	return ballot->failed.kept == kept && context_shares_epoch(ballot->context, ballot->failed.basis);
@@ -100,6 +120,13 @@ void ballot_abandon(struct ballot *ballot)
 {
 	if (ballot->state.now != BALLOT_PUBLISHING)
 		(void)end(ballot);
+}
+
+void ballot_resign(struct ballot *ballot)
+{
+	if (!ballot_is_idle(ballot) && ballot->state.now != BALLOT_PUBLISHING)
+		note_defeat(ballot);
+	ballot_abandon(ballot);
 }
 
 /* Voters follow the highest proposal, so one that a member has announced ends this ballot, too. */
@@ -143,6 +170,9 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 
 	if (ballot->state.now == BALLOT_PUBLISHING || !context_is_due(context, ballot->retry_ns) ||
 	    (has_failed(ballot, kept) && !context_is_due(context, ballot->failed.retry_ns)))
+		return false;
+	if (context_shares_epoch(context, ballot->defeats.basis) &&
+	    !context_is_due(context, ballot->defeats.retry_ns))
 		return false;
 	ballot_abandon(ballot);
 	ballot->wanted = *wanted;

@@ -16,6 +16,12 @@ struct failed_ballot {
 	uint64_t since_ns, retry_ns;
 };
 
+/* The ballots of one epoch that ended because this node no longer led. */
+struct defeats {
+	uint64_t basis, retry_ns;
+	unsigned count;
+};
+
 struct ballot {
 	const struct context *context;
 	struct machine state;
@@ -27,6 +33,7 @@ struct ballot {
 	struct accept_record accepted;
 	uint64_t read_ticket, headers_ticket, slot_version;
 	struct failed_ballot failed;
+	struct defeats defeats;
 	uint64_t retry_ns, blocked_until_ns;
 };
 
@@ -57,6 +64,9 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next);
 
 /* Does nothing to a ballot that has decided. */
 void ballot_abandon(struct ballot *ballot);
+
+/* The same because this node no longer leads. If that keeps happening, the next ballot is delayed. */
+void ballot_resign(struct ballot *ballot);
 
 /* After a leg change has failed on a disk, other nodes lead until then. */
 uint64_t ballot_blocked_until_ns(const struct ballot *ballot);

@@ -538,7 +538,7 @@ bool leg_leader_advance(struct leader *leader)
 	    context_is_due(context, change_proposal_ns(context) + SPREAD_NS))
 		ballot_spread(leader->ballot);
 	if (!is_leader(leader)) {
-		ballot_abandon(leader->ballot);
+		ballot_resign(leader->ballot);
 		return ballot_advance(leader->ballot);
 	}
 	if (ballot_advance(leader->ballot))
