@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What release 0.1 stored is served today, and later ones can be members. The releases are built from the history of this repository."""
+"""External tables beside earlier releases: their log devices, and their daemons as members."""
 
 from umlcluster.daemon import RUN_DIR
 from umlcluster.external.expect import expect, expect_equal
