@@ -71,6 +71,7 @@ struct node {
 	uint64_t dead_boot;	     /* of this node */
 	bool is_confirmed;	     /* an administrator tells of that death, and not fencing */
 	enum fencing fencing;
+	unsigned rank;	 /* of its last watch */
 	int64_t clock_s; /* how far its clock is ahead */
 	struct answer command;
 	char command_text[512];
@@ -928,6 +929,7 @@ static void do_watch(struct small_cluster *cluster, node_id_t node, const struct
 	node_of(cluster, node)->watched[effect->fence.node - 1] = effect->type == EFFECT_FENCE_WATCH
 								      ? effect->fence.boot
 								      : 0;
+	node_of(cluster, node)->rank = effect->fence.rank;
 	dead_tell(cluster, node, effect->fence.node);
 }
 
@@ -1379,6 +1381,11 @@ void node_changes_fencing(struct small_cluster *cluster, node_id_t node, enum fe
 	node_kill_daemon(cluster, node);
 	node_of(cluster, node)->fencing = mode;
 	node_start(cluster, node, false);
+}
+
+unsigned fencing_rank_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->rank;
 }
 
 bool fencing_is_asked(struct small_cluster *cluster, node_id_t node, node_id_t about)

@@ -58,6 +58,7 @@ void node_is_dead(struct small_cluster *cluster, node_id_t node);   /* confirmed
 void node_is_fenced(struct small_cluster *cluster, node_id_t node); /* or so fencing says */
 void node_changes_fencing(struct small_cluster *cluster, node_id_t node,
 			  enum fencing mode); /* by a restart */
+unsigned fencing_rank_of(struct small_cluster *cluster, node_id_t node);
 bool fencing_is_asked(struct small_cluster *cluster, node_id_t node, node_id_t about);
 void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */
 

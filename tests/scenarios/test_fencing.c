@@ -271,6 +271,22 @@ static void a_failed_disk_does_not_get_a_node_fenced(void **state)
 	cluster_free(cluster);
 }
 
+static void survivors_take_turns_before_their_reports_arrive(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+
+	(void)state;
+	node_changes_fencing(cluster, 2, FENCING_PROGRAM);
+	members_are(cluster, 7);
+	activate(cluster, 2);
+	group_stalls(cluster);
+	lose_writer(cluster);
+	assert_true(fencing_is_asked(cluster, 1, 3) && fencing_is_asked(cluster, 2, 3));
+	assert_int_equal(fencing_rank_of(cluster, 1), 0);
+	assert_int_equal(fencing_rank_of(cluster, 2), 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -286,6 +302,7 @@ int main(void)
 	    cmocka_unit_test(the_request_ends_when_a_lost_node_releases_its_slot),
 	    cmocka_unit_test(a_damaged_header_does_not_keep_the_program_from_a_crashed_node),
 	    cmocka_unit_test(a_failed_disk_does_not_get_a_node_fenced),
+	    cmocka_unit_test(survivors_take_turns_before_their_reports_arrive),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -132,11 +132,12 @@ static bool may_ask(const struct context *context, node_id_t node)
 		liveness->legs[peers_leg(context->peers)].reading.begun_ns >= liveness->lost_ns);
 }
 
+/* By the slot headers, because the reports of the new view may not have arrived. */
 static unsigned rank(const struct context *context)
 {
 	unsigned count = 0;
 
-	NODE_FOREACH (node, nodes_using(context) & nodes_lower(context))
+	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_members(context) & nodes_lower(context))
 		count += host_proof_for(context->host, node) == FENCING_PROGRAM;
 	return count;
 }
