@@ -60,13 +60,9 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 
 void host_set_dead(struct host *host, node_id_t node, uint64_t boot)
 {
-	struct fence_watch *watch = watch_find(host, node, boot);
-
 	if (has_reported(host, node, boot))
 		return;
-	if (watch == NULL)
-		watch = watch_add(host, node, 0, boot);
-	watch->dead = true;
+	host_suspect(host, node, 0, boot)->dead = true;
 }
 
 struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
