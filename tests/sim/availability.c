@@ -127,13 +127,14 @@ static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
 	unsigned blockers = count_blockers(sim, mirror);
 	struct status_mirror status;
 
-	if (blockers > 0 && !group_can_expel(sim, node, blockers))
+	if (excuse_if(sim, EXCUSE_STALL_BLOCKER, blockers > 0 && !group_can_expel(sim, node, blockers)))
 		return true;
-	if (!lacks_proof(sim, node, mirror) && !waits_for_fencing_by_hand(sim, node) &&
-	    !has_only_rebuilding_disk(sim, node, mirror) && !lacks_reconnecting_source(sim, node, mirror))
-		return false;
 	status = status_of(sim, node, mirror);
-	return strstr(status.trouble.text, "mirrorlogctl") || strstr(status.trouble.help, "mirrorlogctl");
+	return (strstr(status.trouble.text, "mirrorlogctl") || strstr(status.trouble.help, "mirrorlogctl")) &&
+	       (excuse_if(sim, EXCUSE_STALL_NO_PROOF, lacks_proof(sim, node, mirror)) ||
+		excuse_if(sim, EXCUSE_STALL_UNFENCED, waits_for_fencing_by_hand(sim, node)) ||
+		excuse_if(sim, EXCUSE_STALL_REBUILD, has_only_rebuilding_disk(sim, node, mirror)) ||
+		excuse_if(sim, EXCUSE_STALL_RECONNECT, lacks_reconnecting_source(sim, node, mirror)));
 }
 
 /* The bound counts from the last fault. A slow write is one until it lands, and so is a hang that nothing can end. */

@@ -220,6 +220,7 @@ static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned w
 		    "sync has it any more",
 		    mirror->name, mirror->watched[watched], disk->number,
 		    (unsigned long long)expected->acknowledged, disk->loss.witness);
+	excuse_count(sim, EXCUSE_CACHE_LOSS);
 	expected->discarded = true;
 	expected->flushed = 0;
 }

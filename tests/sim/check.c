@@ -189,6 +189,16 @@ static bool holds_for_a_pair(const struct truth *truth, unsigned watched,
 	return false;
 }
 
+static bool may_lag_behind_source(const struct truth *truth, const struct sim_disk *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth->disks[leg] == disk && truth->label->legs[leg].state == LEG_GOOD &&
+		    leg != truth->label->source)
+			return excuse_if(truth->sim, EXCUSE_MISTAKE, is_mistaken(truth->sim)) ||
+			       excuse_if(truth->sim, EXCUSE_RECONNECT, is_reconnect_open(truth));
+	return false;
+}
+
 /* cache.c judges the blocks that were lost with a cache. */
 static void check_in_sync(const struct truth *truth, const struct sim_disk *disk, unsigned watched,
 			  const char *role)
@@ -198,7 +208,8 @@ static void check_in_sync(const struct truth *truth, const struct sim_disk *disk
 		const struct block *block = &disk->blocks[watched][i];
 
 		if (expected->discarded || block->lost ||
-		    (block->value >= expected->acknowledged && block->durable >= expected->flushed))
+		    (block->value >= expected->acknowledged && block->durable >= expected->flushed) ||
+		    may_lag_behind_source(truth, disk))
 			continue;
 		sim_fail(truth->sim, 3,
 			 "%s region %u: disk %u, %s, has %llu (durable %llu); acknowledged was %llu, "
@@ -236,7 +247,6 @@ static void check_mirror(struct sim *sim, unsigned number)
 		sim->mirrors[number].in_sync_ns = sim->now_ns;
 
 	const struct truth truth = truth_of(sim, number);
-	bool source_only = is_mistaken(sim) || is_reconnect_open(&truth);
 
 	for (unsigned watched = 0; watched < truth.mirror->watched_count; watched++) {
 		region_t region = truth.mirror->watched[watched];
@@ -244,8 +254,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 		if (region >= superblock_regions(truth.label))
 			break;
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			if (truth_is_in_sync(truth.label, leg, truth.disks[leg]) &&
-			    (!source_only || leg == truth.label->source))
+			if (truth_is_in_sync(truth.label, leg, truth.disks[leg]))
 				check_in_sync(&truth, truth.disks[leg], watched, "a good leg");
 		for (struct sim_disk *disk = &sim->disks[sim_first_disk(sim, number)];
 		     disk < &sim->disks[sim_first_disk(sim, number + 1)]; disk++) {
@@ -255,8 +264,8 @@ static void check_mirror(struct sim *sim, unsigned number)
 			if (region < disk->relied_regions && !is_good_leg)
 				check_in_sync(&truth, disk, watched, "in sync for a subset of the disks");
 		}
-		if (!is_mistaken(sim) && holds_for_a_pair(&truth, watched, pair_may_differ) &&
-		    !is_covered(&truth, region))
+		if (holds_for_a_pair(&truth, watched, pair_may_differ) && !is_covered(&truth, region) &&
+		    !excuse_if(sim, EXCUSE_MISTAKE, is_mistaken(sim)))
 			fail_uncovered(&truth, watched);
 	}
 }
@@ -286,9 +295,10 @@ void check_one_leg(struct sim *sim, unsigned node, unsigned mirror, region_t reg
 /* --- guarantee 2 --- */
 
 /* Until a wrong disk is detected, nodes may read old marks and locks from it. */
-static bool is_misled(const struct sim *sim, unsigned mirror)
+static bool is_misled(struct sim *sim, unsigned mirror)
 {
-	return is_mistaken(sim) || (mirror == 0 && sim->incident.stage == INCIDENT_STRUCK);
+	return excuse_if(sim, EXCUSE_MISTAKE, is_mistaken(sim)) ||
+	       excuse_if(sim, EXCUSE_MISLED_RESYNC, mirror == 0 && sim->incident.stage == INCIDENT_STRUCK);
 }
 
 void check_copy(struct sim *sim, unsigned node, unsigned mirror, unsigned watched)
@@ -404,15 +414,25 @@ static bool leg_change_may_be_due(const struct truth *truth, const struct sim_no
 	       kernel_has_failed_leg(node, bio->mirror);
 }
 
+/* Counts each second by which a request exceeds the limit. */
+static bool excuse_wait(struct sim *sim, const struct user_bio *bio, enum excuse which, bool applies)
+{
+	return sim->now_ns > bio->begun_ns + WAIT_MAX_NS ? excuse_if(sim, which, applies) : applies;
+}
+
 static bool is_excused(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
 {
 	struct sim *sim = truth->sim;
 	uint64_t lately_ns = sim_before(sim->now_ns, CALM_NS);
 
-	return disturbance_of_daemon(node, lately_ns) || truth->mirror->fault_ns >= lately_ns ||
-	       disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns) ||
-	       (is_cluster_incomplete(sim, node) && leg_change_may_be_due(truth, node, bio)) ||
-	       waits_for_lock(truth, node, bio) || reactivation_lacks_group(sim, node, bio->mirror);
+	return excuse_wait(sim, bio, EXCUSE_WAIT_DAEMON, disturbance_of_daemon(node, lately_ns)) ||
+	       excuse_wait(sim, bio, EXCUSE_WAIT_LEG_CHANGE, truth->mirror->fault_ns >= lately_ns) ||
+	       excuse_wait(sim, bio, EXCUSE_WAIT_DISK,
+			   disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns)) ||
+	       excuse_wait(sim, bio, EXCUSE_WAIT_NODES,
+			   is_cluster_incomplete(sim, node) && leg_change_may_be_due(truth, node, bio)) ||
+	       excuse_wait(sim, bio, EXCUSE_WAIT_LOCK, waits_for_lock(truth, node, bio)) ||
+	       excuse_wait(sim, bio, EXCUSE_WAIT_SUSPENDED, reactivation_lacks_group(sim, node, bio->mirror));
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)
@@ -428,7 +448,9 @@ static void check_waits(struct sim *sim, unsigned mirror)
 
 			/* With a queue of a few requests, each new daemon can drop one, which the kernel repeats after 15 s. */
 			if (sim->limits.waiting_max != 0 &&
-			    sim->nodes[number].started_ns + SECOND > sim->now_ns)
+			    sim->nodes[number].started_ns + SECOND > sim->now_ns &&
+			    excuse_wait(sim, bio, EXCUSE_WAIT_SHORT_QUEUE,
+					bio->id != 0 && bio->waited_ns > 0))
 				bio->waited_ns = 0;
 			if (!bio->id || bio->mirror != mirror || is_excused(&truth, &sim->nodes[number], bio))
 				continue;
@@ -476,9 +498,10 @@ static bool pair_differs(const struct truth *truth, const struct sim_disk *a, co
 			 unsigned watched)
 {
 	for (unsigned i = 0; i < SIM_BLOCKS; i++)
-		if (!truth->mirror->expected[watched][i].discarded && !is_lost_unnoticed(a, watched, i) &&
-		    !is_lost_unnoticed(b, watched, i) &&
-		    a->blocks[watched][i].value != b->blocks[watched][i].value)
+		if (!truth->mirror->expected[watched][i].discarded &&
+		    a->blocks[watched][i].value != b->blocks[watched][i].value &&
+		    !excuse_if(truth->sim, EXCUSE_CACHE_DIFFERENCE,
+			       is_lost_unnoticed(a, watched, i) || is_lost_unnoticed(b, watched, i)))
 			return true;
 	return false;
 }

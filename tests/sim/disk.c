@@ -936,7 +936,7 @@ static void copy_block(struct sim *sim, struct disk_io *io, unsigned from, unsig
 	struct expected *expected = &sim->mirrors[io->mirror]
 					 .expected[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
 
-	if (io->disks[from]->wrong)
+	if (excuse_if(sim, EXCUSE_WRONG_SOURCE, io->disks[from]->wrong))
 		expected->forfeit = expected->discarded = true;
 	block_write(sim, io->disks[to], current_block(io, to), value, io->node, false);
 }

@@ -35,6 +35,7 @@ static const char usage[] =
     "  --sites        the legs get sites, and the nodes read locally\n"
     "  --hold         the faults that are in force at the end last for 90 s more, without administrators\n"
     "  --shrink       look for a short run that breaks what this seed breaks\n"
+    "  --forbid=NAME  a seed fails if it needs that excuse\n"
     "  --fail-fast    end with the first seed that fails\n"
     "\n"
     "Exit status: 0 all guarantees held, 1 one broke, 2 wrong usage.\n";
@@ -54,8 +55,11 @@ static int run_one(const struct sim_options *options)
 		       options->seed, sim->failure_guarantee, (double)sim->now_ns / 1e9, sim->steps,
 		       sim->failure_text);
 	if (options->sites)
-		printf("%" PRIu64 " local reads, %" PRIu64 " of them under an exception\n", sim->local_reads,
-		       sim->excused_local_reads);
+		printf("%" PRIu64 " local reads\n", sim->local_reads);
+	for (unsigned i = 0; i < EXCUSES; i++)
+		if (sim->excuses[i] > 0)
+			printf("excuse %-20s %9" PRIu64 "  %s\n", EXCUSE_TABLE[i].name, sim->excuses[i],
+			       EXCUSE_TABLE[i].text);
 	free(sim);
 	return good ? 0 : 1;
 }
@@ -76,6 +80,7 @@ static bool run_quietly(const void *context, uint64_t seed, struct seed_result *
 	*ret_result = (struct seed_result){.steps = sim->steps,
 					   .reached = {sim->routed_writes > 0,
 						       sim->degraded_routed_writes > 0}};
+	memcpy(ret_result->excuses, sim->excuses, sizeof(sim->excuses));
 	free(sim);
 	return good;
 }
@@ -173,23 +178,35 @@ static int usage_error(void)
 
 int main(int argc, char **argv)
 {
-	static const struct option longs[] =
-	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
-	     {"nodes", required_argument, NULL, 'n'},	{"steps", required_argument, NULL, 'k'},
-	     {"faults", required_argument, NULL, 'f'},	{"trace", no_argument, NULL, 't'},
-	     {"jobs", required_argument, NULL, 'j'},	{"shrink", no_argument, NULL, 'x'},
-	     {"small", no_argument, NULL, '1'},		{"script", required_argument, NULL, 'p'},
-	     {"lasting", required_argument, NULL, 'l'}, {"fail-fast", no_argument, NULL, 'q'},
-	     {"help", no_argument, NULL, 'h'},		{"one-leg", no_argument, NULL, 'o'},
-	     {"legs", no_argument, NULL, 'g'},		{"no-loop", no_argument, NULL, 'L'},
-	     {"reserve", no_argument, NULL, 'R'},	{"hold", no_argument, NULL, 'H'},
-	     {"sites", no_argument, NULL, 'S'},		{NULL, 0, NULL, 0}};
+	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
+					      {"seeds", required_argument, NULL, 's'},
+					      {"nodes", required_argument, NULL, 'n'},
+					      {"steps", required_argument, NULL, 'k'},
+					      {"faults", required_argument, NULL, 'f'},
+					      {"trace", no_argument, NULL, 't'},
+					      {"jobs", required_argument, NULL, 'j'},
+					      {"shrink", no_argument, NULL, 'x'},
+					      {"small", no_argument, NULL, '1'},
+					      {"script", required_argument, NULL, 'p'},
+					      {"lasting", required_argument, NULL, 'l'},
+					      {"fail-fast", no_argument, NULL, 'q'},
+					      {"help", no_argument, NULL, 'h'},
+					      {"one-leg", no_argument, NULL, 'o'},
+					      {"legs", no_argument, NULL, 'g'},
+					      {"no-loop", no_argument, NULL, 'L'},
+					      {"reserve", no_argument, NULL, 'R'},
+					      {"hold", no_argument, NULL, 'H'},
+					      {"sites", no_argument, NULL, 'S'},
+					      {"forbid", required_argument, NULL, 'F'},
+					      {NULL, 0, NULL, 0}};
 	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
 	struct seeds many = {.first = 1,
 			     .last = 1,
 			     .jobs = 1,
 			     .run = run_quietly,
 			     .context = &options,
+			     .excuses = EXCUSE_TABLE,
+			     .excuse_count = EXCUSES,
 			     .situations = {"with routed writes", "of them on a degraded mirror"}};
 	uint64_t low = 0, high = 0;
 	const char *script = NULL;
@@ -234,6 +251,11 @@ int main(int argc, char **argv)
 						       .sites = options.sites,
 						       .lasting = lasting_find(optarg)};
 			if (!options.lasting)
+				return usage_error();
+			break;
+		case 'F':
+			options.forbidden = excuse_find(optarg);
+			if (options.forbidden == NULL)
 				return usage_error();
 			break;
 		case 'q': many.fail_fast = true; break;

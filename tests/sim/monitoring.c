@@ -235,12 +235,13 @@ static bool is_failed_by_orphan(const struct sim_node *node, unsigned mirror)
 	return helper != NULL && helper->plan.fail_held && helper->daemon != node->daemon;
 }
 
-void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
+void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct user_bio *ended,
 			 const struct kernel_output *out)
 {
 	/* The kernel keeps no record of a failed discard, or of a failed read that no mirror target has seen. */
-	if (out->bio.error && ended->type != KERNEL_DISCARD && !was_read_directly(node, out) &&
-	    !is_failed_by_orphan(node, ended->mirror))
+	if (out->bio.error && !excuse_if(sim, EXCUSE_UNREPORTED_ERROR,
+					 ended->type == KERNEL_DISCARD || was_read_directly(node, out) ||
+					     is_failed_by_orphan(node, ended->mirror)))
 		node->devices[ended->mirror].error_ns = sim->now_ns;
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
 		if (bio->id && bio->mirror == ended->mirror &&

@@ -59,7 +59,7 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 			continue;
 		old->may_leave |= state_of(label, disk) == LEG_GOOD;
 		if (old->was_in_sync && state_of(label, old) == LEG_OUT && !old->may_leave &&
-		    !may_have_failed(sim, old))
+		    !excuse_if(sim, EXCUSE_REPLACED_FAULTY, may_have_failed(sim, old)))
 			sim_fail(sim, 14, "%s: disk %u leaves before disk %u, which replaces it, is in sync",
 				 label->name, old->number, disk->number);
 	}

@@ -15,6 +15,7 @@
 struct progress {
 	uint64_t seed, done, steps, failed;
 	uint64_t reached[SEEDS_SITUATIONS_MAX];
+	uint64_t excuse_uses[SEEDS_EXCUSES_MAX], excused_seeds[SEEDS_EXCUSES_MAX];
 };
 
 static double now_seconds(void)
@@ -43,6 +44,10 @@ static pid_t worker_start(const struct seeds *seeds, struct progress *progress)
 		progress->steps += result.steps;
 		for (unsigned i = 0; i < SEEDS_SITUATIONS_MAX; i++)
 			progress->reached[i] += result.reached[i];
+		for (unsigned i = 0; i < seeds->excuse_count; i++) {
+			progress->excuse_uses[i] += result.excuses[i];
+			progress->excused_seeds[i] += result.excuses[i] > 0;
+		}
 		if (progress->failed && seeds->fail_fast)
 			break;
 	}
@@ -69,6 +74,22 @@ static void print_situations(const struct seeds *seeds, const struct progress *p
 		for (unsigned job = 0; job < seeds->jobs; job++)
 			count += progress[job].reached[i];
 		printf("%" PRIu64 " %s, ", count, seeds->situations[i]);
+	}
+}
+
+static void print_excuses(const struct seeds *seeds, const struct progress *progress)
+{
+	if (seeds->excuse_count > 0)
+		printf("%-20s %9s %7s\n", "excuse", "uses", "seeds");
+	for (unsigned i = 0; i < seeds->excuse_count; i++) {
+		uint64_t uses = 0, excused = 0;
+
+		for (unsigned job = 0; job < seeds->jobs; job++) {
+			uses += progress[job].excuse_uses[i];
+			excused += progress[job].excused_seeds[i];
+		}
+		printf("%-20s %9" PRIu64 " %7" PRIu64 "  %s\n", seeds->excuses[i].name, uses, excused,
+		       seeds->excuses[i].text);
 	}
 }
 
@@ -107,6 +128,7 @@ int seeds_run(const struct seeds *seeds)
 		steps += progress[i].steps;
 		failed += progress[i].failed;
 	}
+	print_excuses(seeds, progress);
 	printf("%" PRIu64 " seeds, ", done);
 	print_situations(seeds, progress);
 	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", steps,

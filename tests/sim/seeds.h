@@ -8,10 +8,17 @@
 
 #define SEEDS_JOBS_MAX	     64
 #define SEEDS_SITUATIONS_MAX 2
+#define SEEDS_EXCUSES_MAX    64
+
+/* A case in which a check declines to judge. */
+struct seed_excuse {
+	const char *name, *text;
+};
 
 struct seed_result {
 	uint64_t steps;
 	bool reached[SEEDS_SITUATIONS_MAX];
+	uint64_t excuses[SEEDS_EXCUSES_MAX]; /* how often each was used */
 };
 
 struct seeds {
@@ -23,6 +30,8 @@ struct seeds {
 	const void *context;
 	/* The summary counts the seeds that have reached each of these. Unused entries are NULL. */
 	const char *situations[SEEDS_SITUATIONS_MAX];
+	const struct seed_excuse *excuses;
+	unsigned excuse_count;
 };
 
 /* Prints a summary and returns the exit status: 0 if all seeds passed, 1 if one failed, 2 on other errors. */

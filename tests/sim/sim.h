@@ -20,6 +20,7 @@
 #include "protocol/disk/superblock.h"
 #include "protocol/local/table_plan.h"
 #include "tests/model/kernel.h"
+#include "tests/sim/excuse.h"
 #include "tests/sim/io_sampling.h"
 #include "tests/sim/random.h"
 
@@ -542,7 +543,8 @@ struct sim_options {
 	bool hold;		     /* the faults that are in force at the end last for a while */
 	uint64_t limit;		     /* give up after so many events, 0: never */
 	const struct script *script; /* NULL: a random run */
-	const struct lasting_kind *lasting; /* NULL: none */
+	const struct lasting_kind *lasting;  /* NULL: none */
+	const struct seed_excuse *forbidden; /* its use fails the run; NULL: none */
 };
 
 struct sim {
@@ -589,7 +591,8 @@ struct sim {
 	bool seeks_route;     /* see sim_is_in_lull() */
 	uint64_t least_steps; /* before the faults end, so that they meet the first route */
 	uint64_t writes, routed_writes, degraded_routed_writes; /* of users, that have succeeded */
-	uint64_t local_reads, excused_local_reads;
+	uint64_t local_reads;
+	uint64_t excuses[EXCUSES]; /* how often each was used */
 };
 
 static inline unsigned sim_first_disk(const struct sim *sim, unsigned mirror)
@@ -803,7 +806,7 @@ void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);
 /* monitoring.c */
 void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */
 void monitoring_health(struct sim *sim, struct sim_node *node, const struct event *event);
-void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
+void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct user_bio *ended,
 			 const struct kernel_output *out);
 
 /* wrong_disk.c */

@@ -81,7 +81,7 @@ static bool judge_read(struct sim *sim, unsigned node, const struct sim_disk *di
 			 "node %u reads %llu from its local leg in %s region %u, where the source has %llu",
 			 node, (unsigned long long)own->value, mirror->name, mirror->watched[watched],
 			 (unsigned long long)source->blocks[watched][block].value);
-	sim->excused_local_reads++;
+	excuse_count(sim, EXCUSE_READ_LOCAL);
 	return true;
 }
 
@@ -117,6 +117,8 @@ void sites_look(struct sim *sim)
 			    is_suspended(&sim->nodes[node], device->legs[disk->label.self]))
 				continue;
 			for (unsigned i = 0; i < sim->mirrors[disk->mirror].watched_count * SIM_BLOCKS; i++)
-				(void)judge_read(sim, node, disk, i / SIM_BLOCKS, i % SIM_BLOCKS);
+				if (tables_have_region(sim, node, disk->mirror,
+						       sim->mirrors[disk->mirror].watched[i / SIM_BLOCKS]))
+					(void)judge_read(sim, node, disk, i / SIM_BLOCKS, i % SIM_BLOCKS);
 		}
 }

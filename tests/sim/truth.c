@@ -328,11 +328,8 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 	}
 	/* While the command waited, the failed disk came back and the good one left. Guarantee 3 excludes what is discarded then. */
 	disk = disk_of_leg(sim, mirror, &written, written.self);
-	if (disk != NULL && (lost_disks & disk_bit(disk)) != 0) {
-		sim_trace(sim, node, "the run ends: --degraded keeps disk %u, which had failed",
-			  disk->number);
-		sim->finished = true;
-	}
+	if (disk != NULL && (lost_disks & disk_bit(disk)) != 0)
+		excuse_rest_of_run(sim, EXCUSE_END_DEGRADED);
 }
 
 /* An epoch has one superblock, whoever publishes it or proposes in it. The first epoch is not decided by a ballot. */
@@ -342,8 +339,7 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	struct superblock written;
 
 	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD ||
-	    generation_epoch(written.generation) <= 1 ||
-	    sim->options.faults & (WRONG_DISK_FAULTS | 1u << FAULT_MISTAKE))
+	    generation_epoch(written.generation) <= 1)
 		return;
 	uint64_t epoch = generation_epoch(written.generation);
 	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
@@ -352,7 +348,9 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	written.self = leg_set_first(written.listed);
 	written.upkeep.failed_by_error = 0; /* a proposal has its own */
 	superblock_encode(&written, canonical);
-	if (first->epoch == epoch && memcmp(first->sector, canonical, sizeof(first->sector)) != 0)
+	if (first->epoch == epoch && memcmp(first->sector, canonical, sizeof(first->sector)) != 0 &&
+	    !excuse_if(sim, EXCUSE_MISTAKE, sim->options.faults >> FAULT_MISTAKE & 1) &&
+	    !excuse_if(sim, EXCUSE_EPOCH_REUSED, sim->options.faults & WRONG_DISK_FAULTS))
 		sim_fail(sim, 3, "%s: nodes %u and %u publish different superblocks for epoch %llu",
 			 written.name, first->node, node, (unsigned long long)epoch);
 	if (first->epoch >= epoch)

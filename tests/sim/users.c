@@ -203,8 +203,10 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 	uint64_t value = out->bio.tag, oldest = expected->acknowledged;
 
 	/* The kernel may have written to the source alone (hazard K2). */
-	if (expected->discarded || expected->misread ||
-	    (bio->is_excused_local && check_reconnect_is_open(sim, bio->mirror)))
+	if (excuse_if(sim, EXCUSE_READ_UNDEFINED, expected->discarded) ||
+	    excuse_if(sim, EXCUSE_READ_BAD_DISK, expected->misread) ||
+	    excuse_if(sim, EXCUSE_RECONNECT,
+		      bio->is_excused_local && check_reconnect_is_open(sim, bio->mirror)))
 		return;
 	if (source && source == expected->seen_on && expected->seen > oldest)
 		oldest = expected->seen;
@@ -216,6 +218,8 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 			 node, (unsigned long long)value, sim->mirrors[bio->mirror].name,
 			 sim->mirrors[bio->mirror].watched[bio->watched],
 			 (unsigned long long)expected->acknowledged, (unsigned long long)expected->seen);
+	if (value < expected->seen)
+		excuse_count(sim, EXCUSE_READ_OTHER_LEG);
 	if (!source)
 		return;
 	expected->seen = value;
@@ -243,7 +247,8 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 {
 	bool any = false, all = true;
 
-	if (bio->mirror == 0 && sim->options.faults & WRONG_DISK_FAULTS)
+	if (excuse_if(sim, EXCUSE_ERROR_WRONG_DISK,
+		      bio->mirror == 0 && sim->options.faults & WRONG_DISK_FAULTS))
 		return;
 	for (unsigned i = sim_first_disk(sim, bio->mirror); i < sim_first_disk(sim, bio->mirror + 1); i++)
 		any |= has_failed_for(&sim->disks[i], node, bio);

@@ -194,12 +194,6 @@ static bool moment_has_come(struct sim *sim)
 	return false;
 }
 
-static void end_promises(struct sim *sim)
-{
-	sim_trace(sim, 0, "no intact leg has all data: nothing more is promised");
-	sim->finished = true;
-}
-
 static void strike(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
@@ -226,7 +220,7 @@ static void strike(struct sim *sim)
 	incident->old_nodes = nodes_in_use(sim);
 	/* The disk may have had the only record that the other leg was rebuilt. */
 	if (!other_leg_is_complete(sim)) {
-		end_promises(sim);
+		excuse_rest_of_run(sim, EXCUSE_END_NO_LEG);
 		sim->mirrors[0].touched = false;
 	}
 }
@@ -308,7 +302,7 @@ static void follow_wrong_leg(struct sim *sim)
 	if (truth_disk(sim, 0, incident->leg) != incident->disk && !is_joining(sim, incident->disk)) {
 		end_incident(sim);
 	} else if (!other_leg_is_complete(sim)) {
-		end_promises(sim);
+		excuse_rest_of_run(sim, EXCUSE_END_NO_LEG);
 	} else if (truth_label(sim, 0)->legs[incident->leg].state != LEG_OUT) {
 		sim->mirrors[0].fault_ns = sim->now_ns;
 	}

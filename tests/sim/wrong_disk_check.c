@@ -85,9 +85,10 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	    strstr(text, disk_fault_text(DISK_OVERWRITTEN)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL)
 		return;
-	if (is_about_former_disk(sim, node, text) ||
-	    (strstr(text, "is refused") != NULL && strstr(text, sim->mirrors[0].name) != NULL &&
-	     sees_only_former_disks(sim, node)))
+	if (excuse_if(sim, EXCUSE_FORMER_DISK,
+		      is_about_former_disk(sim, node, text) ||
+			  (strstr(text, "is refused") != NULL && strstr(text, sim->mirrors[0].name) != NULL &&
+			   sees_only_former_disks(sim, node))))
 		return;
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
@@ -144,13 +145,10 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 	if (!disk->wrong)
 		return;
 	if (incident->stage == INCIDENT_CLONE_SHOWN && incident->unanswered) {
-		sim_trace(sim, node, "no active node could answer the challenge: nothing more is promised");
-		sim->finished = true;
+		excuse_rest_of_run(sim, EXCUSE_END_CLONE);
 	} else if (sim->nodes[node].devices[0].generation == 0 && !is_member(sim, disk) &&
 		   sees_only_former_disks(sim, node)) {
-		sim_trace(sim, node,
-			  "activates the mirror from restored former disks: nothing more is promised");
-		sim->finished = true;
+		excuse_rest_of_run(sim, EXCUSE_END_FORMER_DISKS);
 	} else if (incident->stage != INCIDENT_STRUCK || disk != incident->disk ||
 		   (incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) {
 		sim_fail(sim, 7, "node %u %s disk %u, which is a wrong disk", node, how, disk->number);

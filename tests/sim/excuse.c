@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "tests/sim/excuse.h"
+
+#include <string.h>
+
+#include "tests/sim/sim.h"
+
+_Static_assert(EXCUSES <= SEEDS_EXCUSES_MAX, "a seed's result has no room for all excuses");
+
+const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
+    [EXCUSE_MISTAKE] = {"mistake", "a live node may have been confirmed dead"},
+    [EXCUSE_MISLED_RESYNC] = {"misled-resync", "a resync meets a write while a disk is wrong"},
+    [EXCUSE_WRONG_SOURCE] = {"wrong-source", "a block was resynced from a wrong disk"},
+    [EXCUSE_EPOCH_REUSED] = {"epoch-reused", "an epoch is decided again after a wrong disk"},
+    [EXCUSE_RECONNECT] = {"reconnect", "a leg lacks a write during a log reconnect"},
+    [EXCUSE_CACHE_LOSS] = {"cache-loss", "a write is lost with a write cache"},
+    [EXCUSE_CACHE_DIFFERENCE] = {"cache-difference", "legs differ after an unnoticed cache loss"},
+    [EXCUSE_READ_UNDEFINED] = {"read-undefined", "a discarded or forfeited block is read"},
+    [EXCUSE_READ_BAD_DISK] = {"read-bad-disk", "a read meets a wrong disk or a lost cache"},
+    [EXCUSE_READ_OTHER_LEG] = {"read-other-leg", "another leg lacks an unacknowledged write"},
+    [EXCUSE_READ_LOCAL] = {"read-local", "the local leg differs from the source"},
+    [EXCUSE_WAIT_DAEMON] = {"wait-daemon", "I/O waits for the node's own daemon"},
+    [EXCUSE_WAIT_LEG_CHANGE] = {"wait-leg-change", "I/O waits for a leg change"},
+    [EXCUSE_WAIT_DISK] = {"wait-disk", "I/O waits for a disk that fails or hangs"},
+    [EXCUSE_WAIT_NODES] = {"wait-nodes", "a leg change may be due, and nodes are missing"},
+    [EXCUSE_WAIT_LOCK] = {"wait-lock", "I/O waits for a resync range lock"},
+    [EXCUSE_WAIT_SUSPENDED] = {"wait-suspended", "a mirror found suspended waits for the group"},
+    [EXCUSE_WAIT_SHORT_QUEUE] = {"wait-short-queue", "a new daemon may have dropped a request"},
+    [EXCUSE_FORMER_DISK] = {"former-disk", "a disk is rejected that has left the mirror"},
+    [EXCUSE_UNREPORTED_ERROR] = {"unreported-error", "the kernel does not report an I/O error"},
+    [EXCUSE_STALL_BLOCKER] = {"stall-blocker", "a blocking node cannot be expelled"},
+    [EXCUSE_STALL_NO_PROOF] = {"stall-no-proof", "no node can know that a leg is complete"},
+    [EXCUSE_STALL_UNFENCED] = {"stall-unfenced", "an absent node is not fenced"},
+    [EXCUSE_STALL_REBUILD] = {"stall-rebuild", "the leg has not recorded the end of its rebuild"},
+    [EXCUSE_STALL_RECONNECT] = {"stall-reconnect", "the source is lost during a log reconnect"},
+    [EXCUSE_ERROR_WRONG_DISK] = {"error-wrong-disk", "I/O fails while a disk is wrong"},
+    [EXCUSE_REPLACED_FAULTY] = {"replaced-faulty", "a faulty disk leaves before its replacement"},
+    [EXCUSE_END_NO_LEG] = {"end-no-leg", "run ends: no intact leg has all data"},
+    [EXCUSE_END_CLONE] = {"end-clone", "run ends: no node could expose a clone"},
+    [EXCUSE_END_FORMER_DISKS] = {"end-former-disks", "run ends: only restored former disks are seen"},
+    [EXCUSE_END_DEGRADED] = {"end-degraded", "run ends: --degraded keeps a failed disk"},
+};
+
+const struct seed_excuse *excuse_find(const char *name)
+{
+	for (unsigned i = 0; i < EXCUSES; i++)
+		if (strcmp(EXCUSE_TABLE[i].name, name) == 0)
+			return &EXCUSE_TABLE[i];
+	return NULL;
+}
+
+void excuse_count(struct sim *sim, enum excuse which)
+{
+	if (sim->options.forbidden == &EXCUSE_TABLE[which] && !sim->is_trial)
+		sim_fail(sim, 0, "forbidden excuse: %s", EXCUSE_TABLE[which].text);
+	if (sim->excuses[which]++ == 0)
+		sim_trace(sim, 0, "first excuse %s: %s", EXCUSE_TABLE[which].name, EXCUSE_TABLE[which].text);
+}
+
+bool excuse_if(struct sim *sim, enum excuse which, bool applies)
+{
+	if (applies)
+		excuse_count(sim, which);
+	return applies;
+}
+
+void excuse_rest_of_run(struct sim *sim, enum excuse which)
+{
+	excuse_count(sim, which);
+	sim->finished = true;
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * An excuse is a case in which a check declines to judge. Each is counted, so that a run shows what it has not verified. Test an
+ * excuse last, when the check would fail without it.
+ */
+#ifndef TESTS_SIM_EXCUSE_H
+#define TESTS_SIM_EXCUSE_H
+
+#include <stdbool.h>
+
+#include "tests/sim/seeds.h"
+
+struct sim;
+
+enum excuse {
+	EXCUSE_MISTAKE,
+	EXCUSE_MISLED_RESYNC,
+	EXCUSE_WRONG_SOURCE,
+	EXCUSE_EPOCH_REUSED,
+	EXCUSE_RECONNECT,
+	EXCUSE_CACHE_LOSS,
+	EXCUSE_CACHE_DIFFERENCE,
+	EXCUSE_READ_UNDEFINED,
+	EXCUSE_READ_BAD_DISK,
+	EXCUSE_READ_OTHER_LEG,
+	EXCUSE_READ_LOCAL,
+	EXCUSE_WAIT_DAEMON,
+	EXCUSE_WAIT_LEG_CHANGE,
+	EXCUSE_WAIT_DISK,
+	EXCUSE_WAIT_NODES,
+	EXCUSE_WAIT_LOCK,
+	EXCUSE_WAIT_SUSPENDED,
+	EXCUSE_WAIT_SHORT_QUEUE,
+	EXCUSE_FORMER_DISK,
+	EXCUSE_UNREPORTED_ERROR,
+	EXCUSE_STALL_BLOCKER,
+	EXCUSE_STALL_NO_PROOF,
+	EXCUSE_STALL_UNFENCED,
+	EXCUSE_STALL_REBUILD,
+	EXCUSE_STALL_RECONNECT,
+	EXCUSE_ERROR_WRONG_DISK,
+	EXCUSE_REPLACED_FAULTY,
+	EXCUSE_END_NO_LEG,
+	EXCUSE_END_CLONE,
+	EXCUSE_END_FORMER_DISKS,
+	EXCUSE_END_DEGRADED,
+	EXCUSES
+};
+
+extern const struct seed_excuse EXCUSE_TABLE[EXCUSES];
+
+const struct seed_excuse *excuse_find(const char *name); /* NULL: unknown */
+void excuse_count(struct sim *sim, enum excuse which);
+/* Counts the excuse if it applies, and returns `applies`. */
+bool excuse_if(struct sim *sim, enum excuse which, bool applies);
+/* Nothing is promised from here on. */
+void excuse_rest_of_run(struct sim *sim, enum excuse which);
+
+#endif
