@@ -140,8 +140,8 @@ struct event {
 		} deliver;
 		struct {
 			node_id_t node;
-			uint64_t boot; /* 0: whatever boot it was */
-			bool probe;    /* as in the effect */
+			uint64_t boot;
+			bool probe; /* as in the effect */
 		} node_dead;
 		struct {
 			const struct found_disk *disks;

@@ -134,7 +134,7 @@ static void cancel_needless_fencing(struct core *core)
 	struct host *host = &core->host;
 
 	for (unsigned i = 0; host->config.fencing == FENCING_PROGRAM && i < host->watch_count; i++)
-		if (host->watches[i].is_asked && !is_awaited(core, &host->watches[i]))
+		if (host->watches[i].state == WATCH_ASKED && !is_awaited(core, &host->watches[i]))
 			host_unwatch(host, &host->watches[i]);
 }
 

@@ -37,7 +37,7 @@ bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, 
 
 	if (has_reported(host, node, boot))
 		return false;
-	if (watch != NULL && watch->dead)
+	if (watch != NULL && watch->state == WATCH_DEAD)
 		return true;
 	if (report->boot != 0 && report->machine == machine && report->boot != boot)
 		return true;
@@ -58,11 +58,17 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 	return watch;
 }
 
+static void declare_dead(struct host *host, struct fence_watch *watch)
+{
+	host_unwatch(host, watch);
+	watch->state = WATCH_DEAD;
+}
+
 void host_set_dead(struct host *host, node_id_t node, uint64_t boot)
 {
 	if (has_reported(host, node, boot))
 		return;
-	host_suspect(host, node, 0, boot)->dead = true;
+	declare_dead(host, host_suspect(host, node, 0, boot));
 }
 
 struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
@@ -84,7 +90,7 @@ bool host_confirm_dead(struct host *host, node_id_t node)
 		/* A member may be alive although a former boot of it is dead. */
 		found |= !host_knows_dead(host, node, watch->machine, watch->boot) ||
 			 !replica_is_member(&host->replica, node);
-		watch->dead = true;
+		declare_dead(host, watch);
 	}
 	return found;
 }
@@ -100,42 +106,35 @@ static struct effect *add_effect(struct host *host, enum effect_type type, const
 
 void host_watch(struct host *host, struct fence_watch *watch, unsigned rank)
 {
-	if (watch->is_asked || watch->verdict_ns != 0)
+	if (watch->state != WATCH_SUSPECTED)
 		return;
-	watch->is_asked = true;
+	watch->state = WATCH_ASKED;
 	add_effect(host, EFFECT_FENCE_WATCH, watch)->fence.rank = rank;
 }
 
 void host_unwatch(struct host *host, struct fence_watch *watch)
 {
-	if (watch->is_asked)
+	if (watch->state == WATCH_ASKED)
 		(void)add_effect(host, EFFECT_FENCE_UNWATCH, watch);
-	watch->is_asked = false;
-	watch->verdict_ns = 0;
+	if (watch->state == WATCH_ASKED || watch->state == WATCH_ANSWERED)
+		watch->state = WATCH_SUSPECTED;
 }
 
 void host_take_verdict(struct host *host, node_id_t node, uint64_t boot)
 {
 	struct fence_watch *watch = watch_find(host, node, boot);
 
-	if (watch == NULL || !watch->is_asked)
+	if (watch == NULL || watch->state != WATCH_ASKED)
 		return;
-	watch->is_asked = false;
+	watch->state = WATCH_ANSWERED;
 	watch->verdict_ns = host->now_ns;
 }
 
-bool host_has_verdict(const struct host *host, node_id_t node, uint64_t boot)
+enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot)
 {
 	const struct fence_watch *watch = watch_find(host, node, boot);
 
-	return watch != NULL && watch->verdict_ns != 0;
-}
-
-bool host_verdict_is_refuted(const struct host *host, node_id_t node, uint64_t boot)
-{
-	const struct fence_watch *watch = watch_find(host, node, boot);
-
-	return watch != NULL && watch->is_refuted;
+	return watch != NULL ? watch->state : WATCH_SUSPECTED;
 }
 
 fencing_set_t host_modes_of(const struct host *host, node_id_t node)

@@ -10,15 +10,21 @@
 
 #define NEVER_NS UINT64_MAX
 
+enum watch_state {
+	WATCH_SUSPECTED,
+	WATCH_ASKED,	/* EFFECT_FENCE_WATCH stands */
+	WATCH_ANSWERED, /* fencing has given its verdict */
+	WATCH_REFUTED,	/* the node's heartbeats have advanced after that */
+	WATCH_DEAD,
+};
+
 /* A boot that this node knows to be dead, or wants to hear of. */
 struct fence_watch {
 	node_id_t node;
 	uint64_t machine, boot;
-	bool is_asked;	     /* EFFECT_FENCE_WATCH stands */
-	uint64_t verdict_ns; /* when fencing has answered; 0: it has not */
+	enum watch_state state;
+	uint64_t verdict_ns; /* when fencing has answered */
 	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
-	bool is_refuted;     /* they have advanced after the verdict */
-	bool dead;
 };
 #define FENCE_WATCHES_MAX 256
 
@@ -79,8 +85,7 @@ void host_unwatch(struct host *host, struct fence_watch *watch);
 
 /* Fencing has answered. The boot counts as dead only when its heartbeats agree (metadata/liveness.h). */
 void host_take_verdict(struct host *host, node_id_t node, uint64_t boot);
-bool host_has_verdict(const struct host *host, node_id_t node, uint64_t boot);
-bool host_verdict_is_refuted(const struct host *host, node_id_t node, uint64_t boot);
+enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot);
 
 /* The modes that the node may have, and how this one learns of its death. */
 fencing_set_t host_modes_of(const struct host *host, node_id_t node);

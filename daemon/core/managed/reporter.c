@@ -405,7 +405,7 @@ static void put_dead(struct frame *frame, const struct node_report *own)
 		struct record record = {.type = RECORD_DEAD,
 					.dead = {.node = watch->node, .boot = watch->boot}};
 		const struct dead_boot *report;
-		bool known = !watch->dead;
+		bool known = watch->state != WATCH_DEAD;
 
 		LIST_FOREACH (report, &own->dead, entry)
 			known |= report->node == watch->node && report->boot == watch->boot;

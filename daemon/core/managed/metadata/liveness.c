@@ -38,9 +38,9 @@ static void refute_verdict(const struct context *context, node_id_t node, uint64
 {
 	struct fence_watch *watch = watch_of(context, node);
 
-	if (watch->verdict_ns == 0 || watch->is_refuted || written_ns < watch->verdict_ns + INTERVAL_NS)
+	if (watch->state != WATCH_ANSWERED || written_ns < watch->verdict_ns + INTERVAL_NS)
 		return;
-	watch->is_refuted = true;
+	watch->state = WATCH_REFUTED;
 	log_mirror(context, LOG_ERR, "fencing has not worked: node %u was reported dead, but still writes",
 		   node);
 }
@@ -193,11 +193,11 @@ static void judge(const struct context *context, node_id_t node)
 		host_unwatch(context->host, watch);
 		return;
 	}
-	if (watch->is_refuted)
+	if (watch->state == WATCH_REFUTED)
 		return;
 	if (may_ask(context, node))
 		host_watch(context->host, watch, rank(context));
-	if (watch->verdict_ns != 0 && is_silent(context, watch)) {
+	if (watch->state == WATCH_ANSWERED && is_silent(context, watch)) {
 		host_set_dead(context->host, node, watch->boot);
 		context_wake(context, context->host->now_ns + 1);
 		return;
@@ -234,11 +234,12 @@ bool liveness_awaits_own_mode(const struct context *context)
 struct condition liveness_explain(const struct context *context, struct condition wait)
 {
 	const struct host *host = context->host;
-	uint64_t boot = peers_header(context->peers, wait.node)->boot;
+	enum watch_state state = host_watch_state(host, wait.node,
+						  peers_header(context->peers, wait.node)->boot);
 
-	if (host_verdict_is_refuted(host, wait.node, boot))
+	if (state == WATCH_REFUTED)
 		wait.code = wait.code == WAIT_UNREACHABLE_NODE ? WAIT_UNFENCED_NODE : CONDITION_UNFENCED_NODE;
-	else if (host_has_verdict(host, wait.node, boot) && wait.code == WAIT_UNREACHABLE_NODE)
+	else if (state == WATCH_ANSWERED && wait.code == WAIT_UNREACHABLE_NODE)
 		wait.code = WAIT_SILENCE;
 	else if (host_proof_for(host, wait.node) != host->config.fencing)
 		wait.advice = ADVICE_OTHER_FENCING;
