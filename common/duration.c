@@ -41,3 +41,27 @@ bool duration_parse(const char *text, uint64_t *ret_seconds)
 		}
 	return false;
 }
+
+static unsigned days_of(unsigned year, unsigned month)
+{
+	static const unsigned DAYS[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+
+	return DAYS[month] + (month == 1 && year % 4 == 0 && (year % 100 != 0 || year % 400 == 0));
+}
+
+/* gmtime_r() may read /etc/localtime, which the daemon's main thread must not wait for. */
+void date_text(uint64_t at_s, char text[DATE_TEXT_BYTES])
+{
+	uint64_t days = at_s / 86400;
+	unsigned seconds = (unsigned)(at_s % 86400);
+
+	for (unsigned months = 1970 * 12; months < 10000 * 12; months++) {
+		if (days < days_of(months / 12, months % 12)) {
+			(void)snprintf(text, DATE_TEXT_BYTES, "%u-%02u-%02u %02u:%02u:%02u UTC", months / 12,
+				       months % 12 + 1, (unsigned)days % 32 + 1, seconds / 3600,
+				       seconds / 60 % 60, seconds % 60);
+			return;
+		}
+		days -= days_of(months / 12, months % 12);
+	}
+}

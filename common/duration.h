@@ -17,4 +17,9 @@ const char *duration_text(uint64_t seconds, char ret_text[DURATION_TEXT_BYTES]);
 /* "90", "90s", "10m", "2h" or "25d". False for anything else; `ret_seconds` is then unchanged. */
 bool duration_parse(const char *text, uint64_t *ret_seconds);
 
+#define DATE_TEXT_BYTES 32
+
+/* "2026-12-31 04:00:00 UTC", for seconds since 1970. The text is left alone beyond the year 9999. */
+void date_text(uint64_t at_s, char text[DATE_TEXT_BYTES]);
+
 #endif

@@ -38,6 +38,7 @@
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/service_manager.h"
 #include "daemon/port/system/table_files.h"
+#include "daemon/state_files.h"
 #include "daemon/status/collector.h"
 #include "daemon/status/listener_watch.h"
 
@@ -66,6 +67,7 @@ struct loop {
 	struct netlink *netlink;
 	struct cluster *cluster;
 	struct disks *disks;
+	struct state_files *state_files;
 	struct tables *tables;
 	struct health *health;
 	struct queueing *queueing;
@@ -79,6 +81,8 @@ struct loop {
 		struct table_files *files;
 		struct target_list *targets;
 		struct wakes *wakes;
+		struct node_fencing nodes[EXTERNAL_NODES_MAX]; /* for EVENT_START */
+		size_t node_count;
 	} external;
 	struct io_sampler *io_sampler;
 	struct listener_watch *listeners; /* NULL until the daemon serves, and with a fake kernel */
@@ -316,10 +320,9 @@ static void start_external(struct loop *loop, const char *listing)
 	struct external_start start = {.requests_lost = netlink_missed_requests(loop->netlink)};
 	struct external_file *files = table_files_load(loop->external.files, &start.file_count);
 	struct mirror_target *targets = target_list_parse(listing, &start.target_count);
-	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 
-	start.nodes = nodes;
-	start.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
+	start.nodes = loop->external.nodes;
+	start.node_count = loop->external.node_count;
 	start.files = files;
 	start.targets = targets;
 	event_sink_post(&loop->external.config.sink, &(struct event){.type = EVENT_START, .start = &start});
@@ -371,7 +374,9 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 		break;
 	case EFFECT_REMEMBER_FENCING:
 		fencing_remember_node(loop->config.run_dir, effect->fence.node, effect->fence.modes);
+		state_files_perform(loop->state_files, effect);
 		break;
+	case EFFECT_STORE: state_files_perform(loop->state_files, effect); break;
 	case EFFECT_FIND:
 	case EFFECT_REMEMBER:
 	case EFFECT_CHECK_IDLE:
@@ -554,6 +559,23 @@ static struct fencer_config fencer_config(const struct options *options)
 								      &pinned)};
 }
 
+static void recall_state(struct loop *loop)
+{
+	struct stored_state *state = state_files_load(loop->state_files);
+	struct node_fencing *nodes = loop->external.nodes;
+
+	for (size_t i = 0; i < state->record_count; i++)
+		if (!core_recall_record(loop->core, state->records[i].sector))
+			log_write(LOG_WARNING, "%s/%s is damaged or belongs to another node, and is ignored",
+				  loop->options->state_dir, state->records[i].name);
+	for (size_t i = 0; i < state->node_count; i++)
+		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
+	free(state);
+	loop->external.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
+	for (size_t i = 0; i < loop->external.node_count; i++)
+		core_recall_modes(loop->core, nodes[i].node, nodes[i].modes);
+}
+
 static int serve(struct loop *loop)
 {
 	const struct options *options = loop->options;
@@ -569,8 +591,11 @@ static int serve(struct loop *loop)
 		return -ENOMEM;
 	loop->external.core = external_create(loop);
 	error = disks_open(&loop->config, &loop->disks);
+	if (error == 0)
+		error = state_files_open(&loop->config, options->state_dir, &loop->state_files);
 	if (error != 0)
 		return error;
+	recall_state(loop);
 	loop->tables = tables_new(&loop->config);
 	loop->queueing = queueing_new(&loop->config);
 	loop->healer = healer_new(&loop->config);
@@ -795,6 +820,7 @@ void loop_close(struct loop *loop)
 	queueing_free(loop->queueing);
 	tables_free(loop->tables);
 	launcher_free(loop->config.launcher);
+	state_files_close(loop->state_files);
 	disks_close(loop->disks);
 	if (loop->timer_fd >= 0) {
 		(void)qb_loop_poll_del(loop->qb, loop->timer_fd);

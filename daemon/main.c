@@ -117,16 +117,6 @@ static enum fencing choose_fencing(const struct options *options)
 	return mode;
 }
 
-static void recall_modes(const char *run_dir, struct core_config *config)
-{
-	struct node_fencing nodes[EXTERNAL_NODES_MAX];
-	size_t count = fencing_recall_nodes(run_dir, nodes);
-
-	for (size_t i = 0; i < count; i++)
-		if (nodes[i].node <= SLOTS_MAX)
-			config->remembered_modes[nodes[i].node - 1] = nodes[i].modes;
-}
-
 static int serve(const struct options *options)
 {
 	struct core_config config = {
@@ -145,7 +135,6 @@ static int serve(const struct options *options)
 
 	if (identity_read(&config) != 0)
 		return STATUS_HOPELESS;
-	recall_modes(options->run_dir, &config);
 	if (loop_open(options, &config, &loop) != 0)
 		return STATUS_FAILED;
 	log_write(LOG_DEBUG, "mirrorlogd " MIRRORLOGD_VERSION " started as process %d", (int)getpid());

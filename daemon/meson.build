@@ -4,7 +4,7 @@ if build_daemon
   subdir('port')
   subdir('tables')
   subdir('status')
-  daemon_sources = files('main.c', 'loop.c', 'device_inspector.c', 'external_commands.c', 'io_sampler.c', 'node_id.c', 'options.c',
+  daemon_sources = files('main.c', 'loop.c', 'device_inspector.c', 'external_commands.c', 'io_sampler.c', 'node_id.c', 'state_files.c', 'options.c',
     'writeback_watch.c')
   mirrorlogd = executable('mirrorlogd', daemon_sources, table_helper_sources,
     dependencies: [status_dep, core_dep, port_dep, qb_dep, threads_dep],

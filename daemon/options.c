@@ -16,6 +16,7 @@
 enum long_option {
 	OPTION_PIDFILE = 256,
 	OPTION_RUN_DIR,
+	OPTION_STATE_DIR,
 	OPTION_CLUSTER,
 	OPTION_FENCING,
 	OPTION_LINGER,
@@ -39,6 +40,7 @@ static const struct option long_options[] = {
     {"foreground", no_argument, NULL, 'f'},
     {"pidfile", required_argument, NULL, OPTION_PIDFILE},
     {"run-dir", required_argument, NULL, OPTION_RUN_DIR},
+    {"state-dir", required_argument, NULL, OPTION_STATE_DIR},
     {"cluster", required_argument, NULL, OPTION_CLUSTER},
     {"fencing", required_argument, NULL, OPTION_FENCING},
     {"linger", required_argument, NULL, OPTION_LINGER},
@@ -104,7 +106,8 @@ const char *options_help(void)
 	       "                            on (default): limit the dirty page cache of mirrors and the\n"
 	       "                            volumes on them to 1.4 s of writing; off: do not\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
-	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
+	       "      --state-dir=DIR       what this node remembers of each mirror (/var/lib/mirrorlogd)\n"
+"      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"
 	       "  -V, --version             version\n"
 	       "\n"
@@ -233,6 +236,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 	switch ((enum long_option)option) {
 	case OPTION_PIDFILE: return path_parse(options, "pidfile", value, &options->pid_file);
 	case OPTION_RUN_DIR: return path_parse(options, "run-dir", value, &options->run_dir);
+	case OPTION_STATE_DIR: return path_parse(options, "state-dir", value, &options->state_dir);
 	case OPTION_DISKS_DIR: return path_parse(options, "disks-dir", value, &options->disks_dir);
 	case OPTION_TABLE_HELPER: return path_parse(options, "table-helper", value, &options->table_helper);
 	case OPTION_CLUSTER:
@@ -344,6 +348,9 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 		(void)refuse(ret_options, "unexpected argument: %s", argv[optind]);
 		return OPTIONS_ERROR;
 	}
+	/* Tests with fake disks leave nothing on the host. */
+if (ret_options->state_dir == NULL)
+ret_options->state_dir = ret_options->disks_dir != NULL ? ret_options->run_dir : "/var/lib/mirrorlogd";
 	if (linger_disabled)
 		ret_options->linger_ns = 0;
 	return OPTIONS_RUN;

@@ -28,6 +28,7 @@ struct options {
 	bool foreground; /* -D */
 	const char *pid_file;
 	const char *run_dir;
+	const char *state_dir;
 	enum cluster_kind cluster;
 	enum fencing fencing;
 	const char *fence_program;

@@ -37,6 +37,9 @@ struct features {
 #define FEATURE_SETTING(number) (UINT64_C(1) << (32 + (number)))
 #define FEATURES_OF_SETTINGS	(FEATURE_SETTING(SETTINGS_KNOWN) - FEATURE_SETTING(SETTINGS_FIXED))
 
+/* That setting came with the REMEMBERED records. */
+#define FEATURE_NODE_RECORDS FEATURE_SETTING(SETTING_START_AFTER)
+
 /* Incompatible, and only in sector 0 of a superblock of version 2: the mirror has `adopted_bytes`. */
 #define FEATURE_DISPLACED_HEAD (UINT64_C(1) << 0)
 

@@ -30,6 +30,7 @@ protocol_sources = files(
   'local/route_plan.c',
   'local/table_file.c',
   'local/table_plan.c',
+  'node_record.c',
   'settings.c',
 )
 protocol_lib = static_library('protocol', protocol_sources, dependencies: [common_dep])

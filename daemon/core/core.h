@@ -50,6 +50,8 @@ enum event_type {
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_IDLE_CHECKED, /* answers EFFECT_CHECK_IDLE */
+	EVENT_STORED, /* answers EFFECT_STORE */
+	EVENT_NODE_LIST, /* corosync's node list, whenever it was read. No leader of an external log acts before the first */
 	EVENT_COMMAND,	    /* an administrator's command; EFFECT_ANSWER answers */
 	EVENT_TIMER,	    /* the core's deadline has passed */
 	EVENT_DISTRUST, /* requests may have failed in the kernel, so a table may have written to one leg (hazard K21) */
@@ -59,7 +61,6 @@ enum event_type {
 	/* For external tables only. */
 	EVENT_START, /* once, before any EVENT_KERNEL: what the previous daemon has left. Cluster events may come earlier */
 	EVENT_EXIT, /* the last event. A daemon without tables tells the group, so that nobody waits for its node */
-	EVENT_NODE_LIST, /* corosync's node list, whenever it was read. No leader acts before the first */
 	EVENT_TARGETS,	 /* answers EFFECT_LIST_TARGETS */
 	EVENT_INSPECTED, /* answers EFFECT_INSPECT */
 	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
@@ -177,6 +178,7 @@ struct event {
 			bool tool_runs;		   /* a mirrorlogctl of this node has the mirror's lock */
 			struct device_number disk; /* one closed disk that has such I/O, if that is known */
 		} idle;
+		int store_error; /* 0 or a negative errno */
 		struct control_request command;
 		const struct external_start *start;
 		struct {
@@ -206,6 +208,7 @@ enum effect_type {
 	EFFECT_FIND, /* look at the superblocks of all disks, open those of this mirror (by name, or by uuid when `name` is
 			  empty). Waits until I/O of a former daemon to these disks has ended (hazard R2) */
 	EFFECT_REMEMBER, /* that this mirror is in use here, or no longer is: a daemon that ends leaves it to the next one */
+	EFFECT_STORE, /* a node record, durably. One at a time for a mirror; the answer may never come */
 	EFFECT_CLOSE,  /* a disk. What is in flight there ends, and is answered; the close is not */
 	EFFECT_READ,   /* disks[0], the extents one after the other in their order */
 	EFFECT_WRITE,  /* the same data to each disk that is not 0, side by side; durable when answered */
@@ -306,6 +309,10 @@ struct effect {
 			unsigned leg;	  /* its number */
 			enum heal_method method;
 		} heal;
+		struct {
+struct uuid mirror;
+const uint8_t *sector;
+} store;
 		const struct table_plan *tables;
 		const struct route_plan *route;
 		struct {

@@ -2,7 +2,8 @@
 # Disks with labels: for the daemon and mirrorlogctl.
 disk_scan_deps = [protocol_dep, threads_dep, udev_dep]
 disk_scan_lib = static_library('disk_scan',
-  files('disk/called.c', 'disk/find.c', 'disk/holders.c', 'disk/provisioning.c', 'disk/traits.c', 'disk/udev_state.c',
+  files('disk/called.c', 'disk/find.c', 'disk/holders.c', 'disk/provisioning.c', 
+  'disk/traits.c', 'disk/udev_state.c',
     'system/block_device.c', 'system/dm_status.c', 'system/kernel_defects.c', 'system/multipath_map.c', 'system/sysfs.c',
     'system/tool_lock.c'),
   dependencies: disk_scan_deps)

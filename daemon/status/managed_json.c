@@ -187,6 +187,23 @@ static void add_fencing(struct json_object *object, const struct core_status *st
 	json_object_object_add(object, "other_fencing", others);
 }
 
+static void add_refusals(struct json_object *object, const struct core_status *status)
+{
+	struct json_object *list = array_add(object, "refused");
+
+	for (size_t i = 0; i < status->refusal_count; i++) {
+		const struct status_refusal *refusal = &status->refusals[i];
+		struct json_object *item = json_object_new_object();
+
+		text_add(item, "name", refusal->name);
+		uuid_add(item, "uuid", &refusal->mirror);
+		number_add(item, "at_s", refusal->at_s);
+		text_add(item, "visible_data", refusal->visible_data);
+		text_add(item, "text", refusal->text);
+		json_object_array_add(list, item);
+	}
+}
+
 struct json_object *managed_status_json(const struct core_status *status)
 {
 	struct json_object *object = json_object_new_object(), *mirrors = json_object_new_array();
@@ -203,6 +220,8 @@ struct json_object *managed_status_json(const struct core_status *status)
 	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
 	nodes_add(object, "older_nodes", status->older, status->older_count);
 	add_fencing(object, status);
+add_refusals(object, status);
+flag_add(object, "records_unwritable", status->records_are_unwritable);
 	flag_add(object, "copy_paused", status->copy_paused);
 	number_add(object, "copy_rate_bytes", status->copy_rate_bytes);
 	json_object_object_add(object, "counters", counters_json(status));

@@ -326,6 +326,18 @@ static void read_progress(struct bytes_reader *reader, struct record *record)
 	record->draining.count = bytes_read_u32(reader);
 }
 
+static void write_remembered(struct bytes_writer *writer, const struct record *record)
+{
+	write_bool(writer, record->remembered.is_stored);
+	write_node_record(writer, &record->remembered.record);
+}
+
+static void read_remembered(struct bytes_reader *reader, struct record *record)
+{
+	record->remembered.is_stored = read_bool(reader);
+	read_node_record(reader, &record->remembered.record);
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -344,6 +356,7 @@ static const struct extension_type {
     [RECORD_RESERVATION] = {"RESERVATION", 8, 0, write_reservation, read_reservation},
     [RECORD_DRAINED] = {"DRAINED", 9, 0, write_drained, read_drained},
     [RECORD_PROGRESS] = {"PROGRESS", 11, 0, write_progress, read_progress},
+    [RECORD_REMEMBERED] = {"REMEMBERED", 12, 0, write_remembered, read_remembered},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -18,6 +18,7 @@
 #include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/feature_flags.h"
+#include "protocol/node_record.h"
 
 #define FRAME_VERSION	2
 #define FRAME_BYTES_MAX ((size_t)512 * 1024)
@@ -42,6 +43,7 @@ enum record_type {
 	RECORD_RESERVATION, /* the sender's mirrorlogctl wants to prepare a disk, or may */
 	RECORD_DRAINED,	    /* whether the sender can still write to a disk that is not a member */
 	RECORD_PROGRESS,    /* the sender's kernel completes the queued writes that it waits for */
+	RECORD_REMEMBERED, /* the sender's node record of a mirror, which need not be active */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -184,6 +186,12 @@ struct record_progress {
 	uint32_t count; /* each change is progress; 0: none yet */
 };
 
+/* Replaces the sender's previous record for this mirror. */
+struct record_remembered {
+	bool is_stored; /* durably. Only kept up to date while a disk is leaving */
+	struct node_record record;
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -204,6 +212,7 @@ struct record {
 		struct record_reservation reservation;
 		struct record_drained drained;
 		struct record_progress draining;
+		struct record_remembered remembered;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -30,6 +30,8 @@ foreach name : ['health', 'launcher', 'tables', 'writeback']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state_files.c',
+  dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
 test('listeners', executable('test_port_listeners', 'test_listeners.c', dependencies: [status_dep, port_test_dep]),
   suite: 'unit', protocol: 'exitcode', timeout: 120)
 test('platform', executable('test_port_platform', 'test_platform.c', dependencies: [status_dep, port_test_dep]),

@@ -43,6 +43,7 @@ foreach name : [
     'reconnect',
     'reservations',
     'resync', 'resync_pace',
+    'safe_start',
     'scrub',
     'sector_size',
     'shortcut',

@@ -80,6 +80,7 @@ struct node {
 	uint64_t heal_token;
 	bool has_late_io, tool_runs;
 	enum member_role role;
+	struct record_file record_file;
 };
 
 struct mirror {
@@ -953,6 +954,39 @@ void tool_runs(struct small_cluster *cluster, node_id_t node, bool runs)
 	node_of(cluster, node)->tool_runs = runs;
 }
 
+struct record_file *record_file_of(struct small_cluster *cluster, node_id_t node)
+{
+	return &node_of(cluster, node)->record_file;
+}
+
+static void do_store(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct record_file *file = record_file_of(cluster, node);
+	struct event *event;
+
+	if (file->hangs)
+		return;
+	if (file->error == 0 && uuid_equal(&effect->store.mirror, &cluster->mirrors[0].label.mirror))
+		memcpy(file->sector, effect->store.sector, SECTOR_BYTES);
+	event = event_add(cluster, node, EVENT_STORED, 0);
+	event->token = effect->token;
+	event->store_error = file->error;
+}
+
+static void list_nodes(struct small_cluster *cluster, node_id_t node, unsigned count)
+{
+	struct event *event = event_add(cluster, node, EVENT_NODE_LIST, count * sizeof(node_id_t));
+	node_id_t *nodes = (node_id_t *)(void *)event_bytes(cluster);
+
+	for (event->node_list.nodes = nodes; event->node_list.count < count; event->node_list.count++)
+		nodes[event->node_list.count] = (node_id_t)event->node_list.count + 1;
+}
+
+void last_node_is_unlisted(struct small_cluster *cluster, node_id_t node)
+{
+	list_nodes(cluster, node, cluster->shape.nodes - 1);
+}
+
 static void perform(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
 	switch (effect->type) {
@@ -967,6 +1001,7 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_FENCE_UNWATCH: do_watch(cluster, node, effect); break;
 	case EFFECT_FIND: do_find(cluster, node, effect); break;
 	case EFFECT_REMEMBER: do_remember(cluster, node, effect); break;
+	case EFFECT_STORE: do_store(cluster, node, effect); break;
 	case EFFECT_READ: do_read(cluster, node, effect); break;
 	case EFFECT_WRITE: do_write(cluster, node, effect); break;
 	case EFFECT_FLUSH: do_flush(cluster, node, effect); break;
@@ -1275,6 +1310,9 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 	config.boot = node->boot;
 	config.seed = node->start = ++cluster->starts;
 	node->core = core_new(&config);
+	(void)core_recall_record(node->core, node->record_file.sector);
+	if (!config.alone)
+		list_nodes(cluster, id, cluster->shape.nodes);
 	event = event_add(cluster, id, EVENT_STANDING, mirrors * sizeof(*standing));
 	standing = (struct standing_mirror *)(void *)event_bytes(cluster);
 	event->standing.mirrors = standing;

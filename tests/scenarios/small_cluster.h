@@ -62,6 +62,16 @@ unsigned fencing_rank_of(struct small_cluster *cluster, node_id_t node);
 bool fencing_is_asked(struct small_cluster *cluster, node_id_t node, node_id_t about);
 void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */
 
+/* The node record of the first mirror, and what becomes of stores. */
+struct record_file {
+	uint8_t sector[SECTOR_BYTES];
+	int error;
+	bool hangs;
+};
+struct record_file *record_file_of(struct small_cluster *cluster, node_id_t node);
+void last_node_is_unlisted(struct small_cluster *cluster,
+			   node_id_t node); /* in the corosync.conf of that one */
+
 /* What node_stop_daemon() has left for the next daemon. */
 struct stored_note {
 	uint8_t bytes[256];

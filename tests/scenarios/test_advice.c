@@ -67,7 +67,8 @@ static void a_refusal_names_the_disk_and_the_next_command(void **state)
 	leg_fails(cluster, 1, 1, true);
 	(void)snprintf(
 	    expected, sizeof(expected),
-	    "leg 1 of data is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is lost: "
+	    "leg 1 of data is missing (disk %s). It is unknown whether leg 0 has all writes: there is "
+	    "no current record on nodes 1,2,3. Next, on each node: mirrorlogctl scan. If it is lost: "
 	    "mirrorlogctl activate data --degraded, which discards any writes that only the missing disk has",
 	    id);
 	assert_string_equal(refusal(cluster, 1), expected);

@@ -329,7 +329,8 @@ void admin_event(struct sim *sim, unsigned number)
 		} else if (known->active && healer_is_enabled(sim) && !sim->settling &&
 			   known->upkeep.settings.values[SETTING_SPARE_AFTER] == 0) {
 			enable_healing(sim, number, mirror);
-		} else if (known->active && !sites_configure(sim, number, mirror, known)) {
+		} else if (known->active && !node_records_configure(sim, number, mirror, known) &&
+			   !sites_configure(sim, number, mirror, known)) {
 			mend_leg(sim, number, mirror, known);
 			grow(sim, number, mirror, known);
 			live(sim, number, mirror);

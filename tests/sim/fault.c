@@ -6,11 +6,11 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static const char *const names[FAULT_KINDS] = {"kill",	   "pause", "node",    "partition", "corosync",
-					       "power",	   "disk",  "sector",  "metadata",  "hang",
-					       "slow",	   "clock", "cache",   "ballot",    "table",
-					       "socket",   "life",  "mistake", "rollback",  "clone",
-					       "overwrite"};
+static const char *const names[FAULT_KINDS] = {"kill",	 "pause",    "node",   "partition", "corosync",
+					       "power",	 "disk",     "sector", "metadata",  "hang",
+					       "slow",	 "clock",    "cache",  "ballot",    "table",
+					       "socket", "life",     "record", "mistake",   "rollback",
+					       "clone",	 "overwrite"};
 
 #define PATHS_LOST_NS (240 * SECOND)
 #define HOUR_S	      3600
@@ -562,6 +562,17 @@ static void disk_lose(struct sim *sim, const struct sim_disk *disk, uint32_t nod
 	sim_plan(sim, SIM_DISK_MEND, 0, PATHS_LOST_NS)->a = disk->number;
 }
 
+static void array_dies_with_power(struct sim *sim)
+{
+	const struct sim_disk *disk = truth_disk(sim, 0, truth_random_leg(sim, 0));
+
+	fault_power_cut(sim);
+	if (disk == NULL || fault_must_stay(sim, disk))
+		return;
+	fault_disk(sim, disk->number, UINT32_MAX);
+	sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 30 * SECOND, 70 * SECOND))->a = disk->number;
+}
+
 static void all_but_one_lose(struct sim *sim)
 {
 	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count), kept = truth_random_leg(sim, mirror);
@@ -641,7 +652,9 @@ void fault_end(struct sim *sim)
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++)
 			sim->disks[i].blocks[k / SIM_BLOCKS][k % SIM_BLOCKS].unreadable = false;
 	}
-	if (sim->options.faults >> FAULT_DISK & 1 && sim_chance(sim, 25))
+	if (node_records_wants_outage(sim))
+		array_dies_with_power(sim);
+	else if (sim->options.faults >> FAULT_DISK & 1 && sim_chance(sim, 25))
 		paths_lose(sim);
 	else if (sim->options.legs && is_enabled(sim, FAULT_DISK) && sim_chance(sim, 30))
 		all_but_one_lose(sim);

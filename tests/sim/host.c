@@ -97,13 +97,21 @@ static void trace_by_leg(struct sim *sim, unsigned node, const struct event *eve
 static void trace_input(struct sim *sim, unsigned node, const struct event *event)
 {
 	static const char *const names[] = {
-	    [EVENT_STANDING] = "standing",   [EVENT_KERNEL] = "kernel",
-	    [EVENT_VIEW] = "view",	     [EVENT_DELIVER] = "deliver",
-	    [EVENT_NODE_DEAD] = "node dead", [EVENT_FENCE_HELD] = "fence held",
-	    [EVENT_FOUND] = "found",	     [EVENT_IO] = "I/O done",
-	    [EVENT_TABLES] = "tables",	     [EVENT_HEALTH] = "health",
-	    [EVENT_COMMAND] = "command",     [EVENT_TIMER] = "timer",
-	    [EVENT_HEALED] = "healed",	     [EVENT_IDLE_CHECKED] = "idle checked",
+	    [EVENT_STANDING] = "standing",
+	    [EVENT_KERNEL] = "kernel",
+	    [EVENT_VIEW] = "view",
+	    [EVENT_DELIVER] = "deliver",
+	    [EVENT_NODE_DEAD] = "node dead",
+	    [EVENT_FENCE_HELD] = "fence held",
+	    [EVENT_FOUND] = "found",
+	    [EVENT_IO] = "I/O done",
+	    [EVENT_TABLES] = "tables",
+	    [EVENT_HEALTH] = "health",
+	    [EVENT_COMMAND] = "command",
+	    [EVENT_TIMER] = "timer",
+	    [EVENT_HEALED] = "healed",
+	    [EVENT_IDLE_CHECKED] = "idle checked",
+	    [EVENT_STORED] = "record stored",
 	};
 	const struct ulog_request *ulog = &event->kernel;
 
@@ -158,6 +166,8 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 		node->core_view = input->view;
 	if (input->event.type == EVENT_HEALTH)
 		monitoring_health(sim, node, &input->event);
+	if (input->event.type == EVENT_STORED)
+		node_records_stored(node, &input->event);
 	cache_note_input(sim, planned->node, &input->event);
 	trace_input(sim, planned->node, &input->event);
 	host_step(sim, planned->node, &input->event);
@@ -387,6 +397,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 		break;
 	case EFFECT_FIND: disk_find(sim, node->id, effect); break;
 	case EFFECT_REMEMBER: tables_remember(sim, node->id, effect); break;
+	case EFFECT_STORE: node_records_store(sim, node, effect); break;
 	case EFFECT_CLOSE: disk_close(sim, node->id, effect->disks[0]); break;
 	case EFFECT_READ:
 	case EFFECT_WRITE:
@@ -470,6 +481,7 @@ void host_daemon_start(struct sim *sim, unsigned number)
 	node->kernel_channel_ns = node->cpg_channel_ns = 0;
 	sim_trace(sim, number, "the daemon starts");
 	story(sim, number, "the daemon starts");
+	node_records_load(sim, node);
 	tables_standing(sim, number);
 	if (!node->core)
 		return; /* killed in its first step */
@@ -535,6 +547,7 @@ void host_boot(struct sim *sim, unsigned number)
 	node->pace_ns = sim_between(sim, MS, 60 * MS) *
 			((sim->aim_percent != 0 || sim->options.legs) && sim->options.seed % 3 ? 10 : 1);
 	sim_trace(sim, number, "boots");
+	node_records_boot(sim, node);
 	group_start(sim, number);
 	sim_plan(sim, SIM_DAEMON_START, number, sim_below(sim, 2 * SECOND));
 	sim_plan(sim, SIM_USER, number, sim_below(sim, SECOND));

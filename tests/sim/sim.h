@@ -394,6 +394,10 @@ struct sim_node {
 	uint64_t slow_tool_ns; /* its mirrorlogctl takes this much longer for each step */
 	unsigned script_block; /* of a region, that the I/O of a script goes to */
 	unsigned reads;	       /* of users, that have succeeded */
+	struct sim_record {
+		uint8_t cached[SECTOR_BYTES], durable[SECTOR_BYTES];
+		uint64_t token; /* of the last store */
+	} records[SIM_MIRRORS];
 	uint64_t pace_ns;
 	uint64_t changed_ns; /* request_rate.c */
 	/* daemon */
@@ -487,6 +491,7 @@ enum fault_kind {
 	FAULT_TABLE,	 /* no event: operations of the table helper fail */
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
+	FAULT_RECORD,	 /* no event: see node_records.c */
 	FAULT_MISTAKE,	 /* a node that lives is confirmed dead */
 	/* wrong_disk.c */
 	FAULT_ROLLBACK,
@@ -746,6 +751,15 @@ void healer_start(struct sim *sim, unsigned node, const struct effect *effect);
 void healer_stop(struct sim *sim, unsigned node, uint64_t token);
 void healer_event(struct sim *sim, const struct sim_event *event);
 void healer_tool_ended(struct sim *sim, unsigned node, unsigned mirror, uint64_t serial, int error);
+
+/* node_records.c */
+void node_records_boot(struct sim *sim, struct sim_node *node);
+void node_records_load(struct sim *sim, struct sim_node *node);
+void node_records_store(struct sim *sim, struct sim_node *node, const struct effect *effect);
+void node_records_stored(struct sim_node *node, const struct event *event);
+bool node_records_configure(struct sim *sim, unsigned node, unsigned mirror,
+			    const struct status_mirror *known);
+bool node_records_wants_outage(struct sim *sim); /* as the last fault */
 
 /* sites.c */
 bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const struct status_mirror *known);

@@ -311,11 +311,15 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 {
 	struct superblock written;
 	struct sim_disk *disk;
-	uint32_t lost_disks;
+	uint32_t lost_disks = 0;
 
-	if (!runs_degraded(&sim->nodes[node], mirror, &lost_disks) ||
-	    superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
+	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
 	    written.proposal.state != LEG_OUT || generation_node(written.generation) != node)
+		return;
+	/* A safe start gives up a disk, too, but has no excuse for a lost write. */
+	if (!runs_degraded(&sim->nodes[node], mirror, &lost_disks) &&
+	    (written.upkeep.settings.values[SETTING_START_AFTER] == 0 ||
+	     !generation_round_is_forced(generation_round(written.generation))))
 		return;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		disk = disk_of_leg(sim, mirror, &written, leg);

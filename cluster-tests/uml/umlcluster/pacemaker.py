@@ -46,6 +46,8 @@ ln -sfn . /dev/misc
 install -d /var/lib/pacemaker
 modprobe -d /run/modules -a loop ext4
 mount -n -o loop /run/share/pacemaker.img /var/lib/pacemaker
+install -d /var/lib/pacemaker/mirrorlogd
+ln -sfn pacemaker/mirrorlogd /var/lib/mirrorlogd
 install -d -o hacluster -g haclient /var/lib/pacemaker/{,cib,pengine,blackbox,cores} /var/log/pacemaker
 [ -e /var/lib/pacemaker/cib/cib.xml ] ||
 	install -o hacluster -g haclient -m 600 /run/share/first-cib.xml /var/lib/pacemaker/cib/cib.xml

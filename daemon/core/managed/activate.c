@@ -20,6 +20,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/refusals.h"
 #include "daemon/core/managed/requests.h"
 
 #define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */
@@ -90,19 +91,6 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 
 /* --- finding --- */
 
-/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
-static bool find(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	if (!context->inherited) {
-		if (!may_begin(mirror))
-			return false;
-		(void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE));
-	}
-	return search_start(context, context_is_identified(context) ? "" : context->name);
-}
-
 /*
  * The UUIDs and names of this node's mirrors are unique. A command gives only one of the two, so a clash shows when the disks have
  * been found. Before the mirror has a UUID: returns a refusal if these disks belong to a mirror that this node has already.
@@ -143,6 +131,20 @@ static const char *rival_has_name(const struct mirror *mirror)
 	return NULL;
 }
 
+static bool begin_loading(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	refusals_forget(context->host, &context->id);
+	search_hurry(context);
+	mirror->lifecycle.found_ns = context->host->now_ns;
+	degraded_note_generation(context);
+	heartbeat_remember(context, true);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
+	return lifecycle_move(mirror, PHASE_LOADING);
+}
+
 bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)
 {
 	const struct context *context = &mirror->context;
@@ -156,20 +158,62 @@ bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_
 	refusal = search_choose(context, disks, count);
 	if (screening_is_pending(context))
 		return true;
-	if (is_first && context_is_identified(context))
+	if (!context->inherited && context_is_identified(context))
 		clash = rival_has_name(mirror);
 	if (clash != NULL || refusal != NULL) {
 		refuse(mirror, clash != NULL ? clash : refusal);
 		return true;
 	}
-	mirror->lifecycle.found_ns = context->host->now_ns;
-	degraded_note_generation(context);
 	failed_disk_found(&mirror->failed_disk, context, disks, count);
-	heartbeat_remember(context, true);
-	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
-	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
-	(void)lifecycle_move(mirror, PHASE_LOADING);
+	refusal = search_conclude(context, evidence_judge(context, false));
+	if (refusal == NULL)
+		(void)begin_loading(mirror);
+	else if (context_devices_exist(context))
+		refuse(mirror, refusal);
+	else
+		safe_start_begin(&mirror->safe_start, context);
 	return true;
+}
+
+static bool judge_missing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct safe_start *start = &mirror->safe_start;
+	const char *refusal;
+
+	switch (safe_start_judge(start, context)) {
+	case START_PENDING: return false;
+	case START_DELAYED: (void)lifecycle_wait(mirror, safe_start_wait(start, context)); return true;
+	case START_DECIDED: break;
+	}
+	refusal = context->inherited ? NULL : rival_has_name(mirror);
+	if (refusal == NULL)
+		refusal = search_conclude(context, safe_start_evidence(start));
+	if (refusal == NULL)
+		return begin_loading(mirror);
+	if (!context->inherited)
+		safe_start_note_refusal(start, context, refusal);
+	refuse(mirror, refusal);
+	return true;
+}
+
+/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
+static bool find(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (safe_start_is_judging(&mirror->safe_start))
+		return judge_missing_disk(mirror);
+	if (!context->inherited) {
+		if (!may_begin(mirror))
+			return false;
+		/* Their records may reject a disk. */
+		if (!replica_is_complete(&context->host->replica))
+			return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
+		if (mirror->lifecycle.wait.code != WAIT_START_DELAY)
+			(void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE));
+	}
+	return search_start(context, context_is_identified(context) ? "" : context->name);
 }
 
 /* --- loading --- */
@@ -222,6 +266,9 @@ static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 static void search_again(struct mirror *mirror)
 {
 	admission_reset(&mirror->context);
+/* The proof for a safe start holds only for the disks that were found. */
+if (!degraded_is_commanded(&mirror->context))
+degraded_allow(&mirror->context, false);
 	(void)lifecycle_move(mirror, PHASE_FINDING);
 }
 
@@ -534,6 +581,8 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 		return lifecycle_wait(mirror,
 				      CONDITION(WAIT_ACKNOWLEDGEMENT, .node = late, .leg = proposal->leg,
 						.detail = leg_change_name(proposal->state)));
+if (recording_is_awaited(context))
+return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
 	if (disks_is_rejected(context, leg))
 		return wait_for_rejected_disk(mirror, leg);
 	return lifecycle_wait(mirror, CONDITION(WAIT_FAILING_DISK, .leg = leg,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/evidence.h"
 #include "protocol/disk/proposal_text.h"
 #include "protocol/leg_word.h"
 
@@ -15,6 +16,8 @@
 #define RESTORE_PATHS	  "dmesg, and restore the paths to the disk"
 #define STILL_WRITES                                                                                         \
 	"fencing has not worked: node {node} was reported dead, but has written to the disks since"
+#define UNRECORDED "a leg change ({change}) waits until a node has stored its record of it"
+#define MAKE_WRITABLE "if this lasts, make /var/lib/mirrorlogd writable on any node that uses {mirror}"
 #define POWER_OFF "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
 #define START_OR_FENCE                                                                                       \
 	"if node {node} runs, there: systemctl start mirrorlogd. If it is off and no fence device has "      \
@@ -47,6 +50,7 @@ static const struct {
     [WAIT_DISK_RECHECK] = {MIRROR_JOINING, REASON_JOINING, "checking its disks again", ""},
     [WAIT_SLOT_HEADER] = {MIRROR_JOINING, REASON_JOINING,
 			  "waiting until this node's slot header is written to each disk", ""},
+    [WAIT_RECORD] = {MIRROR_JOINING, REASON_LEG_CHANGE, UNRECORDED, MAKE_WRITABLE},
     [WAIT_DISK_USERS] = {MIRROR_JOINING, REASON_DISK,
 			 "checking whether another node is using the missing disk", ""},
     [WAIT_DISK_REACH] = {MIRROR_JOINING, REASON_DISK,
@@ -72,6 +76,7 @@ static const struct {
 			      "waiting for node {node} to acknowledge a leg change (leg {number} {detail})",
 			      STATUS_THERE},
     [WAIT_MISSING_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk", CHECK_PATHS},
+    [WAIT_START_DELAY] = {MIRROR_FAILED, REASON_DISK, "waiting {count} s for the disk of leg {number}. The mirror then starts without it if nothing is lost. {detail}", CHECK_PATHS},
     [WAIT_NEWER_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk that has newer data", CHECK_PATHS},
     [WAIT_DISK_OF_OTHERS] = {MIRROR_FAILED, REASON_DISK,
 			     "waiting for a disk that other nodes use and this one cannot reach",
@@ -120,6 +125,7 @@ static const struct {
 				STATUS_THERE},
     [CONDITION_LEG_CHANGE] = {MIRROR_GOOD, REASON_LEG_CHANGE,
 			      "a leg change ({change}) waits for all nodes to acknowledge it", ""},
+    [CONDITION_UNRECORDED] = {MIRROR_GOOD, REASON_LEG_CHANGE, UNRECORDED, MAKE_WRITABLE},
     [CONDITION_LATE_VOTER] =
 	{MIRROR_GOOD, REASON_LEG_CHANGE, "a leg change ({change}) waits for node {node} to acknowledge it",
 	 "on node {node}: mirrorlogctl status. If {mirror} is not active there: mirrorlogctl activate "
@@ -323,6 +329,18 @@ enum mirror_state condition_state(enum condition_code code)
 	return CONDITIONS[code].state;
 }
 
+static bool gives_up_disk(enum advice advice)
+{
+	return advice == ADVICE_DEGRADED || advice == ADVICE_DEGRADED_DISCARDS || advice == ADVICE_REVERSE_FAILURE || advice == ADVICE_SCAN_OR_DEGRADED;
+}
+
+static void append_evidence(const struct context *context, char text[STATUS_TEXT_BYTES])
+{
+	size_t used = strlen(text);
+
+	(void)snprintf(text + used, STATUS_TEXT_BYTES - used, ". %s", evidence_text(evidence_judge(context, true)).text);
+}
+
 void condition_describe(const struct context *context, struct condition condition,
 			struct status_trouble *trouble)
 {
@@ -333,6 +351,8 @@ void condition_describe(const struct context *context, struct condition conditio
 	trouble->node = condition.node;
 	expand(context, &condition, CONDITIONS[condition.code].sentence, trouble->text);
 	expand(context, &condition, advice, trouble->help);
+if (gives_up_disk(condition.advice))
+append_evidence(context, trouble->text);
 }
 
 const char *condition_text(const struct context *context, struct condition condition)

@@ -11,6 +11,8 @@
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/liveness.h"
+#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/refusals.h"
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/status.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
@@ -41,9 +43,7 @@ struct core *core_new(const struct core_config *config)
 	own->calm_ns = DEFAULT(config->calm_ns, 10 * CORE_NS_PER_S);
 	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, 30 * CORE_NS_PER_S);
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, 60 * CORE_NS_PER_S);
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		probes_add_modes(&core->host, node,
-				 (struct known_modes){.former = config->remembered_modes[node - 1]});
+	core->host.configured = config->alone ? node_bit(config->node) : ALL_NODES;
 	core->host.random = config->seed;
 	core->wake_ns = NEVER_NS;
 	bytes_writer_init(&core->reporter.frame);
@@ -59,9 +59,22 @@ void core_free(struct core *core)
 		mirror_free(LIST_FIRST(&core->mirrors));
 	reporter_fini(&core->reporter);
 	drains_fini(&core->drains);
+	records_fini(&core->host);
+	refusals_fini(&core->host);
 	replica_fini(&core->host.replica);
 	effects_fini(&core->host.effects);
 	free(core);
+}
+
+void core_recall_modes(struct core *core, node_id_t node, fencing_set_t modes)
+{
+	if (node_bit(node) != 0)
+		probes_add_modes(&core->host, node, (struct known_modes){.former = modes});
+}
+
+bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES])
+{
+	return records_load(&core->host, sector);
 }
 
 bool core_serves(struct core *core, const char *uuid)
@@ -263,7 +276,22 @@ static void on_idle_checked(struct core *core, const struct event *event)
 	advance(core, mirror);
 }
 
+static void on_stored(struct core *core, const struct event *event)
+{
+	struct mirror *mirror = mirror_by_id(&core->mirrors, records_stored(&core->host, event));
+
+	if (mirror != NULL)
+		advance(core, mirror);
+}
+
 /* --- the group --- */
+
+static void on_node_list(struct core *core, const struct event *event)
+{
+	core->host.configured = event->node_list.count == 0 ? ALL_NODES : 0;
+	for (size_t i = 0; i < event->node_list.count; i++)
+		core->host.configured |= node_bit(event->node_list.nodes[i]);
+}
 
 static void on_view(struct core *core, const struct event *event)
 {
@@ -298,6 +326,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_RESERVATION: return &record->reservation.mirror;
 	case RECORD_DRAINED: return &record->drained.mirror;
 	case RECORD_PROGRESS: return &record->draining.mirror;
+	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
 	case RECORD_MARKS:
 	case RECORD_RESYNC: return &record->regions.mirror;
 	default: return NULL;
@@ -369,6 +398,8 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_HEALTH: on_health(core, event); return false;
 	case EVENT_HEALED: on_healed(core, event); return false;
 	case EVENT_IDLE_CHECKED: on_idle_checked(core, event); return false;
+	case EVENT_STORED: on_stored(core, event); return false;
+	case EVENT_NODE_LIST: on_node_list(core, event); return false;
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
 	case EVENT_DISTRUST: on_distrust(core, event->distrust); break;
@@ -395,6 +426,7 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 	core->host.wall_s = event->wall_s;
 	if (!handle(core, event)) {
 		uint64_t drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
+		uint64_t store_ns = records_advance(&core->host);
 
 		fence_hold(core);
 		cancel_needless_fencing(core);
@@ -402,6 +434,8 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 						   &core->drains);
 		if (drain_ns < core->report_ns)
 			core->report_ns = drain_ns;
+		if (store_ns < core->report_ns)
+			core->report_ns = store_ns;
 	}
 	ret_effects->items = core->host.effects.items;
 	ret_effects->count = core->host.effects.count;

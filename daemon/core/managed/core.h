@@ -16,7 +16,6 @@ struct core_config {
 	uint64_t seed;	  /* differs after each start of a daemon: lives of mirrors are drawn from it */
 	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
 	enum fencing fencing;
-	fencing_set_t remembered_modes[SLOTS_MAX]; /* of other nodes by ID - 1, from earlier daemons */
 	bool no_shortcut;			   /* all writes pass through the daemon */
 
 	uint32_t linger_regions;  /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
@@ -45,6 +44,10 @@ struct core;
 /* Returns NULL when memory is short. The caller owns the core and frees it with core_free(). */
 struct core *core_new(const struct core_config *config);
 void core_free(struct core *core);
+
+/* Before the first event: what earlier daemons have kept. The second returns false for a damaged or foreign record. */
+void core_recall_modes(struct core *core, node_id_t node, fencing_set_t modes);
+bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES]);
 
 /* Never fails, never blocks. What `event` points to is borrowed for the call. */
 void core_step(struct core *core, const struct event *event, struct effects *ret_effects);

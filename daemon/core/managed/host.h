@@ -42,6 +42,14 @@ struct known_modes {
 	fencing_set_t former; /* from heartbeats of any age; they count if nothing else is known */
 };
 
+/* The state of records.h. */
+struct records {
+	LIST_HEAD(, own_record) list;
+	unsigned unsent;
+	uint64_t last_token;
+	uint64_t due_ns; /* no store begins earlier */
+};
+
 struct host {
 	struct core_config config;
 	uint64_t now_ns, wall_s; /* of the event that is handled */
@@ -53,6 +61,7 @@ struct host {
 
 	struct replica replica;
 	bool quorate;
+	node_set_t configured;	       /* corosync's node list; all while that is not known */
 	struct record_copying copying; /* limits that count: the newest that anybody has reported */
 
 	bool fence_held;	   /* others can learn of this node's death (hazard A9) */
@@ -62,6 +71,9 @@ struct host {
 	unsigned watch_count;
 	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
 	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */
+
+	struct records records;
+	LIST_HEAD(, refusal) refusals; /* Owner: refusals.c */
 
 	uint64_t requests, frames_sent, frames_delivered, slot_writes, header_reads;
 };

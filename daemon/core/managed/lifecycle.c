@@ -69,6 +69,7 @@ void lifecycle_begin_removal(struct mirror *mirror)
 void lifecycle_end(struct mirror *mirror)
 {
 	visibility_end(&mirror->visibility);
+	recording_end(&mirror->context);
 	heartbeat_remember(&mirror->context, false);
 	(void)lifecycle_move(mirror, PHASE_ENDED);
 }

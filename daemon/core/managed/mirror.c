@@ -50,6 +50,7 @@ static void create_metadata(struct mirror *mirror)
 	context->unreadable = &mirror->unreadable;
 	context->reader = &mirror->reader;
 	superblock_init(&mirror->reader, context);
+	context->recording = &mirror->recording;
 	context->search = &mirror->search;
 	mirror->search = (struct search){.context = context};
 }
@@ -296,6 +297,7 @@ static bool step_lifecycle(struct mirror *mirror)
 	liveness_advance(context);
 	departure_advance(context);
 	degraded_advance(context);
+	safe_start_note_loss(&mirror->safe_start, context);
 	if (wants_to_serve && disks_any_has_rejection(context))
 		devices_stop_inherited(&mirror->devices);
 	if (phase_has(context, TRAIT_ACTIVATING))
@@ -325,6 +327,7 @@ static bool step_legs(struct mirror *mirror)
 
 	if (!context_is_in_use(context))
 		return false;
+	recording_advance(context);
 	follow_poll(&mirror->follow);
 	superblock_advance(context);
 	context_wake(context, ballot_blocked_until_ns(&mirror->ballot));

@@ -10,6 +10,8 @@
 
 #include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/recording.h"
+#include "daemon/core/managed/discovery/safe_start.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/discovery/unreadable.h"
@@ -92,6 +94,7 @@ struct mirror {
 	struct unreadable unreadable;
 	struct superblock_reader reader;
 	struct search search;
+	struct recording recording;
 
 	struct active active;
 	struct yield yield;
@@ -129,6 +132,7 @@ struct mirror {
 
 	struct upkeep_parts upkeep;
 
+	struct safe_start safe_start;
 	struct requests requests;
 	struct lifecycle lifecycle;
 };

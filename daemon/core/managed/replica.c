@@ -60,7 +60,12 @@ static void node_forget(struct replica *replica, node_id_t id)
 		LIST_REMOVE(dead, entry);
 		free(dead);
 	}
-	node->dead_count = 0;
+	for (struct remembered *one = LIST_FIRST(&node->remembered), *next; one != NULL; one = next) {
+		next = LIST_NEXT(one, entry);
+		free(one);
+	}
+	LIST_INIT(&node->remembered);
+	node->dead_count = node->remembered_count = 0;
 	memset(&node->copying, 0, sizeof(node->copying));
 	node->standing = (struct record_standing){0};
 	node->machine = node->boot = 0;
@@ -264,6 +269,31 @@ static void apply_drained(struct replica *replica, node_id_t sender, const struc
 		holder->drained[sender - 1] = report->state;
 }
 
+static struct record_remembered *find_remembered(const struct node_report *node, const struct uuid *mirror)
+{
+	struct remembered *one;
+
+	LIST_FOREACH (one, &node->remembered, entry)
+		if (uuid_equal(&one->report.record.mirror, mirror))
+			return &one->report;
+	return NULL;
+}
+
+static void apply_remembered(struct node_report *node, const struct record_remembered *report)
+{
+	struct record_remembered *known = find_remembered(node, &report->record.mirror);
+
+	if (known != NULL) {
+		*known = *report;
+	} else if (node->remembered_count < REPORTED_MIRRORS_MAX) {
+		struct remembered *one = memory_new(sizeof(*one));
+
+		one->report = *report;
+		LIST_INSERT_HEAD(&node->remembered, one, entry);
+		node->remembered_count++;
+	}
+}
+
 static bool node_says_dead(const struct node_report *report, node_id_t node, uint64_t boot)
 {
 	const struct dead_boot *dead;
@@ -332,6 +362,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_RESERVATION: apply_reservation(replica, sender, &record->reservation); break;
 	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
 	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
+	case RECORD_REMEMBERED: apply_remembered(node, &record->remembered); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}
@@ -403,10 +434,22 @@ node_id_t replica_using_node(const struct replica *replica, const struct uuid *m
 	return all == NULL ? NODE_NONE : node_set_first(replica_announced(all));
 }
 
+node_id_t replica_running_node(const struct replica *replica, const struct uuid *mirror, node_set_t nodes)
+{
+	const struct mirror_reports *all = mirror_find(replica, mirror);
+
+	return all == NULL ? NODE_NONE : node_set_first(replica_running(all) & nodes);
+}
+
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot)
 {
 	NODE_FOREACH (member, replica->members)
 		if (node_says_dead(&replica->nodes[member - 1], node, boot))
 			return true;
 	return false;
+}
+
+const struct record_remembered *replica_remembered(const struct replica *replica, node_id_t node, const struct uuid *mirror)
+{
+	return find_remembered(&replica->nodes[node - 1], mirror);
 }

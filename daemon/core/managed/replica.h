@@ -58,6 +58,11 @@ struct dead_boot {
 	uint64_t boot;
 };
 
+struct remembered {
+	LIST_ENTRY(remembered) entry;
+	struct record_remembered report;
+};
+
 struct node_report {
 	bool complete;		  /* has reported everything in this view */
 	uint64_t machine, boot;	  /* 0: not reported yet */
@@ -65,7 +70,8 @@ struct node_report {
 	bool unsupported;	  /* has sent a required record of an unknown type: never complete */
 	LIST_HEAD(, report) mirrors;
 	LIST_HEAD(, dead_boot) dead;
-	unsigned mirror_count, dead_count, heartbeat_count;
+	LIST_HEAD(, remembered) remembered;
+	unsigned mirror_count, dead_count, remembered_count, heartbeat_count;
 	struct record_copying copying;
 	struct record_standing standing;
 };
@@ -132,6 +138,12 @@ node_id_t replica_reserving_node(const struct replica *replica, const struct uui
 
 /* A member that uses that mirror, or has begun to join it; NODE_NONE if there is none. */
 node_id_t replica_using_node(const struct replica *replica, const struct uuid *mirror);
+
+/* One of these nodes that uses it and has not stopped; NODE_NONE if there is none. */
+node_id_t replica_running_node(const struct replica *replica, const struct uuid *mirror, node_set_t nodes);
+
+/* That member's node record of the mirror; NULL if it has sent none. */
+const struct record_remembered *replica_remembered(const struct replica *replica, node_id_t node, const struct uuid *mirror);
 
 /* True when a member says that this boot is dead. */
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot);

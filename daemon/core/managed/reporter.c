@@ -8,6 +8,7 @@
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
+#include "daemon/core/managed/records.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
@@ -461,6 +462,15 @@ static void put_all(struct frame *frame, const struct node_report *own, struct m
 		record.features.compatible |= (uint64_t)fencing_bit(frame->host->config.fencing)
 					      << FEATURE_FENCING_SHIFT;
 		put_urgent(frame, &record);
+		records_send_again(frame->host);
+	}
+	/* They precede GONE and COMPLETE, after which other nodes rely on them. */
+	while (!records_are_sent(frame->host)) {
+		if (frame->full)
+			return;
+		record = (struct record){.type = RECORD_REMEMBERED,
+					 .remembered = records_take_unsent(frame->host)};
+		put_urgent(frame, &record);
 	}
 	put_dead(frame, own);
 	if (own->copying.stamp != frame->host->copying.stamp) {
@@ -523,7 +533,7 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 
 	if (reporter->under_way || !replica_is_member(&host->replica, host->config.node))
 		return NEVER_NS;
-	if (host->now_ns < reporter->due_ns && drains_are_reported(host, drains))
+	if (host->now_ns < reporter->due_ns && records_are_sent(host) && drains_are_reported(host, drains))
 		return reporter->due_ns;
 	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);

@@ -88,7 +88,7 @@ static void answer_activation(struct mirror *mirror)
 	const struct device_damage *damage = devices_damage(devices);
 
 	if (damage == NULL && devices_are_current(devices))
-		lifecycle_answer(mirror, 0, "");
+		lifecycle_answer(mirror, 0, safe_start_take_loss(&mirror->safe_start, &mirror->context));
 	else if (damage != NULL && devices_error(devices) != 0)
 		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
 	else if (damage != NULL && devices_are_current(devices))

@@ -10,6 +10,8 @@
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/refusals.h"
 #include "daemon/core/managed/upkeep/claim.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
@@ -289,6 +291,8 @@ struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 	status->frames_delivered = core->host.frames_delivered;
 	status->slot_writes = core->host.slot_writes;
 	status->header_reads = core->host.header_reads;
+	status->records_are_unwritable = records_any_is_unwritable(&core->host, now_ns);
+	refusals_describe(&core->host, status);
 	fill_nodes(core, status);
 	diagnose_node(&core->host, status);
 	MIRROR_FOREACH (mirror, &core->mirrors)
@@ -300,6 +304,7 @@ void core_status_free(struct core_status *status)
 {
 	if (status == NULL)
 		return;
+	free(status->refusals);
 	free(status->mirrors);
 	free(status);
 }

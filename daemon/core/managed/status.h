@@ -140,6 +140,15 @@ struct status_mirror {
 	unsigned active_count;
 };
 
+/* An activation that was refused for lack of a disk. */
+struct status_refusal {
+	char name[MIRROR_NAME_BYTES];
+	struct uuid mirror;
+	uint64_t at_s;
+	const char *visible_data; /* "current", "outdated" or "unknown". These words never change */
+	char text[STATUS_TEXT_BYTES];
+};
+
 struct core_status {
 	node_id_t node;
 	bool starting; /* the daemon serves no mirror yet, and takes no commands */
@@ -154,12 +163,15 @@ struct core_status {
 	unsigned older_count;
 	enum fencing fencing;
 	fencing_set_t other_fencing[SLOTS_MAX]; /* by node ID - 1; empty unless it is known to differ */
+	bool records_are_unwritable;
 	bool copy_paused;
 	uint64_t copy_rate_bytes; /* 0: no limit */
 	/* Since start, by this daemon. */
 	uint64_t requests, frames_sent, frames_delivered, slot_writes, header_reads;
 	struct status_mirror *mirrors;
 	size_t mirror_count;
+	struct status_refusal *refusals;
+	size_t refusal_count;
 };
 
 /* How it is now. Returns a new copy, NULL when memory is short. The caller frees it with core_status_free(). */

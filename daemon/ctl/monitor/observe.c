@@ -62,6 +62,8 @@ static enum exit_status status_with(const struct arguments *arguments,
 	else
 		answer.status = complain("%s is neither an active mirror nor an external table on this node",
 					 name);
+	if (answer.status == STATUS_FAILED)
+		status_refusals_print(stderr, answer.object, name, time(NULL));
 	json_object_put(answer.object);
 	return answer.status;
 }

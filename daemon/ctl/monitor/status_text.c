@@ -125,6 +125,22 @@ static void fencing_print(FILE *out, struct json_object *status)
 	}
 }
 
+void status_refusals_print(FILE *out, struct json_object *status, const char *name, time_t now)
+{
+	struct json_object *refused = member(status, "refused");
+	char text[2 * CELL_BYTES], age[DURATION_TEXT_BYTES];
+
+	for (size_t i = 0; i < array_count(refused); i++) {
+		struct json_object *refusal = json_object_array_get_idx(refused, i);
+		uint64_t at_s = member_number(refusal, "at_s");
+
+		if (name != NULL && strcmp(name, member_text(refusal, "name")) != 0)
+			continue;
+		(void)snprintf(text, sizeof(text), "activation of %s was refused %s ago: %s", member_text(refusal, "name"), duration_text((uint64_t)now > at_s ? (uint64_t)now - at_s : 0, age), member_text(refusal, "text"));
+		fold_print(out, fold_width(out), 0, text);
+	}
+}
+
 static void node_print(FILE *out, struct json_object *status, time_t now)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES];
@@ -144,6 +160,11 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 	next_print(out, member_text(status, "help"));
 	node_id_print(out, status);
 	fencing_print(out, status);
+	if (member_flag(status, "records_unwritable")) {
+		fprintf(out, "this node cannot store its records, which a start without a disk needs\n");
+		next_print(out, "make /var/lib/mirrorlogd writable");
+	}
+	status_refusals_print(out, status, NULL, now);
 	if (member_flag(status, "copy_paused")) {
 		fprintf(out, "resync is paused on all nodes\n");
 		next_print(out, "mirrorlogctl copy resume");

@@ -19,4 +19,7 @@ void status_terse_print(FILE *out, struct json_object *status, time_t now);
 /* The commands that end the differences which a verify has found. */
 const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVICE_BYTES]);
 
+/* The activations that were refused for lack of a disk; with `name`, only that one. */
+void status_refusals_print(FILE *out, struct json_object *status, const char *name, time_t now);
+
 #endif

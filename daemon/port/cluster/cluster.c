@@ -300,7 +300,7 @@ static void post_single_node(void *data)
 }
 
 #ifdef HAVE_COROSYNC
-/* The group of managed mirrors needs the list for its probes and its fence program. */
+/* The group of managed mirrors needs the list for its probes, its fence program and a safe start. */
 static void on_node_list(void *data, const struct listed_nodes *nodes)
 {
 	const struct cluster *cluster = data;
@@ -310,6 +310,7 @@ static void on_node_list(void *data, const struct listed_nodes *nodes)
 	if (cluster->managed->fencer != NULL)
 		fencer_set_nodes(cluster->managed->fencer, nodes);
 	on_ring(cluster->managed);
+	post_node_list(cluster->managed, nodes->ids, nodes->count);
 	post_node_list(cluster, nodes->ids, nodes->count);
 }
 

@@ -11,8 +11,6 @@
 
 #include "daemon/port/system/log.h"
 
-#define NODE_FILE "fencing.%u"
-
 static const char *const PIN_FILES[FENCE_LOCKS] =
     {[FENCE_LOCK_MANAGED] = "fencing.managed", [FENCE_LOCK_EXTERNAL] = "fencing.external"};
 
@@ -76,7 +74,7 @@ void fencing_remember_node(const char *run_dir, node_id_t node, fencing_set_t mo
 {
 	char name[32];
 
-	(void)snprintf(name, sizeof(name), NODE_FILE, node);
+	(void)snprintf(name, sizeof(name), FENCING_NODE_FILE, node);
 	store(run_dir, name, modes);
 }
 
@@ -90,9 +88,18 @@ size_t fencing_recall_nodes(const char *run_dir, struct node_fencing ret_nodes[E
 	if (directory == NULL)
 		return 0;
 	while (count < EXTERNAL_NODES_MAX && (entry = readdir(directory)) != NULL)
-		if (sscanf(entry->d_name, NODE_FILE, &node) == 1 && node != NODE_NONE)
+		if (sscanf(entry->d_name, FENCING_NODE_FILE, &node) == 1 && node != NODE_NONE)
 			ret_nodes[count++] = (struct node_fencing){.node = node,
 								   .modes = load(run_dir, entry->d_name)};
 	(void)closedir(directory);
 	return count;
+}
+
+void fencing_restore_node(const char *run_dir, struct node_fencing stored)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), FENCING_NODE_FILE, stored.node);
+	if (load(run_dir, name) == 0)
+		store(run_dir, name, stored.modes);
 }

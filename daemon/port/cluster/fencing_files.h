@@ -6,6 +6,8 @@
 #include "daemon/core/external/external.h"
 #include "daemon/port/cluster/cluster.h"
 
+#define FENCING_NODE_FILE "fencing.%u"
+
 /* Others judge this node by its mode while it holds that lock, so the next daemon must keep the mode. */
 void fencing_pin(const char *run_dir, enum fence_lock lock, enum fencing mode);
 void fencing_unpin(const char *run_dir, enum fence_lock lock);
@@ -16,5 +18,8 @@ bool fencing_is_pinned(const char *run_dir, enum fence_lock lock, enum fencing *
 /* The modes of other nodes, which the log device of an external table cannot record. The second returns their number. */
 void fencing_remember_node(const char *run_dir, node_id_t node, fencing_set_t modes);
 size_t fencing_recall_nodes(const char *run_dir, struct node_fencing ret_nodes[EXTERNAL_NODES_MAX]);
+
+/* Adds a mode of an earlier boot, unless a later one is known. */
+void fencing_restore_node(const char *run_dir, struct node_fencing stored);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/diagnosis/explain_nodes.h"
 
+#include "daemon/core/managed/discovery/recording.h"
 #include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -77,6 +78,8 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
 	late = rules_late_node(context);
+if (late == NODE_NONE && recording_is_awaited(context))
+return explain(mirror, status, CONDITION(CONDITION_UNRECORDED));
 	return explain(mirror, status,
 		       CONDITION(late == NODE_NONE ? CONDITION_LEG_CHANGE : CONDITION_LATE_VOTER,
 				 .node = late));

@@ -24,6 +24,17 @@ void degraded_allow(const struct context *context, bool allowed)
 	degraded_note_generation(context);
 }
 
+void degraded_allow_proven(const struct context *context)
+{
+	degraded_allow(context, true);
+	context->degraded->proven = evidence_legs(context);
+}
+
+bool degraded_is_commanded(const struct context *context)
+{
+	return degraded_is_allowed(context) && context->degraded->proven == 0;
+}
+
 void degraded_note_generation(const struct context *context)
 {
 	uint64_t own = context->superblock.generation;
@@ -187,12 +198,21 @@ static void watch_absent_nodes(const struct context *context)
 		degraded->state = DEGRADED_WATCHING;
 }
 
+static void watch_proof(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+
+	if (degraded->proven != 0 && degraded_forces(context) && ((evidence_legs(context) & ~degraded->proven) != 0 || evidence_against(context).kind != EVIDENCE_CURRENT))
+		degraded->state = DEGRADED_LAPSED;
+}
+
 void degraded_advance(const struct context *context)
 {
 	struct host *host = context->host;
 
 	if (context_is_active(context) && degraded_is_allowed(context) && disks_all_work(context))
 		degraded_allow(context, false);
+	watch_proof(context);
 	if (!gives_up_disk(context))
 		return;
 	watch_quorum(context);
@@ -275,7 +295,7 @@ bool degraded_may_lead(const struct context *context)
 	const struct report *own;
 
 	if (!gives_up_disk(context))
-		return true;
+		return !degraded_forces(context) || !degraded_has_lapsed(context);
 	own = context_report(context, context->node);
 	return !degraded_has_lapsed(context) && own != NULL && own->record.request.wanted &&
 	       all_are_accounted_for(context) && rivals(context) == 0;

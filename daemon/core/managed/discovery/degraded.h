@@ -10,6 +10,7 @@
 #define DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
 
 #include "daemon/core/managed/condition.h"
+#include "daemon/core/managed/metadata/evidence.h"
 
 enum degraded_state {
 	DEGRADED_OFF,
@@ -20,6 +21,7 @@ enum degraded_state {
 
 struct degraded {
 	enum degraded_state state;
+	leg_set_t proven; /* by the node records, for a safe start; empty for a command */
 	uint64_t generation;	 /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;	 /* unless quorum returns before; 0 while there is quorum */
 	uint64_t headers_ticket; /* of the first read since the command */
@@ -35,6 +37,10 @@ struct degraded {
 /* Whether the administrator lets this activation continue with one leg. */
 void degraded_allow(const struct context *context, bool allowed);
 bool degraded_is_allowed(const struct context *context);
+
+/* The same for a safe start. It lapses if a record speaks against the legs that work now, or another leg would be used. */
+void degraded_allow_proven(const struct context *context);
+bool degraded_is_commanded(const struct context *context);
 
 /* This node may give up the disks that do not work, without knowing what they record. */
 bool degraded_forces(const struct context *context);

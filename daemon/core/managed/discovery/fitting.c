@@ -130,7 +130,7 @@ const char *fitting_refusal(const struct context *context)
 				   next_step(context, context->superblock.source));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (is_refused(context, leg) && ((disks_working(context) & leg_set_except(leg)) == 0 ||
-						 selection_check_missing(context, leg, false) != NULL))
+						 !selection_can_do_without(context, leg, false)))
 			return effect_text(effects, "%s. %s", describe(context, leg),
 					   next_step(context, leg));
 	return NULL;

@@ -9,6 +9,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/rejections.h"
 
 static const struct uuid *disk_id(const struct screened_disk *disk)
 {
@@ -173,10 +174,8 @@ static bool was_suspected(const struct screening *screening, const struct suspec
 }
 
 /* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
-static void screening_suspect(const struct screened_disk *disks, unsigned count,
-			      struct disk_fault ret_faults[FOUND_MAX])
+static void screening_suspect(const struct screened_disk *disks, unsigned count, struct heartbeats *heartbeats, struct disk_fault ret_faults[FOUND_MAX])
 {
-	struct heartbeats *heartbeats = memory_new((count + 1) * sizeof(*heartbeats));
 	const struct superblock *newest = NULL;
 
 	for (unsigned i = 0; i < count; i++) {
@@ -190,29 +189,42 @@ static void screening_suspect(const struct screened_disk *disks, unsigned count,
 			if (is_witness(&disks[j], newest))
 				ret_faults[i] = heartbeats_judge(&heartbeats[i], &heartbeats[j]);
 	}
-	free(heartbeats);
+}
+
+/* A node that uses a disk has better evidence than the record of another, which may have seen a copy. */
+static enum disk_fault_kind recorded_fault(const struct context *context, const struct screened_disk *disk, const struct heartbeats *heartbeats)
+{
+	bool is_used = disk->disk->in_mirror || replica_running_node(&context->host->replica, &heartbeats->mirror, ~node_bit(context->node)) != NODE_NONE;
+
+	return rejections_find(context, heartbeats, is_used ? node_bit(context->node) : ALL_NODES);
 }
 
 bool screening_judge(const struct context *context, struct screened_disk *disks, unsigned count)
 {
 	struct screening *screening = context->screening, next = {.copies = screening->copies};
+	struct heartbeats *heartbeats = memory_new((count + 1) * sizeof(*heartbeats));
 	struct disk_fault faults[FOUND_MAX];
 
-	screening_suspect(disks, count, faults);
+	screening_suspect(disks, count, heartbeats, faults);
 	for (unsigned i = 0; i < count; i++) {
 		struct suspect_disk suspect = {.major = disks[i].disk->major,
 					       .minor = disks[i].disk->minor,
 					       .fault = faults[i]};
 
+if (disks[i].fault == DISK_INTACT)
+disks[i].fault = recorded_fault(context, &disks[i], &heartbeats[i]);
 		if (suspect.fault.kind == DISK_INTACT)
 			continue;
 		next.suspects[next.suspect_count++] = suspect;
-		if (was_suspected(screening, &suspect))
+		if (was_suspected(screening, &suspect)) {
 			disks[i].fault = suspect.fault.kind;
-		/* One repetition is enough: a disk that still changes is in use, and admission checks it again. */
-		else if (!screening->pending)
+			rejections_note(context, &heartbeats[i], suspect.fault.kind, suspect.fault.node);
+		} else if (!screening->pending) {
+			/* One repetition is enough: a disk that still changes is in use, and admission checks it again. */
 			next.pending = true;
+		}
 	}
+	free(heartbeats);
 	*screening = next;
 	return !screening->pending;
 }

@@ -167,6 +167,12 @@ void search_hurry(const struct context *context)
 	context->search->next_ns = context->search->pause_ns = 0;
 }
 
+void search_not_after(const struct context *context, uint64_t at_ns)
+{
+	if (at_ns < context->search->next_ns)
+		context->search->next_ns = at_ns;
+}
+
 void search_rescan(const struct context *context)
 {
 	context->search->rescan = true;
@@ -190,7 +196,6 @@ static const char *open_legs(const struct context *context, const struct screene
 {
 	const struct screened_disk *chosen[LEGS] = {NULL};
 	leg_set_t found = 0;
-	const char *refusal;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		disks_forget_misfit(context, leg);
@@ -201,7 +206,15 @@ static const char *open_legs(const struct context *context, const struct screene
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (chosen[leg] != NULL)
 			open_leg(context, chosen[leg], fitting_check_chosen(context, chosen, leg), true);
-	refusal = fitting_refusal(context);
+	context->search->found = found;
+	return fitting_refusal(context);
+}
+
+const char *search_conclude(const struct context *context, struct evidence evidence)
+{
+	leg_set_t found = context->search->found;
+	const char *refusal = NULL;
+
 	for (unsigned leg = 0; leg < LEGS && refusal == NULL; leg++) {
 		if (context->superblock.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
 		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
@@ -210,8 +223,17 @@ static const char *open_legs(const struct context *context, const struct screene
 		    disks_present(context) == 0)
 			refusal = screening_refusal(context, context->superblock.source, false);
 		else
-			refusal = selection_check_missing(context, leg, chosen[leg] != NULL);
+			refusal = selection_check_missing(context, leg, leg_set_has(found, leg), evidence);
 	}
+	if (refusal == NULL && heartbeat_knows_later_epoch(context) && !degraded_is_allowed(context))
+		return effect_text(
+		    &context->host->effects,
+		    "only former disks of %s were found. Next: mirrorlogctl scan. If its present disks are "
+		    "lost: mirrorlogctl activate %s --degraded, which returns to the older data",
+		    context->name, context->name);
+	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
+	if (refusal == NULL && !context->inherited)
+		(void)snprintf(context->search->context->name, sizeof(context->name), "%s", context->superblock.name);
 	return refusal;
 }
 
@@ -219,7 +241,6 @@ static const char *choose(struct context *context, const struct found_disk *foun
 {
 	struct screened_disk disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
-	bool is_first = !context_is_identified(context);
 	const struct superblock *superblock;
 	const char *refusal;
 
@@ -238,17 +259,7 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	change_note_proposal(context);
 	(void)snprintf(context->superblock.name, sizeof(context->superblock.name), "%s",
 		       naming_choose(context, superblock, disks, count));
-	refusal = open_legs(context, disks, count);
-	if (refusal == NULL && heartbeat_knows_later_epoch(context) && !degraded_is_allowed(context))
-		return effect_text(
-		    &context->host->effects,
-		    "only former disks of %s were found. Next: mirrorlogctl scan. If its present disks are "
-		    "lost: mirrorlogctl activate %s --degraded, which returns to the older data",
-		    context->name, context->name);
-	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
-	if (refusal == NULL && is_first)
-		(void)snprintf(context->name, sizeof(context->name), "%s", context->superblock.name);
-	return refusal;
+	return open_legs(context, disks, count);
 }
 
 const char *search_choose(const struct context *context, const struct found_disk *found, size_t count)
@@ -258,7 +269,7 @@ const char *search_choose(const struct context *context, const struct found_disk
 	search_close_all(context); /* an earlier search may have gone by an outdated superblock */
 	refusal = choose(context->search->context, found, count);
 	back_off(context->search);
-	if (refusal == NULL || screening_is_pending(context))
+	if (screening_is_pending(context))
 		search_hurry(context);
 	close_unused(context, found, count);
 	return refusal;

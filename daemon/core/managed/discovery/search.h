@@ -4,11 +4,13 @@
 #define DAEMON_CORE_MANAGED_METADATA_SEARCH_H
 
 #include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/evidence.h"
 
 struct search {
 	struct context *context;
 	bool running, rescan;
 	bool was_confirmed; /* selection_is_confirmed(), before the disks were chosen */
+	leg_set_t found; /* the members for which search_choose() had a disk, perhaps a rejected one */
 	uint64_t next_ns, pause_ns;
 };
 
@@ -20,6 +22,7 @@ void search_discard(const struct context *context);
 
 /* Something has changed, so the next search is due now. */
 void search_hurry(const struct context *context);
+void search_not_after(const struct context *context, uint64_t at_ns);
 
 /* Search once more, to read the sizes of the disks. */
 void search_rescan(const struct context *context);
@@ -30,6 +33,9 @@ bool search_rescan_is_pending(const struct context *context);
  * long as the effects of this step.
  */
 const char *search_choose(const struct context *context, const struct found_disk *found, size_t count);
+
+/* After that has succeeded: NULL, or why the open disks do not suffice. */
+const char *search_conclude(const struct context *context, struct evidence evidence);
 
 /* For a mirror in use: search for disks that are missing, have failed, or may have grown. */
 bool search_advance(const struct context *context);

@@ -36,21 +36,12 @@ static const char *find_duplicate(const struct context *context, const struct sc
 	return NULL;
 }
 
-/* A member that uses the mirror, which this node may know only by name so far; NODE_NONE if there is none. */
-static node_id_t other_user(const struct context *context, const struct uuid *mirror)
-{
-	struct mirror_reports *reports = replica_mirror(&context->host->replica, mirror);
-	node_id_t user = node_set_first(replica_running(reports) & nodes_others(context));
-
-	replica_mirror_end(reports);
-	return user;
-}
-
 /* `keep` is refused while any node has the mirror. */
 static const char *split_brain_advice(const struct context *context, const struct superblock *superblock)
 {
 	struct effect_list *effects = &context->host->effects;
-	node_id_t user = other_user(context, &superblock->mirror);
+	node_id_t user = replica_running_node(&context->host->replica, &superblock->mirror,
+					      nodes_others(context));
 
 	if (user != NODE_NONE)
 		return effect_text(
@@ -169,7 +160,19 @@ static bool devices_confirm_a_leg(const struct context *context, leg_set_t legs)
 	return false;
 }
 
-const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
+bool selection_can_do_without(const struct context *context, unsigned leg, bool rejected)
+{
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
+	bool other_suffices = (others & disks_present(context)) != 0;
+
+	return other_suffices &&
+	       (degraded_is_allowed(context) || (context->inherited && selection_is_confirmed(context)) ||
+		(!rejected && devices_confirm_a_leg(context, others)));
+}
+
+const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected,
+				    struct evidence evidence)
 {
 	const struct superblock *superblock = &context->superblock;
 	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
@@ -178,9 +181,7 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	unsigned number = context_number(context, leg);
 	char id[UUID_TEXT_BYTES];
 
-	if (other_suffices &&
-	    (degraded_is_allowed(context) || (context->inherited && selection_is_confirmed(context)) ||
-	     (!rejected && devices_confirm_a_leg(context, others))))
+	if (selection_can_do_without(context, leg, rejected))
 		return NULL;
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);
@@ -192,20 +193,23 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 		    "lost, accept a disk that was in sync until its rebuild began: mirrorlogctl keep %s %s",
 		    number, context->name, id, context->name, shell_word(demoted->path, "DISK").text);
 	if (!other_suffices)
-		return effect_text(&context->host->effects,
-				   "leg %u of %s is missing (disk %s), and %s. Next, "
-				   "on each node: mirrorlogctl scan",
-				   number, context->name, id,
-				   others == 0 ? "has the only complete data"
-					       : "no other leg with all data is usable");
+		return effect_text(
+		    &context->host->effects,
+		    "leg %u of %s is missing (disk %s), and %s%s%s. Next, on each node: mirrorlogctl scan",
+		    number, context->name, id,
+		    others == 0 ? "has the only complete data" : "no other leg with all data is usable",
+		    evidence.kind == EVIDENCE_OUTDATED ? ". " : "",
+		    evidence.kind == EVIDENCE_OUTDATED ? evidence_text(evidence).text : "");
 	if (!degraded_is_possible(context))
 		return effect_text(
 		    &context->host->effects,
 		    "leg %u of %s is missing (disk %s)%s. Next, on each node: mirrorlogctl scan", number,
 		    context->name, id, nodes_others_are_running(context) ? ", and other nodes use it" : "");
-	return effect_text(
-	    &context->host->effects,
-	    "leg %u of %s is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is lost: "
-	    "mirrorlogctl activate %s --degraded, which discards any writes that only the missing disk has",
-	    number, context->name, id, context->name);
+	return effect_text(&context->host->effects,
+			   "leg %u of %s is missing (disk %s). %s. Next, on each node: mirrorlogctl scan. If "
+			   "it is lost: mirrorlogctl activate %s --degraded%s",
+			   number, context->name, id, evidence_text(evidence).text, context->name,
+			   evidence.kind == EVIDENCE_CURRENT
+			       ? ""
+			       : ", which discards any writes that only the missing disk has");
 }

@@ -7,6 +7,7 @@
 #define DAEMON_CORE_MANAGED_METADATA_SELECTION_H
 
 #include "daemon/core/managed/discovery/screening.h"
+#include "daemon/core/managed/metadata/evidence.h"
 
 /* Returns NULL and the superblock that takes precedence, or why the mirror cannot be activated from these disks. */
 const char *selection_choose_superblock(const struct context *context, const struct screened_disk *disks,
@@ -30,7 +31,9 @@ const struct screened_disk *selection_leg_disk(const struct context *context, un
  */
 bool selection_is_confirmed(const struct context *context);
 
-/* The leg's disk is missing or was rejected. Returns NULL, or why the mirror cannot be activated without it. */
-const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected);
+/* The leg's disk is missing or was rejected. The second returns NULL, or why the mirror cannot be activated without it. */
+bool selection_can_do_without(const struct context *context, unsigned leg, bool rejected);
+const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected,
+				    struct evidence evidence);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/discovery/recording.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -40,6 +41,8 @@ static node_id_t leg_change_blocker(const struct context *context)
 		return change_failure_is_pending(context) && rules_failing_legs(context) != 0
 			   ? leader_or_its_blocker(context)
 			   : NODE_NONE;
+	if (recording_is_awaited(context))
+return NODE_NONE;
 	/* The leader aborts any other proposal that is not acknowledged. */
 	if (proposal->state != LEG_OUT)
 		return leader_or_its_blocker(context);

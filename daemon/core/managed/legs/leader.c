@@ -5,6 +5,7 @@
 
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/discovery/recording.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/participant.h"
@@ -355,6 +356,8 @@ static bool decide(struct leader *leader)
 
 	if (adopted != NULL)
 		superblock_inherit_flaws(&next, &leader->context->superblock);
+	if (recording_is_awaited(leader->context))
+return false;
 	if (!grow_is_scheduled(leader->grow, superblock_regions(&next)))
 		return false;
 	if (next.proposal.wanted)

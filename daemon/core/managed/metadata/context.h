@@ -69,6 +69,7 @@ struct context {
 	struct unreadable *unreadable;
 	struct superblock_reader *reader;
 	struct search *search;
+	struct recording *recording;
 };
 
 /* Change the UUID, and with it the replicated state. */

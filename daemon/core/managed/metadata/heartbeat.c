@@ -7,6 +7,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/rejections.h"
 
 #define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
 
@@ -51,6 +52,25 @@ void heartbeat_note_spread(const struct context *context)
 bool heartbeat_knows_later_epoch(const struct context *context)
 {
 	return context->heartbeat->spread_generation > context->superblock.generation;
+}
+
+void heartbeat_set_stamp(const struct context *context, uint64_t stamp)
+{
+	context->heartbeat->has_stamp = true;
+	context->heartbeat->stamp = stamp;
+}
+
+leg_set_t heartbeat_unstamped_legs(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS && context->heartbeat->stamp == 0; leg++) {
+		const struct own_history *own = &context->heartbeat->legs[leg].own;
+
+		if (own->is_unstamped && uuid_equal(&own->last.disk, &context->superblock.legs[leg].disk))
+			legs |= leg_bit(leg);
+	}
+	return legs;
 }
 
 /* --- disks --- */
@@ -386,8 +406,11 @@ static bool check(const struct context *context, unsigned leg)
 
 	forget_erased(context, cycle, leg);
 	fault = judge(context, leg);
-	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected))
+	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected)) {
+		/* Another node may have a heartbeat in flight. */
+		rejections_note(context, &cycle->disk, fault.kind, cycle->own.acknowledged > 0 ? context->node : fault.node);
 		reject(context, leg, fault.kind);
+}
 	cycle->suspected = fault;
 	if (fault.kind != DISK_INTACT) {
 		heartbeat_verify(context, leg);
@@ -482,6 +505,9 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 				     &next.pairs[heartbeat_pair_index(leg, other)]);
 	next.boot = context->host->config.boot;
 	next.fencing = fencing_bit(context->host->config.fencing);
+	if (writer->has_stamp)
+next.stamp = writer->stamp;
+cycle->own.is_unstamped &= next.stamp == 0;
 	next.active = writer->state == WRITER_RUNNING;
 	block = write_begin(context, leg, bytes, heartbeat_block_offset(context->node, next.count));
 	next.superblock = is_first ? heartbeat_name_superblock(bytes, context->node, block) : 0;
@@ -527,6 +553,7 @@ void heartbeat_write_ended(const struct context *context, const struct disk_requ
 	}
 	cycle->own.known = true;
 	cycle->own.last = cycle->own.tried;
+cycle->own.is_unstamped = cycle->own.last.stamp == 0;
 	cycle->own.acknowledged += cycle->own.acknowledged < BLOCKS_PER_NODE;
 	heartbeat_remember(context, true);
 }

@@ -14,6 +14,7 @@
 /* What this node knows of its own heartbeats on one disk. It outlasts closing and reopening that disk. */
 struct own_history {
 	bool known;		/* `last` was read or acknowledged */
+	bool is_unstamped; /* it was acknowledged without a stamp, and no later write had one */
 	struct heartbeat last;	/* the next count follows this one, also after a failed write */
 	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
 	unsigned acknowledged;	/* writes of this daemon, up to BLOCKS_PER_NODE */
@@ -48,6 +49,8 @@ struct heartbeat_writer {
 	unsigned rounds_owed;	    /* of the two at the start or stop */
 	uint64_t owed_round;	    /* the one of them that is in progress */
 	uint64_t spread_generation; /* the last one that this node has seen on each leg in sync */
+	bool has_stamp;
+	uint64_t stamp;
 	struct leg_cycle legs[LEGS];
 };
 
@@ -65,6 +68,12 @@ void heartbeat_receipts(const struct context *context, struct heartbeat_receipt 
 
 /* Record in the run directory that the mirror is in use, with these receipts, or that it no longer is. */
 void heartbeat_remember(const struct context *context, bool in_use);
+
+/* The stamp for further heartbeats. Until the first call, each repeats that of its predecessor. */
+void heartbeat_set_stamp(const struct context *context, uint64_t stamp);
+
+/* The legs whose disk shows that this node's record cannot be relied on. */
+leg_set_t heartbeat_unstamped_legs(const struct context *context);
 
 /* --- disks --- */
 

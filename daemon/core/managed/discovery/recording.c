@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/discovery/recording.h"
+
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/records.h"
+
+/* An older snapshot of the node or of a disk is recognized, and a record that has become unwritable is noticed in time. */
+#define RENEW_NS (60 * CORE_NS_PER_S)
+
+static bool is_relied_on(const struct context *context)
+{
+	return context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0;
+}
+
+static leg_set_t legs_left_behind(const struct superblock *superblock)
+{
+	return superblock_in_sync(superblock) & ~superblock_kept(superblock, &superblock->proposal);
+}
+
+static uint64_t decision_of(const struct superblock *superblock)
+{
+	bool is_forced = generation_round_is_forced(generation_round(superblock->generation));
+
+	return generation_base(superblock->generation) + (is_forced ? DEGRADED_EPOCHS : 1) * GENERATION_EPOCH;
+}
+
+/* --- the epoch --- */
+
+static void record_receipts(const struct context *context, struct node_record *record)
+{
+	struct heartbeat_receipt receipts[LEGS];
+
+	heartbeat_receipts(context, receipts);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (node_record_disk(record, &receipts[leg].disk) != NULL)
+			node_record_add_disk(record, &receipts[leg].disk, &context->superblock)
+			    ->receipt = receipts[leg].number;
+}
+
+static void record_leg(const struct superblock *superblock, unsigned leg, struct node_record *record)
+{
+	struct recorded_disk *disk = node_record_add_disk(record, &superblock->legs[leg].disk, superblock);
+
+	disk->is_in_sync = superblock->legs[leg].state == LEG_GOOD;
+	if (disk->is_in_sync)
+		disk->since_s = 0;
+	else if (disk->since_s == 0)
+		disk->since_s = superblock->legs[leg].since_s;
+}
+
+static void record_epoch(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	struct recording *recording = context->recording;
+	struct node_record *record = records_change(context->host, recording->own);
+
+	record->stamp = context->host->wall_s > record->stamp ? context->host->wall_s : record->stamp + 1;
+	record->generation = superblock->generation;
+	record->decision = 0;
+	for (unsigned i = 0; i < record->disk_count; i++)
+		record->disks[i].is_in_sync = record->disks[i].is_leaving = false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!uuid_is_zero(&superblock->legs[leg].disk))
+			record_leg(superblock, leg, record);
+	record_receipts(context, record);
+	*recording = (struct recording){.own = recording->own,
+					.generation = superblock->generation,
+					.renewed_ns = context->host->now_ns};
+}
+
+/* A restarted daemon that lacks a disk may know less than its record. */
+static bool epoch_is_due(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	const struct recording *recording = context->recording;
+
+	if (!context_participates(context) || superblock->proposal.wanted)
+		return false;
+	if (recording->generation == superblock->generation &&
+	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + RENEW_NS)))
+		return false;
+	return (superblock_in_sync(superblock) & ~disks_present(context)) == 0;
+}
+
+/* --- disks that are about to be left behind --- */
+
+static void record_leaving(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	struct recording *recording = context->recording;
+	leg_set_t legs = (superblock->proposal.wanted ? legs_left_behind(superblock) : 0) |
+			 disks_without_cache(context);
+	struct node_record *record;
+
+	if (legs == 0 ||
+	    (recording->decision == decision_of(superblock) && (legs & ~recording->leaving) == 0))
+		return;
+	recording->decision = decision_of(superblock);
+	recording->leaving = legs;
+	record = records_change(context->host, recording->own);
+	if (recording->decision > record->decision)
+		record->decision = recording->decision;
+	for (; legs != 0; legs &= legs - 1) {
+		struct recorded_disk *disk = node_record_add_disk(record,
+								  &superblock->legs[leg_set_first(legs)].disk,
+								  superblock);
+
+		if (!disk->is_leaving)
+			disk->since_s = context->host->wall_s;
+		disk->is_leaving = true;
+	}
+	record_receipts(context, record);
+}
+
+void recording_advance(const struct context *context)
+{
+	struct recording *recording = context->recording;
+
+	if (!context_has_superblock(context))
+		return;
+	if (recording->own == NULL)
+		recording->own = records_open(context->host, &context->id);
+	if (epoch_is_due(context))
+		record_epoch(context);
+	record_leaving(context);
+	if (recording->generation == 0)
+		return;
+	if (records_is_stored(recording->own))
+		heartbeat_set_stamp(context, records_read(recording->own)->stamp);
+	else if (context_is_due(context, records_unwritable_ns(recording->own)))
+		heartbeat_set_stamp(context, 0);
+}
+
+void recording_end(const struct context *context)
+{
+	if (context->recording->generation != 0)
+		record_receipts(context, records_change(context->host, context->recording->own));
+}
+
+/* --- what a leg change waits for --- */
+
+/* Its heartbeats on those disks will show if it loses the record. */
+static bool is_witness(const struct context *context, node_id_t node, leg_set_t legs)
+{
+	const struct record_remembered *report = replica_remembered(&context->host->replica, node,
+								    &context->id);
+
+	if (report == NULL || !report->is_stored ||
+	    report->record.decision < decision_of(&context->superblock) ||
+	    context_report(context, node)->record.generation != context->superblock.generation)
+		return false;
+	for (; legs != 0; legs &= legs - 1) {
+		const struct recorded_disk *disk =
+		    node_record_disk(&report->record, &context->superblock.legs[leg_set_first(legs)].disk);
+
+		if (disk == NULL || !disk->is_leaving || disk->receipt == 0)
+			return false;
+	}
+	return true;
+}
+
+bool recording_is_awaited(const struct context *context)
+{
+	const struct own_record *own = context->recording->own;
+	leg_set_t legs = legs_left_behind(&context->superblock);
+
+	if (context_participates(context))
+		legs &= ~heartbeat_unstamped_legs(context);
+	if (!is_relied_on(context) || legs == 0 || own == NULL || records_is_stored(own))
+		return false;
+	if (degraded_is_commanded(context) && context_is_due(context, records_unwritable_ns(own)))
+		return false;
+	NODE_FOREACH (node, nodes_running(context))
+		if (is_witness(context, node, legs))
+			return false;
+	return true;
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/discovery/safe_start.h"
+
+#include <stdio.h>
+#include <syslog.h>
+
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/refusals.h"
+
+#define HEADERS_NS (2 * CORE_NS_PER_S)
+#define SEARCH_NS  (4 * CORE_NS_PER_S)
+/* Another node has completed its own start by then. */
+#define GRACE_NS (15 * CORE_NS_PER_S)
+
+static uint64_t delay_s(const struct context *context)
+{
+	return context->superblock.upkeep.settings.values[SETTING_START_AFTER];
+}
+
+static leg_set_t missing_legs(const struct context *context)
+{
+	return superblock_members(&context->superblock) & ~disks_working(context);
+}
+
+static void set_evidence(struct safe_start *start, struct evidence evidence)
+{
+	start->evidence = evidence;
+	start->sentence = evidence_text(evidence);
+}
+
+void safe_start_begin(struct safe_start *start, const struct context *context)
+{
+	start->found_ns = context->host->now_ns;
+	start->headers_ticket = 0;
+}
+
+bool safe_start_is_judging(const struct safe_start *start)
+{
+	return start->found_ns != 0;
+}
+
+/* The slot headers are read last: an outdated disk shows nodes as active that must not be fenced for it. */
+static bool gather_evidence(struct safe_start *start, const struct context *context)
+{
+	bool has_headers = start->headers_ticket != 0 &&
+			   peers_answered(context->peers, start->headers_ticket);
+
+	set_evidence(start, evidence_judge(context, has_headers));
+	if (start->evidence.kind != EVIDENCE_UNREAD || evidence_legs(context) == 0 ||
+	    nodes_others_are_running(context))
+		return true;
+	if (start->headers_ticket == 0)
+		start->headers_ticket = peers_ask(context->peers);
+	return context_is_due(context, start->found_ns + HEADERS_NS);
+}
+
+/* Those disks then show it if this node loses the only record of the start. */
+static bool is_known_on_missing_disks(const struct context *context)
+{
+	const struct node_record *record = records_of(context->host, context->node, &context->id);
+
+	for (leg_set_t legs = missing_legs(context) & superblock_in_sync(&context->superblock); legs != 0;
+	     legs &= legs - 1) {
+		const struct recorded_disk *disk =
+		    record != NULL
+			? node_record_disk(record, &context->superblock.legs[leg_set_first(legs)].disk)
+			: NULL;
+
+		if (disk == NULL || disk->receipt == 0)
+			return false;
+	}
+	return true;
+}
+
+/* A rejected disk may be the first one that an administrator restores. */
+static bool is_wanted(const struct safe_start *start, const struct context *context)
+{
+	enum evidence_kind kind = start->evidence.kind;
+
+	return delay_s(context) != 0 && !degraded_is_allowed(context) && missing_legs(context) != 0 &&
+	       evidence_legs(context) != 0 && !disks_any_has_rejection(context) &&
+	       !heartbeat_knows_later_epoch(context) &&
+	       (kind == EVIDENCE_CURRENT || kind == EVIDENCE_NO_ANSWER || kind == EVIDENCE_UNREAD);
+}
+
+enum start_decision safe_start_judge(struct safe_start *start, const struct context *context)
+{
+	uint64_t now_ns = context->host->now_ns, due_ns;
+	bool is_left_to_others;
+
+	if (!gather_evidence(start, context))
+		return START_PENDING;
+	start->found_ns = 0;
+	if (!is_wanted(start, context))
+		return START_DECIDED;
+	is_left_to_others = nodes_others_are_running(context) || context_superblock_is_old(context) ||
+			    !is_known_on_missing_disks(context);
+	due_ns = refusals_since_ns(context->host, &context->id) + delay_s(context) * CORE_NS_PER_S +
+		 (is_left_to_others ? GRACE_NS : 0);
+	if (now_ns < due_ns) {
+		search_not_after(context, due_ns < now_ns + SEARCH_NS ? due_ns : now_ns + SEARCH_NS);
+		return START_DELAYED;
+	}
+	if (start->evidence.kind == EVIDENCE_CURRENT && !is_left_to_others && degraded_is_possible(context))
+		degraded_allow_proven(context);
+	return START_DECIDED;
+}
+
+struct evidence safe_start_evidence(const struct safe_start *start)
+{
+	return start->evidence;
+}
+
+struct condition safe_start_wait(const struct safe_start *start, const struct context *context)
+{
+	return CONDITION(WAIT_START_DELAY, .leg = leg_set_first(missing_legs(context)),
+			 .count = delay_s(context),
+			 .detail = nodes_others_are_running(context) ? "Another node uses the mirror"
+								     : start->sentence.text);
+}
+
+void safe_start_note_refusal(const struct safe_start *start, const struct context *context, const char *why)
+{
+	struct status_refusal refusal = {.mirror = context->id,
+					 .at_s = context->host->wall_s,
+					 .visible_data = evidence_keyword(start->evidence)};
+
+	(void)snprintf(refusal.name, sizeof(refusal.name), "%s", context->superblock.name);
+	(void)snprintf(refusal.text, sizeof(refusal.text), "%s", why);
+	refusals_note(context->host, &refusal);
+}
+
+void safe_start_note_loss(struct safe_start *start, const struct context *context)
+{
+	if (!degraded_forces(context) || !phase_has(context, TRAIT_LOADED) || evidence_legs(context) == 0 ||
+	    start->given_up == missing_legs(context))
+		return;
+	start->given_up = missing_legs(context);
+	if (degraded_is_commanded(context))
+		set_evidence(start, evidence_judge(context, true));
+	log_mirror(context, LOG_WARNING, "activating without leg %u. %s",
+		   context_number(context, leg_set_first(start->given_up)), start->sentence.text);
+}
+
+const char *safe_start_take_loss(struct safe_start *start, const struct context *context)
+{
+	leg_set_t legs = start->given_up & superblock_failed(&context->superblock);
+
+	start->given_up = 0;
+	if (legs == 0)
+		return "";
+	return effect_text(&context->host->effects, "%s is active without leg %u. %s", context->name,
+			   context_number(context, leg_set_first(legs)), start->sentence.text);
+}

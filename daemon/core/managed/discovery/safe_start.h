@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Decides what becomes of an activation that lacks a disk: it waits, continues without the disk, or is refused (protocol/RECORDS). */
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_SAFE_START_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_SAFE_START_H
+
+#include "daemon/core/managed/condition.h"
+#include "daemon/core/managed/metadata/evidence.h"
+
+struct safe_start {
+	uint64_t found_ns; /* when the search ended; 0: it has been judged */
+	uint64_t headers_ticket; /* 0: they were not needed so far */
+	struct evidence evidence;
+	struct evidence_text sentence;
+	leg_set_t given_up; /* to which that applies; empty before safe_start_note_loss() */
+};
+
+enum start_decision {
+	START_PENDING,
+	START_DELAYED, /* until the next search */
+	START_DECIDED, /* search_conclude() tells how */
+};
+
+/* A search has not found enough disks. */
+void safe_start_begin(struct safe_start *start, const struct context *context);
+bool safe_start_is_judging(const struct safe_start *start);
+enum start_decision safe_start_judge(struct safe_start *start, const struct context *context);
+
+struct evidence safe_start_evidence(const struct safe_start *start);
+struct condition safe_start_wait(const struct safe_start *start, const struct context *context);
+
+/* Keeps the refusal for the status. */
+void safe_start_note_refusal(const struct safe_start *start, const struct context *context, const char *why);
+
+/* Judges and logs what an activation without a disk loses, before it changes the evidence. */
+void safe_start_note_loss(struct safe_start *start, const struct context *context);
+
+/* That sentence for the answer, once. It is empty if no disk was given up. */
+const char *safe_start_take_loss(struct safe_start *start, const struct context *context);
+
+#endif

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/evidence.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/records.h"
+
+leg_set_t evidence_legs(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t kept = superblock_kept(superblock, &superblock->proposal) & disks_working(context);
+
+	return kept != 0 ? kept : superblock_in_sync(superblock) & disks_working(context);
+}
+
+/* --- records against a disk --- */
+
+/* A disk in sync can have missed one epoch, but then no node has written in it. A record of an earlier epoch is superseded. */
+static enum evidence_kind judge_by(const struct context *context, node_id_t node,
+				   const struct node_record *record, unsigned leg)
+{
+	const struct recorded_disk *disk = node_record_disk(record, &context->superblock.legs[leg].disk);
+	const struct heartbeats *heartbeats = heartbeat_disk(context, leg);
+
+	if (record->generation >= generation_decided(context->superblock.generation)) {
+		if (disk == NULL || !disk->is_in_sync)
+			return EVIDENCE_OUTDATED;
+		/* Receipts run ahead of the last read while the mirror is in use. */
+		if (heartbeats != NULL && nodes_using(context) == 0 && !context_is_in_use(context) &&
+		    heartbeats_lack_count(heartbeats, node,
+					  &(struct heartbeat_receipt){disk->id, disk->receipt}))
+			return EVIDENCE_ROLLED_BACK;
+	}
+	return disk != NULL && disk->is_leaving && record->decision > context->superblock.generation
+		   ? EVIDENCE_LEAVING
+		   : EVIDENCE_CURRENT;
+}
+
+static void add_record(const struct context *context, node_id_t node, unsigned leg, struct evidence *evidence)
+{
+	const struct node_record *record = records_of(context->host, node, &context->id);
+	enum evidence_kind kind = record != NULL ? judge_by(context, node, record, leg) : EVIDENCE_CURRENT;
+	const struct recorded_disk *disk;
+
+	if (kind == EVIDENCE_CURRENT)
+		return;
+	if (evidence->kind == EVIDENCE_CURRENT || kind < evidence->kind)
+		*evidence = (struct evidence){.kind = kind, .number = context_number(context, leg)};
+	if (kind != evidence->kind || context_number(context, leg) != evidence->number)
+		return;
+	evidence->nodes |= node_bit(node);
+	disk = node_record_disk(record, &context->superblock.legs[leg].disk);
+	if (disk != NULL && disk->since_s != 0 &&
+	    (evidence->since_s == 0 || disk->since_s < evidence->since_s))
+		evidence->since_s = disk->since_s;
+}
+
+struct evidence evidence_against(const struct context *context)
+{
+	struct evidence evidence = {.kind = EVIDENCE_CURRENT};
+
+	if (evidence_legs(context) != 0)
+		evidence.number = context_number(context, leg_set_first(evidence_legs(context)));
+	for (leg_set_t legs = evidence_legs(context); legs != 0; legs &= legs - 1)
+		NODE_FOREACH (node, nodes_members(context) | node_bit(context->node))
+			add_record(context, node, leg_set_first(legs), &evidence);
+	return evidence;
+}
+
+/* --- whether the records are complete --- */
+
+/* What the heartbeats on the judged disks show. */
+struct traces {
+	node_set_t users;
+	node_set_t unstamped; /* on some disk */
+	node_set_t forgetful; /* users whose record is missing, or older than their stamp */
+};
+
+static void add_traces(const struct context *context, const struct heartbeats *disk, struct traces *traces)
+{
+	NODE_FOREACH (node, nodes_with_slot(context)) {
+		const struct heartbeat_history *history = &disk->nodes[node - 1];
+		const struct node_record *record = records_of(context->host, node, &context->id);
+
+		if (history->newest.stamp == 0 || history->hidden)
+			traces->unstamped |= node_bit(node);
+		if (history->newest.count == 0)
+			continue;
+		traces->users |= node_bit(node);
+		if (record == NULL || record->stamp == 0 || record->stamp < history->newest.stamp)
+			traces->forgetful |= node_bit(node);
+	}
+}
+
+/* The ballot that turns the setting off may have been published only on the missing disk. */
+static bool leg_changes_were_recorded(const struct context *context)
+{
+	struct accept_record accepted = superblock_ballots(context, evidence_legs(context)).accepted;
+
+	return context_is_converted(context) &&
+	       context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
+	       (accepted.ballot == 0 || accepted.next.upkeep.settings.values[SETTING_START_AFTER] != 0);
+}
+
+/* The nodes that may have led a ballot without these disks. One that has left corosync.conf counts until its slot is recovered. */
+static node_set_t participants(const struct context *context)
+{
+	node_set_t nodes = peers_in_use(context->peers);
+
+	NODE_FOREACH (node, context->host->configured & nodes_with_slot(context))
+		if (peers_header(context->peers, node)->state == SLOT_IN_USE)
+			nodes |= node_bit(node);
+	return nodes;
+}
+
+/* During a log reconnect only the source has all data (hazard K2). An unreadable header may record one. */
+static bool is_flawed(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+
+	if (!leg_set_has(evidence_legs(context), superblock->source) &&
+	    (peers_reconnect_open(context->peers) || peers_all_unreadable(context->peers) != 0))
+		return true;
+	for (leg_set_t legs = evidence_legs(context) & superblock_kept(superblock, &superblock->proposal);
+	     legs != 0; legs &= legs - 1)
+		if (flaws_bytes(&superblock->flaws, leg_set_first(legs), FLAW_ODD) +
+			flaws_bytes(&superblock->flaws, leg_set_first(legs), FLAW_UNREADABLE) ==
+		    0)
+			return false;
+	return true;
+}
+
+static void doubt(struct evidence *evidence, enum evidence_kind kind, node_set_t nodes)
+{
+	if (evidence->kind != EVIDENCE_CURRENT || nodes == 0)
+		return;
+	evidence->kind = kind;
+	evidence->nodes = nodes;
+}
+
+struct evidence evidence_judge(const struct context *context, bool has_headers)
+{
+	const struct host *host = context->host;
+	struct evidence evidence = evidence_against(context);
+	node_set_t voters = has_headers ? participants(context) : 0, needed;
+	struct traces traces = {.unstamped = leg_changes_were_recorded(context) ? 0 : ALL_NODES};
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(evidence_legs(context), leg) && heartbeat_disk(context, leg) != NULL)
+			add_traces(context, heartbeat_disk(context, leg), &traces);
+	needed = nodes_with_slot(context) & (host->configured | nodes_members(context) | voters |
+					     (host->config.alone ? traces.users : 0));
+	doubt(&evidence, EVIDENCE_NO_ANSWER,
+	      needed & (~nodes_members(context) | replica_incomplete(&host->replica)));
+	doubt(&evidence, EVIDENCE_NO_RECORD,
+	      needed & (traces.forgetful | ~replica_supporting(&host->replica, FEATURE_NODE_RECORDS)));
+	doubt(&evidence, EVIDENCE_NO_RECORD, (needed & traces.users) == 0 ? needed : 0);
+	doubt(&evidence, EVIDENCE_INCOMPLETE, voters & traces.unstamped);
+	if (evidence.kind == EVIDENCE_CURRENT && (!has_headers || is_flawed(context)))
+		evidence.kind = has_headers ? EVIDENCE_FLAWED : EVIDENCE_UNREAD;
+	return evidence;
+}
+
+/* --- words --- */
+
+#define UNKNOWN "It is unknown whether leg", "has all writes: "
+
+static struct evidence_text nodes_text(node_set_t nodes)
+{
+	struct evidence_text list = {"nodes"};
+
+	if (node_set_count(nodes) == 1)
+		list.text[strlen("node")] = '\0';
+	NODE_FOREACH (node, nodes) {
+		size_t used = strlen(list.text);
+
+		(void)snprintf(list.text + used, sizeof(list.text) - used, "%s%u",
+			       node == node_set_first(nodes) ? " " : ",", node);
+	}
+	return list;
+}
+
+struct evidence_text evidence_text(struct evidence evidence)
+{
+	/* Before the leg, after it, and before the nodes. */
+	static const char *const WORDS[][3] = {
+	    [EVIDENCE_CURRENT] = {"Nothing is lost: leg", "has all writes, by the records of all nodes", ""},
+	    [EVIDENCE_OUTDATED] = {"Leg", "is OUTDATED: it lacks the writes since ", ", as recorded by "},
+	    [EVIDENCE_ROLLED_BACK] = {"Leg", "is OUTDATED: it was rolled back or is a copy",
+				      ", as recorded by "},
+	    [EVIDENCE_LEAVING] = {"Leg", "was being failed, and may lack the writes since ",
+				  ", as recorded by "},
+	    [EVIDENCE_NO_ANSWER] = {UNKNOWN, "there is no answer from "},
+	    [EVIDENCE_NO_RECORD] = {UNKNOWN, "there is no current record on "},
+	    [EVIDENCE_UNREAD] = {UNKNOWN, "no node has recorded its failure, but its slots were not read"},
+	    [EVIDENCE_INCOMPLETE] = {UNKNOWN,
+				     "no node has recorded its failure, but the record may be behind on "},
+	    [EVIDENCE_FLAWED] = {UNKNOWN, "its metadata shows that another disk may be better"},
+	};
+	const char *const *words = WORDS[evidence.kind];
+	bool has_time = evidence.kind == EVIDENCE_OUTDATED || evidence.kind == EVIDENCE_LEAVING;
+	char since[DATE_TEXT_BYTES] = "it was taken out";
+	struct evidence_text sentence;
+
+	if (evidence.since_s != 0)
+		date_text(evidence.since_s, since);
+	(void)snprintf(sentence.text, sizeof(sentence.text), "%s %u %s%s%s%.96s", words[0], evidence.number,
+		       words[1], has_time ? since : "", words[2],
+		       evidence.nodes != 0 ? nodes_text(evidence.nodes).text : "");
+	return sentence;
+}
+
+const char *evidence_keyword(struct evidence evidence)
+{
+	if (evidence.kind == EVIDENCE_CURRENT)
+		return "current";
+	return evidence.kind < EVIDENCE_LEAVING ? "outdated" : "unknown";
+}

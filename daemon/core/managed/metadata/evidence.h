@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the node records say of the legs that this node can use while a disk is missing (protocol/RECORDS). */
+#ifndef DAEMON_CORE_MANAGED_METADATA_EVIDENCE_H
+#define DAEMON_CORE_MANAGED_METADATA_EVIDENCE_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+enum evidence_kind {
+	EVIDENCE_CURRENT,
+	EVIDENCE_OUTDATED,
+	EVIDENCE_ROLLED_BACK,
+	/* It is not known. */
+	EVIDENCE_LEAVING,
+	EVIDENCE_NO_ANSWER,
+	EVIDENCE_NO_RECORD,
+	EVIDENCE_UNREAD, /* the slot headers would tell */
+	EVIDENCE_INCOMPLETE,
+	EVIDENCE_FLAWED,
+};
+
+struct evidence {
+	enum evidence_kind kind;
+	unsigned number; /* of the leg */
+	node_set_t nodes;
+	uint64_t since_s; /* 0: not known */
+};
+
+struct evidence_text {
+	char text[240];
+};
+
+/* The legs that are judged: those in sync that work, and if possible only those that the proposal keeps. */
+leg_set_t evidence_legs(const struct context *context);
+
+/* `has_headers`: the slot headers were read from these disks. */
+struct evidence evidence_judge(const struct context *context, bool has_headers);
+
+/* Only the records that speak against these legs; EVIDENCE_CURRENT if there is none. */
+struct evidence evidence_against(const struct context *context);
+
+/* A sentence without a full stop, and the word of struct status_refusal. */
+struct evidence_text evidence_text(struct evidence evidence);
+const char *evidence_keyword(struct evidence evidence);
+
+#endif

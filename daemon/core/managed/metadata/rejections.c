@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/rejections.h"
+
+#include "daemon/core/managed/records.h"
+
+/* The other kinds are faults of a host or a device number, not of the data. */
+void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
+		     node_id_t node)
+{
+	const struct heartbeat_history *history = &disk->nodes[node - 1];
+	struct node_record *record;
+
+	if ((kind != DISK_STALE && kind != DISK_OVERWRITTEN) ||
+	    rejections_find(context, disk, node_bit(context->node)) != DISK_INTACT)
+		return;
+	record = records_change(context->host, records_open(context->host, &disk->mirror));
+	node_record_add_disk(record, &disk->disk, &context->superblock)->rejection =
+	    (struct rejection){.kind = kind, .node = node, .count = history->newest.count + history->hidden};
+}
+
+enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
+				     node_set_t nodes)
+{
+	NODE_FOREACH (node, nodes) {
+		const struct node_record *record = records_of(context->host, node, &disk->mirror);
+		const struct recorded_disk *known = record != NULL ? node_record_disk(record, &disk->disk)
+								   : NULL;
+
+		if (known != NULL && known->rejection.kind != DISK_INTACT &&
+		    disk->nodes[known->rejection.node - 1].newest.count <= known->rejection.count)
+			return known->rejection.kind;
+	}
+	return DISK_INTACT;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Keeps rejected disks in the node record, because a bad sector or a lost leg can later hide the evidence against them. */
+#ifndef DAEMON_CORE_MANAGED_METADATA_REJECTIONS_H
+#define DAEMON_CORE_MANAGED_METADATA_REJECTIONS_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+/* `disk` is as it was just read. A later heartbeat of `node` would show that a device is not this one. */
+void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind, node_id_t node);
+
+/* Why one of these nodes has rejected the disk; DISK_INTACT if none has. */
+enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk, node_set_t nodes);
+
+#endif

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The mirrors whose last activation on this node was refused for lack of a disk, or waits for one. */
+#ifndef DAEMON_CORE_MANAGED_REFUSALS_H
+#define DAEMON_CORE_MANAGED_REFUSALS_H
+
+#include "daemon/core/managed/host.h"
+#include "daemon/core/managed/status.h"
+
+void refusals_fini(struct host *host);
+
+/* When the first of these attempts began. It is now if there was none. */
+uint64_t refusals_since_ns(struct host *host, const struct uuid *mirror);
+
+void refusals_note(struct host *host, const struct status_refusal *status);
+void refusals_forget(struct host *host, const struct uuid *mirror);
+
+void refusals_describe(const struct host *host, struct core_status *status);
+
+#endif

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/state_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/port/cluster/fencing_files.h"
+#include "daemon/port/disk/crew.h"
+#include "daemon/port/system/log.h"
+
+#define THREAD_NAME "state-files"
+#define LOAD_S	    3
+#define CLOSE_S	    1
+
+struct file_write {
+	struct job job; /* first */
+	STAILQ_ENTRY(file_write) entry;
+	struct state_files *files;
+	uint64_t token; /* 0: it gets no answer */
+	char name[UUID_TEXT_BYTES];
+	uint8_t bytes[SECTOR_BYTES];
+	size_t size;
+	int error;
+};
+
+struct state_files {
+	struct event_sink sink;
+	const char *dir;
+	struct worker_hub *hub;
+	struct crew *crew;
+	STAILQ_HEAD(, file_write) writes; /* the first one is running */
+	int last_error;
+};
+
+/* --- loading --- */
+
+struct load {
+	struct job job; /* first */
+	const char *dir;
+	struct stored_state *state;
+};
+
+/* NULL if all places have newer records. */
+static struct stored_record *place_for(struct stored_state *state, time_t written_s)
+{
+	struct stored_record *oldest = state->records;
+
+	if (state->record_count < NODE_RECORDS_MAX)
+		return &state->records[state->record_count++];
+	for (size_t i = 1; i < NODE_RECORDS_MAX; i++)
+		if (state->records[i].written_s < oldest->written_s)
+			oldest = &state->records[i];
+	return oldest->written_s < written_s ? oldest : NULL;
+}
+
+static void load_record(int dir_fd, const char *name, struct stored_state *state)
+{
+	int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	struct stored_record record = {.written_s = 0}, *place;
+	struct stat status;
+
+	(void)snprintf(record.name, sizeof(record.name), "%.36s", name);
+	if (fd >= 0 && read(fd, record.sector, SECTOR_BYTES) == SECTOR_BYTES && fstat(fd, &status) == 0)
+		record.written_s = status.st_mtime;
+	if (fd >= 0)
+		close(fd);
+	place = place_for(state, record.written_s);
+	if (place != NULL)
+		*place = record;
+}
+
+static void load_run(struct job *job)
+{
+	const struct load *load = (struct load *)job;
+	DIR *dir = opendir(load->dir);
+	const struct dirent *entry;
+	struct uuid id;
+
+	while (dir != NULL && (entry = readdir(dir)) != NULL)
+		if (uuid_from_text(entry->d_name, &id))
+			load_record(dirfd(dir), entry->d_name, load->state);
+	if (dir != NULL)
+		(void)closedir(dir);
+	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
+	free(job);
+}
+
+struct stored_state *state_files_load(struct state_files *files)
+{
+	struct stored_state *state = port_alloc(sizeof(*state));
+	struct crew *crew;
+
+	if (crew_start(files->hub, THREAD_NAME, 1, &crew) == 0) {
+		struct load *load = port_alloc(sizeof(*load));
+
+		*load = (struct load){.job.run_fn = load_run, .dir = files->dir, .state = state};
+		crew_submit(crew, &load->job);
+		if (crew_stop(crew, LOAD_S))
+			return state;
+		state = port_alloc(sizeof(*state)); /* the thread keeps the other one */
+	}
+	log_write(LOG_WARNING, "%s could not be read in time, so this node starts without its records",
+		  files->dir);
+	return state;
+}
+
+/* --- writing --- */
+
+static int sync_directory(int dir_fd, const char *name)
+{
+	int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int error = fd < 0 || fsync(fd) != 0 ? -errno : 0;
+
+	if (fd >= 0)
+		close(fd);
+	return error;
+}
+
+/* In place, so that a full file system does not matter. A file gets content only when its path is durable. */
+static int overwrite(int dir_fd, int fd, const struct file_write *request)
+{
+	int error = 0;
+	ssize_t written;
+
+	if (lseek(fd, 0, SEEK_END) == 0) {
+		error = sync_directory(dir_fd, "..");
+		if (error == 0)
+			error = sync_directory(dir_fd, ".");
+	}
+	if (error != 0)
+		return error;
+	written = pwrite(fd, request->bytes, request->size, 0);
+	if (written != (ssize_t)request->size)
+		return written < 0 ? -errno : -ENOSPC;
+	return fdatasync(fd) == 0 ? 0 : -errno;
+}
+
+static void write_run(struct job *job)
+{
+	struct file_write *request = (struct file_write *)job;
+	const char *dir = request->files->dir;
+	int dir_fd = mkdir(dir, 0700) == 0 || errno == EEXIST ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC)
+							      : -1;
+	int fd = dir_fd < 0
+		     ? -1
+		     : openat(dir_fd, request->name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+	request->error = fd < 0 ? -errno : overwrite(dir_fd, fd, request);
+	if (fd >= 0)
+		close(fd);
+	if (dir_fd >= 0)
+		close(dir_fd);
+}
+
+static void write_finish(struct job *job)
+{
+	struct file_write *request = (struct file_write *)job;
+	struct state_files *files = request->files;
+
+	STAILQ_REMOVE_HEAD(&files->writes, entry);
+	if (!STAILQ_EMPTY(&files->writes))
+		crew_submit(files->crew, &STAILQ_FIRST(&files->writes)->job);
+	if (request->error != 0 && request->error != files->last_error)
+		log_write(LOG_WARNING, "cannot write %s/%s: %s", files->dir, request->name,
+			  strerror(-request->error));
+	files->last_error = request->error;
+	if (request->token != 0)
+		event_sink_post(&files->sink, &(struct event){.type = EVENT_STORED,
+							      .token = request->token,
+							      .store_error = request->error});
+	free(request);
+}
+
+void state_files_perform(struct state_files *files, const struct effect *effect)
+{
+	struct file_write *request = port_alloc(sizeof(*request));
+
+	request->job = (struct job){.run_fn = write_run, .finish_fn = write_finish};
+	request->files = files;
+	if (effect->type == EFFECT_STORE) {
+		request->token = effect->token;
+		uuid_format(&effect->store.mirror, request->name);
+		request->size = SECTOR_BYTES;
+		memcpy(request->bytes, effect->store.sector, SECTOR_BYTES);
+	} else {
+		(void)snprintf(request->name, sizeof(request->name), FENCING_NODE_FILE, effect->fence.node);
+		request->bytes[request->size++] = effect->fence.modes;
+	}
+	STAILQ_INSERT_TAIL(&files->writes, request, entry);
+	if (request == STAILQ_FIRST(&files->writes))
+		crew_submit(files->crew, &request->job);
+}
+
+/* --- opening and closing --- */
+
+static void discard(struct job *job)
+{
+	free(job);
+}
+
+int state_files_open(const struct port_config *config, const char *dir, struct state_files **ret_files)
+{
+	struct state_files *files = port_alloc(sizeof(*files));
+	int error = worker_hub_open(config->loop, &files->hub);
+
+	files->sink = config->sink;
+	files->dir = dir;
+	STAILQ_INIT(&files->writes);
+	if (error == 0)
+		error = crew_start(files->hub, THREAD_NAME, 1, &files->crew);
+	if (error == 0)
+		*ret_files = files;
+	else
+		state_files_close(files);
+	return error;
+}
+
+void state_files_close(struct state_files *files)
+{
+	struct file_write *request;
+
+	if (files == NULL)
+		return;
+	STAILQ_FOREACH (request, &files->writes, entry)
+		if (request != STAILQ_FIRST(&files->writes))
+			crew_submit(files->crew, &request->job);
+	/* A thread that hangs still needs the rest. */
+	if (files->crew != NULL && !crew_stop(files->crew, CLOSE_S))
+		return;
+	if (files->hub != NULL)
+		worker_hub_close(files->hub, discard);
+	free(files);
+}

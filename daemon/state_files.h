@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The state directory: node records, and the fencing modes of other nodes. It may lie on a disk that hangs, so only threads touch it.
+ */
+#ifndef DAEMON_STATE_FILES_H
+#define DAEMON_STATE_FILES_H
+
+#include "daemon/core/external/external.h"
+#include "daemon/port/port.h"
+#include "protocol/node_record.h"
+
+struct state_files;
+
+/* `dir` is borrowed, and created by the first write. Returns 0 or a negative errno. */
+int state_files_open(const struct port_config *config, const char *dir, struct state_files **ret_files);
+
+/* Waits a moment for the remaining writes. NULL is allowed. */
+void state_files_close(struct state_files *files);
+
+struct stored_state {
+	struct stored_record {
+		char name[UUID_TEXT_BYTES];
+		time_t written_s;
+		uint8_t sector[SECTOR_BYTES]; /* zeroes where the file could not be read */
+	} records[NODE_RECORDS_MAX];	      /* those that were written last */
+	size_t record_count;
+	struct node_fencing nodes[EXTERNAL_NODES_MAX];
+	size_t node_count;
+};
+
+/* It is empty if the directory does not answer within a few seconds. The caller frees it. */
+struct stored_state *state_files_load(struct state_files *files);
+
+/* EFFECT_STORE and EFFECT_REMEMBER_FENCING. */
+void state_files_perform(struct state_files *files, const struct effect *effect);
+
+#endif

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/node_record.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define TITLE "mirrorlogd node "
+
+const struct recorded_disk *node_record_disk(const struct node_record *record, const struct uuid *id)
+{
+	for (unsigned i = 0; i < record->disk_count; i++)
+		if (uuid_equal(&record->disks[i].id, id))
+			return &record->disks[i];
+	return NULL;
+}
+
+struct recorded_disk *node_record_add_disk(struct node_record *record, const struct uuid *id, const struct superblock *superblock)
+{
+	const struct recorded_disk *known = node_record_disk(record, id);
+	struct recorded_disk *disks = record->disks;
+
+	if (known != NULL)
+		return &disks[known - disks];
+	if (record->disk_count == RECORDED_DISKS) {
+		unsigned oldest = 0;
+
+		record->disk_count--;
+		while (oldest < record->disk_count && superblock_has_disk(superblock, &disks[oldest].id))
+			oldest++;
+		memmove(&disks[oldest], &disks[oldest + 1], (record->disk_count - oldest) * sizeof(*disks));
+	}
+	disks[record->disk_count] = (struct recorded_disk){.id = *id};
+	return &disks[record->disk_count++];
+}
+
+void write_node_record(struct bytes_writer *writer, const struct node_record *record)
+{
+	write_uuid(writer, &record->mirror);
+	bytes_write_u64(writer, record->stamp);
+	bytes_write_u64(writer, record->generation);
+	bytes_write_u64(writer, record->decision);
+	bytes_write_u8(writer, (uint8_t)record->disk_count);
+	for (unsigned i = 0; i < record->disk_count; i++) {
+		const struct recorded_disk *disk = &record->disks[i];
+
+		write_uuid(writer, &disk->id);
+		write_bool(writer, disk->is_in_sync);
+		write_bool(writer, disk->is_leaving);
+		bytes_write_u64(writer, disk->since_s);
+		bytes_write_u64(writer, disk->receipt);
+		bytes_write_u8(writer, (uint8_t)disk->rejection.kind);
+		if (disk->rejection.kind == DISK_INTACT)
+			continue;
+		bytes_write_u8(writer, (uint8_t)(disk->rejection.node - 1));
+		bytes_write_u64(writer, disk->rejection.count);
+	}
+}
+
+void read_node_record(struct bytes_reader *reader, struct node_record *ret_record)
+{
+	memset(ret_record, 0, sizeof(*ret_record));
+	read_uuid(reader, &ret_record->mirror);
+	ret_record->stamp = bytes_read_u64(reader);
+	ret_record->generation = bytes_read_u64(reader);
+	ret_record->decision = bytes_read_u64(reader);
+	ret_record->disk_count = read_below(reader, RECORDED_DISKS + 1);
+	for (unsigned i = 0; i < ret_record->disk_count; i++) {
+		struct recorded_disk *disk = &ret_record->disks[i];
+
+		read_uuid(reader, &disk->id);
+		disk->is_in_sync = read_bool(reader);
+		disk->is_leaving = read_bool(reader);
+		disk->since_s = bytes_read_u64(reader);
+		disk->receipt = bytes_read_u64(reader);
+		disk->rejection.kind = (enum disk_fault_kind)read_below(reader, DISK_STALE + 1);
+		if (disk->rejection.kind == DISK_INTACT)
+			continue;
+		disk->rejection.node = read_below(reader, SLOTS_MAX) + 1;
+		disk->rejection.count = bytes_read_u64(reader);
+	}
+}
+
+void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine, uint8_t ret_sector[SECTOR_BYTES])
+{
+	uint8_t block[BLOCK_BYTES];
+	struct bytes_writer writer;
+
+	sector_begin(&writer, block, TITLE);
+	bytes_write_u32(&writer, node);
+	bytes_write_u64(&writer, machine);
+	write_node_record(&writer, record);
+	assert(!writer.failed);
+	sector_seal(block);
+	memcpy(ret_sector, block, SECTOR_BYTES);
+}
+
+bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine, struct node_record *ret_record)
+{
+	struct bytes_reader reader;
+
+	if (!sector_open(&reader, sector, TITLE) || bytes_read_u32(&reader) != node || bytes_read_u64(&reader) != machine)
+		return false;
+	read_node_record(&reader, ret_record);
+	return !reader.failed;
+}

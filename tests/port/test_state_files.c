@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The node record, from its encoding to its file. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/duration.h"
+#include "daemon/port/cluster/fencing_files.h"
+#include "daemon/state_files.h"
+#include "tests/port/port_test.h"
+
+#define FILE_NAME "01000000-0000-0000-0000-000000000000"
+
+static struct node_record full_record(void)
+{
+	const struct superblock superblock = {.listed = 1, .legs[0].disk = {{1}}};
+	struct node_record record = {.mirror = {{1}}, .stamp = 5};
+
+	for (uint8_t i = 1; i <= RECORDED_DISKS + 1; i++)
+		node_record_add_disk(&record, &(struct uuid){{i}}, &superblock)
+		    ->rejection = (struct rejection){DISK_STALE, SLOTS_MAX, i};
+	return record;
+}
+
+static struct state_files *store_in(struct port_test *test, const char *dir)
+{
+	const struct node_record record = full_record();
+	struct state_files *files = NULL;
+	uint8_t sector[SECTOR_BYTES];
+
+	node_record_encode(&record, 2, 77, sector);
+	assert_int_equal(state_files_open(&test->config, dir, &files), 0);
+	state_files_perform(files, &(struct effect){.type = EFFECT_STORE,
+						    .token = 9,
+						    .store = {record.mirror, sector}});
+	return files;
+}
+
+static void the_next_boot_finds_what_was_stored(void **state)
+{
+	struct port_test *test = *state;
+	const char *dir = port_test_path(test, "state");
+	struct state_files *files = store_in(test, dir);
+	struct stored_state *stored;
+	struct node_record record;
+
+	state_files_perform(files, &(struct effect){.type = EFFECT_REMEMBER_FENCING,
+						    .fence = {.node = 3, .modes = 2}});
+	state_files_perform(files, &(struct effect){.type = EFFECT_STORE,
+						    .token = 10,
+						    .store = {{{2}}, (uint8_t[SECTOR_BYTES]){0}}});
+	port_test_run(test, 2);
+	assert_int_equal(test->events[0].event.token, 9);
+	assert_int_equal(test->events[0].event.store_error, 0);
+	stored = state_files_load(files);
+	assert_int_equal(stored->record_count, 2);
+	for (size_t i = 0; i < 2; i++) {
+		assert_false(node_record_decode(stored->records[i].sector, 1, 77, &record));
+		assert_false(node_record_decode(stored->records[i].sector, 2, 78, &record));
+		assert_int_equal(node_record_decode(stored->records[i].sector, 2, 77, &record),
+				 strcmp(stored->records[i].name, FILE_NAME) == 0);
+	}
+	assert_int_equal(node_record_disk(&record, &(struct uuid){{1}})->rejection.node, SLOTS_MAX);
+	assert_null(node_record_disk(&record, &(struct uuid){{2}}));
+	assert_int_equal(stored->node_count, 1);
+	fencing_restore_node(test->dir, stored->nodes[0]);
+	fencing_restore_node(test->dir, (struct node_fencing){.node = 3, .modes = 1});
+	assert_int_equal(fencing_recall_nodes(test->dir, stored->nodes), 1);
+	assert_int_equal(stored->nodes[0].modes, 2);
+	free(stored);
+	state_files_close(files);
+}
+
+static void a_write_that_hangs_or_fails_leaves_the_loop_alone(void **state)
+{
+	struct port_test *test = *state;
+	struct state_files *files;
+	int fd;
+
+	assert_int_equal(mkfifo(port_test_path(test, FILE_NAME), 0600), 0);
+	files = store_in(test, test->dir);
+	port_test_run_for(test, 50);
+	assert_int_equal(test->event_count, 0);
+	fd = open(port_test_path(test, FILE_NAME), O_RDONLY | O_CLOEXEC);
+	port_test_run(test, 1);
+	assert_int_equal(test->events[0].event.store_error, -ESPIPE);
+	close(fd);
+	state_files_close(files);
+}
+
+static void dates_match_the_c_library(void **state)
+{
+	char text[DATE_TEXT_BYTES], expected[DATE_TEXT_BYTES];
+
+	(void)state;
+	for (time_t at = 0; at < INT32_MAX - 86399; at += 86399) {
+		date_text((uint64_t)at, text);
+		(void)strftime(expected, sizeof(expected), "%F %T UTC", gmtime(&at));
+		assert_string_equal(text, expected);
+	}
+	date_text(UINT64_MAX, text);
+	assert_string_equal(text, expected);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(the_next_boot_finds_what_was_stored, port_test_setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(a_write_that_hangs_or_fails_leaves_the_loop_alone,
+					    port_test_setup, port_test_teardown),
+	    cmocka_unit_test(dates_match_the_c_library),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

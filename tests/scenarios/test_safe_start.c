@@ -1,0 +1,503 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Node records tell what a start without a disk loses, and allow one that loses nothing (protocol/RECORDS). */
+#include <errno.h>
+#include <string.h>
+
+#include "tests/scenarios/more_legs.h"
+
+#define DELAY_S	 30
+#define CURRENT	 "Nothing is lost: leg 0 has all writes"
+#define OUTDATED "Leg 0 is OUTDATED: it lacks the writes since "
+
+static struct small_cluster *with_setting(struct small_cluster *cluster)
+{
+	struct control_request set = command_for(CONTROL_SET, MIRROR);
+
+	settings_change_set(&set.settings, SETTING_START_AFTER, DELAY_S);
+	assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	return cluster;
+}
+
+static void power_fails(struct small_cluster *cluster, leg_set_t surviving)
+{
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_kill_daemon(cluster, node);
+	only_these_disks_work(cluster, surviving);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_start(cluster, node, true);
+	pass_ms(cluster, 100);
+}
+
+static void first_disk_dies(struct small_cluster *cluster)
+{
+	leg_fails(cluster, 0, NODE_NONE, true);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, 1000);
+}
+
+static void assert_starts(struct small_cluster *cluster, node_id_t node)
+{
+	command_begins(cluster, node, &ACTIVATION);
+	pass_ms(cluster, 1000 * DELAY_S - 100);
+	assert_int_equal(table_of(cluster, node), 0);
+	assert_int_equal(command_ends(cluster, node, NULL), 0);
+	assert_contains(last_answer_of(cluster, node), "Nothing is lost");
+	writes(cluster, node, 3);
+}
+
+static void assert_waits_for_person(struct small_cluster *cluster, node_id_t node, const char *words)
+{
+	uint64_t writes_before = work_of(cluster).effects[EFFECT_WRITE];
+	struct core_status *status;
+
+	command_begins(cluster, node, &ACTIVATION);
+	pass_ms(cluster, UINT64_C(2000) * DELAY_S);
+	assert_contains(last_answer_of(cluster, node), words);
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], writes_before);
+	status = status_of(cluster, node);
+	assert_int_equal(status->mirror_count, 0);
+	assert_int_equal(status->refusal_count, 1);
+	assert_contains(status->refusals[0].text, words);
+	core_status_free(status);
+}
+
+static void assert_status_says(struct small_cluster *cluster, node_id_t node, const char *words)
+{
+	struct core_status *status = status_of(cluster, node);
+
+	assert_int_equal(status->mirror_count, 1);
+	assert_contains(status->mirrors[0].trouble.text, words);
+	core_status_free(status);
+}
+
+static void after_a_shutdown_nothing_is_lost(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 2, CURRENT);
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), CURRENT);
+	cluster_free(cluster);
+}
+
+static void without_the_setting_a_crash_leaves_doubt(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "may be behind on nodes 1,2");
+	cluster_free(cluster);
+}
+
+static void without_the_setting_no_leg_change_waits(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	record_file_of(cluster, 1)->hangs = true;
+	first_disk_dies(cluster);
+	assert_legs(cluster, "og");
+	cluster_free(cluster);
+}
+
+static void an_outdated_disk_is_named_and_needs_the_command(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	first_disk_dies(cluster);
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, OUTDATED);
+	assert_waits_for_person(cluster, 3, "UTC, as recorded by nodes 1,2");
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 1), OUTDATED);
+	cluster_free(cluster);
+}
+
+static void all_nodes_return_after_a_power_cut(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(3));
+
+	(void)state;
+	writes(cluster, 2, 7);
+	power_fails(cluster, leg_bit(1));
+	command_begins(cluster, 2, &ACTIVATION);
+	command_begins(cluster, 3, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	assert_status_says(cluster, 2, "waiting 30 s for the disk of leg 0");
+	pass_ms(cluster, 5000);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 40000);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		writes(cluster, node, node);
+	assert_legs(cluster, "og");
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, OUTDATED);
+	cluster_free(cluster);
+}
+
+static void a_single_host_returns(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .alone = true});
+
+	(void)state;
+	activate(cluster, 1);
+	node_crashes(with_setting(cluster), 1);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_late_disk_is_used(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 20000);
+	only_these_disks_work(cluster, ALL_LEGS);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_string_equal(last_answer_of(cluster, 1), "");
+	assert_legs(cluster, "gg");
+	cluster_free(cluster);
+}
+
+static void the_wait_can_be_cancelled_or_cut_short(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 6000);
+	assert_legs(cluster, "gg");
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 8000);
+	assert_legs(cluster, "go");
+	cluster_free(cluster);
+}
+
+static void a_degraded_mirror_returns_with_its_last_leg(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_with_legs(3));
+
+	(void)state;
+	first_disk_dies(cluster);
+	power_fails(cluster, leg_bit(0) | leg_bit(2));
+	assert_starts(cluster, 2);
+	assert_legs(cluster, "oog");
+	cluster_free(cluster);
+}
+
+static void an_outdated_majority_does_not_start(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_with_legs(3));
+
+	(void)state;
+	only_these_disks_work(cluster, leg_bit(2));
+	await_legs(cluster, "oog");
+	power_fails(cluster, leg_bit(0) | leg_bit(1));
+	assert_waits_for_person(cluster, 1, "is OUTDATED");
+	cluster_free(cluster);
+}
+
+static void a_rebuilt_disk_is_current_again(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	fail_leg(cluster, 0);
+	pass_ms(cluster, 1000);
+	deactivate(cluster, 2);
+	re_add_leg(cluster, 0);
+	pass_ms(cluster, 10000);
+	power_fails(cluster, leg_bit(0));
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_silent_node_is_named_and_awaited(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	node_kill_daemon(cluster, 3);
+	assert_waits_for_person(cluster, 1, "no answer from node 3");
+	node_start(cluster, 3, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 8000);
+	writes(cluster, 1, 3);
+	cluster_free(cluster);
+}
+
+static void an_unlisted_node_counts_while_its_slot_is_in_use(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(3));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	node_kill_daemon(cluster, 3);
+	last_node_is_unlisted(cluster, 1);
+	assert_waits_for_person(cluster, 1, "no answer from node 3");
+	cluster_free(cluster);
+}
+
+static void a_retired_node_is_not_awaited(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(3));
+
+	(void)state;
+	deactivate(cluster, 3);
+	power_fails(cluster, leg_bit(0));
+	node_kill_daemon(cluster, 3);
+	last_node_is_unlisted(cluster, 1);
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_damaged_record_proves_nothing(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	record_file_of(cluster, 2)->sector[40] ^= 1;
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "no current record on node 2");
+	cluster_free(cluster);
+}
+
+static void a_restored_node_proves_nothing(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+	const struct record_file snapshot = *record_file_of(cluster, 1);
+
+	(void)state;
+	pass_ms(cluster, 62000);
+	first_disk_dies(cluster);
+	*record_file_of(cluster, 1) = snapshot;
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "no current record on node 1");
+	cluster_free(cluster);
+}
+
+static void an_older_daemon_proves_nothing(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_NODE_RECORDS);
+	assert_waits_for_person(cluster, 1, "no current record on node 3");
+	cluster_free(cluster);
+}
+
+static void a_newcomer_leaves_the_start_to_others(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 2, CURRENT);
+	cluster_free(cluster);
+}
+
+static void a_restored_disk_does_not_start(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 62000);
+	power_fails(cluster, leg_bit(0));
+	snapshot_restore(cluster, 0);
+	assert_waits_for_person(cluster, 1, "it was rolled back");
+	cluster_free(cluster);
+}
+
+static void an_open_reconnect_needs_the_source(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	table_begins_to_reconnect(cluster, 1);
+	assert_true(header_on_disk(cluster, 1, 1).reconnect_open);
+	power_fails(cluster, leg_bit(1));
+	assert_waits_for_person(cluster, 1, "another disk may be better");
+	cluster_free(cluster);
+}
+
+static void a_failure_waits_for_the_record_of_any_node(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	record_file_of(cluster, 1)->hangs = true;
+	record_file_of(cluster, 2)->error = -EIO;
+	first_disk_dies(cluster);
+	pass_ms(cluster, 90000);
+	assert_failure_proposed(cluster, leg_bit(0));
+	assert_status_says(cluster, 1, "until a node has stored its record");
+	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	record_file_of(cluster, 2)->error = 0;
+	await_legs(cluster, "og");
+	cluster_free(cluster);
+}
+
+static void a_recorded_proposal_is_enough_doubt(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(0));
+	record_file_of(cluster, 1)->hangs = true;
+	votes_resume(cluster);
+	await_legs(cluster, "og");
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "Leg 0 was being failed");
+	cluster_free(cluster);
+}
+
+static void an_unwritable_record_is_withdrawn(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	record_file_of(cluster, 1)->error = -EROFS;
+	pass_ms(cluster, 62000);
+	first_disk_dies(cluster);
+	assert_legs(cluster, "og");
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "may be behind on node 1");
+	cluster_free(cluster);
+}
+
+static void only_the_command_starts_without_a_record(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	record_file_of(cluster, 1)->error = -EROFS;
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 60000);
+	assert_status_says(cluster, 1, "until a node has stored its record");
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 1000);
+	writes(cluster, 1, 3);
+	cluster_free(cluster);
+}
+
+static void of_two_sites_one_starts(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	power_fails(cluster, ALL_LEGS);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 90000);
+	assert_int_equal((table_of(cluster, 1) != 0) + (table_of(cluster, 2) != 0), 1);
+	cluster_free(cluster);
+}
+
+static void a_disk_rejected_in_use_stays_rejected(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	pass_ms(cluster, 10000);
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 10000);
+	snapshot_restore(cluster, 0);
+	pass_ms(cluster, 5000);
+	power_fails(cluster, ALL_LEGS);
+	assert_activation_refused(cluster, 1, "is refused");
+	assert_activation_refused(cluster, 2, "mirrorlogctl keep");
+	cluster_free(cluster);
+}
+
+static void a_rejection_outlives_its_witness(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 10000);
+	power_fails(cluster, ALL_LEGS);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 1, "is refused");
+	power_fails(cluster, leg_bit(0));
+	assert_int_not_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void the_original_of_a_rejected_clone_is_used(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 10000);
+	deactivate(cluster, 1);
+	snapshot_replaces_leg(cluster, 0, 2);
+	assert_activation_refused(cluster, 2, "is refused");
+	activate(cluster, 1);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(after_a_shutdown_nothing_is_lost),
+	    cmocka_unit_test(without_the_setting_a_crash_leaves_doubt),
+	    cmocka_unit_test(without_the_setting_no_leg_change_waits),
+	    cmocka_unit_test(an_outdated_disk_is_named_and_needs_the_command),
+	    cmocka_unit_test(all_nodes_return_after_a_power_cut),
+	    cmocka_unit_test(a_single_host_returns),
+	    cmocka_unit_test(a_late_disk_is_used),
+	    cmocka_unit_test(the_wait_can_be_cancelled_or_cut_short),
+	    cmocka_unit_test(a_degraded_mirror_returns_with_its_last_leg),
+	    cmocka_unit_test(an_outdated_majority_does_not_start),
+	    cmocka_unit_test(a_rebuilt_disk_is_current_again),
+	    cmocka_unit_test(a_silent_node_is_named_and_awaited),
+	    cmocka_unit_test(an_unlisted_node_counts_while_its_slot_is_in_use),
+	    cmocka_unit_test(a_retired_node_is_not_awaited),
+	    cmocka_unit_test(a_damaged_record_proves_nothing),
+	    cmocka_unit_test(a_restored_node_proves_nothing),
+	    cmocka_unit_test(an_older_daemon_proves_nothing),
+	    cmocka_unit_test(a_newcomer_leaves_the_start_to_others),
+	    cmocka_unit_test(a_restored_disk_does_not_start),
+	    cmocka_unit_test(an_open_reconnect_needs_the_source),
+	    cmocka_unit_test(a_failure_waits_for_the_record_of_any_node),
+	    cmocka_unit_test(a_recorded_proposal_is_enough_doubt),
+	    cmocka_unit_test(an_unwritable_record_is_withdrawn),
+	    cmocka_unit_test(only_the_command_starts_without_a_record),
+	    cmocka_unit_test(of_two_sites_one_starts),
+	    cmocka_unit_test(a_disk_rejected_in_use_stays_rejected),
+	    cmocka_unit_test(a_rejection_outlives_its_witness),
+	    cmocka_unit_test(the_original_of_a_rejected_clone_is_used),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
