@@ -561,7 +561,9 @@ static struct fencer_config fencer_config(const struct options *options)
 
 static void recall_state(struct loop *loop)
 {
-	struct stored_state *state = state_files_load(loop->state_files);
+	struct open_mirror *mirrors;
+	struct stored_state *state = state_files_load(loop->state_files,
+						      open_mirrors_read(loop->config.run_dir, &mirrors) > 0);
 	struct node_fencing *nodes = loop->external.nodes;
 
 	for (size_t i = 0; i < state->record_count; i++)
@@ -571,6 +573,7 @@ static void recall_state(struct loop *loop)
 	for (size_t i = 0; i < state->node_count; i++)
 		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
 	free(state);
+	free(mirrors);
 	loop->external.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
 	for (size_t i = 0; i < loop->external.node_count; i++)
 		core_recall_modes(loop->core, nodes[i].node, nodes[i].modes);

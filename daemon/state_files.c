@@ -14,9 +14,10 @@
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/system/log.h"
 
-#define THREAD_NAME "state-files"
-#define LOAD_S	    3
-#define CLOSE_S	    1
+#define THREAD_NAME   "state-files"
+#define LOAD_S	      15
+#define URGENT_LOAD_S 2
+#define CLOSE_S	      1
 
 struct file_write {
 	struct job job; /* first */
@@ -91,7 +92,7 @@ static void load_run(struct job *job)
 	free(job);
 }
 
-struct stored_state *state_files_load(struct state_files *files)
+struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
 {
 	struct stored_state *state = port_alloc(sizeof(*state));
 	struct crew *crew;
@@ -101,7 +102,7 @@ struct stored_state *state_files_load(struct state_files *files)
 
 		*load = (struct load){.job.run_fn = load_run, .dir = files->dir, .state = state};
 		crew_submit(crew, &load->job);
-		if (crew_stop(crew, LOAD_S))
+		if (crew_stop(crew, is_urgent ? URGENT_LOAD_S : LOAD_S))
 			return state;
 		state = port_alloc(sizeof(*state)); /* the thread keeps the other one */
 	}

@@ -28,8 +28,8 @@ struct stored_state {
 	size_t node_count;
 };
 
-/* It is empty if the directory does not answer within a few seconds. The caller frees it. */
-struct stored_state *state_files_load(struct state_files *files);
+/* It is empty if the directory does not answer in time, which is short if I/O waits for this daemon. The caller frees it. */
+struct stored_state *state_files_load(struct state_files *files, bool is_urgent);
 
 /* EFFECT_STORE and EFFECT_REMEMBER_FENCING. */
 void state_files_perform(struct state_files *files, const struct effect *effect);

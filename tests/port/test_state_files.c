@@ -56,7 +56,7 @@ static void the_next_boot_finds_what_was_stored(void **state)
 	port_test_run(test, 2);
 	assert_int_equal(test->events[0].event.token, 9);
 	assert_int_equal(test->events[0].event.store_error, 0);
-	stored = state_files_load(files);
+	stored = state_files_load(files, false);
 	assert_int_equal(stored->record_count, 2);
 	for (size_t i = 0; i < 2; i++) {
 		assert_false(node_record_decode(stored->records[i].sector, 1, 77, &record));

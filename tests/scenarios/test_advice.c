@@ -60,7 +60,7 @@ static void a_refusal_names_the_disk_and_the_next_command(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	char id[UUID_TEXT_BYTES], expected[256];
+	char id[UUID_TEXT_BYTES], expected[512];
 
 	(void)state;
 	uuid_format(&label.legs[1].disk, id);

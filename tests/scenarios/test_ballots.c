@@ -754,7 +754,7 @@ static void an_activation_is_refused_beside_a_node_that_uses_the_other_disk(void
 	node_crashes(cluster, 1);
 	node_crashes(cluster, 3);
 	node_start(cluster, 2, true);
-	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &DEGRADED, NULL), 0);
 	assert_activation_refused(cluster, 2, "split brain: node 1 uses another disk");
 	assert_int_equal(header_on_disk(cluster, 1, 2).state, SLOT_EMPTY);
 	pass_ms(cluster, 10000);

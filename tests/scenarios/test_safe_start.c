@@ -466,6 +466,86 @@ static void the_original_of_a_rejected_clone_is_used(void **state)
 	cluster_free(cluster);
 }
 
+static void a_discarded_disk_does_not_start_by_itself(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	first_disk_dies(cluster);
+	power_fails(cluster, leg_bit(0));
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	power_fails(cluster, leg_bit(1));
+	assert_waits_for_person(cluster, 2, "Leg 1 is OUTDATED");
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void the_status_withdraws_a_verdict_that_is_overtaken(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct core_status *status;
+
+	(void)state;
+	deactivate(cluster, 1);
+	leg_fails(cluster, 1, 2, true);
+	assert_waits_for_person(cluster, 2, CURRENT);
+	activate(cluster, 1);
+	first_disk_dies(cluster);
+	status = status_of(cluster, 2);
+	assert_int_equal(status->refusal_count, 0);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+static void a_start_that_loses_quorum_can_be_repeated(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	record_file_of(cluster, 1)->error = -EIO;
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 40000);
+	members_are(cluster, 1);
+	pass_ms(cluster, 3000);
+	members_are(cluster, 7);
+	pass_ms(cluster, 15000);
+	assert_contains(last_answer_of(cluster, 1), "was given up");
+	record_file_of(cluster, 1)->error = 0;
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_second_power_cut_during_the_start_does_no_harm(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(2));
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	flushes_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 40000);
+	assert_failure_proposed(cluster, leg_bit(1));
+	power_fails(cluster, leg_bit(0));
+	flushes_wait(cluster, false);
+	assert_starts(cluster, 2);
+	cluster_free(cluster);
+}
+
+static void foreign_data_on_a_copy_does_not_condemn_the_original(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	snapshot_take(cluster, 0);
+	memset(metadata_on_disk(cluster, 0) + 2 * HEARTBEAT_NODE_BYTES, 1, BLOCK_BYTES);
+	assert_activation_refused(cluster, 1, "is refused");
+	snapshot_restore(cluster, 0);
+	activate(cluster, 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -497,6 +577,11 @@ int main(void)
 	    cmocka_unit_test(a_disk_rejected_in_use_stays_rejected),
 	    cmocka_unit_test(a_rejection_outlives_its_witness),
 	    cmocka_unit_test(the_original_of_a_rejected_clone_is_used),
+	    cmocka_unit_test(a_discarded_disk_does_not_start_by_itself),
+	    cmocka_unit_test(the_status_withdraws_a_verdict_that_is_overtaken),
+	    cmocka_unit_test(a_start_that_loses_quorum_can_be_repeated),
+	    cmocka_unit_test(a_second_power_cut_during_the_start_does_no_harm),
+	    cmocka_unit_test(foreign_data_on_a_copy_does_not_condemn_the_original),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

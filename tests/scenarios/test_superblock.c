@@ -133,7 +133,7 @@ static void the_disk_that_was_used_last_counts(void **state)
 	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
 	deactivate(cluster, 2);
 	pass_ms(cluster, 10000);
-	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
 	writes(cluster, 1, 5);
 	former = table_of(cluster, 2);
 	assert_int_not_equal(command(cluster, 2, &begin, &text), 0);

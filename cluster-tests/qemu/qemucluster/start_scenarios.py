@@ -3,13 +3,13 @@
 
 import time
 
-from umlcluster import checks
+from umlcluster import checks, recipe
 from umlcluster.cluster import DISK_NAMES, on_each
 from umlcluster.external.expect import expect, expect_equal
 from umlcluster.guest import BUILD
 from umlcluster.lab import test
 
-from .busy import PATH_FAILED, QemuBusy
+from .busy import PATH_FAILED, MultipathMirror, QemuBusy
 from .node import ADAPTERS, COMMAND_SECONDS, disk_map
 from .service import Service
 from .wait import state_wait
@@ -105,3 +105,22 @@ def bare_paths(lab):
     first.paths_wait(**dict.fromkeys(DISK_NAMES, 1))
     busy.load.progress_wait(busy.nodes)
     busy.end()
+
+
+@test
+def single_host_loses_array(lab):
+    """A host without a cluster loses power and one array. systemd starts the mirror again, with the flushed data."""
+    cluster = lab.cluster(node_count=1, corosync=False)
+    node, mirror = cluster.nodes[0], MultipathMirror(cluster)
+    mirror.create(node, "--assume-clean")
+    node.shell("echo MIRRORLOGD_OPTIONS=--cluster=none >>/etc/default/mirrorlogd; systemctl mask corosync dlm")
+    node.shell("systemctl enable --now mirrorlog@data; head -c 1M /dev/urandom >/run/share/data; sync")
+    node.shell(recipe.line("Starting with a disk missing", "mirrorlogctl set"))
+    node.shell(f"dd if=/run/share/data of={mirror.device} bs=1M conv=fsync")
+    cluster.power_cut()
+    cluster.disk_take("leg0")
+    node.boot()
+    node.boot_wait()
+    state_wait("the unit is active", lambda: node.shell("systemctl is-active mirrorlog@data || true"), lambda text: text == "active\n")
+    node.shell(f"cmp -n 1M /run/share/data {mirror.device}")
+    expect("Nothing is lost: leg 1" in Service(node).log(), "the log says that nothing is lost")

@@ -266,9 +266,9 @@ static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 static void search_again(struct mirror *mirror)
 {
 	admission_reset(&mirror->context);
-/* The proof for a safe start holds only for the disks that were found. */
-if (!degraded_is_commanded(&mirror->context))
-degraded_allow(&mirror->context, false);
+	/* The proof for a safe start holds only for the disks that were found. */
+	if (!degraded_is_commanded(&mirror->context))
+		degraded_allow(&mirror->context, false);
 	(void)lifecycle_move(mirror, PHASE_FINDING);
 }
 
@@ -581,8 +581,8 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 		return lifecycle_wait(mirror,
 				      CONDITION(WAIT_ACKNOWLEDGEMENT, .node = late, .leg = proposal->leg,
 						.detail = leg_change_name(proposal->state)));
-if (recording_is_awaited(context))
-return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
+	if (recording_is_awaited(context))
+		return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
 	if (disks_is_rejected(context, leg))
 		return wait_for_rejected_disk(mirror, leg);
 	return lifecycle_wait(mirror, CONDITION(WAIT_FAILING_DISK, .leg = leg,
@@ -805,6 +805,18 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
+/* Only a new activation gathers the evidence again. */
+static bool end_safe_start(struct mirror *mirror)
+{
+	bool is_in_use = context_is_in_use(&mirror->context);
+
+	(void)refuse_degraded(mirror, "the start without a disk was given up, because quorum, the disks or "
+				      "the node records have changed. Next: mirrorlogctl scan");
+	if (is_in_use && !context_devices_exist(&mirror->context))
+		lifecycle_begin_removal(mirror);
+	return true;
+}
+
 bool activate_refuse_if_lapsed(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -812,6 +824,8 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 	if (!degraded_forces(context) || !degraded_has_lapsed(context) || !context->host->quorate ||
 	    !phase_has(context, TRAIT_LOADED) || !ballot_is_idle(&mirror->ballot))
 		return false;
+	if (!degraded_is_commanded(context))
+		return end_safe_start(mirror);
 	(void)refuse_degraded(
 	    mirror, "while the command waited, quorum was lost or a node outside the group used the mirror. "
 		    "Other nodes may have written to the missing disk. Next: mirrorlogctl scan");

@@ -8,6 +8,7 @@
 struct refusal {
 	LIST_ENTRY(refusal) entry;
 	uint64_t since_ns;
+	uint64_t current_in;	      /* the generation that was judged as current; 0: none */
 	struct status_refusal status; /* without a text until the first attempt has ended */
 };
 
@@ -38,9 +39,22 @@ uint64_t refusals_since_ns(struct host *host, const struct uuid *mirror)
 	return find_or_add(host, mirror)->since_ns;
 }
 
-void refusals_note(struct host *host, const struct status_refusal *status)
+void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in)
 {
-	find_or_add(host, &status->mirror)->status = *status;
+	struct refusal *refusal = find_or_add(host, &status->mirror);
+
+	refusal->status = *status;
+	refusal->current_in = current_in;
+}
+
+void refusals_check(struct host *host, const struct node_record *record)
+{
+	struct refusal *refusal;
+
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		if (uuid_equal(&refusal->status.mirror, &record->mirror) && refusal->current_in != 0 &&
+		    (record->generation > refusal->current_in || record->decision > refusal->current_in))
+			refusal->status.text[0] = '\0';
 }
 
 void refusals_forget(struct host *host, const struct uuid *mirror)

@@ -202,7 +202,9 @@ static void watch_proof(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
 
-	if (degraded->proven != 0 && degraded_forces(context) && ((evidence_legs(context) & ~degraded->proven) != 0 || evidence_against(context).kind != EVIDENCE_CURRENT))
+	if (degraded->proven != 0 && degraded_forces(context) &&
+	    (evidence_legs(context) != degraded->proven ||
+	     evidence_against(context).kind != EVIDENCE_CURRENT))
 		degraded->state = DEGRADED_LAPSED;
 }
 

@@ -21,7 +21,7 @@ enum degraded_state {
 
 struct degraded {
 	enum degraded_state state;
-	leg_set_t proven; /* by the node records, for a safe start; empty for a command */
+	leg_set_t proven;	 /* by the node records, for a safe start; empty for a command */
 	uint64_t generation;	 /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;	 /* unless quorum returns before; 0 while there is quorum */
 	uint64_t headers_ticket; /* of the first read since the command */
@@ -38,7 +38,7 @@ struct degraded {
 void degraded_allow(const struct context *context, bool allowed);
 bool degraded_is_allowed(const struct context *context);
 
-/* The same for a safe start. It lapses if a record speaks against the legs that work now, or another leg would be used. */
+/* The same for a safe start. It lapses if a record speaks against the legs that work now, or if these change. */
 void degraded_allow_proven(const struct context *context);
 bool degraded_is_commanded(const struct context *context);
 

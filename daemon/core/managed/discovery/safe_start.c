@@ -132,7 +132,8 @@ void safe_start_note_refusal(const struct safe_start *start, const struct contex
 
 	(void)snprintf(refusal.name, sizeof(refusal.name), "%s", context->superblock.name);
 	(void)snprintf(refusal.text, sizeof(refusal.text), "%s", why);
-	refusals_note(context->host, &refusal);
+	refusals_note(context->host, &refusal,
+		      start->evidence.kind == EVIDENCE_CURRENT ? context->superblock.generation : 0);
 }
 
 void safe_start_note_loss(struct safe_start *start, const struct context *context)

@@ -174,7 +174,8 @@ static bool was_suspected(const struct screening *screening, const struct suspec
 }
 
 /* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
-static void screening_suspect(const struct screened_disk *disks, unsigned count, struct heartbeats *heartbeats, struct disk_fault ret_faults[FOUND_MAX])
+static void screening_suspect(const struct screened_disk *disks, unsigned count,
+			      struct heartbeats *heartbeats, struct disk_fault ret_faults[FOUND_MAX])
 {
 	const struct superblock *newest = NULL;
 
@@ -192,11 +193,24 @@ static void screening_suspect(const struct screened_disk *disks, unsigned count,
 }
 
 /* A node that uses a disk has better evidence than the record of another, which may have seen a copy. */
-static enum disk_fault_kind recorded_fault(const struct context *context, const struct screened_disk *disk, const struct heartbeats *heartbeats)
+static enum disk_fault_kind recorded_fault(const struct context *context, const struct screened_disk *disk,
+					   const struct heartbeats *heartbeats)
 {
-	bool is_used = disk->disk->in_mirror || replica_running_node(&context->host->replica, &heartbeats->mirror, ~node_bit(context->node)) != NODE_NONE;
+	bool is_used = disk->disk->in_mirror ||
+		       replica_running_node(&context->host->replica, &heartbeats->mirror,
+					    ~node_bit(context->node)) != NODE_NONE;
 
 	return rejections_find(context, heartbeats, is_used ? node_bit(context->node) : ALL_NODES);
+}
+
+/* The receipts on a copy that was used elsewhere can accuse a sound disk. */
+static bool has_duplicates(const struct screened_disk *disks, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		for (unsigned j = 0; j < i; j++)
+			if (uuid_equal(disk_id(&disks[i]), disk_id(&disks[j])))
+				return true;
+	return false;
 }
 
 bool screening_judge(const struct context *context, struct screened_disk *disks, unsigned count)
@@ -211,14 +225,16 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 					       .minor = disks[i].disk->minor,
 					       .fault = faults[i]};
 
-if (disks[i].fault == DISK_INTACT)
-disks[i].fault = recorded_fault(context, &disks[i], &heartbeats[i]);
+		if (disks[i].fault == DISK_INTACT)
+			disks[i].fault = recorded_fault(context, &disks[i], &heartbeats[i]);
 		if (suspect.fault.kind == DISK_INTACT)
 			continue;
 		next.suspects[next.suspect_count++] = suspect;
 		if (was_suspected(screening, &suspect)) {
 			disks[i].fault = suspect.fault.kind;
-			rejections_note(context, &heartbeats[i], suspect.fault.kind, suspect.fault.node);
+			if (!has_duplicates(disks, count))
+				rejections_note(context, &heartbeats[i], suspect.fault.kind,
+						suspect.fault.node);
 		} else if (!screening->pending) {
 			/* One repetition is enough: a disk that still changes is in use, and admission checks it again. */
 			next.pending = true;

@@ -13,6 +13,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define PAUSE_NS	CORE_NS_PER_S /* doubles after each search */
@@ -231,9 +232,16 @@ const char *search_conclude(const struct context *context, struct evidence evide
 		    "only former disks of %s were found. Next: mirrorlogctl scan. If its present disks are "
 		    "lost: mirrorlogctl activate %s --degraded, which returns to the older data",
 		    context->name, context->name);
+	if (refusal == NULL && !context->inherited && !degraded_is_allowed(context) &&
+	    !nodes_others_are_present(context) && evidence_is_discarded(context))
+		return effect_text(&context->host->effects,
+				   "only former disks of %s were found. %s. Next: mirrorlogctl scan. To "
+				   "return to that older data: mirrorlogctl keep %s DISK",
+				   context->name, evidence_text(evidence).text, context->name);
 	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
 	if (refusal == NULL && !context->inherited)
-		(void)snprintf(context->search->context->name, sizeof(context->name), "%s", context->superblock.name);
+		(void)snprintf(context->search->context->name, sizeof(context->name), "%s",
+			       context->superblock.name);
 	return refusal;
 }
 

@@ -356,8 +356,8 @@ static bool decide(struct leader *leader)
 
 	if (adopted != NULL)
 		superblock_inherit_flaws(&next, &leader->context->superblock);
-	if (recording_is_awaited(leader->context))
-return false;
+	if (next.proposal.wanted && recording_is_awaited(leader->context))
+		return false;
 	if (!grow_is_scheduled(leader->grow, superblock_regions(&next)))
 		return false;
 	if (next.proposal.wanted)

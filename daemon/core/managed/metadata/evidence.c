@@ -73,6 +73,29 @@ struct evidence evidence_against(const struct context *context)
 	return evidence;
 }
 
+static bool has_discarded(const struct context *context, const struct node_record *record)
+{
+	if (record == NULL || !generation_has_epoch(record->generation) ||
+	    record->generation < generation_decided(context->superblock.generation))
+		return false;
+	for (leg_set_t legs = superblock_in_sync(&context->superblock); legs != 0; legs &= legs - 1) {
+		const struct recorded_disk
+		    *disk = node_record_disk(record, &context->superblock.legs[leg_set_first(legs)].disk);
+
+		if (disk == NULL || disk->is_in_sync)
+			return false;
+	}
+	return true;
+}
+
+bool evidence_is_discarded(const struct context *context)
+{
+	NODE_FOREACH (node, nodes_members(context))
+		if (has_discarded(context, records_of(context->host, node, &context->id)))
+			return true;
+	return false;
+}
+
 /* --- whether the records are complete --- */
 
 /* What the heartbeats on the judged disks show. */

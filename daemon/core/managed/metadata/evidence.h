@@ -38,6 +38,9 @@ struct evidence evidence_judge(const struct context *context, bool has_headers);
 /* Only the records that speak against these legs; EVIDENCE_CURRENT if there is none. */
 struct evidence evidence_against(const struct context *context);
 
+/* A node has used the mirror without any of the disks that this superblock has in sync. */
+bool evidence_is_discarded(const struct context *context);
+
 /* A sentence without a full stop, and the word of struct status_refusal. */
 struct evidence_text evidence_text(struct evidence evidence);
 const char *evidence_keyword(struct evidence evidence);

@@ -3,6 +3,27 @@
 
 #include "daemon/core/managed/records.h"
 
+/* A disk that `keep` or `replace` is still preparing looks overwritten. */
+static bool was_used(const struct host *host, const struct heartbeats *disk)
+{
+	NODE_FOREACH (node, host->replica.members | node_bit(host->config.node)) {
+		const struct node_record *record = records_of(host, node, &disk->mirror);
+
+		if (record != NULL && node_record_disk(record, &disk->disk) != NULL)
+			return true;
+	}
+	return false;
+}
+
+/* Without a heartbeat to go by, readable blocks that lack the foreign data are those of the original. */
+static bool applies(const struct rejection *rejection, const struct heartbeats *disk)
+{
+	const struct heartbeat_history *history = &disk->nodes[rejection->node - 1];
+
+	return history->newest.count <= rejection->count &&
+	       (rejection->kind == DISK_STALE || rejection->count > 0 || history->has_marker);
+}
+
 /* The other kinds are faults of a host or a device number, not of the data. */
 void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
 		     node_id_t node)
@@ -10,7 +31,7 @@ void rejections_note(const struct context *context, const struct heartbeats *dis
 	const struct heartbeat_history *history = &disk->nodes[node - 1];
 	struct node_record *record;
 
-	if ((kind != DISK_STALE && kind != DISK_OVERWRITTEN) ||
+	if ((kind != DISK_STALE && kind != DISK_OVERWRITTEN) || !was_used(context->host, disk) ||
 	    rejections_find(context, disk, node_bit(context->node)) != DISK_INTACT)
 		return;
 	record = records_change(context->host, records_open(context->host, &disk->mirror));
@@ -26,8 +47,7 @@ enum disk_fault_kind rejections_find(const struct context *context, const struct
 		const struct recorded_disk *known = record != NULL ? node_record_disk(record, &disk->disk)
 								   : NULL;
 
-		if (known != NULL && known->rejection.kind != DISK_INTACT &&
-		    disk->nodes[known->rejection.node - 1].newest.count <= known->rejection.count)
+		if (known != NULL && known->rejection.kind != DISK_INTACT && applies(&known->rejection, disk))
 			return known->rejection.kind;
 	}
 	return DISK_INTACT;
