@@ -27,7 +27,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	    [CONTROL_CHECK_DISK] = "check disk",   [CONTROL_VERIFY_CANCEL] = "cancel verify",
 	    [CONTROL_DIFFERENCES] = "differences", [CONTROL_SET] = "set",
 	    [CONTROL_SPARE_ADDED] = "spare added", [CONTROL_SPARE_REMOVED] = "spare removed",
-	    [CONTROL_RESERVE] = "reserve",
+	    [CONTROL_RESERVE] = "reserve",	   [CONTROL_ACCEPT_BLOCK] = "accept block",
 	};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;

@@ -257,6 +257,14 @@ static void keep(struct advice *advice)
 		complain(advice, "is refused", "the mirror is active on this node");
 }
 
+static void accept_block(struct advice *advice)
+{
+	const char *number = strchr(strchr(advice->command, ' ') + 1, ' ');
+
+	give(advice,
+	     (struct control_request){.type = CONTROL_ACCEPT_BLOCK, .block = strtoull(number, NULL, 10)});
+}
+
 static void resume(struct advice *advice)
 {
 	give(advice, (struct control_request){.type = CONTROL_COPY_RESUME});
@@ -271,7 +279,7 @@ static const struct {
     {"re-add ", rebuild},    {"replace ", rebuild},
     {"add ", rebuild},	     {"keep ", keep},
     {"copy resume", resume}, {"confirm-dead ", confirm_dead},
-    {"remove ", remove_leg},
+    {"remove ", remove_leg}, {"accept-block ", accept_block},
 };
 
 /* --- reading advice --- */

@@ -2,6 +2,9 @@
 /*
  * Guarantee 9: once no new fault arrives, the I/O of a quorate node that reaches a complete leg resumes in a bounded time. The
  * exceptions here are those of protocol/README.
+ *
+ * The injected faults and the decided states of the legs determine who must be served. A proposal, a suspend or a status never
+ * creates an exception. They can only rule one out.
  */
 #include <string.h>
 
@@ -32,11 +35,10 @@ static bool reaches_all_members(struct sim *sim, unsigned node, unsigned mirror)
 	return (superblock_members(truth_label(sim, mirror)) & ~reached_legs(sim, node, mirror)) == 0;
 }
 
-/* The leg is in sync, and no proposal takes it away. Among all members, some leg is complete whatever is proposed. */
-static bool reaches_complete_leg(struct sim *sim, unsigned node, unsigned mirror)
+/* Check 3 shows that these have every acknowledged write. */
+static leg_set_t reached_complete_legs(struct sim *sim, unsigned node, unsigned mirror)
 {
-	return (truth_kept(sim, mirror) & reached_legs(sim, node, mirror)) != 0 ||
-	       reaches_all_members(sim, node, mirror);
+	return superblock_in_sync(truth_label(sim, mirror)) & reached_legs(sim, node, mirror);
 }
 
 static bool runs(const struct sim *sim, const struct sim_node *node)
@@ -44,15 +46,24 @@ static bool runs(const struct sim *sim, const struct sim_node *node)
 	return node->core && node->paused_until_ns <= sim->now_ns;
 }
 
-/* Nodes that may be unable to do their part, or to report that they have stopped. */
-static unsigned count_blockers(struct sim *sim, unsigned mirror)
+/* Nodes whose daemon can neither vote nor report, although the others need that. */
+static unsigned count_blockers(const struct sim *sim)
 {
 	unsigned count = 0;
 
-	for (unsigned i = 1; i <= sim->node_count; i++)
-		count += sim->nodes[i].up &&
-			 (!runs(sim, &sim->nodes[i]) || !reaches_complete_leg(sim, i, mirror));
+	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		count += node->up && !runs(sim, node);
 	return count;
+}
+
+static bool has_running_blocker(struct sim *sim, unsigned mirror)
+{
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		if (runs(sim, &sim->nodes[i]) && sim->nodes[i].devices[mirror].number >= 0 &&
+		    !sim->nodes[i].devices[mirror].is_held && !reaches_all_members(sim, i, mirror) &&
+		    (truth_kept(sim, mirror) & reached_legs(sim, i, mirror)) == 0)
+			return true;
+	return false;
 }
 
 static struct status_mirror status_of(const struct sim *sim, unsigned node, unsigned mirror)
@@ -94,16 +105,30 @@ static bool runs_leg(const struct sim *sim, unsigned node, unsigned mirror, unsi
 	       info.live && !info.suspended && !info.linear.fails && info.linear.reads == info.linear.writes;
 }
 
+/* A fault or a command may have made the node vote against the leg, stop, or forget that it has done neither. */
+static bool has_cause_for_doubt(struct sim *sim, unsigned number, const struct sim_disk *disk)
+{
+	const struct sim_node *node = &sim->nodes[number];
+	const struct sim_device *device = &node->devices[disk->mirror];
+	uint64_t since_ns = disturbance_horizon_ns(sim, disk->mirror);
+
+	return disturbance_may_fail_leg(sim, disk) || disk->may_leave || disk->behind_ns >= since_ns ||
+	       device->number < 0 || device->closed || node->started_ns >= device->served_ns ||
+	       node->table_error_ns >= since_ns;
+}
+
 /* This node lacks a disk, and none of its group can know that the remaining legs have all data. */
 static bool lacks_proof(struct sim *sim, unsigned node, unsigned mirror)
 {
 	for (unsigned other = 1; other <= sim->node_count; other++) {
-		leg_set_t legs = truth_kept(sim, mirror) & reached_legs(sim, node, mirror) &
-				 reached_legs(sim, other, mirror);
+		leg_set_t legs = reached_complete_legs(sim, node, mirror) & reached_legs(sim, other, mirror);
 
+		if (!(sim->nodes[node].group >> other & 1) || !runs(sim, &sim->nodes[other]))
+			continue;
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			if (sim->nodes[node].group >> other & 1 && runs(sim, &sim->nodes[other]) &&
-			    leg_set_has(legs, leg) && runs_leg(sim, other, mirror, leg))
+			if (leg_set_has(legs, leg) &&
+			    (!has_cause_for_doubt(sim, other, truth_disk(sim, mirror, leg)) ||
+			     runs_leg(sim, other, mirror, leg)))
 				return false;
 	}
 	return !reaches_all_members(sim, node, mirror);
@@ -121,20 +146,46 @@ static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
 	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
 }
 
-/* The simulator's state decides. Where an administrator is needed, the status must also name a command. */
-static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
+static bool names_command(const struct status_mirror *status)
 {
-	unsigned blockers = count_blockers(sim, mirror);
-	struct status_mirror status;
+	return strstr(status->trouble.text, "mirrorlogctl") || strstr(status->trouble.help, "mirrorlogctl");
+}
 
-	if (excuse_if(sim, EXCUSE_STALL_BLOCKER, blockers > 0 && !group_can_expel(sim, node, blockers)))
-		return true;
-	status = status_of(sim, node, mirror);
-	return (strstr(status.trouble.text, "mirrorlogctl") || strstr(status.trouble.help, "mirrorlogctl")) &&
-	       (excuse_if(sim, EXCUSE_STALL_NO_PROOF, lacks_proof(sim, node, mirror)) ||
-		excuse_if(sim, EXCUSE_STALL_UNFENCED, waits_for_fencing_by_hand(sim, node)) ||
-		excuse_if(sim, EXCUSE_STALL_REBUILD, has_only_rebuilding_disk(sim, node, mirror)) ||
-		excuse_if(sim, EXCUSE_STALL_RECONNECT, lacks_reconnecting_source(sim, node, mirror)));
+/* Why the guarantee does not cover the node; EXCUSES if it does. */
+static enum excuse find_unmet_condition(struct sim *sim, unsigned number, unsigned mirror)
+{
+	const struct sim_node *node = &sim->nodes[number];
+
+	if (!runs(sim, node))
+		return EXCUSE_STALL_NO_DAEMON;
+	if (node->ring == NULL || !node->ring->quorate)
+		return EXCUSE_STALL_NO_QUORUM;
+	return reached_complete_legs(sim, number, mirror) == 0 ? EXCUSE_STALL_NO_LEG : EXCUSES;
+}
+
+static enum excuse find_need_for_command(struct sim *sim, unsigned node, unsigned mirror)
+{
+	if (waits_for_fencing_by_hand(sim, node))
+		return EXCUSE_STALL_UNFENCED;
+	if (has_only_rebuilding_disk(sim, node, mirror))
+		return EXCUSE_STALL_REBUILD;
+	if (lacks_reconnecting_source(sim, node, mirror))
+		return EXCUSE_STALL_RECONNECT;
+	return lacks_proof(sim, node, mirror) ? EXCUSE_STALL_NO_PROOF : EXCUSES;
+}
+
+/* EXCUSES if there is none. Where a command is needed, the status must name one. */
+static enum excuse find_exception(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct status_mirror status = status_of(sim, node, mirror);
+	enum excuse need = find_need_for_command(sim, node, mirror);
+	unsigned blockers = count_blockers(sim);
+
+	if (blockers > 0 && !group_can_expel(sim, node, blockers))
+		return EXCUSE_STALL_BLOCKER;
+	if (need != EXCUSES && names_command(&status))
+		return need;
+	return has_running_blocker(sim, mirror) ? EXCUSE_STALL_RUNNING : EXCUSES;
 }
 
 /* The bound counts from the last fault. A slow write is one until it lands, and so is a hang that nothing can end. */
@@ -149,28 +200,44 @@ static bool faults_have_ended(const struct sim *sim, unsigned mirror)
 	return sim->settling || sim_is_holding(sim);
 }
 
+static void count_second(struct sim *sim, unsigned node, struct user_bio *bio)
+{
+	enum excuse excuse = find_unmet_condition(sim, node, bio->mirror);
+
+	bio->owed_ns += SECOND;
+	if (excuse == EXCUSES) {
+		bio->stalled_ns += SECOND;
+		if (count_blockers(sim) > bio->blockers)
+			bio->blockers = count_blockers(sim);
+		if (bio->stalled_ns % EXCEPTION_NS == 0)
+			excuse = find_exception(sim, node, bio->mirror);
+		if (excuse != EXCUSES)
+			bio->stalled_ns = 0;
+		if (bio->stalled_ns >= EXCEPTION_NS)
+			sim_prolong_hold(sim, bio);
+	}
+	if (excuse != EXCUSES)
+		bio->excuse = excuse;
+}
+
+static void judge_stall(struct sim *sim, unsigned node, struct user_bio *bio)
+{
+	count_second(sim, node, bio);
+	if (bio->stalled_ns > RESUME_NS + bio->blockers * BLOCKER_NS)
+		sim_fail(sim, 9, "node %u: I/O on %s does not resume: %s", node,
+			 sim->mirrors[bio->mirror].name, status_of(sim, node, bio->mirror).trouble.text);
+	if (bio->owed_ns > RESUME_NS && bio->stalled_ns < bio->owed_ns)
+		excuse_count(sim, bio->excuse);
+}
+
 void availability_look(struct sim *sim, unsigned mirror)
 {
-	for (unsigned number = 1; number <= sim->node_count && faults_have_ended(sim, mirror); number++) {
-		struct sim_node *node = &sim->nodes[number];
-
-		if (!runs(sim, node) || !node->ring || !node->ring->quorate ||
-		    !reaches_complete_leg(sim, number, mirror))
-			continue;
-		for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++) {
-			if (!bio->id || bio->mirror != mirror)
-				continue;
-			bio->stalled_ns += SECOND;
-			if (count_blockers(sim, mirror) > bio->blockers)
-				bio->blockers = count_blockers(sim, mirror);
-			if (bio->stalled_ns % EXCEPTION_NS == 0 && is_exception(sim, number, mirror))
-				bio->stalled_ns = 0;
-			if (bio->stalled_ns > RESUME_NS + bio->blockers * BLOCKER_NS)
-				sim_fail(sim, 9, "node %u: I/O on %s does not resume: %s", number,
-					 sim->mirrors[mirror].name,
-					 status_of(sim, number, mirror).trouble.text);
-		}
-	}
+	if (!faults_have_ended(sim, mirror))
+		return;
+	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+			if (bio->id != 0 && bio->mirror == mirror)
+				judge_stall(sim, node->id, bio);
 }
 
 static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
@@ -182,6 +249,9 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 			return "has I/O that waits";
 	if (node->devices[mirror].error_ns && node->devices[mirror].error_ns + QUIET_NS > sim->now_ns)
 		return "gets errors";
+	/* The daemons may be bringing in a spare. */
+	if (healer_is_enabled(sim) && node->devices[mirror].served_ns + QUIET_NS > sim->now_ns)
+		return NULL;
 	return status_of(sim, number, mirror).active && !truth_label(sim, mirror)->proposal.wanted
 		   ? NULL
 		   : "does not serve";
@@ -216,8 +286,7 @@ void availability_expect_stopped(struct sim *sim, uint32_t nodes, unsigned mirro
 		if (!(nodes >> node & 1))
 			continue;
 		status = status_of(sim, node, mirror);
-		if (status.active || (!strstr(status.trouble.text, "mirrorlogctl") &&
-				      !strstr(status.trouble.help, "mirrorlogctl")))
+		if (status.active || !names_command(&status))
 			sim_fail(sim, 9, "node %u has not stopped with advice: %s", node,
 				 status.trouble.text);
 	}

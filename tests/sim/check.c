@@ -248,6 +248,10 @@ static void check_mirror(struct sim *sim, unsigned number)
 
 	const struct truth truth = truth_of(sim, number);
 
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth.disks[leg] != NULL && (truth.label->legs[leg].state != LEG_GOOD ||
+						 (leg != truth.label->source && is_reconnect_open(&truth))))
+			truth.disks[leg]->behind_ns = sim->now_ns;
 	for (unsigned watched = 0; watched < truth.mirror->watched_count; watched++) {
 		region_t region = truth.mirror->watched[watched];
 
@@ -547,7 +551,8 @@ static void check_well(struct sim *sim)
 		trouble = mirror_trouble(&truth);
 	}
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
-		lasting_begin(sim);
+		if (!sim_has_faults_in_force(sim))
+			lasting_begin(sim);
 		return;
 	}
 	sim->finished = !trouble;

@@ -500,7 +500,8 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 	const struct sim_node *judge = &sim->nodes[event->c];
 
 	/* The switch does not know of a reboot. The request ends if the node has rejoined, was fenced, or quorum is lost. */
-	if (target->fenced_boot < event->b && judge->corosync_up && judge->ring && judge->ring->quorate) {
+	if (target->fenced_boot < event->b && judge->corosync_up && judge->ring && judge->ring->quorate &&
+	    !lasting_loses_fence_race(sim, judge->id)) {
 		if (target->up && !(judge->ring->nodes & bit(node))) {
 			sim_trace(sim, node, "is fenced");
 			story(sim, node, "is fenced");

@@ -6,7 +6,7 @@
 
 bool healer_is_enabled(const struct sim *sim)
 {
-	return sim->options.seed % 4 == 2 && sim->options.script == NULL && sim->options.lasting == NULL;
+	return sim->options.heal || (sim->options.seed % 4 == 2 && sim->options.script == NULL);
 }
 
 static bool is_running(const struct sim_node *node, unsigned mirror)

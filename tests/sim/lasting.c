@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Faults that last. When a run has come to rest, its users begin again, and one such fault strikes. A minority of the nodes and
- * some legs are "far". The near nodes have quorum and a good leg, so they must be served in time, without errors and without an
+ * Faults that last. When a run has come to rest, its users begin again, and one such fault strikes. A minority of the nodes, or
+ * one of two, and some legs are "far".
+ *
+ * The near nodes have quorum and a good leg, so they must be served in time, without errors and without an
  * administrator. After five minutes everything returns, and the run ends as usual. README describes the kinds.
  */
 #include <string.h>
@@ -178,6 +180,22 @@ const struct lasting_kind *lasting_find(const char *name)
 	return NULL;
 }
 
+const struct lasting_kind *lasting_draw(struct random *random)
+{
+	return &KINDS[random_below(random, sizeof(KINDS) / sizeof(KINDS[0]))];
+}
+
+const char *lasting_name(const struct lasting_kind *kind)
+{
+	return kind->name;
+}
+
+/* Both of two nodes keep quorum when they are cut off. The near one is that which a fencing delay favours. */
+bool lasting_loses_fence_race(const struct sim *sim, unsigned node)
+{
+	return sim->lasting.stage == LASTING_NOW && sim->two_node && sim->nodes[node].component != 0;
+}
+
 /* --- judging --- */
 
 /* The other leg may have won before the fault struck. It then has writes that the near one lacks. */
@@ -250,7 +268,7 @@ void lasting_begin(struct sim *sim)
 	lasting->stage = LASTING_NOW;
 	lasting->begun_ns = sim->now_ns + delay_ns;
 	choose_near_legs(sim);
-	while ((unsigned)__builtin_popcount(lasting->far) < (sim->node_count - 1) / 2)
+	while (lasting->far == 0 || (unsigned)__builtin_popcount(lasting->far) < (sim->node_count - 1) / 2)
 		lasting->far |= UINT32_C(1) << sim_between(sim, 1, sim->node_count);
 	lasting->near = ((UINT32_C(2) << sim->node_count) - 2) & ~lasting->far;
 	sim->token_ns = sim_between(sim, SECOND, 8 * SECOND);

@@ -16,6 +16,8 @@ static const char usage[] =
     "       simulate --shrink --seed=S [--faults=LIST]\n"
     "       simulate --script=FILE [--trace]\n"
     "\n"
+    "Each seed draws its own nodes, steps, features and faults, unless an option sets any of them.\n"
+    "\n"
     "  --nodes=A..B   how many nodes: the seed says which of these (1..5; 16 at most)\n"
     "  --steps=K      events before the faults stop (20000); more if writes are routed late\n"
     "  --faults=LIST  none, all, or of kill pause node partition corosync power disk sector metadata hang\n"
@@ -24,7 +26,7 @@ static const char usage[] =
     "  --lasting=KIND at the end, a fault that lasts: site site-skew site-late site-queue site-restart "
     "storage\n"
     "                 array-queue queue-restart blink stuck survivor-lost legs-lost.\n"
-    "                 Sets --nodes=3..5 --steps=3000 --faults=none\n"
+    "                 Needs two nodes. The defaults become --nodes=2..5 --steps=3000 --faults=none\n"
     "  --script=FILE  tell the story of a scenario (golden/)\n"
     "  --trace        one line for each event\n"
     "  --small        one mirror of two regions\n"
@@ -33,12 +35,34 @@ static const char usage[] =
     "  --no-loop      the nodes have no loop driver, so mirrors have no cache anchor\n"
     "  --reserve      mirrors are created on half of their disks, and grow in steps\n"
     "  --sites        the legs get sites, and the nodes read locally\n"
-    "  --hold         the faults that are in force at the end last for 90 s more, without administrators\n"
+    "  --heal         spares and automatic re-add in every seed, not only in a quarter\n"
+    "  --hold         the faults that are in force at the end last for 90 s or more, without administrators\n"
     "  --shrink       look for a short run that breaks what this seed breaks\n"
     "  --forbid=NAME  a seed fails if it needs that excuse\n"
     "  --fail-fast    end with the first seed that fails\n"
     "\n"
     "Exit status: 0 all guarantees held, 1 one broke, 2 wrong usage.\n";
+
+static void print_command(const struct sim_options *options)
+{
+	const char *comma = "";
+
+	printf("simulate --seed=%" PRIu64 " --steps=%" PRIu64 " --nodes=%u..%u", options->seed,
+	       options->steps, options->nodes_min, options->nodes_max);
+	printf("%s%s%s%s%s%s%s%s", options->small ? " --small" : "", options->one_leg ? " --one-leg" : "",
+	       options->legs ? " --legs" : "", options->no_loop ? " --no-loop" : "",
+	       options->reserve ? " --reserve" : "", options->sites ? " --sites" : "",
+	       options->heal ? " --heal" : "", options->hold ? " --hold" : "");
+	if (options->lasting != NULL)
+		printf(" --lasting=%s", lasting_name(options->lasting));
+	printf(" --faults=%s", options->faults == 0 ? "none" : "");
+	for (unsigned kind = 0; kind < FAULT_KINDS; kind++)
+		if (options->faults >> kind & 1) {
+			printf("%s%s", comma, fault_name((enum fault_kind)kind));
+			comma = ",";
+		}
+	putchar('\n');
+}
 
 static int run_one(const struct sim_options *options)
 {
@@ -54,7 +78,9 @@ static int run_one(const struct sim_options *options)
 		printf("seed %" PRIu64 ": guarantee %d broken at %.6f s, event %" PRIu64 ": %s\n",
 		       options->seed, sim->failure_guarantee, (double)sim->now_ns / 1e9, sim->steps,
 		       sim->failure_text);
-	if (options->sites)
+	if (options->mixed)
+		print_command(&sim->options);
+	if (sim->options.sites)
 		printf("%" PRIu64 " local reads\n", sim->local_reads);
 	for (unsigned i = 0; i < EXCUSES; i++)
 		if (sim->excuses[i] > 0)
@@ -77,6 +103,8 @@ static bool run_quietly(const void *context, uint64_t seed, struct seed_result *
 	if (!good)
 		printf("seed %" PRIu64 ": guarantee %d broken: %s\n", seed, sim->failure_guarantee,
 		       sim->failure_text);
+	if (!good && options.mixed)
+		print_command(&sim->options);
 	*ret_result = (struct seed_result){.steps = sim->steps,
 					   .reached = {sim->routed_writes > 0,
 						       sim->degraded_routed_writes > 0}};
@@ -109,19 +137,8 @@ static bool shrink_try(struct sim *sim, struct sim_options *options, int guarant
 
 static void shrink_print(const struct sim_options *best, int guarantee, uint64_t steps)
 {
-	const char *comma = "";
-
-	printf("guarantee %d, %" PRIu64 " events: simulate --trace --seed=%" PRIu64 " --steps=%" PRIu64
-	       " --nodes=%u..%u%s%s "
-	       "--faults=%s",
-	       guarantee, steps, best->seed, best->steps, best->nodes_min, best->nodes_max,
-	       best->small ? " --small" : "", best->legs ? " --legs" : "", best->faults ? "" : "none");
-	for (unsigned kind = 0; kind < FAULT_KINDS; kind++)
-		if (best->faults >> kind & 1) {
-			printf("%s%s", comma, fault_name((enum fault_kind)kind));
-			comma = ",";
-		}
-	putchar('\n');
+	printf("guarantee %d, %" PRIu64 " events: ", guarantee, steps);
+	print_command(best);
 }
 
 /* One small mirror, fewer kinds of faults, fewer nodes: whatever breaks the same guarantee sooner is kept. */
@@ -133,6 +150,7 @@ static int run_shrink(const struct sim_options *options)
 	int guarantee = sim->failure_guarantee;
 	uint64_t steps = sim->steps;
 
+	best = sim->options;
 	less = best;
 	less.small = true;
 	if (!good && shrink_try(sim, &less, guarantee, &steps))
@@ -176,30 +194,40 @@ static int usage_error(void)
 	return 2;
 }
 
+/* `steps` and `faults` have all bits set unless they were given. */
+static void apply_defaults(struct sim_options *options)
+{
+	bool lasts = options->lasting != NULL;
+
+	options->mixed = options->nodes_min == 0 && options->steps == UINT64_MAX &&
+			 options->faults == UINT32_MAX && !lasts && !options->small && !options->one_leg &&
+			 !options->legs && !options->no_loop && !options->reserve && !options->sites &&
+			 !options->heal && !options->hold;
+	if (options->nodes_min == 0) {
+		options->nodes_min = lasts ? 2 : 1;
+		options->nodes_max = 5;
+	}
+	if (options->steps == UINT64_MAX)
+		options->steps = lasts ? 3000 : 20000;
+	if (options->faults == UINT32_MAX)
+		(void)fault_parse(lasts ? "none" : "all", &options->faults);
+}
+
 int main(int argc, char **argv)
 {
-	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
-					      {"seeds", required_argument, NULL, 's'},
-					      {"nodes", required_argument, NULL, 'n'},
-					      {"steps", required_argument, NULL, 'k'},
-					      {"faults", required_argument, NULL, 'f'},
-					      {"trace", no_argument, NULL, 't'},
-					      {"jobs", required_argument, NULL, 'j'},
-					      {"shrink", no_argument, NULL, 'x'},
-					      {"small", no_argument, NULL, '1'},
-					      {"script", required_argument, NULL, 'p'},
-					      {"lasting", required_argument, NULL, 'l'},
-					      {"fail-fast", no_argument, NULL, 'q'},
-					      {"help", no_argument, NULL, 'h'},
-					      {"one-leg", no_argument, NULL, 'o'},
-					      {"legs", no_argument, NULL, 'g'},
-					      {"no-loop", no_argument, NULL, 'L'},
-					      {"reserve", no_argument, NULL, 'R'},
-					      {"hold", no_argument, NULL, 'H'},
-					      {"sites", no_argument, NULL, 'S'},
-					      {"forbid", required_argument, NULL, 'F'},
-					      {NULL, 0, NULL, 0}};
-	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
+	static const struct option longs[] =
+	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
+	     {"nodes", required_argument, NULL, 'n'},	{"steps", required_argument, NULL, 'k'},
+	     {"faults", required_argument, NULL, 'f'},	{"trace", no_argument, NULL, 't'},
+	     {"jobs", required_argument, NULL, 'j'},	{"shrink", no_argument, NULL, 'x'},
+	     {"small", no_argument, NULL, '1'},		{"script", required_argument, NULL, 'p'},
+	     {"lasting", required_argument, NULL, 'l'}, {"fail-fast", no_argument, NULL, 'q'},
+	     {"help", no_argument, NULL, 'h'},		{"one-leg", no_argument, NULL, 'o'},
+	     {"legs", no_argument, NULL, 'g'},		{"no-loop", no_argument, NULL, 'L'},
+	     {"reserve", no_argument, NULL, 'R'},	{"hold", no_argument, NULL, 'H'},
+	     {"sites", no_argument, NULL, 'S'},		{"forbid", required_argument, NULL, 'F'},
+	     {"heal", no_argument, NULL, 'E'},		{NULL, 0, NULL, 0}};
+	struct sim_options options = {.steps = UINT64_MAX, .faults = UINT32_MAX};
 	struct seeds many = {.first = 1,
 			     .last = 1,
 			     .jobs = 1,
@@ -213,7 +241,6 @@ int main(int argc, char **argv)
 	bool shrink = false;
 	int letter;
 
-	(void)fault_parse("all", &options.faults);
 	while ((letter = getopt_long(argc, argv, "", longs, NULL)) != -1)
 		switch (letter) {
 		case 's':
@@ -240,16 +267,11 @@ int main(int argc, char **argv)
 		case 'L': options.no_loop = true; break;
 		case 'R': options.reserve = true; break;
 		case 'S': options.sites = true; break;
+		case 'E': options.heal = true; break;
 		case 'H': options.hold = true; break;
 		case 'p': script = optarg; break;
 		case 'l':
-			options = (struct sim_options){.nodes_min = 3,
-						       .nodes_max = 5,
-						       .steps = 3000,
-						       .trace = options.trace,
-						       .legs = options.legs,
-						       .sites = options.sites,
-						       .lasting = lasting_find(optarg)};
+			options.lasting = lasting_find(optarg);
 			if (!options.lasting)
 				return usage_error();
 			break;
@@ -262,7 +284,9 @@ int main(int argc, char **argv)
 		case 'h': fputs(usage, stdout); return 0;
 		default: return usage_error();
 		}
-	if (optind != argc || !many.jobs || many.jobs > SEEDS_JOBS_MAX)
+	apply_defaults(&options);
+	if (optind != argc || (options.lasting != NULL && options.nodes_min < 2) || !many.jobs ||
+	    many.jobs > SEEDS_JOBS_MAX)
 		return usage_error();
 	/* Labels come and go all the time: their memory stays. */
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 30);

@@ -3,12 +3,12 @@
 sim_shared_lib = static_library('sim_shared', 'io_sampling.c', 'random.c', 'seeds.c', include_directories: root_include)
 simulate = executable('simulate',
   'admin.c', 'advice.c', 'availability.c', 'lasting.c', 'check.c', 'disk.c', 'fault.c', 'group.c', 'healer.c', 'host.c', 'main.c', 'script.c', 'shortcut.c', 'sim.c', 'tables.c', 'tool.c', 'users.c',
-  'cache.c', 'disturbance.c', 'excuse.c', 'inherited.c', 'node_records.c', 'replacement.c', 'sites.c', 'truth.c',
+  'cache.c', 'disturbance.c', 'excuse.c', 'inherited.c', 'mix.c', 'node_records.c', 'replacement.c', 'sites.c', 'superblocks.c', 'truth.c',
   'monitoring.c', 'request_rate.c', 'wrong_disk.c', 'wrong_disk_check.c',
   link_with: sim_shared_lib, dependencies: [core_dep, kernel_model_dep], include_directories: root_include)
-# Name, number of seeds, options. The first fifth of the seeds is in the suite sim, the others are in sim-rest.
+# Name, number of seeds, options. These add depth to single features and faults, in the suite sim-rest.
 seed_runs = [
-  ['mixed faults', 500, ['--faults=all']],
+  ['all faults', 500, ['--faults=all']],
   ['faults that are held', 300, ['--hold', '--steps=5000']],
   ['one leg at first', 200, ['--one-leg', '--faults=all']],
   ['no loop driver', 200, ['--no-loop', '--faults=all']],
@@ -33,11 +33,11 @@ foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 
   seed_runs += [['lasting ' + kind, 50, ['--lasting=' + kind]]]
 endforeach
 foreach run : seed_runs
-  foreach suite, seeds : {'sim': [1, run[1] / 5], 'sim-rest': [run[1] / 5 + 1, run[1]]}
-    range = '@0@..@1@'.format(seeds[0], seeds[1])
-    test('simulate @0@ @1@'.format(run[0], range), simulate, args: ['--seeds=' + range, '--jobs=2'] + run[2], suite: suite,
-      timeout: 600)
-  endforeach
+  test('simulate ' + run[0], simulate, args: ['--seeds=1..@0@'.format(run[1]), '--jobs=2'] + run[2], suite: 'sim-rest', timeout: 600)
+endforeach
+foreach batch : [0, 1, 2, 3, 4, 5, 6, 7]
+  range = '@0@..@1@'.format(250 * batch + 1, 250 * batch + 250)
+  test('simulate mixed seeds ' + range, simulate, args: ['--seeds=' + range, '--jobs=2'], suite: 'sim', timeout: 600)
 endforeach
 test('stories', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)

@@ -117,14 +117,14 @@ static bool group_is_whole(const struct sim *sim)
 	return ring != NULL && ring->quorate && !ring->frozen;
 }
 
-/* A search gets no error from such a disk. It only does not find it. */
+/* A search gets no error from such a disk. It only does not find it, or finds a clone in its place. */
 static bool a_disk_is_broken(const struct sim *sim)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		for (unsigned node = 1; node <= sim->node_count; node++)
 			if (disk_is_broken(&sim->disks[i], node))
 				return true;
-	return false;
+	return sim->incident.stage == INCIDENT_CLONE_SHOWN;
 }
 
 /* An activation may have to wait for any node or disk. */

@@ -27,16 +27,7 @@ void replacement_note_command(struct sim *sim, unsigned mirror, const struct con
 
 	if ((command->type == CONTROL_CHANGE_LEG || command->type == CONTROL_HEAL_LEG) &&
 	    leg_change_is_failure(&command->change) && disk != NULL)
-		disk->may_leave = true;
-}
-
-static bool may_have_failed(const struct sim *sim, const struct sim_disk *disk)
-{
-	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (sim->nodes[node].table_error_ns != 0)
-			return true;
-	return disk->troubled || disk->hung != 0 || disk->given_up_under != 0 ||
-	       (sim->options.faults & (WRONG_DISK_FAULTS | 1u << FAULT_MISTAKE)) != 0;
+		disk->dismissed_ns = sim->now_ns;
 }
 
 /* A disk that takes the place of a failed replacement takes over its task. */
@@ -59,7 +50,8 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 			continue;
 		old->may_leave |= state_of(label, disk) == LEG_GOOD;
 		if (old->was_in_sync && state_of(label, old) == LEG_OUT && !old->may_leave &&
-		    !excuse_if(sim, EXCUSE_REPLACED_FAULTY, may_have_failed(sim, old)))
+		    !excuse_if(sim, EXCUSE_REPLACED_FAULTY, disturbance_may_fail_leg(sim, old)) &&
+		    !excuse_if(sim, EXCUSE_MISTAKE, sim->options.faults >> FAULT_MISTAKE & 1))
 			sim_fail(sim, 14, "%s: disk %u leaves before disk %u, which replaces it, is in sync",
 				 label->name, old->number, disk->number);
 	}

@@ -9,7 +9,7 @@
 
 #include "tests/sim/script.h"
 
-#define HOLD_NS (90 * SECOND)
+#define HOLD_NS (90 * SECOND) /* at least */
 
 #define LULL_STEPS_MAX 5000
 
@@ -271,6 +271,30 @@ bool sim_is_holding(const struct sim *sim)
 	return sim->now_ns >= sim->hold_from_ns && sim->now_ns < sim->hold_until_ns;
 }
 
+void sim_prolong_hold(struct sim *sim, const struct user_bio *bio)
+{
+	if (sim_is_holding(sim) && bio->begun_ns < sim->hold_from_ns + HOLD_NS &&
+	    sim->hold_until_ns < sim->now_ns + 2 * SECOND)
+		sim->hold_until_ns = sim->now_ns + 2 * SECOND;
+}
+
+/* Or a repair is still planned, which would end the next fault too. */
+bool sim_has_faults_in_force(const struct sim *sim)
+{
+	for (size_t i = 0; i < sim->heap_count; i++)
+		if (sim->heap[i]->type == SIM_DISK_MEND || sim->heap[i]->type == SIM_HEAL ||
+		    sim->heap[i]->type == SIM_COROSYNC_START || sim->heap[i]->type == SIM_NODE_BOOT ||
+		    sim->heap[i]->type == SIM_FENCE || sim->heap[i]->type == SIM_REFORM)
+			return true;
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
+		if (sim->disks[i].hung_until_ns > sim->now_ns)
+			return true;
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		if (sim->nodes[i].paused_until_ns > sim->now_ns || sim->nodes[i].hung_until_ns > sim->now_ns)
+			return true;
+	return false;
+}
+
 /* Faults or the first resync can use up all events before a write is routed. The run then continues, at first without new faults. */
 bool sim_is_in_lull(const struct sim *sim)
 {
@@ -351,7 +375,7 @@ static void setup(struct sim *sim)
 	TAILQ_INIT(&sim->rings);
 	TAILQ_INIT(&sim->ios);
 	sim->node_count = (unsigned)sim_between(sim, sim->options.nodes_min, sim->options.nodes_max);
-	sim->two_node = sim->node_count == 2 && sim_chance(sim, 50);
+	sim->two_node = sim->node_count == 2 && (sim_chance(sim, 50) || sim->options.lasting);
 	sim->alone = sim->node_count == 1 && sim_chance(sim, 50);
 	sim->fencing = !sim_chance(sim, 25) || sim->options.lasting;
 	sim->mixes_fencing = !sim->options.lasting && !sim->options.script && sim->node_count > 1 &&
@@ -413,6 +437,8 @@ bool sim_run(const struct sim_options *options, struct sim *sim)
 
 	memset(sim, 0, sizeof(*sim));
 	sim->options = *options;
+	if (options->mixed)
+		mix_draw(&sim->options);
 	sim->failure = &failure;
 	if (setjmp(failure) == 0) {
 		setup(sim);

@@ -150,6 +150,9 @@ struct sim_disk {
 	uint64_t hung_until_ns;			/* ... until then */
 	uint32_t unqueued;			/* nodes (by bit) whose multipath map fails what would wait */
 	uint32_t flush_fails_once;		/* nodes (by bit) */
+	uint64_t broken_ns;			/* when it was last broken for some node */
+	uint64_t dismissed_ns;			/* when a command last asked to fail or remove it */
+	uint64_t behind_ns;   /* when it was last not in sync, or only the source was reliable */
 	uint64_t salvaged_ns; /* when a read of a daemon last met an unreadable metadata block */
 	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
@@ -164,13 +167,13 @@ struct sim_disk {
 	leg_set_t succeeds;   /* it has that task from the disk of this leg */
 	bool was_listed;
 	bool was_in_sync;
-	bool may_leave; /* an administrator has failed or removed it, or its replacement has been in sync */
+	bool may_leave; /* its replacement has been in sync */
 	/* The metadata decoded. */
 	bool label_known, label_judged;
 	leg_set_t kept;		/* by all open ballots */
 	uint64_t failed_in;	/* the last epoch that a daemon has published with this disk as failed */
 	uint32_t headers_known; /* by bit */
-	enum superblock_verdict verdict;
+	bool has_label;
 	struct superblock label;
 	struct slot_header headers[SLOTS_MAX];
 };
@@ -269,7 +272,9 @@ struct user_bio {
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 	uint64_t served_ns;	      /* of its device when it began */
 	bool is_excused_local; /* a local read has met legs that differ, under an exception of guarantee 4 */
-	uint64_t stalled_ns;   /* while guarantee 9 applies */
+	uint64_t owed_ns;      /* since the faults have ended */
+	uint64_t stalled_ns;   /* of that, while guarantee 9 applies without an exception */
+	enum excuse excuse;    /* the last reason for the difference */
 	unsigned blockers;     /* the most nodes that were stuck at once while it stalled */
 };
 
@@ -539,6 +544,8 @@ struct sim_options {
 	uint64_t steps;		       /* events before the faults stop */
 	uint32_t faults;	       /* by bit of enum fault_kind */
 	bool trace;
+	bool mixed;		     /* the seed has yet to draw the other options */
+	bool heal;		     /* spares and automatic re-add are on, whatever the seed */
 	bool small;		     /* one mirror of two regions */
 	bool one_leg;		     /* mirrors are created with a missing leg */
 	bool legs;		     /* mirrors have two to four legs, and gain and lose some */
@@ -631,6 +638,8 @@ _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 uint64_t sim_before(uint64_t at_ns, uint64_t ns); /* at least 1 */
 bool sim_is_in_lull(const struct sim *sim);
+bool sim_has_faults_in_force(const struct sim *sim);
+void sim_prolong_hold(struct sim *sim, const struct user_bio *bio); /* past the next look at it */
 bool sim_is_holding(const struct sim *sim);
 void sim_step(struct sim *sim); /* the next event */
 /* Returns true when no guarantee broke; else sim->failure_* say which. */
@@ -795,6 +804,9 @@ bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
 
 /* lasting.c */
 const struct lasting_kind *lasting_find(const char *name); /* NULL: unknown */
+const struct lasting_kind *lasting_draw(struct random *random);
+const char *lasting_name(const struct lasting_kind *kind);
+bool lasting_loses_fence_race(const struct sim *sim, unsigned node);
 void lasting_begin(struct sim *sim);
 void lasting_event(struct sim *sim, const struct sim_event *event);
 void lasting_bio_done(struct sim *sim, unsigned node, const struct user_bio *bio, int error);
@@ -834,6 +846,7 @@ struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk
 void wrong_disk_message(struct sim *sim, unsigned node, const char *text); /* a log line or an answer */
 void wrong_disk_io_delayed(struct sim *sim, unsigned node, uint64_t delay_ns);
 void wrong_disk_count_time(struct sim *sim);
+bool wrong_disk_is_in_window(const struct sim *sim);
 void wrong_disk_track_numbers(struct sim *sim);
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how);
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
@@ -846,6 +859,8 @@ void inherited_setup(struct sim *sim, unsigned mirror); /* after it was created 
 bool disturbance_of_disk(const struct sim *sim, const struct sim_disk *disk, unsigned node,
 			 uint64_t since_ns);
 bool disturbance_of_mirror(struct sim *sim, unsigned mirror, unsigned node, uint64_t since_ns);
+bool disturbance_may_fail_leg(const struct sim *sim, const struct sim_disk *disk);
+uint64_t disturbance_horizon_ns(const struct sim *sim, unsigned mirror);
 bool disturbance_of_daemon(const struct sim_node *node, uint64_t since_ns);
 bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 
@@ -858,8 +873,14 @@ void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, const struc
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_judge(struct sim *sim, unsigned mirror);
 
+/* mix.c */
+void mix_draw(struct sim_options *options); /* from its seed */
+
+/* superblocks.c */
+const struct superblock *disk_label(struct sim_disk *disk);		    /* NULL: it has none */
+void superblocks_compare_selection(struct sim *sim, struct sim_disk *disk); /* with the product's */
+
 /* truth.c */
-const struct superblock *disk_label(struct sim_disk *disk); /* NULL: it has none */
 /* The superblock that counts among all disks of the mirror. */
 const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */

@@ -16,22 +16,6 @@ static uint32_t disk_bit(const struct sim_disk *disk)
 
 /* --- one disk --- */
 
-const struct superblock *disk_label(struct sim_disk *disk)
-{
-	if (!disk->label_known) {
-		struct ballots ballots = {.kept = ALL_LEGS};
-
-		disk->verdict = superblock_decode_ballots(disk->metadata, &disk->label, &ballots);
-		disk->kept = ballots.kept;
-		disk->label_known = true;
-		disk->label_judged = false;
-	}
-	return disk->verdict == SUPERBLOCK_GOOD &&
-		       uuid_equal(&disk->label.legs[disk->label.self].disk, &disk->uuid)
-		   ? &disk->label
-		   : NULL;
-}
-
 static struct sim_disk *disk_of_leg(struct sim *sim, unsigned mirror, const struct superblock *superblock,
 				    unsigned leg)
 {
@@ -268,6 +252,8 @@ void truth_judge(struct sim *sim, unsigned mirror)
 		if (!disk->label_judged && (disk_label(disk) == NULL || has_rejoined(disk)))
 			disk->given_up_under = 0;
 		given_up |= disk->given_up_under ? disk_bit(disk) : 0;
+		if (!disk->label_judged)
+			superblocks_compare_selection(sim, disk);
 		changed |= !disk->label_judged;
 		disk->label_judged = true;
 	}

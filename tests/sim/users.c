@@ -104,6 +104,8 @@ static uint64_t pace_ns(const struct sim *sim, const struct sim_node *node)
 {
 	if (sim->settling)
 		return sim->now_ns > sim->lasting.begun_ns + 2 * SECOND ? 3 * SECOND : node->pace_ns;
+	if (sim_is_holding(sim) && sim->now_ns > sim->hold_from_ns + 2 * SECOND)
+		return 3 * SECOND;
 	return sim_is_in_lull(sim) ? LULL_PACE_NS : node->pace_ns;
 }
 
@@ -231,7 +233,7 @@ static bool has_failed_for(const struct sim_disk *disk, unsigned node, const str
 {
 	uint64_t since_ns = sim_before(bio->served_ns, REMEMBERED_NS);
 
-	return disk_is_broken(disk, node) || disk->error_ns[node] >= since_ns ||
+	return disk->wrong || disk_is_broken(disk, node) || disk->error_ns[node] >= since_ns ||
 	       disk->shown_ns[node] >= since_ns;
 }
 
@@ -247,9 +249,6 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 {
 	bool any = false, all = true;
 
-	if (excuse_if(sim, EXCUSE_ERROR_WRONG_DISK,
-		      bio->mirror == 0 && sim->options.faults & WRONG_DISK_FAULTS))
-		return;
 	for (unsigned i = sim_first_disk(sim, bio->mirror); i < sim_first_disk(sim, bio->mirror + 1); i++)
 		any |= has_failed_for(&sim->disks[i], node, bio);
 	for (unsigned leg = 0; leg < LEGS; leg++) {

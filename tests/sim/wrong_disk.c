@@ -300,7 +300,8 @@ static void follow_wrong_leg(struct sim *sim)
 	incident->old_nodes &= nodes_in_use(sim);
 	wrong_disk_count_time(sim);
 	if (truth_disk(sim, 0, incident->leg) != incident->disk && !is_joining(sim, incident->disk)) {
-		end_incident(sim);
+		if (!wrong_disk_is_in_window(sim))
+			end_incident(sim);
 	} else if (!other_leg_is_complete(sim)) {
 		excuse_rest_of_run(sim, EXCUSE_END_NO_LEG);
 	} else if (truth_label(sim, 0)->legs[incident->leg].state != LEG_OUT) {

@@ -119,7 +119,8 @@ void wrong_disk_count_time(struct sim *sim)
 
 	for (unsigned number = 1; number <= sim->node_count; number++) {
 		const struct sim_node *node = &sim->nodes[number];
-		const uint64_t stops_ns[] = {node->started_ns, node->paused_until_ns, node->slow_until_ns};
+		const uint64_t stops_ns[] = {node->started_ns, node->paused_until_ns, node->slow_until_ns,
+					     incident->disk->hang_ns[number]};
 		uint64_t from_ns = incident->counted_ns;
 
 		for (size_t i = 0; i < sizeof(stops_ns) / sizeof(*stops_ns); i++)
@@ -135,6 +136,17 @@ void wrong_disk_count_time(struct sim *sim)
 static bool is_overdue(const struct sim *sim, unsigned node)
 {
 	return sim->incident.elapsed_ns[node] > DETECTION_NS;
+}
+
+/* Some node has the disk open, and need not have checked it yet. */
+bool wrong_disk_is_in_window(const struct sim *sim)
+{
+	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		for (const struct open_disk *open = node->open; open < node->open + SIM_HANDLES; open++)
+			if (open->handle != 0 && open->disk == sim->incident.disk && open->disk->wrong &&
+			    !is_overdue(sim, node->id))
+				return true;
+	return false;
 }
 
 /* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */

@@ -193,7 +193,7 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("rest", "model", Group("model-rest", BACKGROUND, [], lambda: searches("--rest", min(jobs, LARGE_SEARCHES)))),
 
         ("quick", "unit", Group("unit-quick", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit", jobs, ["slow"]))),
-        ("quick", "sim", single("simulate", BUILD, gcc, f"{GCC}/tests/sim/simulate --seeds=1..100 --faults=all --jobs={jobs}")),
+        ("quick", "sim", single("simulate", BUILD, gcc, f"{GCC}/tests/sim/simulate --seeds=1..150 --jobs={jobs}")),
         ("quick", "sim", single("simulate-external", BUILD, gcc, f"{GCC}/tests/sim/external/simulate-external --seeds=1..100")),
         *([("quick", "lint", Group("lint-changed", BUILD, gcc, lambda: linters(jobs, *changed)))] if changed else []),
     ]
