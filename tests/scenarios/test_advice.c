@@ -80,7 +80,8 @@ static void a_refusal_names_the_disk_and_the_next_command(void **state)
 	uuid_format(&label.legs[0].disk, id);
 	(void)snprintf(
 	    expected, sizeof(expected),
-	    "leg 0 of data is missing (disk %s), and has the only complete data. Next, on each node: "
+	    "leg 0 of data is missing (disk %s), and has the only complete data. Leg 1 is OUTDATED: it lacks "
+	    "the writes since 2023-11-14 22:13:21 UTC, as recorded by node 1. Next, on each node: "
 	    "mirrorlogctl scan",
 	    id);
 	assert_string_equal(refusal(cluster, 1), expected);

@@ -31,6 +31,7 @@ UML_REST_LIGHT = """release_disks release_0_3_disks release_0_4_disks release_co
 # on its cluster.
 UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degraded site_links site_disaster
     pacemaker_quorum pacemaker_power_cut pacemaker_maintenance pacemaker pacemaker_late_array
+    pacemaker_outdated_array pacemaker_array_stays_dead
     pacemaker_gfs2 external_dlm external_quorum leg_hangs leg_is_replaced commands_online last_leg_fails daemons_killed
     release_upgrade release_0_3_upgrade release_0_4_upgrade package fio_on_gfs2 fio_on_ocfs2 postgres_failover
     lvmlockd_recipe sbd_does_not_reset pacemaker_without_dlm""".split()
