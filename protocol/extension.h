@@ -18,6 +18,7 @@
 #define EXTENSION_FLAWS	      3 /* in superblocks; see flaws.h */
 #define EXTENSION_SCOPE	      4 /* in slot headers; see slot.h */
 #define EXTENSION_TENURE      5 /* in table files; see table_file.h */
+#define EXTENSION_LOSS	      6 /* in slot headers; see slot.h */
 
 struct extension {
 	struct features features;

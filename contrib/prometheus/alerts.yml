@@ -135,6 +135,15 @@ groups:
           summary: "The resync of mirror {{ $labels.mirror }} has been paused for 2 hours on {{ $labels.instance }}"
           description: "{{ $value | humanize1024 }}B remain. Next: mirrorlogctl copy resume"
 
+      - alert: MirrorlogLostWrites
+        expr: mirrorlogd_lost_writes_timestamp_seconds > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} may have lost writes with a disk's cache"
+          description: "Applications may not have seen an error. Next, on {{ $labels.instance }}: mirrorlogctl status {{ $labels.mirror }}"
+
       - alert: MirrorlogMismatch
         expr: mirrorlogd_mismatched_regions > 0
         for: 5m

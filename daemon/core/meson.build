@@ -87,6 +87,7 @@ core_sources = files(
   'managed/faults/blocker.c',
   'managed/faults/hang.c',
   'managed/faults/isolation.c',
+  'managed/faults/lost_writes.c',
   'managed/faults/failure.c',
   'managed/faults/failed_disk.c',
   'managed/upkeep/claim.c',

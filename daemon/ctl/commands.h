@@ -48,7 +48,7 @@ command_fn command_status, command_check, command_check_site, command_metrics, c
 
 /* These are requests to the daemon, and no more. */
 command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy,
-    command_accept_block, command_confirm_dead, command_set;
+    command_accept_block, command_accept_loss, command_confirm_dead, command_set;
 
 /* These are requests about external tables. */
 command_fn command_repair, command_fail_kept;

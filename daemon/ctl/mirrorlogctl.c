@@ -85,6 +85,7 @@ static const char help_after_settings[] =
     "  copy rate RATE                      limit resync and verify to RATE bytes per second for\n"
     "                                      each node and mirror, as in 20M; 0: no limit\n"
     "  accept-block NAME BLOCK             let a rebuild pass a block that no leg in sync reads\n"
+    "  accept-loss NAME                    clear the alarm that writes may have been lost\n"
     "  confirm-dead NODE                   confirm that a node is off, so that its regions are\n"
     "                                      resynced. Data is lost if it is still running\n"
     "\n"
@@ -304,6 +305,7 @@ static const struct command commands[] = {
      "NAME | --all [--repair] [--fail-on-mismatch] [--list] [--json] [--older-than TIME] [--cancel]"},
     {"copy", command_copy, NAME_NONE, 1, 2, "pause | resume | rate RATE"},
     {"accept-block", command_accept_block, NAME_ACTIVE, 2, 2, "NAME BLOCK"},
+    {"accept-loss", command_accept_loss, NAME_ACTIVE, 1, 1, "NAME"},
     {"confirm-dead", command_confirm_dead, NAME_NONE, 1, 1, "NODE"},
     {"repair", command_repair, NAME_EXTERNAL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
     {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 1, "[UUID]"},

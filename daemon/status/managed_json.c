@@ -139,6 +139,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "oldest_wait_ms", mirror->oldest_wait_ns / NS_PER_MS);
 	number_add(object, "write_backlog_ms", mirror->backlog_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);
+	number_add(object, "lost_writes_s", mirror->lost_writes_s);
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_counters_add(object, mirror);
 	text_add(object, "site", site_state_name(mirror->site));

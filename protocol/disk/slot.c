@@ -60,8 +60,23 @@ void resync_scope_split(const struct resync_scope *scope, struct region_set *reg
 	region_set_subtract(regions, ret_outside);
 }
 
-static void encode_extension(const struct resync_scope *scope, uint8_t *block)
+/* --- the alarm --- */
+
+bool loss_alarm_merge(struct loss_alarm *alarm, struct loss_alarm other)
 {
+	bool is_newer = other.raised_s == alarm->raised_s ? other.is_cleared && !alarm->is_cleared
+							  : other.raised_s > alarm->raised_s;
+
+	if (is_newer)
+		*alarm = other;
+	return is_newer;
+}
+
+/* --- the extension --- */
+
+static void encode_extension(const struct slot_header *header, uint8_t *block)
+{
+	const struct resync_scope *scope = &header->scope;
 	uint8_t payload_bytes[SECTOR_BYTES], record_bytes[SECTOR_BYTES];
 	struct extension extension = EXTENSION_OWN;
 	struct bytes_writer payload, records;
@@ -73,6 +88,11 @@ static void encode_extension(const struct resync_scope *scope, uint8_t *block)
 		write_window(&payload, scope->windows[i]);
 	if (scope->is_recorded)
 		extension_write_record(&records, EXTENSION_SCOPE, &payload);
+	bytes_writer_init_borrowed(&payload, payload_bytes, sizeof(payload_bytes));
+	bytes_write_u32(&payload, header->alarm.raised_s);
+	write_bool(&payload, header->alarm.is_cleared);
+	if (header->alarm.raised_s != 0)
+		extension_write_record(&records, EXTENSION_LOSS, &payload);
 	extension.records = record_bytes;
 	extension.records_bytes = (uint16_t)records.size;
 	extension_sector_encode(&extension, block);
@@ -90,6 +110,18 @@ static void decode_scope(const uint8_t *block, struct resync_scope *scope)
 	scope->is_recorded = true;
 	if (payload.failed)
 		*scope = (struct resync_scope){.is_recorded = false};
+}
+
+static void decode_alarm(const uint8_t *block, struct loss_alarm *alarm)
+{
+	struct bytes_reader payload;
+
+	if (!extension_sector_find(block, EXTENSION_LOSS, &payload))
+		return;
+	alarm->raised_s = bytes_read_u32(&payload);
+	alarm->is_cleared = read_bool(&payload);
+	if (payload.failed || alarm->raised_s == 0)
+		*alarm = (struct loss_alarm){.raised_s = 0};
 }
 
 /* --- the header --- */
@@ -123,7 +155,7 @@ static void encode_sector(const struct slot_header *header, node_id_t node, uint
 void slot_header_encode(const struct slot_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
 {
 	encode_sector(header, node, ret_block);
-	encode_extension(&header->scope, ret_block);
+	encode_extension(header, ret_block);
 }
 
 static void read_fields(struct bytes_reader *reader, struct slot_header *header)
@@ -151,6 +183,7 @@ static bool decode_header(const uint8_t *block, node_id_t node, struct slot_head
 		return false;
 	ret_header->is_older = (extension_sector_features(block).compatible & FEATURE_BALLOTS) == 0;
 	decode_scope(block, &ret_header->scope);
+	decode_alarm(block, &ret_header->alarm);
 	/* What else is in the sector must be what this program writes there. */
 	encode_sector(ret_header, node, again);
 	return memcmp(again, block, SECTOR_BYTES) == 0 && extension_sector_accept(block);

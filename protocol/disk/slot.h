@@ -44,6 +44,15 @@ bool resync_scope_meets(const struct resync_scope *scope, struct window window);
 void resync_scope_split(const struct resync_scope *scope, struct region_set *regions,
 			struct region_set *ret_outside);
 
+/* The last time that writes may have been lost with a cache. The newest value in any header counts. */
+struct loss_alarm {
+	uint32_t raised_s; /* since 1970, and later than that of the previous alarm; 0: never */
+	bool is_cleared;
+};
+
+/* Replaces `alarm` if `other` is newer, and then returns true. */
+bool loss_alarm_merge(struct loss_alarm *alarm, struct loss_alarm other);
+
 struct slot_header {
 	enum slot_state state;
 	uint64_t machine; /* which computer: two with one node id are told apart */
@@ -55,6 +64,7 @@ struct slot_header {
 	/* Lives that this node has adopted: adopted[NODE - 1], 0 for none. */
 	uint64_t adopted[SLOTS_MAX];
 	struct resync_scope scope;
+	struct loss_alarm alarm;
 	bool is_older; /* only decoded: a program without FEATURE_BALLOTS has written it */
 };
 

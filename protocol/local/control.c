@@ -172,6 +172,7 @@ static const struct {
     [CONTROL_RESERVE_IF_POSSIBLE] = {"reserve-if-possible", NAME | TARGET},
     [CONTROL_CHECK_UNUSED] = {"check-unused", NAME},
     [CONTROL_ACCEPT_BLOCK] = {"accept-block", NAME | BLOCK},
+    [CONTROL_ACCEPT_LOSS] = {"accept-loss", NAME},
     [CONTROL_DEACTIVATE_FORCED] = {"deactivate-forced", NAME},
 };
 

@@ -27,6 +27,7 @@
  *   check-unused                 "name": a UUID. Refused if a member of the group uses or joins that mirror
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   accept-block                 "name", "block": NUMBER
+ *   accept-loss                  "name"
  *   confirm-dead                 "node": NUMBER
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
  *   repair-throttle              "rate", "uuid" (default: all logs)
@@ -95,6 +96,7 @@ enum control_request_type {
 	CONTROL_CHECK_UNUSED,
 	CONTROL_DEACTIVATE_FORCED,
 	CONTROL_ACCEPT_BLOCK,
+	CONTROL_ACCEPT_LOSS,
 	CONTROL_REQUEST_END
 };
 

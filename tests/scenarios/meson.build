@@ -34,7 +34,7 @@ foreach name : [
     'leg_rebuild',
     'leg_replacement',
     'lifecycle',
-    'lost_disk',
+    'lost_disk', 'lost_writes',
     'mirror_names',
     'more_legs', 'more_legs_failure', 'more_legs_resync',
     'old_re_add',

@@ -545,6 +545,7 @@ static struct disk_traits traits_of(const struct small_cluster *cluster, unsigne
 	return (struct disk_traits){.size_bytes = cluster->mirrors[mirror].disk_bytes + FIT_TAIL_BYTES -
 						  change->lost_bytes,
 				    .sector_bytes = change->large_sectors ? BLOCK_BYTES : SECTOR_BYTES,
+				    .is_write_through = change->is_write_through,
 				    .read_only = change->read_only};
 }
 

@@ -149,7 +149,7 @@ void leg_has_path(struct small_cluster *cluster, unsigned leg, const char *path)
 /* What searches of that node, or (NODE_NONE) of all, report from now on. Disks begin with FIT_TAIL_BYTES to spare. */
 struct disk_change {
 	uint64_t lost_bytes;
-	bool read_only, large_sectors;
+	bool read_only, large_sectors, is_write_through;
 	bool refuses_writes; /* which searches do not see */
 };
 void disk_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, struct disk_change change);

@@ -17,6 +17,7 @@ void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness, uint64
 	disk->loss = (struct cache_loss){.witness = witness,
 					 .daemon = daemon,
 					 .at_ns = sim->now_ns,
+					 .is_final = disk->loss.is_final,
 					 .backers = truth_label(sim, disk->mirror)->listed,
 					 .excuse = disk_has_lost(disk) ? disk->loss.excuse : NULL};
 }
@@ -203,7 +204,7 @@ static bool has_spread(struct sim *sim, const struct sim_disk *disk, unsigned wa
 	return false;
 }
 
-static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned watched, unsigned block)
+static void judge_block(struct sim *sim, struct sim_disk *disk, unsigned watched, unsigned block)
 {
 	struct sim_mirror *mirror = &sim->mirrors[disk->mirror];
 	struct expected *expected = &mirror->expected[watched][block];
@@ -221,6 +222,10 @@ static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned w
 		    mirror->name, mirror->watched[watched], disk->number,
 		    (unsigned long long)expected->acknowledged, disk->loss.witness);
 	excuse_count(sim, EXCUSE_CACHE_LOSS);
+	(void)excuse_if(sim, EXCUSE_CACHE_FLUSHED, expected->flushed > disk->blocks[watched][block].value);
+	sim_trace(sim, 0, "%llu is lost with the cache of disk %u",
+		  (unsigned long long)expected->acknowledged, disk->number);
+	disk->loss.is_final = true;
 	expected->discarded = true;
 	expected->flushed = 0;
 }

@@ -549,6 +549,8 @@ static void check_well(struct sim *sim)
 
 		what = "mirror";
 		trouble = mirror_trouble(&truth);
+		if (!trouble && alarm_is_missing(sim, i))
+			trouble = "has lost writes with a cache, and not every node reports that";
 	}
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
 		if (!sim_has_faults_in_force(sim))
@@ -556,6 +558,8 @@ static void check_well(struct sim *sim)
 		return;
 	}
 	sim->finished = !trouble;
+	if (sim->finished)
+		alarm_run_ends(sim);
 	if (trouble && sim->now_ns > sim->settle_until_ns)
 		sim_fail(sim, 6, "%s %u %s", what, which, trouble);
 }
@@ -567,6 +571,7 @@ void check_look(struct sim *sim)
 		check_waits(sim, i);
 		availability_look(sim, i);
 	}
+	alarm_look(sim);
 	advice_look(sim);
 	if (sim->options.sites)
 		sites_look(sim);

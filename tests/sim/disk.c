@@ -270,6 +270,7 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node, uin
 	disk->flush_fails_once &= ~(UINT32_C(1) << node);
 	if (fails)
 		disk->flush_error_ns = sim->now_ns;
+	sim->mirrors[disk->mirror].alarm.has_cause |= fails && !disk_is_broken(disk, node);
 	if (loses) {
 		disk->unflushable &= ~(UINT32_C(1) << node);
 		cache_lost(sim, disk, node, daemon);
@@ -1230,6 +1231,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 
 void disk_cache_left(struct sim_disk *disk, uint32_t nodes)
 {
+	disk->loss.is_interrupted |= nodes >> disk->loss.witness & 1;
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
 		struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
 

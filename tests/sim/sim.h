@@ -116,8 +116,11 @@ struct cache_loss {
 	uint64_t at_ns;
 	uint64_t told_ns; /* when that daemon first got an error since; 0: not yet */
 	bool while_rebuilding;
-	leg_set_t backers;  /* the other legs that are expected to keep the writes */
-	const char *excuse; /* why the writes may be gone from all legs; NULL: they must not */
+	bool is_final;	     /* an acknowledged write is gone from all legs in sync */
+	bool is_interrupted; /* the witness has died or lost the disk since */
+	unsigned calm_s;     /* for how long the witness has been able to raise the alarm */
+	leg_set_t backers;   /* the other legs that are expected to keep the writes */
+	const char *excuse;  /* why the writes may be gone from all legs; NULL: they must not */
 };
 
 enum sighting { SEEN_WHOLE, SEEN_IN_PART, NOT_SEEN };
@@ -236,6 +239,13 @@ struct published {
 	uint8_t sector[512];
 };
 
+/* alarm.c */
+struct alarm_record {
+	bool is_due;
+	bool was_interrupted, was_copied; /* why a loss may have stayed silent */
+	bool has_cause;			  /* a disk has failed a flush of a node that could reach it */
+};
+
 struct sim_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct superblock label; /* as it was created */
@@ -246,6 +256,7 @@ struct sim_mirror {
 	unsigned writes[SIM_WATCHED]; /* in flight to some disk */
 	unsigned copies[SIM_WATCHED];
 	struct published published[SIM_EPOCHS];
+	struct alarm_record alarm;
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
 	uint64_t fault_ns;   /* when a disk was not well, or a leg change was under way */
@@ -879,6 +890,11 @@ void mix_draw(struct sim_options *options); /* from its seed */
 /* superblocks.c */
 const struct superblock *disk_label(struct sim_disk *disk);		    /* NULL: it has none */
 void superblocks_compare_selection(struct sim *sim, struct sim_disk *disk); /* with the product's */
+
+/* alarm.c */
+void alarm_look(struct sim *sim);
+bool alarm_is_missing(struct sim *sim, unsigned mirror); /* while all nodes are active */
+void alarm_run_ends(struct sim *sim);
 
 /* truth.c */
 /* The superblock that counts among all disks of the mirror. */

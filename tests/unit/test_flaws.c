@@ -139,7 +139,7 @@ static void a_stored_scope_covers_its_regions_and_a_torn_one_covers_all(void **s
 {
 	struct region_set regions = REGION_SET_EMPTY, outside = REGION_SET_EMPTY;
 	const struct window far = {.first = 2000000, .count = 1};
-	struct slot_header header = {.state = SLOT_IN_USE, .life = 1};
+	struct slot_header header = {.state = SLOT_IN_USE, .life = 1, .alarm.raised_s = 7};
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;
@@ -153,6 +153,7 @@ static void a_stored_scope_covers_its_regions_and_a_torn_one_covers_all(void **s
 		resync_scope_split(&header.scope, &regions, &outside);
 		assert_int_equal(region_set_count(&outside), 1);
 		assert_false(resync_scope_meets(&header.scope, far));
+		assert_int_equal(header.alarm.raised_s, 7); /* it fits beside any scope */
 	}
 	block[SECTOR_BYTES + 60] ^= 1;
 	assert_int_equal(slot_header_decode(block, 1, &header), 0);

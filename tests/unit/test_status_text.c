@@ -338,6 +338,16 @@ static void outage_names_the_leg_in_status_and_metrics(void **state)
 	json_object_put(status);
 }
 
+static void check_is_critical_after_lost_writes(void **state)
+{
+	(void)state;
+	assert_check("{" NODE ", 'mirrors': [{'name': 'm', 'state': 'good', 'lost_writes_s': 9, " LEGS_GOOD
+		     "}]}",
+		     HEALTH_CRITICAL,
+		     "CRITICAL: m good; writes may have been lost with a disk's cache. Next: check the data, "
+		     "then: mirrorlogctl accept-loss m\n");
+}
+
 static void check_warns_of_a_mismatch(void **state)
 {
 	(void)state;
@@ -489,6 +499,7 @@ int main(void)
 	    cmocka_unit_test(check_looks_at_the_cluster),
 	    cmocka_unit_test(metrics_are_prometheus_text),
 	    cmocka_unit_test(outage_names_the_leg_in_status_and_metrics),
+	    cmocka_unit_test(check_is_critical_after_lost_writes),
 	    cmocka_unit_test(check_warns_of_a_mismatch),
 	    cmocka_unit_test(check_warns_of_unreadable_regions),
 	    cmocka_unit_test(metrics_without_a_daemon),

@@ -87,6 +87,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	mirror->error_reload = (struct error_reload){.context = context,
 						     .devices = &mirror->devices,
 						     .read_repair = &mirror->copier.read_repair};
+	mirror->lost_writes = (struct lost_writes){.context = context};
 	mirror->follow = (struct follow){.context = context};
 	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery,
 			 &mirror->ballot, &mirror->rebuild_work);
@@ -376,6 +377,7 @@ static bool step(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	lost_writes_advance(&mirror->lost_writes);
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) ||
 	    reservation_advance(&mirror->reservation) || step_lifecycle(mirror) || step_legs(mirror) ||
 	    grow_advance(&mirror->grow) || local_reads_advance(&mirror->local_reads) ||
@@ -440,6 +442,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	bool is_awaited = request.legs != 0;
 	bool is_flushed = false;
 
+	lost_writes_io_ended(&mirror->lost_writes, &request, event);
 	if (request.type == EFFECT_FLUSH)
 		is_flushed = disk_io_flush_ended(context, &request, errors);
 	switch (purpose) {
@@ -532,6 +535,7 @@ bool mirror_distrust_is_stored(const struct mirror *mirror)
 void mirror_handle_health(struct mirror *mirror, const struct event *event)
 {
 	devices_health_arrived(&mirror->devices, &event->health.letters, event->token != 0);
+	lost_writes_health_arrived(&mirror->lost_writes, &event->health.letters);
 }
 
 void mirror_handle_healed(struct mirror *mirror, const struct event *event)
@@ -599,6 +603,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 	case CONTROL_VERIFY:
 	case CONTROL_VERIFY_DUE: return scrub_start(mirror->upkeep.scrub, command, token);
 	case CONTROL_ACCEPT_BLOCK: return accept_block(mirror, command->block, token);
+	case CONTROL_ACCEPT_LOSS: return lost_writes_accept(&mirror->lost_writes, token);
 	case CONTROL_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
 	case CONTROL_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
 	case CONTROL_SET: return settings_start(mirror->upkeep.settings, command, token);
@@ -649,6 +654,11 @@ const struct devices *mirror_devices(const struct mirror *mirror)
 uint64_t mirror_routed_regions(const struct mirror *mirror)
 {
 	return shortcut_regions(&mirror->shortcut);
+}
+
+uint64_t mirror_lost_writes_s(const struct mirror *mirror)
+{
+	return lost_writes_since_s(&mirror->lost_writes);
 }
 
 enum site_state mirror_site_state(const struct mirror *mirror, leg_set_t hung)

@@ -79,6 +79,7 @@ void mirror_wake_now(struct mirror *mirror);
 
 const struct context *mirror_context(const struct mirror *mirror);
 const struct devices *mirror_devices(const struct mirror *mirror);
+uint64_t mirror_lost_writes_s(const struct mirror *mirror);
 uint64_t mirror_routed_regions(const struct mirror *mirror);
 enum read_reason mirror_read_reason(const struct mirror *mirror);
 enum site_state mirror_site_state(const struct mirror *mirror, leg_set_t hung);

@@ -21,6 +21,7 @@
 #include "daemon/core/managed/faults/failure.h"
 #include "daemon/core/managed/faults/hang.h"
 #include "daemon/core/managed/faults/isolation.h"
+#include "daemon/core/managed/faults/lost_writes.h"
 #include "daemon/core/managed/legs/follow.h"
 #include "daemon/core/managed/legs/leader.h"
 #include "daemon/core/managed/legs/local_reads.h"
@@ -129,6 +130,7 @@ struct mirror {
 	struct visibility visibility;
 	struct reservation reservation;
 	struct failed_disk failed_disk;
+	struct lost_writes lost_writes;
 
 	struct upkeep_parts upkeep;
 

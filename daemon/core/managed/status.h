@@ -124,6 +124,7 @@ struct status_mirror {
 	uint64_t unreadable_regions; /* in which a verify could read no leg */
 	bool verifying;		     /* on this node */
 	node_id_t verifying_node;    /* this one, or another; NODE_NONE: none */
+	uint64_t lost_writes_s; /* when the alarm of lost_writes.h was raised, since 1970; 0: it is not */
 	struct upkeep upkeep;
 	struct status_spares spares;
 	uint32_t waiting_requests;    /* of this node's kernel */

@@ -22,6 +22,7 @@ static bool all_legs_good(struct json_object *mirror)
 static enum health mirror_health(struct json_object *mirror)
 {
 	if (strcmp(member_text(mirror, "state"), "failed") == 0 ||
+	    member_number(mirror, "lost_writes_s") != 0 ||
 	    member_number(mirror, "oldest_wait_ms") >= WAIT_CRITICAL_MS)
 		return HEALTH_CRITICAL;
 	/* Copying what a dead node left is everyday business. A leg that is not good is not, nor what needs help. */
@@ -61,6 +62,8 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 		fprintf(out, ". Next: %s", repair_advice(mirror, advice));
 	else if (unreadable > 0 && can_be_verified(mirror))
 		fprintf(out, ". Next: mirrorlogctl verify %s --list", log_title(mirror));
+	if (member_number(mirror, "lost_writes_s") != 0)
+		fprintf(out, "; " LOST_WRITES_TEXT ". Next: " LOST_WRITES_ADVICE, log_title(mirror));
 	if (member_number(mirror, "unusable_spares") > 0)
 		fprintf(out, "; %s. Next: %s", member_text(mirror, "spare_text"),
 			member_text(mirror, "spare_help"));

@@ -12,10 +12,21 @@
 static const char *const node_members[] = {"connected",	      "quorate",       "reason",
 					   "members",	      "silent_nodes",  "copy_paused",
 					   "copy_rate_bytes", "repair_paused", NULL};
-static const char *const mirror_members[] =
-    {"uuid",	    "state",	 "active",	 "reason",    "waits_for_node",	    "legs",
-     "size_bytes",  "verifying", "active_nodes", "io_errors", "mismatched_regions", "unreadable_regions",
-     "last_verify", NULL};
+static const char *const mirror_members[] = {"uuid",
+					     "state",
+					     "active",
+					     "reason",
+					     "waits_for_node",
+					     "legs",
+					     "size_bytes",
+					     "verifying",
+					     "active_nodes",
+					     "io_errors",
+					     "mismatched_regions",
+					     "unreadable_regions",
+					     "last_verify",
+					     "lost_writes_s",
+					     NULL};
 static const char *const log_members[] = {"name",	"state",  "reason",	  "waits_for_node", "health",
 					  "size_bytes", "leader", "active_nodes", "repair_rate",    NULL};
 

@@ -52,6 +52,8 @@ static const struct metric metrics[] = {
      "How long the leg's disk has not answered this node."},
     {MANAGED, "failed", "gauge", "/state", IS_FAILED, NULL,
      "I/O on this node fails, or has waited for 10 seconds."},
+    {MANAGED, "lost_writes_timestamp_seconds", "gauge", "/lost_writes_s", NUMBER, NULL,
+     "When writes may have been lost with a cache; 0 if not, or once that is accepted."},
     {MANAGED, "mismatched_regions", "gauge", "/mismatched_regions", NUMBER, NULL,
      "Regions that the last verify found different and did not repair."},
     {MANAGED, "unreadable_regions", "gauge", "/unreadable_regions", NUMBER, NULL,

@@ -374,6 +374,19 @@ static void healing_notes(struct table *table, struct json_object *mirror, struc
 			   duration_text(spare_s, text));
 }
 
+static void lost_writes_notes(struct table *table, struct json_object *mirror)
+{
+	uint64_t raised_s = member_number(mirror, "lost_writes_s");
+	char when[DATE_TEXT_BYTES], advice[CELL_BYTES];
+
+	if (raised_s == 0)
+		return;
+	date_text(raised_s, when);
+	table_note(table, "warning: " LOST_WRITES_TEXT " (%s)", when);
+	(void)snprintf(advice, sizeof(advice), LOST_WRITES_ADVICE, member_text(mirror, "name"));
+	table_advice(table, advice);
+}
+
 static void spare_notes(struct table *table, struct json_object *mirror)
 {
 	if (member_number(mirror, "unusable_spares") == 0)
@@ -470,6 +483,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	if (member_flag(mirror, "io_errors"))
 		table_note(table, "I/O of this node fails");
 	healing_notes(table, mirror, older);
+	lost_writes_notes(table, mirror);
 	spare_notes(table, mirror);
 	verify_note(table, mirror);
 	crash_note(table, mirror);

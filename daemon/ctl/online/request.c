@@ -180,6 +180,11 @@ enum exit_status command_accept_block(const struct arguments *arguments)
 	return ask(arguments, &request);
 }
 
+enum exit_status command_accept_loss(const struct arguments *arguments)
+{
+	return ask_about_mirror(arguments, CONTROL_ACCEPT_LOSS);
+}
+
 enum exit_status command_confirm_dead(const struct arguments *arguments)
 {
 	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};

@@ -4,15 +4,20 @@
 #include <linux/fs.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "daemon/port/disk/holders.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
 
 int traits_read(int fd, struct disk_traits *traits)
 {
+	struct stat status;
 	int read_only = 0;
 
+	traits->is_write_through = fstat(fd, &status) == 0 && S_ISBLK(status.st_mode) &&
+				   !has_write_cache(status.st_rdev);
 	/* open(2) grants O_RDWR on most write-protected disks; only the writes fail. */
 	traits->read_only = ioctl(fd, BLKROGET, &read_only) == 0 && read_only != 0;
 	return block_device_geometry(fd, &traits->size_bytes, &traits->sector_bytes);

@@ -82,13 +82,19 @@ static bool has_errors_by_leg(const struct disk_request *request)
 	return request->type == EFFECT_FLUSH || TOKEN_PURPOSE(request->token) == FOR_SLOT_WRITE;
 }
 
+int disk_io_error(const struct disk_request *request, const int errors[LEGS], unsigned leg)
+{
+	return leg_set_has(request->legs & ~request->replaced, leg)
+		   ? errors[has_errors_by_leg(request) ? leg : 0]
+		   : 0;
+}
+
 /* The errors of a copy are not by leg. The release of its range lock shows a conflict, too. */
 static void note_conflicts(const struct context *context, const struct disk_request *request,
 			   const int errors[LEGS])
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(request->legs & ~request->replaced, leg) &&
-		    errors[has_errors_by_leg(request) ? leg : 0] == -EBADE)
+		if (disk_io_error(request, errors, leg) == -EBADE)
 			disks_note_conflict(context, leg);
 }
 

@@ -35,6 +35,9 @@ struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs,
 /* Flush those of the legs whose disk is open. */
 void disk_io_flush(const struct context *context, enum purpose purpose, leg_set_t legs);
 
+/* The result of an ended request on the present disk of that leg; 0 if it did not go there. */
+int disk_io_error(const struct disk_request *request, const int errors[LEGS], unsigned leg);
+
 /* Call for each completion. The result has no legs for a request that was forgotten (see below), or a copy. */
 struct disk_request disk_io_ended(const struct context *context, const struct event *event);
 

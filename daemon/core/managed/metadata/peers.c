@@ -52,6 +52,7 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 		node_set_put(&peers->in_use, node, header->state == SLOT_IN_USE);
 		node_set_put(&peers->released, node, header->state == SLOT_LEFT);
 		node_set_put(&peers->reconnecting, node, header->reconnect_open);
+		(void)loss_alarm_merge(&peers->alarm, header->alarm);
 		peers->changed_ns[node - 1] = host->now_ns;
 		changed = true;
 	}

@@ -20,6 +20,7 @@ struct peers {
 	node_set_t unreadable; /* the header does not decode (unreadable.h) */
 	node_set_t departed;   /* the slot is in use, but that member does not use the mirror (departure.h) */
 	uint64_t ended[SLOTS_MAX]; /* an incarnation that is over, although its node runs; 0: none */
+	struct loss_alarm alarm;   /* the newest that any header has had */
 	const struct mirror_reports *reports; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
 	uint8_t sectors[SLOTS_MAX][2 * SECTOR_BYTES];
@@ -77,6 +78,11 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 static inline const struct slot_header *peers_header(const struct peers *peers, node_id_t node)
 {
 	return &peers->headers[node - 1];
+}
+
+static inline struct loss_alarm peers_alarm(const struct peers *peers)
+{
+	return peers->alarm;
 }
 
 /* When that header was first read. */

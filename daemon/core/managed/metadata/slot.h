@@ -93,6 +93,9 @@ uint64_t slot_vote(struct slot *slot, uint64_t generation);
 uint64_t slot_record_recovery(struct slot *slot, node_id_t node, uint64_t incarnation);
 uint64_t slot_record_reconnect(struct slot *slot, bool is_open);
 
+/* Changes nothing unless the alarm is newer than that of the header. */
+void slot_record_alarm(struct slot *slot, struct loss_alarm alarm);
+
 /* Lock a window to copy it; count 0: none. */
 uint64_t slot_lock(struct slot *slot, struct window window);
 

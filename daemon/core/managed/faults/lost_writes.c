@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/faults/lost_writes.h"
+
+#include <errno.h>
+#include <syslog.h>
+
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+#define COMMAND_NS (15 * CORE_NS_PER_S)
+
+/* However wrong a clock is, later alarms must be able to outrank this one. */
+#define WALL_MAX_S (UINT32_MAX - (UINT32_C(1) << 24))
+
+/* --- the alarm --- */
+
+uint64_t lost_writes_since_s(const struct lost_writes *lost)
+{
+	return lost->alarm.is_cleared ? 0 : lost->alarm.raised_s;
+}
+
+static void learn(struct lost_writes *lost, struct loss_alarm alarm)
+{
+	bool was_raised = lost_writes_since_s(lost) != 0;
+
+	if (!loss_alarm_merge(&lost->alarm, alarm))
+		return;
+	if (!was_raised && !alarm.is_cleared)
+		log_mirror(lost->context, LOG_ERR,
+			   "writes may have been lost with a disk's cache. Next: check the data, then: "
+			   "mirrorlogctl accept-loss %s",
+			   lost->context->name);
+	else if (was_raised && alarm.is_cleared)
+		log_mirror(lost->context, LOG_NOTICE, "an administrator has accepted the loss of writes");
+}
+
+static void raise_alarm(struct lost_writes *lost)
+{
+	uint64_t wall_s = lost->context->host->wall_s;
+	bool clock_fits = wall_s > lost->alarm.raised_s && wall_s < WALL_MAX_S;
+
+	if (lost_writes_since_s(lost) == 0)
+		learn(lost, (struct loss_alarm){.raised_s = clock_fits ? (uint32_t)wall_s
+								       : lost->alarm.raised_s + 1});
+	slot_record_alarm(lost->context->slot, lost->alarm);
+}
+
+/* --- errors --- */
+
+/* A transport error and write protection say nothing about the cache. */
+static bool may_report_loss(int error)
+{
+	return error != 0 && error != -ENOLINK && error != -EROFS && error != -EPERM;
+}
+
+/* Another node may have cleared the previous alarm since this one last read the headers. */
+static void probe_succeeded(struct lost_writes *lost, const struct event *event)
+{
+	struct loss_alarm newest = {.raised_s = 0};
+	struct slot_header header;
+
+	for (size_t i = 0; i < event->io.size / BLOCK_BYTES; i++)
+		if (slot_header_decode(event->io.bytes + i * BLOCK_BYTES, (node_id_t)i + 1, &header) == 0)
+			(void)loss_alarm_merge(&newest, header.alarm);
+	learn(lost, newest);
+	lost->doubted |= leg_bit(TOKEN_LEG(event->token));
+}
+
+void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
+			  const struct event *event)
+{
+	bool flushes = request->type == EFFECT_FLUSH || request->type == EFFECT_WRITE;
+
+	if (TOKEN_PURPOSE(event->token) == FOR_LOSS_PROBE && event->io.errors[0] == 0)
+		probe_succeeded(lost, event);
+	for (unsigned leg = 0; leg < LEGS && flushes; leg++)
+		if (may_report_loss(disk_io_error(request, event->io.errors, leg)))
+			lost->failed |= leg_bit(leg);
+}
+
+/*
+ * The kernel shows a failed flush like any failed write, and without the cause, so a write of the slot header tests for a
+ * reservation conflict. A table repeats an error until it is replaced, perhaps after the path has returned.
+ */
+void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters)
+{
+	leg_set_t flagged = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		flagged |= letters->legs[leg] == 'D' || letters->legs[leg] == 'F' ? leg_bit(leg) : 0;
+	if ((flagged & ~lost->flagged) != 0 && context_is_in_use(lost->context)) {
+		lost->flagged_ns = lost->context->host->now_ns;
+		(void)slot_rewrite_header(lost->context->slot);
+	}
+	lost->failed |= flagged & ~lost->flagged;
+	lost->flagged = flagged;
+}
+
+/* A mark is cleared only after a flush, and an error turns the recently cleared ones into resync bits. */
+static bool may_have_cached_writes(const struct context *context)
+{
+	return !region_set_is_empty(slot_marks(context->slot)) ||
+	       !region_set_is_empty(slot_resync_bits(context->slot)) ||
+	       (peers_in_use(context->peers) & nodes_others(context)) != 0;
+}
+
+static void probe(const struct context *context, unsigned leg)
+{
+	const struct extent headers = peers_extent(context->superblock.slots);
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	if (disk->handle != 0 && !disk->traits.is_write_through && may_have_cached_writes(context) &&
+	    !disk_io_is_pending(context, FOR_LOSS_PROBE, leg_bit(leg)))
+		disk_io_read(context, FOR_LOSS_PROBE, leg, &headers, 1);
+}
+
+/* No leg in sync is free of doubt, or a doubted one is back in use because it could not be failed. */
+static bool loss_is_final(const struct lost_writes *lost)
+{
+	const struct context *context = lost->context;
+	leg_set_t leaving = disks_suspects(context) | change_pending_failures(context);
+
+	return lost->doubted == superblock_in_sync(&context->superblock) ||
+	       (lost->doubted & disks_working(context) & ~leaving) != 0;
+}
+
+static void judge_errors(struct lost_writes *lost)
+{
+	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
+
+	for (lost->failed &= in_sync; lost->failed != 0; lost->failed &= lost->failed - 1)
+		probe(lost->context, leg_set_first(lost->failed));
+	lost->doubted &= in_sync;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_has_conflict(lost->context, leg))
+			lost->doubted &= ~leg_bit(leg);
+	if (!slot_was_tried_since(lost->context->slot, lost->flagged_ns) || !loss_is_final(lost))
+		return;
+	lost->doubted = 0;
+	raise_alarm(lost);
+}
+
+/* --- the command --- */
+
+const char *lost_writes_accept(struct lost_writes *lost, uint64_t token)
+{
+	const struct context *context = lost->context;
+
+	if (!context_is_active(context))
+		return "the mirror is not active on this node. Next: mirrorlogctl status";
+	if (lost->command != 0)
+		return "the alarm is being cleared already";
+	if (lost->alarm.raised_s == 0) {
+		effect_answer(&context->host->effects, &token, 0, "this node knows of no lost writes");
+		return NULL;
+	}
+	learn(lost, (struct loss_alarm){.raised_s = lost->alarm.raised_s, .is_cleared = true});
+	slot_record_alarm(context->slot, lost->alarm);
+	lost->slot_version = slot_new_version(context->slot);
+	lost->command = token;
+	lost->command_ns = context->host->now_ns;
+	return NULL;
+}
+
+static void answer(struct lost_writes *lost)
+{
+	const struct context *context = lost->context;
+
+	if (lost_writes_since_s(lost) != 0)
+		effect_answer(&context->host->effects, &lost->command, -EIO,
+			      "a disk has failed a flush again. Next: mirrorlogctl status");
+	else if (slot_is_durable(context->slot, lost->slot_version))
+		effect_answer(&context->host->effects, &lost->command, 0, "");
+	else if (!context_is_active(context) || context_is_due(context, lost->command_ns + COMMAND_NS))
+		effect_answer(&context->host->effects, &lost->command, -EAGAIN,
+			      "the disks have not recorded that in time. Next: mirrorlogctl status");
+}
+
+void lost_writes_advance(struct lost_writes *lost)
+{
+	const struct context *context = lost->context;
+
+	if (peers_alarm(context->peers).raised_s != 0) {
+		learn(lost, peers_alarm(context->peers));
+		/* A new disk gets only the slots of active nodes. */
+		if (context_is_active(context))
+			slot_record_alarm(context->slot, lost->alarm);
+	}
+	if ((lost->failed | lost->doubted) != 0 && context_is_in_use(context))
+		judge_errors(lost);
+	if (lost->command != 0)
+		answer(lost);
+}

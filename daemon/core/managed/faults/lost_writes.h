@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The alarm for writes that may have been lost with a disk's cache (hazard K6, failed flushes).
+ *
+ * A disk reports such a loss once. If the daemon's flush or FUA write gets that error, or a flush that a table reload repeats, the
+ * applications' next fsync succeeds. Normally the leg is failed, and another one has the writes. If it stays in sync, the node
+ * raises this alarm in its slot header, which needs neither quorum nor a leader. Every active node copies it into its own header.
+ */
+#ifndef DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
+#define DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
+
+#include "daemon/core/managed/metadata/disk_io.h"
+
+struct lost_writes {
+	const struct context *context;
+	leg_set_t failed;    /* a flush has failed there, and the disk is yet to be read */
+	leg_set_t doubted;   /* that read has succeeded, so the cause was not the path */
+	leg_set_t flagged;   /* the last status of the table has shown a failed write or flush */
+	uint64_t flagged_ns; /* when it last showed a new one */
+	struct loss_alarm alarm;
+	uint64_t command, command_ns, slot_version; /* of `accept-loss`; 0: none */
+};
+
+/* For each request of the daemon, including the reads of this module. */
+void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
+			  const struct event *event);
+void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters);
+void lost_writes_advance(struct lost_writes *lost);
+
+/* `mirrorlogctl accept-loss`. Returns NULL, or why it is refused. */
+const char *lost_writes_accept(struct lost_writes *lost, uint64_t token);
+
+/* When the alarm was raised, in seconds since 1970; 0 if it never was, or has been cleared. */
+uint64_t lost_writes_since_s(const struct lost_writes *lost);
+
+#endif

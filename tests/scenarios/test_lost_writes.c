@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The alarm for writes that may have been lost with the cache of a leg that stays in sync. */
+#include <errno.h>
+
+#include "tests/scenarios/disk_incidents.h"
+
+#define SPREAD_MS 15000 /* by then each node has read the slot headers, and an error no longer counts */
+
+static const struct control_request ACCEPTANCE = {.type = CONTROL_ACCEPT_LOSS, .name = MIRROR};
+
+static bool is_alarmed(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	bool is_raised = status->mirrors[0].lost_writes_s != 0;
+
+	assert_int_equal(status->mirror_count, 1);
+	core_status_free(status);
+	return is_raised;
+}
+
+/* Nodes 1 and 2 use leg 0 alone. */
+static struct small_cluster *degraded_cluster(void)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	fail_leg(cluster, 1);
+	writes(cluster, 1, 5);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	pass_ms(cluster, 1000);
+	return cluster;
+}
+
+/* The node's next heartbeat gets the error. */
+static void cache_is_lost(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	disk_changes(cluster, leg, node, (struct disk_change){.refuses_writes = true});
+	pass_ms(cluster, INTERVAL_MS);
+	disk_changes(cluster, leg, node, (struct disk_change){.refuses_writes = false});
+	pass_ms(cluster, INTERVAL_MS);
+}
+
+static void failed_heartbeat_on_the_last_leg_alarms_all_nodes(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	assert_true(is_alarmed(cluster, 1));
+	pass_ms(cluster, SPREAD_MS);
+	assert_true(is_alarmed(cluster, 2));
+	assert_contains(last_error_of(cluster, 2), "accept-loss data");
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
+static void failed_flush_of_a_deactivation_alarms_the_next_activation(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	deactivate(cluster, 2);
+	flush_fails(cluster, 1, 0);
+	deactivate(cluster, 1);
+	pass_ms(cluster, SPREAD_MS);
+	activate(cluster, 3);
+	assert_true(is_alarmed(cluster, 3));
+	cluster_free(cluster);
+}
+
+static void error_of_the_kernel_raises_it_once(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	helper_gets_stuck(cluster);
+	health_is(cluster, 1, "DA");
+	assert_true(is_alarmed(cluster, 1));
+	assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), 0);
+	health_is(cluster, 1, "DA");
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void it_needs_no_quorum_and_survives_a_restart(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	members_are(cluster, 1);
+	cache_is_lost(cluster, 1, 0);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_true(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void it_outlasts_the_witness_and_the_disk(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 2, 0);
+	pass_ms(cluster, SPREAD_MS);
+	deactivate(cluster, 2);
+	replace_leg(cluster, 1);
+	fail_leg(cluster, 0);
+	deactivate(cluster, 1);
+	activate(cluster, 3);
+	assert_true(is_alarmed(cluster, 3));
+	cluster_free(cluster);
+}
+
+static void another_node_clears_it_for_good(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	pass_ms(cluster, SPREAD_MS);
+	deactivate(cluster, 1);
+	assert_int_equal(command(cluster, 2, &ACCEPTANCE, NULL), 0);
+	deactivate(cluster, 2);
+	activate(cluster, 1);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void loss_just_after_the_acceptance_counts_despite_a_slow_clock(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	clock_is_ahead(cluster, 2, 3600);
+	cache_is_lost(cluster, 2, 0);
+	pass_ms(cluster, SPREAD_MS);
+	assert_int_equal(command(cluster, 2, &ACCEPTANCE, NULL), 0);
+	cache_is_lost(cluster, 1, 0);
+	pass_ms(cluster, SPREAD_MS);
+	assert_true(is_alarmed(cluster, 1) && is_alarmed(cluster, 2));
+	cluster_free(cluster);
+}
+
+static void acceptance_fails_without_a_disk(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	leg_fails(cluster, 0, 1, true);
+	assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), -EAGAIN);
+	cluster_free(cluster);
+}
+
+static void loss_on_all_legs_raises_it(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	health_is(cluster, 1, "DD");
+	assert_true(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void leg_that_could_not_be_failed_raises_it(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	health_is(cluster, 1, "DD");
+	health_is(cluster, 1, "AA");
+	leg_fails(cluster, 1, 1, false);
+	pass_ms(cluster, SPREAD_MS);
+	assert_both_legs_in_sync(cluster);
+	assert_true(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void leg_that_is_failed_raises_none(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	members_are(cluster, 1);
+	cache_is_lost(cluster, 1, 0);
+	pass_ms(cluster, SPREAD_MS);
+	members_are(cluster, 7);
+	pass_ms(cluster, SPREAD_MS);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	re_add_leg(cluster, 0);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void path_outage_raises_none(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	leg_fails(cluster, 0, 1, true);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, SPREAD_MS);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, SPREAD_MS);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void reservation_conflict_raises_none(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	key_is_revoked(cluster, 0, 1);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, SPREAD_MS);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void disk_without_a_cache_raises_none(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	disk_changes(cluster, 0, 3, (struct disk_change){.is_write_through = true});
+	activate(cluster, 3);
+	health_is(cluster, 3, "DA");
+	assert_false(is_alarmed(cluster, 3));
+	cluster_free(cluster);
+}
+
+static void mirror_without_writes_raises_none(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	cache_is_lost(cluster, 1, 0);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(failed_heartbeat_on_the_last_leg_alarms_all_nodes),
+	    cmocka_unit_test(failed_flush_of_a_deactivation_alarms_the_next_activation),
+	    cmocka_unit_test(error_of_the_kernel_raises_it_once),
+	    cmocka_unit_test(it_needs_no_quorum_and_survives_a_restart),
+	    cmocka_unit_test(it_outlasts_the_witness_and_the_disk),
+	    cmocka_unit_test(another_node_clears_it_for_good),
+	    cmocka_unit_test(loss_just_after_the_acceptance_counts_despite_a_slow_clock),
+	    cmocka_unit_test(acceptance_fails_without_a_disk),
+	    cmocka_unit_test(loss_on_all_legs_raises_it),
+	    cmocka_unit_test(leg_that_could_not_be_failed_raises_it),
+	    cmocka_unit_test(leg_that_is_failed_raises_none),
+	    cmocka_unit_test(path_outage_raises_none),
+	    cmocka_unit_test(reservation_conflict_raises_none),
+	    cmocka_unit_test(disk_without_a_cache_raises_none),
+	    cmocka_unit_test(mirror_without_writes_raises_none),
+	};
+
+	return cmocka_run_group_tests_name("lost_writes", tests, NULL, NULL);
+}

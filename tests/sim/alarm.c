@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Where cache.c excuses the loss of an acknowledged write, it must not stay silent: at the end of the run, every node reports it.
+ * No administrator clears the alarm here, so it has to survive all later restarts, reactivations and leg changes.
+ */
+#include "daemon/core/managed/status.h"
+#include "tests/sim/sim.h"
+
+/* The witness needs one read and one write. While another leg is in sync, it first tries for 10 s to have this one failed. */
+#define LAST_LEG_S 3
+#define ANY_LEG_S  15
+
+static bool is_held_up(const struct sim *sim, const struct sim_node *node)
+{
+	const struct disk_io *io;
+
+	TAILQ_FOREACH (io, &sim->ios, link)
+		if (io->node == node->id && io->begun_ns + SECOND < sim->now_ns)
+			return true;
+	return node->core == NULL || node->paused_until_ns > sim->now_ns;
+}
+
+static void follow_loss(struct sim *sim, struct sim_disk *disk)
+{
+	struct cache_loss *loss = &disk->loss;
+	const struct sim_node *witness = &sim->nodes[loss->witness];
+	struct alarm_record *alarm = &sim->mirrors[disk->mirror].alarm;
+	leg_set_t in_sync = superblock_in_sync(truth_label(sim, disk->mirror));
+	bool is_in_sync = false;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		is_in_sync |= leg_set_has(in_sync, leg) && truth_disk(sim, disk->mirror, leg) == disk;
+	loss->calm_s = loss->told_ns == 0 || is_held_up(sim, witness) ? 0 : loss->calm_s + 1;
+	if (loss->is_interrupted || witness->daemon > loss->daemon)
+		alarm->was_interrupted = true;
+	else if (loss->was_copied && !is_in_sync)
+		alarm->was_copied = true;
+	else if (loss->calm_s >= (leg_set_count(in_sync) == 1 ? LAST_LEG_S : ANY_LEG_S))
+		alarm->is_due = true;
+	else
+		return;
+	loss->is_final = false;
+}
+
+void alarm_look(struct sim *sim)
+{
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
+		if (sim->disks[i].loss.is_final)
+			follow_loss(sim, &sim->disks[i]);
+}
+
+static unsigned count_reporting_nodes(const struct sim *sim, unsigned mirror)
+{
+	unsigned count = 0;
+
+	for (unsigned node = 1; node <= sim->node_count; node++) {
+		struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
+
+		for (size_t i = 0; i < status->mirror_count; i++)
+			count += uuid_equal(&status->mirrors[i].mirror, &sim->mirrors[mirror].label.mirror) &&
+				 status->mirrors[i].lost_writes_s != 0;
+		core_status_free(status);
+	}
+	return count;
+}
+
+bool alarm_is_missing(struct sim *sim, unsigned mirror)
+{
+	bool is_due = sim->mirrors[mirror].alarm.is_due;
+
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		is_due |= sim->disks[i].loss.is_final;
+	return is_due && count_reporting_nodes(sim, mirror) < sim->node_count;
+}
+
+static bool had_disk_fault(const struct sim *sim, unsigned mirror)
+{
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		for (unsigned node = 1; node <= sim->node_count; node++)
+			if (sim->disks[i].error_ns[node] != 0)
+				return true;
+	return false;
+}
+
+void alarm_run_ends(struct sim *sim)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
+		const struct alarm_record *alarm = &sim->mirrors[mirror].alarm;
+
+		if (count_reporting_nodes(sim, mirror) == 0) {
+			(void)excuse_if(sim, EXCUSE_SILENT_INTERRUPTED, alarm->was_interrupted);
+			(void)excuse_if(sim, EXCUSE_SILENT_COPIED, alarm->was_copied);
+		} else if (!alarm->has_cause &&
+			   !excuse_if(sim, EXCUSE_NEEDLESS_ALARM, had_disk_fault(sim, mirror))) {
+			sim_fail(sim, 8, "%s reports lost writes, although no disk has had an error",
+				 sim->mirrors[mirror].name);
+		}
+	}
+}
