@@ -6,6 +6,7 @@ protocol_sources = files(
   'disk/fit.c',
   'disk/flaws.c',
   'disk/heartbeat.c',
+  'disk/lineage.c',
   'disk/log_device.c',
   'disk/merge.c',
   'disk/ranking.c',

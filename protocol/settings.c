@@ -14,6 +14,6 @@
 #define SETTING_NODES(name)					    SETTING_NUMBER(name, SETTING_IS_NODES, UINT32_MAX)
 #define SETTING_ROW(constant, number, option, argument, kind, help) [number] = {option, argument, help, kind},
 
-_Static_assert(SETTINGS_KNOWN <= SETTING_SECTOR_BYTES, "the formats have no room for this setting");
+_Static_assert(SETTINGS_KNOWN <= SETTING_EARLIER_FORCED, "the formats have no room for this setting");
 
 const struct setting setting_table[SETTINGS_KNOWN] = {SETTINGS(SETTING_ROW)};

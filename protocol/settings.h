@@ -27,13 +27,18 @@
 	ROW(SETTING_LEG1_NODES, 5, "leg1-nodes", "NODES", SETTING_NODES("leg1_nodes"), "the same for leg 1") \
 	ROW(SETTING_LEG2_NODES, 6, "leg2-nodes", "NODES", SETTING_NODES("leg2_nodes"), "the same for leg 2") \
 	ROW(SETTING_LEG3_NODES, 7, "leg3-nodes", "NODES", SETTING_NODES("leg3_nodes"), "the same for leg 3") \
-	ROW(SETTING_START_AFTER, 8, "start-after", "TIME", SETTING_TIME("start_after"), "then start without a disk, if nothing is lost")
+	ROW(SETTING_START_AFTER, 8, "start-after", "TIME", SETTING_TIME("start_after"),                      \
+	    "then start without a disk, if nothing is lost")
 
 #define SETTINGS_MAX   16 /* numbers that the formats have room for */
 #define SETTINGS_FIXED 2  /* the first ones are in every record and request, and have no feature flag */
 
 /* Not for `set`: the fixed sector size (fit.h). It is stored among the settings because release 0.4 preserves these. */
 #define SETTING_SECTOR_BYTES 14
+
+/* Likewise: the last two forced decisions (lineage.h). */
+#define SETTING_EARLIER_FORCED 12
+#define SETTING_LAST_FORCED    13
 
 #define SETTING_TIME_MAX_S (366 * 24 * 3600)
 

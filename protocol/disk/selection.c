@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "protocol/disk/selection.h"
 
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/superblock_v1.h"
 #include "protocol/extension.h"
 
@@ -250,8 +251,11 @@ static bool is_superseded(const struct superblock *a, const struct superblock *b
 
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
-	return (superblock_members(a) & superblock_members(b) & superblock_common_disks(a, b)) == 0 &&
-	       (has_left_behind(a, b) || has_left_behind(b, a)) && !is_superseded(a, b) &&
+	if ((superblock_members(a) & superblock_members(b) & superblock_common_disks(a, b)) != 0)
+		return false;
+	if (lineages_differ(a, b))
+		return true;
+	return (has_left_behind(a, b) || has_left_behind(b, a)) && !is_superseded(a, b) &&
 	       !is_superseded(b, a);
 }
 

@@ -6,6 +6,7 @@
 #include "protocol/cluster/frame.h"
 #include "protocol/disk/fit.h"
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/signature.h"
 #include "protocol/disk/superblock_v1.h"
 #include "protocol/extension.h"
@@ -75,6 +76,11 @@ static size_t superblocks(const char *name)
 		superblock_encode(&label, bytes);
 		superblock_encode(&label, second);
 	}
+	if (strstr(name, "-forced") != NULL) {
+		label.generation += DEGRADED_EPOCHS * GENERATION_EPOCH;
+		lineage_record_forced(&label);
+		superblock_encode(&label, second);
+	}
 	if (strstr(name, "-legs") != NULL)
 		add_legs(&label, name);
 	return sizeof(bytes);
@@ -84,6 +90,7 @@ static size_t header(const char *name)
 {
 	slot_header_encode(&(struct slot_header){.state = SLOT_IN_USE,
 						 .life = 5,
+						 .alarm.raised_s = strstr(name, "-alarm") != NULL,
 						 .lock = {.first = 8, .count = 4}},
 			   1, bytes);
 	if (strstr(name, "-later") != NULL)

@@ -113,6 +113,61 @@ static void split_brain_is_still_reported_after_a_replacement(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 continues without that leg, and removes its disk. */
+static void give_up_and_remove(struct small_cluster *cluster, unsigned leg)
+{
+	struct superblock label = label_on_disk(cluster, 1 - leg);
+	struct control_request removal = leg_command(leg, LEG_OUT, &label.legs[leg].disk);
+
+	removal.change.removes = true;
+	leg_fails(cluster, leg, NODE_NONE, true);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 1, &removal, NULL), 0);
+	deactivate(cluster, 1);
+	leg_fails(cluster, leg, NODE_NONE, false);
+}
+
+static void split_brain_is_reported_after_each_side_has_removed_the_other(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct superblock kept;
+
+	(void)state;
+	deactivate(cluster, 1);
+	give_up_and_remove(cluster, 1);
+	give_up_and_remove(cluster, 0);
+	assert_activation_refused(cluster, 2, "split brain");
+
+	/* `keep` chooses a third disk, and those two stay visible. */
+	set_leg_0_aside(cluster);
+	kept = label_on_disk(cluster, 0);
+	kept.generation += KEEP_EPOCHS * GENERATION_EPOCH;
+	kept.legs[0].disk.bytes[1] ^= 0x55;
+	memset(metadata_on_disk(cluster, 0), 0, superblock_metadata_bytes(&kept));
+	label_write(&kept, metadata_on_disk(cluster, 0));
+	activate(cluster, 2);
+	cluster_free(cluster);
+}
+
+static void disk_that_was_given_up_and_never_used_again_is_no_split_brain(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	snapshot_take(cluster, 0);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	replace_leg(cluster, 0);
+	fail_leg(cluster, 1);
+	replace_leg(cluster, 1);
+	deactivate(cluster, 1);
+	snapshot_appears(cluster, 0);
+	activate(cluster, 2);
+	cluster_free(cluster);
+}
+
 /* Node 2 has opened both disks, and a slow read holds it up while leg 1 fails. */
 static void stalled_activation_does_not_write_to_a_disk_that_has_left(void **state)
 {
@@ -326,6 +381,8 @@ int main(void)
 	    cmocka_unit_test(rolled_back_disk_does_not_block_activation_after_its_replacement),
 	    cmocka_unit_test(overwritten_disk_does_not_block_its_replacement),
 	    cmocka_unit_test(split_brain_is_still_reported_after_a_replacement),
+	    cmocka_unit_test(split_brain_is_reported_after_each_side_has_removed_the_other),
+	    cmocka_unit_test(disk_that_was_given_up_and_never_used_again_is_no_split_brain),
 	    cmocka_unit_test(stalled_activation_does_not_write_to_a_disk_that_has_left),
 	    cmocka_unit_test(degraded_activation_does_not_wait_for_a_node_that_has_left),
 	    cmocka_unit_test(restart_beside_a_discarded_disk_keeps_serving),

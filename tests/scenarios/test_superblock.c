@@ -19,8 +19,8 @@ static void labels_that_call_each_other_out_are_refused(void **state)
 	}
 	assert_string_equal(
 	    refusal(cluster, 1),
-	    "split brain: /dev/sda and /dev/sdb were modified independently, and each records the other as "
-	    "out. Next, for the disk whose data you want to keep: mirrorlogctl keep data DISK");
+	    "split brain: /dev/sda and /dev/sdb were modified independently, and each lacks the other's "
+	    "writes. Next, for the disk whose data you want to keep: mirrorlogctl keep data DISK");
 	cluster_free(cluster);
 }
 

@@ -424,6 +424,9 @@ static bool expectation(struct sim *sim, const char *verb, unsigned first, unsig
 	} else if (!strcmp(verb, "expect-one-history")) {
 		if (superblocks_diverge(disk_label(&sim->disks[1]), disk_label(&sim->disks[2])))
 			sim_fail(sim, 3, "split brain");
+	} else if (!strcmp(verb, "expect-split")) {
+		if (history_compare(sim, 0, &sim->disks[first].label, &sim->disks[second].label) != KIN_SPLIT)
+			sim_fail(sim, 3, "disks %u and %u are no split brain", first, second);
 	} else if (!strcmp(verb, "expect-in-sync")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_GOOD)
 			sim_fail(sim, 3, "leg %u is not in sync", first);

@@ -239,6 +239,15 @@ struct published {
 	uint8_t sector[512];
 };
 
+/* history.c */
+#define SIM_DECISIONS 1024
+
+struct decision {
+	uint64_t id;
+	const struct decision *parent; /* NULL: it dates from before the run */
+	leg_set_t lacking;	       /* the legs in sync that it has not reached */
+};
+
 /* alarm.c */
 struct alarm_record {
 	bool is_due;
@@ -257,6 +266,8 @@ struct sim_mirror {
 	unsigned copies[SIM_WATCHED];
 	struct published published[SIM_EPOCHS];
 	struct alarm_record alarm;
+	struct decision decisions[SIM_DECISIONS];
+	unsigned decision_count;
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
 	uint64_t fault_ns;   /* when a disk was not well, or a leg change was under way */
@@ -890,6 +901,17 @@ void mix_draw(struct sim_options *options); /* from its seed */
 /* superblocks.c */
 const struct superblock *disk_label(struct sim_disk *disk);		    /* NULL: it has none */
 void superblocks_compare_selection(struct sim *sim, struct sim_disk *disk); /* with the product's */
+
+/* history.c */
+enum kinship {
+	KIN_ONE_LINE,
+	KIN_SPLIT,
+	KIN_OPEN, /* a disk is not in sync or has version 1, or one branch could never be written to */
+};
+void history_write_begins(struct sim *sim, unsigned number, const uint8_t block[BLOCK_BYTES]);
+void history_write_lands(struct sim *sim, unsigned mirror, const struct superblock *written);
+enum kinship history_compare(struct sim *sim, unsigned mirror, const struct superblock *a,
+			     const struct superblock *b);
 
 /* alarm.c */
 void alarm_look(struct sim *sim);

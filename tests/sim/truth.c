@@ -196,8 +196,10 @@ static bool are_split(const struct sim *sim, const struct sim_disk *a, const str
 static void compare_divergence(struct sim *sim, struct sim_disk *a, struct sim_disk *b)
 {
 	bool diverge = superblocks_diverge(&a->label, &b->label);
+	enum kinship kinship = history_compare(sim, a->mirror, &a->label, &b->label);
+	bool may = kinship == KIN_SPLIT || (kinship == KIN_OPEN && (a->given_up_under || b->given_up_under));
 
-	if (diverge ? !a->given_up_under && !b->given_up_under : are_split(sim, a, b))
+	if (diverge ? !may : kinship == KIN_SPLIT || are_split(sim, a, b))
 		sim_fail(sim, 3, "%s: superblocks_diverge() %s a split brain of disks %u and %u",
 			 a->label.name, diverge ? "imagines" : "misses", a->number, b->number);
 }
@@ -231,8 +233,10 @@ static void judge_subsets(struct sim *sim, unsigned mirror, uint32_t intact, uin
 }
 
 /* The disk has been prepared again, or the ballot that was to give it up has ended otherwise. */
-static bool has_rejoined(const struct sim_disk *disk)
+static bool has_rejoined(struct sim *sim, const struct sim_disk *disk)
 {
+	if (history_compare(sim, disk->mirror, &disk->label, truth_label(sim, disk->mirror)) == KIN_SPLIT)
+		return false;
 	return disk->label.legs[disk->label.self].state == LEG_BUILDING ||
 	       (disk->label.generation > disk->given_up_under && !disk->label.proposal.wanted &&
 		has_member(&disk->label, &disk->uuid) &&
@@ -249,7 +253,7 @@ void truth_judge(struct sim *sim, unsigned mirror)
 
 		if (disk_label(disk) != NULL && !disk->wrong)
 			intact |= disk_bit(disk);
-		if (!disk->label_judged && (disk_label(disk) == NULL || has_rejoined(disk)))
+		if (!disk->label_judged && (disk_label(disk) == NULL || has_rejoined(sim, disk)))
 			disk->given_up_under = 0;
 		given_up |= disk->given_up_under ? disk_bit(disk) : 0;
 		if (!disk->label_judged)
@@ -299,6 +303,7 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 	struct sim_disk *disk;
 	uint32_t lost_disks = 0;
 
+	history_write_begins(sim, mirror, block);
 	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
 	    written.proposal.state != LEG_OUT || generation_node(written.generation) != node)
 		return;
@@ -334,6 +339,7 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	uint64_t epoch = generation_epoch(written.generation);
 	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
 
+	history_write_lands(sim, mirror, &written);
 	written = superblock_decided(&written);
 	written.self = leg_set_first(written.listed);
 	written.upkeep.failed_by_error = 0; /* a proposal has its own */

@@ -2,6 +2,7 @@
 /* superblocks_diverge() in random histories of two to four legs. The decisions form a tree, which tells what is a split brain. */
 #include "tests/unit/unit.h"
 
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/selection.h"
 #include "tests/unit/superblock_samples.h"
 
@@ -97,6 +98,8 @@ static void apply(struct disk *mirror, struct leg_change change, uint64_t epochs
 {
 	mirror->superblock.generation += epochs * GENERATION_EPOCH;
 	superblock_apply(&mirror->superblock, &change, 1, epochs > 1);
+	if (epochs == DEGRADED_EPOCHS)
+		lineage_record_forced(&mirror->superblock);
 }
 
 /* Sometimes a member misses the decision, and fails in the next ballot. */
@@ -135,6 +138,7 @@ static void re_add(struct disk *mirror, unsigned leg)
 		return;
 	label.generation = superblock_returning_generation(&disk->superblock, &label);
 	label.self = leg;
+	label.upkeep = (struct upkeep){.is_spare = false};
 	label.legs[leg].state = LEG_BUILDING;
 	label.legs[leg].is_given_up = false;
 	label.legs[leg].since_epoch = generation_epoch(label.generation);
@@ -179,8 +183,11 @@ static void keep(struct disk *disk)
 	}
 	disk->superblock = *superblock;
 	publish(&mirror, leg_bit(superblock->self));
+	/* The command would have outranked another `keep` if it had seen that disk, so those two are true branches. */
 	for (const struct disk *other = history.disks; other < history.disks + history.disk_count; other++)
-		assert_false(superblocks_diverge(&disk->superblock, &other->superblock));
+		if (generation_epoch(other->superblock.generation) / KEEP_EPOCHS !=
+		    generation_epoch(superblock->generation) / KEEP_EPOCHS)
+			assert_false(superblocks_diverge(&disk->superblock, &other->superblock));
 }
 
 /* The members that can be activated together with this disk. */
@@ -314,6 +321,55 @@ static void test_failed_disk_that_was_used_elsewhere_is_a_split_brain(void **sta
 	assert_true(check_histories(check_fork) > HISTORIES);
 }
 
+static bool can_be_activated(const struct disk *disk)
+{
+	return disk->superblock.legs[disk->superblock.self].state == LEG_GOOD &&
+	       companions(disk) == superblock_members(&disk->superblock);
+}
+
+/* No `keep`, and no more forced decisions than a superblock records. */
+static bool has_whole_record(const struct disk *disk)
+{
+	return generation_epoch(disk->superblock.generation) < 3 * DEGRADED_EPOCHS;
+}
+
+static bool check_branches(const struct disk *a, const struct disk *b)
+{
+	if (precedes(a, b) || precedes(b, a) || !can_be_activated(a) || !can_be_activated(b) ||
+	    !has_whole_record(a) || !has_whole_record(b))
+		return false;
+	expect(true, a, b);
+	return (superblock_common_disks(&a->superblock, &b->superblock) & a->superblock.listed) == 0;
+}
+
+static void test_branches_without_a_common_disk_are_a_split_brain(void **state)
+{
+	(void)state;
+	assert_true(check_histories(check_branches) > HISTORIES / 10);
+}
+
+/* The power fails when a decision has reached only leg 0. Leg 1 continues alone, and then all disks are exchanged. */
+static void test_decision_that_was_never_used_is_no_split_brain(void **state)
+{
+	(void)state;
+	for (unsigned is_forced = 0; is_forced <= 1; is_forced++) {
+		struct disk old = {.superblock = sample_with_legs(epoch(2), 3)}, mirror = old;
+
+		old.superblock.self = 0;
+		mirror.superblock.self = 1;
+		apply(&old, change_of(&old, leg_bit(2), LEG_OUT), is_forced ? DEGRADED_EPOCHS : 1);
+		apply(&mirror, change_of(&mirror, leg_bit(0) | leg_bit(2), LEG_OUT), DEGRADED_EPOCHS);
+		for (unsigned leg = 0; leg < 3; leg++)
+			apply(&mirror,
+			      (struct leg_change){.wanted = true,
+						  .leg = leg,
+						  .state = LEG_GOOD,
+						  .disk = new_uuid()},
+			      1);
+		expect(false, &old, &mirror);
+	}
+}
+
 /* The survivor was converted, and then exchanged for a third disk. */
 static void test_disk_that_failed_in_version_1_is_judged_by_the_clock(void **state)
 {
@@ -347,6 +403,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_disk_that_was_only_left_behind_is_no_split_brain),
 	    cmocka_unit_test(test_failed_disk_that_was_used_elsewhere_is_a_split_brain),
+	    cmocka_unit_test(test_branches_without_a_common_disk_are_a_split_brain),
+	    cmocka_unit_test(test_decision_that_was_never_used_is_no_split_brain),
 	    cmocka_unit_test(test_disk_that_failed_in_version_1_is_judged_by_the_clock),
 	};
 

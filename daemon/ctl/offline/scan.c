@@ -11,6 +11,7 @@
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/disk/udev_state.h"
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/proposal_text.h"
 #include "protocol/disk/selection.h"
 
@@ -24,10 +25,11 @@ static void pair_note(struct table *table, const struct found_mirror *mirror, co
 
 	if (uuid_equal(leg_uuid(a), leg_uuid(b)))
 		table_note(table, "%s", disk_duplicate_advice(name_of_disk(a), name_of_disk(b), advice));
-	else if (superblocks_diverge(&a->label, &b->label))
+	else if (superblocks_diverge(&a->label, &b->label) &&
+		 !lineages_are_discarded(&a->label, &b->label, &mirror->current->label))
 		table_note(
 		    table,
-		    "split brain: %s and %s were modified independently, and each records the other as out. "
+		    "split brain: %s and %s were modified independently, and each lacks the other's writes. "
 		    "Next, on a node that has the mirror active: mirrorlogctl status. If there is none, "
 		    "for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
 		    a->path, b->path, mirror->word);

@@ -6,6 +6,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/selection.h"
 
 static const struct uuid *own_id(const struct screened_disk *disk)
@@ -56,6 +57,18 @@ static const char *split_brain_advice(const struct context *context, const struc
 			   context->name);
 }
 
+static const struct superblock *best_superblock(const struct screened_disk *disks, unsigned count)
+{
+	struct superblock_candidate candidates[FOUND_MAX];
+
+	if (count == 0)
+		return NULL;
+	for (unsigned i = 0; i < count; i++)
+		candidates[i] = (struct superblock_candidate){&disks[i].superblock,
+							      disks[i].fault != DISK_INTACT};
+	return &disks[superblock_select(candidates, count)].superblock;
+}
+
 /* Only an administrator can tell which of the two has the data to keep (hazard R6, split brain). */
 static const char *find_split_brain(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
@@ -63,10 +76,12 @@ static const char *find_split_brain(const struct context *context, const struct 
 	for (unsigned i = 0; i < count; i++)
 		for (unsigned j = i + 1; j < count; j++)
 			if (are_intact(&disks[i], &disks[j]) &&
-			    superblocks_diverge(&disks[i].superblock, &disks[j].superblock))
+			    superblocks_diverge(&disks[i].superblock, &disks[j].superblock) &&
+			    !lineages_are_discarded(&disks[i].superblock, &disks[j].superblock,
+						    best_superblock(disks, count)))
 				return effect_text(&context->host->effects,
 						   "split brain: %s and %s were modified independently, and "
-						   "each records the other as out. %s",
+						   "each lacks the other's writes. %s",
 						   disks[i].disk->path, disks[j].disk->path,
 						   split_brain_advice(context, &disks[i].superblock));
 	return NULL;
@@ -92,18 +107,6 @@ const char *selection_check_format(const struct context *context, const struct f
 								 : SUPERBLOCK_NEWER_TEXT,
 					   found[i].path);
 	return NULL;
-}
-
-static const struct superblock *best_superblock(const struct screened_disk *disks, unsigned count)
-{
-	struct superblock_candidate candidates[FOUND_MAX];
-
-	if (count == 0)
-		return NULL;
-	for (unsigned i = 0; i < count; i++)
-		candidates[i] = (struct superblock_candidate){&disks[i].superblock,
-							      disks[i].fault != DISK_INTACT};
-	return &disks[superblock_select(candidates, count)].superblock;
 }
 
 const char *selection_choose_superblock(const struct context *context, const struct screened_disk *disks,

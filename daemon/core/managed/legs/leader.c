@@ -18,6 +18,7 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/superblock_v1.h"
 
@@ -339,13 +340,15 @@ static struct superblock own_value(const struct leader *leader)
 	const struct context *context = leader->context;
 	struct superblock next = *ballot_wanted(leader->ballot);
 	const struct leg_change change = next.proposal;
+	bool is_forced = generation_round_is_forced(generation_round(context->superblock.generation));
 
 	next.generation = ballot_next_generation(leader->ballot);
 	if (!change.wanted)
 		return next;
 	update_upkeep(context, &change, &next.upkeep);
-	superblock_apply(&next, &change, context->host->wall_s,
-			 generation_round_is_forced(generation_round(context->superblock.generation)));
+	superblock_apply(&next, &change, context->host->wall_s, is_forced);
+	if (is_forced)
+		lineage_record_forced(&next);
 	return next;
 }
 

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/disk/lineage.h"
+
+struct forced_decision {
+	uint64_t epoch; /* of its ballot; 0: there is none */
+	leg_set_t kept;
+};
+
+static struct forced_decision recorded(const struct superblock *superblock, unsigned setting)
+{
+	uint32_t value = superblock->upkeep.settings.values[setting];
+
+	return (struct forced_decision){.epoch = value >> LEGS, .kept = value & ALL_LEGS};
+}
+
+/* The settings may be those of a forced ballot in the same epoch, which this one overrides. */
+void lineage_record_forced(struct superblock *next)
+{
+	uint64_t epoch = generation_epoch(next->generation) - DEGRADED_EPOCHS;
+	uint32_t *values = next->upkeep.settings.values;
+
+	if (epoch > UINT32_MAX >> LEGS)
+		return;
+	if (recorded(next, SETTING_LAST_FORCED).epoch != epoch)
+		values[SETTING_EARLIER_FORCED] = values[SETTING_LAST_FORCED];
+	values[SETTING_LAST_FORCED] = (uint32_t)epoch << LEGS | superblock_in_sync(next);
+}
+
+/* Half of the skipped epochs allows for a disk that was ahead of those that `keep` saw. */
+static bool was_kept_since(const struct superblock *superblock, uint64_t epoch)
+{
+	return generation_epoch(superblock->generation) >= epoch + KEEP_EPOCHS / 2;
+}
+
+/* Nothing is written under a decision until all its legs in sync have it, so of two that share one, only one was used. */
+static bool agree(struct forced_decision a, struct forced_decision b)
+{
+	return a.epoch == b.epoch && (a.kept & b.kept) != 0;
+}
+
+static bool has_bypassed(const struct superblock *superblock, struct forced_decision decision)
+{
+	struct forced_decision earlier = recorded(superblock, SETTING_EARLIER_FORCED);
+	uint64_t epoch = generation_epoch(superblock->generation);
+	bool is_unused = epoch == decision.epoch + 1 && (superblock_in_sync(superblock) & decision.kept) != 0;
+	bool may_have_forgotten = earlier.epoch >= decision.epoch + DEGRADED_EPOCHS;
+
+	if (epoch <= decision.epoch || is_unused || may_have_forgotten)
+		return false;
+	return !agree(earlier, decision) && !agree(recorded(superblock, SETTING_LAST_FORCED), decision);
+}
+
+static bool branches_from(const struct superblock *a, const struct superblock *b)
+{
+	for (unsigned setting = SETTING_EARLIER_FORCED; setting <= SETTING_LAST_FORCED; setting++) {
+		struct forced_decision decision = recorded(a, setting);
+		bool is_settled = was_kept_since(a, decision.epoch) || was_kept_since(b, decision.epoch);
+
+		if (decision.epoch != 0 && !is_settled && has_bypassed(b, decision))
+			return true;
+	}
+	return false;
+}
+
+/* The superblock of a disk that is about to join has no settings, and so no record. */
+bool lineages_differ(const struct superblock *a, const struct superblock *b)
+{
+	return a->legs[a->self].state == LEG_GOOD && b->legs[b->self].state == LEG_GOOD &&
+	       (branches_from(a, b) || branches_from(b, a));
+}
+
+bool lineages_are_discarded(const struct superblock *a, const struct superblock *b,
+			    const struct superblock *current)
+{
+	return was_kept_since(current, generation_epoch(a->generation)) &&
+	       was_kept_since(current, generation_epoch(b->generation));
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The history of a mirror can branch only at a forced decision: one that gives up disks without their ballots, as that of
+ * `activate --degraded`. A superblock records the last two, and so shows its branch after all disks of that time have left.
+ */
+#ifndef PROTOCOL_DISK_LINEAGE_H
+#define PROTOCOL_DISK_LINEAGE_H
+
+#include "protocol/disk/superblock.h"
+
+/* `next` has the generation and the legs that a forced ballot decides. */
+void lineage_record_forced(struct superblock *next);
+
+/* Both disks are in sync by their own superblocks, and one has gone past a forced decision of the other without it. */
+bool lineages_differ(const struct superblock *a, const struct superblock *b);
+
+/* `keep` has chosen a disk since both were written, so it no longer matters whether they diverge. */
+bool lineages_are_discarded(const struct superblock *a, const struct superblock *b,
+			    const struct superblock *current);
+
+#endif
