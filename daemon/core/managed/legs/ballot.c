@@ -17,10 +17,6 @@
 #define BLOCKED_NS (10 * CORE_NS_PER_S)
 #define DUEL_NS	   (20 * NS_PER_MS) /* for each node ID, so that two leaders do not outbid each other in step */
 
-/* After more defeats than these in one epoch, the pause doubles with each, so many times. */
-#define QUICK_DEFEATS 3
-#define DOUBLINGS_MAX 7
-
 enum ballot_state {
 	BALLOT_IDLE,
 	BALLOT_WITHDRAWING,
@@ -74,45 +70,37 @@ static bool end(struct ballot *ballot)
 	return move(ballot, BALLOT_IDLE);
 }
 
+/*
+ * The pause doubles, so that a disk that keeps failing gets few requests. That also ends a duel: a leader resigns until it has read
+ * a higher ballot, and the next node then begins a still higher one, until both pause for longer than a message takes.
+ */
 static bool lose(struct ballot *ballot)
 {
-	ballot->retry_ns = ballot->context->host->now_ns + ballot->context->node * DUEL_NS;
+	const struct context *context = ballot->context;
+	struct ballot_retry *retry = &ballot->retries[ballot->kept];
+
+	if (generation_base(retry->basis) != generation_base(ballot->basis))
+		*retry = (struct ballot_retry){.basis = ballot->basis};
+	retry->due_ns = context->host->now_ns + retry->pause_ns + context->node * DUEL_NS;
+	retry->pause_ns = backoff_double(retry->pause_ns, DUEL_NS, BACKOFF_MAX_NS);
 	return end(ballot);
 }
 
-/*
- * A leader resigns until it has read a higher ballot, and the next node then begins a still higher one. Where messages take about
- * as long as disk I/O, the two alternate until both pause for longer than that.
- */
-static void note_defeat(struct ballot *ballot)
+static bool is_backing_off(const struct ballot *ballot, leg_set_t kept)
 {
-	const struct context *context = ballot->context;
+	const struct ballot_retry *retry = &ballot->retries[kept];
 
-	if (!context_shares_epoch(context, ballot->defeats.basis))
-		ballot->defeats = (struct defeats){.basis = context->superblock.generation};
-	ballot->defeats.count += ballot->defeats.count < QUICK_DEFEATS + DOUBLINGS_MAX;
-	if (ballot->defeats.count > QUICK_DEFEATS)
-		ballot->defeats.retry_ns = context->host->now_ns +
-					   (DUEL_NS << (ballot->defeats.count - QUICK_DEFEATS));
-}
-
-static bool has_failed(const struct ballot *ballot, leg_set_t kept)
-{
-	return ballot->failed.kept == kept && context_shares_epoch(ballot->context, ballot->failed.basis);
+	return generation_base(retry->basis) == generation_base(ballot->context->superblock.generation) &&
+	       !context_is_due(ballot->context, retry->due_ns);
 }
 
 /* Without a leg change, or if some kept legs still work, this node requests to fail the disk instead. */
 static bool fail(struct ballot *ballot)
 {
-	leg_set_t kept = superblock_kept(&ballot->context->superblock, &ballot->wanted.proposal);
-	leg_set_t working = kept & disks_working(ballot->context);
+	leg_set_t working = ballot->kept & disks_working(ballot->context);
 
-	if (ballot->wanted.proposal.wanted && (working == 0 || working == kept))
+	if (ballot->wanted.proposal.wanted && (working == 0 || working == ballot->kept))
 		ballot->blocked_until_ns = ballot->context->host->now_ns + BLOCKED_NS;
-	if (!has_failed(ballot, kept))
-		ballot->failed = (struct failed_ballot){.basis = ballot->context->superblock.generation,
-							.kept = kept};
-	ballot->failed.retry_ns = backoff_retry_ns(&ballot->failed.since_ns, ballot->context->host->now_ns);
 	return lose(ballot);
 }
 
@@ -125,8 +113,7 @@ void ballot_abandon(struct ballot *ballot)
 void ballot_resign(struct ballot *ballot)
 {
 	if (!ballot_is_idle(ballot) && ballot->state.now != BALLOT_PUBLISHING)
-		note_defeat(ballot);
-	ballot_abandon(ballot);
+		(void)lose(ballot);
 }
 
 /* Voters follow the highest proposal, so one that a member has announced ends this ballot, too. */
@@ -168,18 +155,14 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	const struct context *context = ballot->context;
 	leg_set_t kept = superblock_kept(&context->superblock, &wanted->proposal);
 
-	if (ballot->state.now == BALLOT_PUBLISHING || !context_is_due(context, ballot->retry_ns) ||
-	    (has_failed(ballot, kept) && !context_is_due(context, ballot->failed.retry_ns)))
-		return false;
-	if (context_shares_epoch(context, ballot->defeats.basis) &&
-	    !context_is_due(context, ballot->defeats.retry_ns))
+	if (ballot->state.now == BALLOT_PUBLISHING || is_backing_off(ballot, kept))
 		return false;
 	ballot_abandon(ballot);
 	ballot->wanted = *wanted;
-	if (!may_keep(context, kept))
-		return fail(ballot);
 	ballot->basis = context->superblock.generation;
 	ballot->kept = kept;
+	if (!may_keep(context, kept))
+		return fail(ballot);
 	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
 	if (ballot->is_forced)
 		pledge_reset(context);
@@ -370,7 +353,7 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next)
 /* The new superblock may overwrite the last record that shows the disk in sync; see superblock_was_in_sync(). */
 static void record_demotion(const struct ballot *ballot, const struct accept_record *decided)
 {
-	leg_set_t demoted = ballot->kept & superblock_in_sync(&ballot->context->superblock) &
+	leg_set_t demoted = ballot->publishing & superblock_in_sync(&ballot->context->superblock) &
 			    ~superblock_in_sync(&decided->next);
 
 	if (demoted != 0)
@@ -383,10 +366,10 @@ static bool publish(struct ballot *ballot)
 	struct superblock *next = &ballot->accepted.next;
 
 	next->proposal = (struct leg_change){.wanted = false};
-	ballot->kept = store(ballot->context,
-			     superblock_members(next) &
-				 (ballot->kept | slot_legs_with_growth(ballot->context->slot)),
-			     next);
+	ballot->publishing = store(ballot->context,
+				   superblock_members(next) &
+				       (ballot->kept | slot_legs_with_growth(ballot->context->slot)),
+				   next);
 	record_demotion(ballot, &decided);
 	return move(ballot, BALLOT_PUBLISHING);
 }
@@ -397,13 +380,13 @@ static bool await_publication(struct ballot *ballot)
 	const struct context *context = ballot->context;
 	const struct superblock *next = &ballot->accepted.next;
 
-	if ((own_blocks_legs(context, STORE_DONE) & ballot->kept) != 0) {
+	if ((own_blocks_legs(context, STORE_DONE) & ballot->publishing) != 0) {
 		superblock_learn(context, next);
 		return move(ballot, BALLOT_IDLE);
 	}
 	if (context->superblock.generation >= next->generation)
 		return move(ballot, BALLOT_IDLE);
-	return (own_blocks_legs(context, STORE_PENDING) & ballot->kept) == 0 && fail(ballot);
+	return (own_blocks_legs(context, STORE_PENDING) & ballot->publishing) == 0 && fail(ballot);
 }
 
 void ballot_spread(const struct ballot *ballot)

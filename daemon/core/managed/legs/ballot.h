@@ -9,17 +9,9 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* A ballot on the same legs is repeated with a back-off. One on other legs need not wait. */
-struct failed_ballot {
-	uint64_t basis;
-	leg_set_t kept;
-	uint64_t since_ns, retry_ns;
-};
-
-/* The ballots of one epoch that ended because this node no longer led. */
-struct defeats {
-	uint64_t basis, retry_ns;
-	unsigned count;
+/* After a ballot has ended without a decision, the next one of that epoch on the same legs waits. */
+struct ballot_retry {
+	uint64_t basis, pause_ns, due_ns;
 };
 
 struct ballot {
@@ -28,13 +20,13 @@ struct ballot {
 	uint64_t basis;	     /* the generation that this node followed when the ballot began */
 	uint64_t generation; /* of the last ballot, so that no number is used twice */
 	leg_set_t kept;
+	leg_set_t publishing;	  /* the legs that get the decision */
 	bool is_forced;		  /* by `activate --degraded` */
 	struct superblock wanted; /* the next one; its `proposal` is not carried out yet */
 	struct accept_record accepted;
 	uint64_t read_ticket, headers_ticket, slot_version;
-	struct failed_ballot failed;
-	struct defeats defeats;
-	uint64_t retry_ns, blocked_until_ns;
+	struct ballot_retry retries[ALL_LEGS + 1]; /* by the kept legs */
+	uint64_t blocked_until_ns;
 };
 
 void ballot_init(struct ballot *ballot, const struct context *context);
@@ -65,7 +57,7 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next);
 /* Does nothing to a ballot that has decided. */
 void ballot_abandon(struct ballot *ballot);
 
-/* The same because this node no longer leads. If that keeps happening, the next ballot is delayed. */
+/* The same because this node no longer leads. That delays its next ballot. */
 void ballot_resign(struct ballot *ballot);
 
 /* After a leg change has failed on a disk, other nodes lead until then. */
