@@ -50,10 +50,10 @@ enum event_type {
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_IDLE_CHECKED, /* answers EFFECT_CHECK_IDLE */
-	EVENT_STORED, /* answers EFFECT_STORE */
+	EVENT_STORED,	    /* answers EFFECT_STORE */
 	EVENT_NODE_LIST, /* corosync's node list, whenever it was read. No leader of an external log acts before the first */
-	EVENT_COMMAND,	    /* an administrator's command; EFFECT_ANSWER answers */
-	EVENT_TIMER,	    /* the core's deadline has passed */
+	EVENT_COMMAND, /* an administrator's command; EFFECT_ANSWER answers */
+	EVENT_TIMER,   /* the core's deadline has passed */
 	EVENT_DISTRUST, /* requests may have failed in the kernel, so a table may have written to one leg (hazard K21) */
 
 	EVENT_STOPPING, /* for managed mirrors: the daemon exits soon, when core_hand_over_is_pending() allows it */
@@ -82,18 +82,36 @@ struct handover_note {
 	size_t size;
 };
 
+/* The values are stored in the run directory. */
+enum service_state {
+	SERVICE_UNKNOWN, /* if the mirror is suspended, a stop may have been reported */
+	SERVICE_RUNNING, /* no stop has begun, so a suspend belongs to a reload */
+	SERVICE_FROZEN,	 /* a stop may have been reported, and the leg devices may hold I/O */
+	SERVICE_STATES_END,
+};
+
+#define SERVICE_INCARNATIONS 4
+
+/* What the next daemon can learn neither from the kernel nor, if it lacks them, from the disks. */
+struct service_note {
+	enum service_state state;
+	/* That the slot headers may show: the last one that has run, then the latest others. 0: none. */
+	uint64_t incarnations[SERVICE_INCARNATIONS];
+};
+
 /* A mirror that device-mapper has, or whose disks a former daemon of this boot had open when it ended. Borrowed texts. */
 struct standing_mirror {
 	struct uuid mirror;
 	const char *name;
 	bool stands;	     /* device-mapper has it */
-	bool leg_runs[LEGS]; /* the kernel uses that leg as in sync, and nothing above it is suspended */
+	bool leg_runs[LEGS]; /* its device has the table of a leg in sync, and is not suspended */
 	struct device_number leg_disks[LEGS]; /* to which its leg devices write */
 	bool is_suspended;		      /* the logged mirror is, as after a stop */
 	bool handed_over;		      /* by the previous daemon; see core_hand_over() */
 	struct handover_note note;
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
 	uint64_t generation;			 /* likewise */
+	struct service_note service;		 /* likewise */
 };
 
 /* A disk with a superblock that fits. `disk` is its number for effects until EFFECT_CLOSE. */
@@ -208,7 +226,7 @@ enum effect_type {
 	EFFECT_FIND, /* look at the superblocks of all disks, open those of this mirror (by name, or by uuid when `name` is
 			  empty). Waits until I/O of a former daemon to these disks has ended (hazard R2) */
 	EFFECT_REMEMBER, /* that this mirror is in use here, or no longer is: a daemon that ends leaves it to the next one */
-	EFFECT_STORE, /* a node record, durably. One at a time for a mirror; the answer may never come */
+	EFFECT_STORE,  /* a node record, durably. One at a time for a mirror; the answer may never come */
 	EFFECT_CLOSE,  /* a disk. What is in flight there ends, and is answered; the close is not */
 	EFFECT_READ,   /* disks[0], the extents one after the other in their order */
 	EFFECT_WRITE,  /* the same data to each disk that is not 0, side by side; durable when answered */
@@ -285,6 +303,7 @@ struct effect {
 			bool in_use;
 			struct heartbeat_receipt receipts[LEGS];
 			uint64_t generation; /* that each leg in sync has had; 0: none */
+			struct service_note service;
 		} remember;
 		struct {
 			const struct extent *extents;
@@ -310,9 +329,9 @@ struct effect {
 			enum heal_method method;
 		} heal;
 		struct {
-struct uuid mirror;
-const uint8_t *sector;
-} store;
+			struct uuid mirror;
+			const uint8_t *sector;
+		} store;
 		const struct table_plan *tables;
 		const struct route_plan *route;
 		struct {

@@ -12,6 +12,7 @@ core_sources = files(
   'managed/records.c',
   'managed/refusals.c',
   'managed/metadata/peers.c',
+  'managed/metadata/service.c',
   'managed/metadata/slot.c',
   'managed/metadata/phase.c',
   'managed/metadata/context.c',

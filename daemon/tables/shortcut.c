@@ -82,6 +82,9 @@ int shortcut_withdraw(const struct table_plan *plan)
 	struct layer direct;
 	int error = layer_read(plan, DEVICE_DIRECT, &direct);
 
+	/* A helper was killed before it resumed the first table, which keeps the legs open. */
+	if (error == 0 && direct.device.loaded && !direct.device.live)
+		return device_clear(direct.spec.name);
 	return error != 0 || !direct.device.suspended
 		   ? error
 		   : device_switch(DEVICE_RESUME, direct.spec.name, false, true);

@@ -65,7 +65,7 @@ static size_t managed_name_length(struct dm_task *task, struct uuid *ret_mirror)
 }
 
 /* Only a leg that is in sync has a linear table. Any other writes to the second device of its table. */
-static void print_leg(FILE *out, const struct uuid *mirror, unsigned leg, bool is_below_suspended)
+static void print_leg(FILE *out, const struct uuid *mirror, unsigned leg)
 {
 	char uuid[DEVICE_UUID_BYTES], disk[24];
 	struct device_identity identity;
@@ -77,7 +77,7 @@ static void print_leg(FILE *out, const struct uuid *mirror, unsigned leg, bool i
 	    device_read(identity.name, uuid, &device) != 0)
 		return;
 	is_linear = strcmp(device.line.type, "linear") == 0;
-	if (is_linear && !device.suspended && !is_below_suspended)
+	if (is_linear && !device.suspended)
 		fprintf(out, " %u", leg);
 	if (sscanf(device.line.parameters, is_linear ? "%23s" : "%*s %*s %*s %23s", disk) == 1)
 		fprintf(out, " d%u=%s", leg, disk);
@@ -108,7 +108,7 @@ static void print_table(FILE *out, struct dm_task *task, bool inactive)
 		uuid_format(&mirror, text);
 		fprintf(out, "%s %.*s", text, (int)length, dm_task_get_name(task));
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			print_leg(out, &mirror, leg, info.suspended != 0);
+			print_leg(out, &mirror, leg);
 		fputs(info.suspended && is_mirror(task) ? " s\n" : "\n", out);
 	}
 }

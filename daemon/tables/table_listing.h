@@ -5,7 +5,7 @@
 
 /*
  * Print "UUID NAME [LEG...]" for each managed mirror, once for each of NAME and NAME:logged that has an active table. The legs
- * are those that are in sync and not suspended; a suspended device lists none, and "s" instead if it has the logged mirror. A word
+ * are those that are in sync and not suspended. "s" follows if the device has the logged mirror and is suspended. A word
  * "dLEG=MAJOR:MINOR" names the device to which a leg writes.
  *
  * Print a line as in protocol/kernel/mirror_target.h for each `mirror userspace` target in the active or inactive table of any other device.

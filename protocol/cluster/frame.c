@@ -278,6 +278,16 @@ static void read_ended(struct bytes_reader *reader, struct record *record)
 		record->ended.lives[leg] = bytes_read_u64(reader);
 }
 
+static void write_frozen(struct bytes_writer *writer, const struct record *record)
+{
+	bytes_write_u64(writer, record->frozen);
+}
+
+static void read_frozen(struct bytes_reader *reader, struct record *record)
+{
+	record->frozen = bytes_read_u64(reader);
+}
+
 static void write_reservation(struct bytes_writer *writer, const struct record *record)
 {
 	write_uuid(writer, &record->reservation.mirror);
@@ -357,6 +367,7 @@ static const struct extension_type {
     [RECORD_DRAINED] = {"DRAINED", 9, 0, write_drained, read_drained},
     [RECORD_PROGRESS] = {"PROGRESS", 11, 0, write_progress, read_progress},
     [RECORD_REMEMBERED] = {"REMEMBERED", 12, 0, write_remembered, read_remembered},
+    [RECORD_FROZEN] = {"FROZEN", 14, 0, write_frozen, read_frozen},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -43,7 +43,8 @@ enum record_type {
 	RECORD_RESERVATION, /* the sender's mirrorlogctl wants to prepare a disk, or may */
 	RECORD_DRAINED,	    /* whether the sender can still write to a disk that is not a member */
 	RECORD_PROGRESS,    /* the sender's kernel completes the queued writes that it waits for */
-	RECORD_REMEMBERED, /* the sender's node record of a mirror, which need not be active */
+	RECORD_REMEMBERED,  /* the sender's node record of a mirror, which need not be active */
+	RECORD_FROZEN,	    /* an incarnation of the sender has ended, but its leg devices may hold writes */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -213,6 +214,7 @@ struct record {
 		struct record_drained drained;
 		struct record_progress draining;
 		struct record_remembered remembered;
+		uint64_t frozen;      /* the incarnation */
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -487,6 +487,31 @@ static void test_mirrors_in_use_are_remembered(void **state)
 	assert_int_equal(open_mirrors(lab, &mirror), 0);
 }
 
+/* Release 0.4 overwrites the start of the file, and may then report a stop. */
+static void test_service_note_ends_with_a_write_of_an_older_release(void **state)
+{
+	const struct effect effect = {.type = EFFECT_REMEMBER,
+				      .remember = {.mirror = uuid_of(0x10),
+						   .name = "data",
+						   .in_use = true,
+						   .generation = 7,
+						   .service = {SERVICE_RUNNING, {1, 2, 3, 4}}}};
+	struct lab *lab = *state;
+	struct open_mirror mirror;
+	char path[PATH_MAX], id[UUID_TEXT_BYTES];
+
+	disks_perform(lab->disks, &effect);
+	assert_int_equal(open_mirrors(lab, &mirror), 1);
+	assert_int_equal(mirror.service.state, SERVICE_RUNNING);
+	assert_int_equal(mirror.service.incarnations[3], 4);
+	uuid_format(&mirror.id, id);
+	(void)snprintf(path, sizeof(path), "%s/open.%s.data", lab->test->config.run_dir, id);
+	write_file(path, 96, mirror.id.bytes, sizeof(mirror.id.bytes));
+	assert_int_equal(open_mirrors(lab, &mirror), 1);
+	assert_int_equal(mirror.service.state, SERVICE_UNKNOWN);
+	assert_int_equal(mirror.generation, 7);
+}
+
 /* --- reading and writing --- */
 
 static void test_write_and_read(void **state)
@@ -1119,6 +1144,7 @@ int main(int argc, char *argv[])
 	    TEST(test_find_waits_for_a_former_daemon),
 	    TEST(test_descriptors),
 	    TEST(test_mirrors_in_use_are_remembered),
+	    TEST(test_service_note_ends_with_a_write_of_an_older_release),
 	    TEST(test_write_and_read),
 	    TEST(test_read_after_a_write),
 	    TEST(test_write_to_one_disk),

@@ -24,6 +24,7 @@ foreach name : [
     'fallback',
     'fencing',
     'fit',
+    'freezing', 'interrupted_plans',
     'grow',
     'handover',
     'healing',

@@ -45,6 +45,7 @@ struct devices {
 	leg_set_t listed; /* in that table */
 	char health[LEGS], reader_health[2];
 	struct table_plan plan; /* the last one */
+	struct service_note service;
 	struct heartbeat_receipt receipts[LEGS];
 	uint64_t generation; /* that was remembered with them */
 	bool suspended[LEGS], in_sync[LEGS];
@@ -110,6 +111,7 @@ struct small_cluster {
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
 	bool helper_is_stuck, restack_is_stuck;
 	bool statuses_hang, group_stalls;
+	node_id_t node_without_loads;
 	uint64_t stuck_token;	   /* of its plan */
 	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
@@ -715,7 +717,8 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 		tables_made(cluster, id, effect, -EBUSY, "data is in use");
 		return;
 	}
-	if (!effect->tables->remove && !legs_load(cluster, id, devices, effect->tables)) {
+	if (!effect->tables->remove &&
+	    (id == cluster->node_without_loads || !legs_load(cluster, id, devices, effect->tables))) {
 		tables_made(cluster, id, effect, -ENXIO, "data-leg: No such device or address");
 		return;
 	}
@@ -755,6 +758,7 @@ static void do_remember(struct small_cluster *cluster, node_id_t node, const str
 
 	memcpy(devices->receipts, effect->remember.receipts, sizeof(devices->receipts));
 	devices->generation = effect->remember.generation;
+	devices->service = effect->remember.service;
 }
 
 /* Answered before the kernel asks the next question. */
@@ -1280,8 +1284,7 @@ static bool is_in_use(const struct mirror *mirror, node_id_t node, uint64_t boot
 
 static bool leg_runs(const struct devices *devices, unsigned leg)
 {
-	return devices->stand && !devices->plan.suspended && !devices->suspended[leg] &&
-	       devices->in_sync[leg];
+	return devices->stand && !devices->suspended[leg] && devices->in_sync[leg];
 }
 
 void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
@@ -1335,6 +1338,7 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 			standing->receipts[leg] = node->devices[i].receipts[leg];
 		}
 		standing->generation = node->devices[i].generation;
+		standing->service = node->devices[i].service;
 		standing++;
 		event->standing.count++;
 	}
@@ -1654,9 +1658,20 @@ void devices_are_suspended(struct small_cluster *cluster, node_id_t node)
 		node_of(cluster, node)->devices[0].suspended[leg] = true;
 }
 
-void mirror_is_suspended(struct small_cluster *cluster, node_id_t node)
+void only_stop_plans_work(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->node_without_loads = node;
+}
+
+void reload_is_interrupted(struct small_cluster *cluster, node_id_t node)
 {
 	node_of(cluster, node)->devices[0].plan.suspended = true;
+}
+
+void mirror_is_suspended(struct small_cluster *cluster, node_id_t node)
+{
+	reload_is_interrupted(cluster, node);
+	node_of(cluster, node)->devices[0].service.state = SERVICE_UNKNOWN;
 }
 
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg)

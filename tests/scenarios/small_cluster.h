@@ -179,6 +179,7 @@ void loaded_table_resumes(struct small_cluster *cluster, node_id_t node); /* as 
 /* The next table helper does nothing, until it is told to report that result. */
 void helper_gets_stuck(struct small_cluster *cluster);
 void restack_is_stuck(struct small_cluster *cluster, bool stuck); /* each that reloads the top device */
+void only_stop_plans_work(struct small_cluster *cluster, node_id_t node); /* there; NODE_NONE ends that */
 void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error);
 struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node);
 
@@ -202,6 +203,8 @@ luid_t table_of(struct small_cluster *cluster, node_id_t node); /* the one that 
 void devices_are_suspended(struct small_cluster *cluster,
 			   node_id_t node); /* by a helper, until its next plan */
 void mirror_is_suspended(struct small_cluster *cluster, node_id_t node); /* likewise, but not its legs */
+/* Like mirror_is_suspended(), but the service note shows that no stop has begun. */
+void reload_is_interrupted(struct small_cluster *cluster, node_id_t node);
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg);
 
 /* Let that time pass, in small steps, or until nothing is to be done. */

@@ -2,6 +2,7 @@
 /* The status and refusals name the right disk or node, and recommend a safe command. */
 #include "tests/scenarios/shared_steps.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 /* A disk that neither answers nor fails, as one behind a multipath device that queues for ever. */
@@ -270,8 +271,8 @@ static void what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten(voi
 	cluster_free(cluster);
 }
 
-/* Node 2 loses the way to leg 0 while its daemon is replaced, and an administrator takes leg 1 out. What that kernel still writes
- * nobody can know, so the others wait. */
+/* Node 2 loses the way to leg 0 while its daemon is replaced, and an administrator takes leg 1 out. Its table helper does not end,
+ * so the others wait. */
 static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -286,6 +287,8 @@ static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **st
 	leg_fails(cluster, 0, 2, true);
 	command_begins(cluster, 1, &out);
 	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	helper_gets_stuck(cluster);
 	pass_ms(cluster, 60000);
 	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	status = status_of(cluster, 1);
@@ -294,6 +297,7 @@ static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **st
 	    "on node 2: mirrorlogctl status. If data is not active there: mirrorlogctl activate data. If a "
 	    "disk is missing there and does not come back: reboot that node");
 	core_status_free(status);
+	stuck_helper_ends(cluster, 2, -EIO);
 	node_kill_daemon(cluster, 2);
 	node_is_dead(cluster, 2);
 	writes(cluster, 1, 5);

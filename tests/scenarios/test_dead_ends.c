@@ -75,10 +75,26 @@ static void a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost(void **s
 	cluster_free(cluster);
 }
 
-/* Node 1 cannot read the ballot of that command, and cannot suspend its devices without the disk. */
-static void the_command_waits_for_a_node_that_can_neither_vote_nor_stop(void **state)
+/* Node 1 cannot read the ballot of that command, and cannot drain its devices without the disk. */
+static void the_command_does_not_wait_for_a_node_that_cannot_drain(void **state)
 {
-	struct core_status *status;
+	struct small_cluster *cluster = voter_without_the_kept_leg();
+
+	(void)state;
+	restart_suspended_without_leg_1(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 60000);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 60000);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+/* The command confirms the epoch to node 1, which has the better leg. Neither may then wait for the other. */
+static void the_command_gives_way_to_a_restarted_daemon_with_the_kept_leg(void **state)
+{
 	struct small_cluster *cluster = voter_without_the_kept_leg();
 
 	(void)state;
@@ -86,13 +102,8 @@ static void the_command_waits_for_a_node_that_can_neither_vote_nor_stop(void **s
 	pass_ms(cluster, 60000);
 	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
 	pass_ms(cluster, 60000);
-	status = status_of(cluster, 1);
-	assert_contains(status->mirrors[0].trouble.help, "reboot this node");
-	core_status_free(status);
-	node_crashes(cluster, 1);
-	assert_int_equal(command_ends(cluster, 2, NULL), 0);
-	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
-	writes(cluster, 2, 5);
+	assert_contains(last_answer_of(cluster, 2), "node 1 uses the disk");
+	assert_continues_on(cluster, 1, 0);
 	cluster_free(cluster);
 }
 
@@ -143,7 +154,7 @@ static void a_restarted_daemon_that_was_declared_dead_lacks_a_disk(void **state)
 	leg_fails(cluster, 1, 1, true);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 60000);
-	assert_true(last_plan_of(cluster, 1).suspended);
+	assert_true(leg_is_suspended(cluster, 1, 0) && leg_is_suspended(cluster, 1, 1));
 	assert_continues_on(cluster, 1, 0);
 	cluster_free(cluster);
 }
@@ -210,7 +221,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_only_node_has_lost_the_leg_that_its_vote_keeps),
 	    cmocka_unit_test(a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost),
-	    cmocka_unit_test(the_command_waits_for_a_node_that_can_neither_vote_nor_stop),
+	    cmocka_unit_test(the_command_does_not_wait_for_a_node_that_cannot_drain),
+	    cmocka_unit_test(the_command_gives_way_to_a_restarted_daemon_with_the_kept_leg),
 	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
 	    cmocka_unit_test(a_restarted_daemon_lacks_a_disk_and_its_slot_header),
 	    cmocka_unit_test(a_restarted_daemon_that_was_declared_dead_lacks_a_disk),

@@ -83,8 +83,8 @@ static void node_stops_with_its_old_tables_if_its_disks_are_dead(void **state)
 	cluster_free(cluster);
 }
 
-/* A stop needs a new table for the suspended leg 2, whose disk the restarted daemon has not found. */
-static void node_that_cannot_stop_votes_when_a_kept_disk_returns(void **state)
+/* A drain needs a new table for the suspended leg 2, whose disk the restarted daemon has not found. */
+static void node_that_cannot_drain_resumes_when_a_kept_disk_returns(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
 
@@ -97,17 +97,18 @@ static void node_that_cannot_stop_votes_when_a_kept_disk_returns(void **state)
 	leg_fails(cluster, 0, 3, true);
 	leg_fails(cluster, 1, 3, true);
 	pass_ms(cluster, 15000);
-	assert_int_equal(role_of(cluster, 3), MEMBER_FOLLOWS);
+	assert_int_equal(role_of(cluster, 3), MEMBER_STOPPED);
 	only_these_disks_work(cluster, leg_bit(0));
 	votes_resume(cluster);
 	await_legs(cluster, "goo");
+	pass_ms(cluster, 10000);
 	writes_byte(cluster, 3, 5, 0xab);
 	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
 	cluster_free(cluster);
 }
 
 /* Node 1 was declared dead, so it must stop. Its suspended legs can only drain with new tables. */
-static void status_names_the_missing_disk_that_prevents_a_stop(void **state)
+static void status_names_the_missing_disk_of_a_frozen_node(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
 	struct core_status *status;
@@ -121,10 +122,10 @@ static void status_names_the_missing_disk_that_prevents_a_stop(void **state)
 	leg_fails(cluster, 1, 1, true);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 30000);
-	assert_false(last_plan_of(cluster, 1).suspended);
+	assert_int_equal(role_of(cluster, 1), MEMBER_STOPPED);
 	status = status_of(cluster, 1);
 	assert_int_equal(status->mirrors[0].trouble.reason, REASON_DISK);
-	assert_contains(status->mirrors[0].trouble.text, "cannot be suspended while leg 1");
+	assert_contains(status->mirrors[0].trouble.text, "a disk that other nodes use");
 	assert_contains(status->mirrors[0].trouble.help, "mirrorlogctl scan");
 	core_status_free(status);
 	cluster_free(cluster);
@@ -188,8 +189,8 @@ int main(void)
 	    cmocka_unit_test(repeated_proposals_do_not_delay_expelling_a_stuck_lock_holder),
 	    cmocka_unit_test(node_with_a_range_lock_on_a_dead_source_does_not_stop),
 	    cmocka_unit_test(node_stops_with_its_old_tables_if_its_disks_are_dead),
-	    cmocka_unit_test(node_that_cannot_stop_votes_when_a_kept_disk_returns),
-	    cmocka_unit_test(status_names_the_missing_disk_that_prevents_a_stop),
+	    cmocka_unit_test(node_that_cannot_drain_resumes_when_a_kept_disk_returns),
+	    cmocka_unit_test(status_names_the_missing_disk_of_a_frozen_node),
 	    cmocka_unit_test(request_of_a_stopped_node_does_not_paralyse_a_restarted_leader),
 	};
 

@@ -56,16 +56,6 @@ static unsigned count_blockers(const struct sim *sim)
 	return count;
 }
 
-static bool has_running_blocker(struct sim *sim, unsigned mirror)
-{
-	for (unsigned i = 1; i <= sim->node_count; i++)
-		if (runs(sim, &sim->nodes[i]) && sim->nodes[i].devices[mirror].number >= 0 &&
-		    !sim->nodes[i].devices[mirror].is_held && !reaches_all_members(sim, i, mirror) &&
-		    (truth_kept(sim, mirror) & reached_legs(sim, i, mirror)) == 0)
-			return true;
-	return false;
-}
-
 static struct status_mirror status_of(const struct sim *sim, unsigned node, unsigned mirror)
 {
 	struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
@@ -183,9 +173,7 @@ static enum excuse find_exception(struct sim *sim, unsigned node, unsigned mirro
 
 	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return EXCUSE_STALL_BLOCKER;
-	if (need != EXCUSES && names_command(&status))
-		return need;
-	return has_running_blocker(sim, mirror) ? EXCUSE_STALL_RUNNING : EXCUSES;
+	return names_command(&status) ? need : EXCUSES;
 }
 
 /* The bound counts from the last fault. A slow write is one until it lands, and so is a hang that nothing can end. */

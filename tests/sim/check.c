@@ -370,17 +370,6 @@ static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *
 	return false;
 }
 
-/* A suspended mirror may have been reported as stopped, so the next daemon activates it again. */
-static bool reactivation_lacks_group(const struct sim *sim, const struct sim_node *node, unsigned mirror)
-{
-	bool has_silent_member = false;
-
-	for (unsigned i = 1; i <= sim->node_count; i++)
-		has_silent_member |= (node->group >> i & 1) && sim->nodes[i].paused_until_ns > sim->now_ns;
-	return node->devices[mirror].found_suspended &&
-	       (node->ring == NULL || !node->ring->quorate || has_silent_member);
-}
-
 static bool shows_failed_leg(const struct sim_node *node, int device)
 {
 	struct kernel_device info;
@@ -435,8 +424,7 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 			   disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns)) ||
 	       excuse_wait(sim, bio, EXCUSE_WAIT_NODES,
 			   is_cluster_incomplete(sim, node) && leg_change_may_be_due(truth, node, bio)) ||
-	       excuse_wait(sim, bio, EXCUSE_WAIT_LOCK, waits_for_lock(truth, node, bio)) ||
-	       excuse_wait(sim, bio, EXCUSE_WAIT_SUSPENDED, reactivation_lacks_group(sim, node, bio->mirror));
+	       excuse_wait(sim, bio, EXCUSE_WAIT_LOCK, waits_for_lock(truth, node, bio));
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)

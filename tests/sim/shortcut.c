@@ -111,6 +111,8 @@ enum result shortcut_read_status(const struct work *work, unsigned unused)
 enum result shortcut_withdraw(const struct work *work, unsigned unused)
 {
 	(void)unused;
+	if (work->helper->reloads && direct_of(work).has_inactive && !direct_of(work).live)
+		return command(work, work->device->direct, KERNEL_CLEAR, NULL);
 	return work->helper->reloads && direct_of(work).suspended
 		   ? command(work, work->device->direct, KERNEL_RESUME_NOFLUSH, NULL)
 		   : STEP_SKIPPED;

@@ -347,12 +347,12 @@ struct sim_device {
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	unsigned bios;
-	bool is_held;	      /* a helper has suspended the mirror, and no other has begun since */
-	bool found_suspended; /* by the daemon at its start, and not resumed since */
-	bool handed_over;     /* by the last daemon */
-	uint8_t note[1024];   /* that it has left; a longer one is cut short */
+	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
+	bool handed_over;   /* by the last daemon */
+	uint8_t note[1024]; /* that it has left; a longer one is cut short */
 	size_t note_bytes;
-	bool remembered;			 /* the daemon has it in use, or had when it died */
+	bool remembered; /* the daemon has it in use, or had when it died */
+	struct service_note service;
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
 	uint64_t generation;			 /* likewise */
 	bool closed;				 /* users have left it: it is to be deactivated */
@@ -516,6 +516,7 @@ enum fault_kind {
 	FAULT_CACHE,	 /* a disk loses its write cache */
 	FAULT_BALLOT,	 /* no event: the other faults are aimed at the writes of a leg change */
 	FAULT_TABLE,	 /* no event: operations of the table helper fail */
+	FAULT_HELPER,	 /* no event: the table helper is killed between two operations */
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
 	FAULT_RECORD,	 /* no event: see node_records.c */

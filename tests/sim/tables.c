@@ -104,9 +104,10 @@ static enum result leg_load(const struct work *work, unsigned leg)
 		return STEP_SKIPPED;
 	if (*device < 0)
 		*device = kernel_device_create(work->node->kernel);
-	if (info.live && (work->plan->legs[leg].suspended ||
-			  (info.linear.reads == linear.reads && info.linear.writes == linear.writes)))
+	if (info.live && work->plan->legs[leg].suspended)
 		return STEP_SKIPPED;
+	if (info.live && info.linear.reads == linear.reads && info.linear.writes == linear.writes)
+		return info.has_inactive ? command(work, *device, KERNEL_CLEAR, NULL) : STEP_SKIPPED;
 	if (!linear.fails && (!linear.reads || (!linear.writes && work->plan->legs[leg].state != LEG_OUT)))
 		return STEP_FAILED; /* there is no such disk */
 	if (!can_open(work, &info, linear.writes) ||
@@ -461,6 +462,14 @@ static void helper_later(struct sim *sim, unsigned node, unsigned mirror)
 	sim_plan(sim, SIM_HELPER, node, sim_latency(sim, 300 * US))->a = mirror;
 }
 
+/* A helper that was killed gives no answer, so its route may or may not be in place. */
+static int reported_error(const struct helper *helper, int error)
+{
+	if (error == -EOWNERDEAD)
+		return -EIO;
+	return helper->route != NULL && error != 0 && error != -ESTALE ? -EAGAIN : error;
+}
+
 static void helper_end(const struct work *work, int error)
 {
 	struct sim_device *device = work->device;
@@ -472,9 +481,7 @@ static void helper_end(const struct work *work, int error)
 		struct input *input = host_input(EVENT_TABLES, helper->token, sizeof(helper->result));
 
 		device->built_by = helper->daemon;
-		device->found_suspended &= !helper->reloads || error != 0;
-		input->event.tables.error = helper->route != NULL && error != 0 && error != -ESTALE ? -EAGAIN
-												    : error;
+		input->event.tables.error = reported_error(helper, error);
 		if (error == 0)
 			input->event.tables.shortcut = memcpy(input->more, &helper->result,
 							      sizeof(helper->result));
@@ -484,6 +491,17 @@ static void helper_end(const struct work *work, int error)
 	free(helper);
 	if (device->helpers)
 		helper_later(work->sim, work->node->id, work->mirror);
+}
+
+/* Most often just after it has resumed NAME, which an application can open from then on. */
+static bool is_killed(const struct work *work)
+{
+	const struct step *next = &steps_of(work->helper)[work->helper->step];
+	bool has_resumed_top = work->helper->step > 0 && next[-1].run == resume && next[-1].which == TOP;
+	struct sim *sim = work->sim;
+
+	return sim->options.faults >> FAULT_HELPER & 1 && !sim->settling && !sim->is_trial &&
+	       sim_chance(sim, has_resumed_top ? 20 : 1);
 }
 
 static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
@@ -499,6 +517,12 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 	device->is_held = false;
 	if (helper->reloads || helper->plan.suspended)
 		device->suspend_ns = sim->now_ns;
+	if (is_killed(&work)) {
+		sim_trace(sim, node->id, "the table helper is killed");
+		node->table_error_ns = sim->now_ns;
+		helper_end(&work, -EOWNERDEAD);
+		return;
+	}
 	for (const struct step *steps = steps_of(helper); steps[helper->step].run; helper->step++)
 		switch (steps[helper->step].run(&work, steps[helper->step].which)) {
 		case STEP_SKIPPED: break;
@@ -832,8 +856,8 @@ static bool leg_runs(struct sim_node *node, const struct sim_device *device, uns
 	const struct work work = {.node = node};
 	struct kernel_device info = info_of(&work, device->legs[leg]);
 
-	return is_running(info_of(&work, writer_of(node, device))) && is_running(info) &&
-	       !info.linear.fails && info.linear.reads == info.linear.writes;
+	return info_of(&work, writer_of(node, device)).live && is_running(info) && !info.linear.fails &&
+	       info.linear.reads == info.linear.writes;
 }
 
 void tables_standing(struct sim *sim, unsigned number)
@@ -848,7 +872,6 @@ void tables_standing(struct sim *sim, unsigned number)
 		bool stands = writer >= 0 && !kernel_device_info(node->kernel, (unsigned)writer, &info) &&
 			      info.live;
 
-		node->devices[i].found_suspended = stands && info.suspended;
 		if (!stands && !node->devices[i].remembered)
 			continue;
 		mirrors[event.standing.count] =
@@ -869,6 +892,7 @@ void tables_standing(struct sim *sim, unsigned number)
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
 			       sizeof(node->devices[i].receipts));
 			mirrors[event.standing.count].generation = node->devices[i].generation;
+			mirrors[event.standing.count].service = node->devices[i].service;
 		}
 		if (node->devices[i].handed_over)
 			mirrors[event.standing.count]
@@ -887,6 +911,7 @@ void tables_remember(struct sim *sim, unsigned number, const struct effect *effe
 			struct sim_device *device = &sim->nodes[number].devices[i];
 
 			device->remembered = effect->remember.in_use;
+			device->service = effect->remember.service;
 			device->generation = effect->remember.in_use ? effect->remember.generation : 0;
 			memcpy(device->receipts, effect->remember.receipts, sizeof(device->receipts));
 		}

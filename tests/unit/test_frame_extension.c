@@ -318,6 +318,18 @@ static void unknown_drain_state_reads_as_no_reply(void **state)
 	expect_end(&reader);
 }
 
+static void frozen_record_is_optional(void **state)
+{
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_FROZEN, .frozen = UINT64_MAX - 1});
+	/* Type 14, optional, 8 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x0e\0\0\0\x08\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+
+	assert_int_equal(expect_record(&reader, RECORD_FROZEN).frozen, UINT64_MAX - 1);
+	expect_end(&reader);
+}
+
 static void survivor_record_survives_round_trip(void **state)
 {
 	const struct record_survivor sent = {.mirror = MIRROR,
@@ -520,6 +532,7 @@ int main(void)
 	    TEST(ended_record_survives_round_trip),
 	    TEST(reservation_record_survives_round_trip),
 	    TEST(unknown_drain_state_reads_as_no_reply),
+	    TEST(frozen_record_is_optional),
 	    TEST(survivor_record_survives_round_trip),
 	    TEST(upkeep_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),

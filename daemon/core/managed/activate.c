@@ -19,12 +19,14 @@
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/refusals.h"
 #include "daemon/core/managed/requests.h"
 
 #define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */
 #define MISSING_NS (5 * CORE_NS_PER_S)	/* other nodes have noticed by then that they have lost a disk, too */
+#define STUCK_NS   (15 * CORE_NS_PER_S) /* corosync has noticed by then if the other members are lost, too */
 #define GIVE_UP_NS (15 * CORE_NS_PER_S) /* a new activation waits this long for a disk that accepts writes */
 
 static bool may_begin(struct mirror *mirror)
@@ -333,7 +335,7 @@ static bool incarnation_continues(const struct context *context, const struct sl
 	const struct core_config *config = &context->host->config;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (!context_devices_exist(context) || context->was_suspended ||
+	if (!context_devices_exist(context) || context->was_suspended || service_is_frozen(context) ||
 	    peers_is_recovered(context->peers, context->node))
 		return false;
 	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
@@ -659,8 +661,9 @@ static bool enter(struct mirror *mirror)
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
-	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again. */
-	region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
+	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again, unlike those in frozen legs. */
+	if (!service_is_frozen(context))
+		region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
 	linger_restart(&mirror->linger);
 	requests_restart(mirror);
 	return lifecycle_move(mirror, PHASE_SURVEYING);
@@ -832,6 +835,28 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 	if (context->incarnation == INCARNATION_NEW)
 		(void)lifecycle_move(mirror, PHASE_STOPPED);
 	return true;
+}
+
+/*
+ * A restarted daemon that cannot load its slot can neither vote nor remove its range lock. It cannot see whether other nodes wait
+ * for that, so it gives up its incarnation if any of them can continue.
+ */
+void activate_freeze_if_stuck(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (phase_has(context, TRAIT_LOADED) || !context_devices_exist(context) ||
+	    !nodes_others_gain_by_stop(context) ||
+	    !(lifecycle_is_blocked(mirror) ||
+	      (context_has_superblock(context) && !disks_can_serve(context)))) {
+		lifecycle->freeze_ns = 0;
+		return;
+	}
+	if (lifecycle->freeze_ns == 0)
+		lifecycle->freeze_ns = context->host->now_ns + STUCK_NS;
+	if (context_is_due(context, lifecycle->freeze_ns))
+		devices_freeze(&mirror->devices);
 }
 
 bool activate_advance(struct mirror *mirror)

@@ -24,4 +24,7 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 /* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
 bool activate_halt(struct mirror *mirror);
 
+/* For inherited devices whose slot cannot be loaded. */
+void activate_freeze_if_stuck(struct mirror *mirror);
+
 #endif

@@ -16,9 +16,9 @@
 #define RESTORE_PATHS	  "dmesg, and restore the paths to the disk"
 #define STILL_WRITES                                                                                         \
 	"fencing has not worked: node {node} was reported dead, but has written to the disks since"
-#define UNRECORDED "a leg change ({change}) waits until a node has stored its record of it"
+#define UNRECORDED    "a leg change ({change}) waits until a node has stored its record of it"
 #define MAKE_WRITABLE "if this lasts, make /var/lib/mirrorlogd writable on any node that uses {mirror}"
-#define POWER_OFF "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
+#define POWER_OFF     "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
 #define START_OR_FENCE                                                                                       \
 	"if node {node} runs, there: systemctl start mirrorlogd. If it is off and no fence device has "      \
 	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
@@ -76,7 +76,10 @@ static const struct {
 			      "waiting for node {node} to acknowledge a leg change (leg {number} {detail})",
 			      STATUS_THERE},
     [WAIT_MISSING_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk", CHECK_PATHS},
-    [WAIT_START_DELAY] = {MIRROR_FAILED, REASON_DISK, "waiting {count} s for the disk of leg {number}. The mirror then starts without it if nothing is lost. {detail}", CHECK_PATHS},
+    [WAIT_START_DELAY] = {MIRROR_FAILED, REASON_DISK,
+			  "waiting {count} s for the disk of leg {number}. The mirror then starts without it "
+			  "if nothing is lost. {detail}",
+			  CHECK_PATHS},
     [WAIT_NEWER_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk that has newer data", CHECK_PATHS},
     [WAIT_DISK_OF_OTHERS] = {MIRROR_FAILED, REASON_DISK,
 			     "waiting for a disk that other nodes use and this one cannot reach",
@@ -90,9 +93,6 @@ static const struct {
     [CONDITION_PHASE] = {MIRROR_JOINING, REASON_JOINING, "{detail}", ""},
     [CONDITION_TABLES] = {MIRROR_FAILED, REASON_TABLES,
 			  "the devices in /dev/mapper could not be changed: {detail}", "dmsetup info"},
-    [CONDITION_UNDRAINED_LEG] = {MIRROR_GOOD, REASON_DISK,
-				 "I/O waits, and cannot be suspended while {leg} is missing",
-				 "mirrorlogctl scan. If the disk does not come back: reboot this node"},
     [CONDITION_DEVICE_DAMAGE] = {MIRROR_FAILED, REASON_DEVICES, "{detail}", "mirrorlogctl activate {mirror}"},
     [CONDITION_LOCKED_REGION] = {MIRROR_FAILED, REASON_STALLED,
 				 "a write waits for a region that node {node} is resyncing", STATUS_THERE},
@@ -331,14 +331,16 @@ enum mirror_state condition_state(enum condition_code code)
 
 static bool gives_up_disk(enum advice advice)
 {
-	return advice == ADVICE_DEGRADED || advice == ADVICE_DEGRADED_DISCARDS || advice == ADVICE_REVERSE_FAILURE || advice == ADVICE_SCAN_OR_DEGRADED;
+	return advice == ADVICE_DEGRADED || advice == ADVICE_DEGRADED_DISCARDS ||
+	       advice == ADVICE_REVERSE_FAILURE || advice == ADVICE_SCAN_OR_DEGRADED;
 }
 
 static void append_evidence(const struct context *context, char text[STATUS_TEXT_BYTES])
 {
 	size_t used = strlen(text);
 
-	(void)snprintf(text + used, STATUS_TEXT_BYTES - used, ". %s", evidence_text(evidence_judge(context, true)).text);
+	(void)snprintf(text + used, STATUS_TEXT_BYTES - used, ". %s",
+		       evidence_text(evidence_judge(context, true)).text);
 }
 
 void condition_describe(const struct context *context, struct condition condition,
@@ -351,8 +353,8 @@ void condition_describe(const struct context *context, struct condition conditio
 	trouble->node = condition.node;
 	expand(context, &condition, CONDITIONS[condition.code].sentence, trouble->text);
 	expand(context, &condition, advice, trouble->help);
-if (gives_up_disk(condition.advice))
-append_evidence(context, trouble->text);
+	if (gives_up_disk(condition.advice))
+		append_evidence(context, trouble->text);
 }
 
 const char *condition_text(const struct context *context, struct condition condition)

@@ -17,6 +17,7 @@
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/slot_io.h"
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/serve.h"
@@ -39,6 +40,7 @@ static void create_metadata(struct mirror *mirror)
 	context->progress = &mirror->progress;
 	context->pledge = &mirror->pledge;
 	pledge_reset(context);
+	context->service = &mirror->service;
 	context->own_blocks = mirror->own_blocks;
 	context->heartbeat = &mirror->heartbeat;
 	context->liveness = &mirror->liveness;
@@ -153,9 +155,10 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->list = list;
 	context_identify(&mirror->context, &standing->mirror);
 	mirror->context.inherited = true;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	mirror->service = standing->service;
+	mirror->context.was_suspended = standing->is_suspended && standing->service.state != SERVICE_RUNNING;
+	for (unsigned leg = 0; leg < LEGS && !mirror->context.was_suspended; leg++)
 		mirror->context.legs_ran |= standing->leg_runs[leg] ? leg_bit(leg) : 0;
-	mirror->context.was_suspended = standing->is_suspended;
 	mirror->lifecycle.handed_over = standing->handed_over;
 	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing);
@@ -292,6 +295,7 @@ static bool step_lifecycle(struct mirror *mirror)
 	if (context_phase(&mirror->context) == PHASE_ABANDONING)
 		return deactivate_advance(mirror);
 	note_if_stranded(mirror);
+	activate_freeze_if_stuck(mirror);
 	if (context_needs_upgrade(context) && wants_to_serve)
 		return activate_halt(mirror);
 	unreadable_advance(context);
@@ -377,6 +381,7 @@ static bool step(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	service_update(context);
 	lost_writes_advance(&mirror->lost_writes);
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) ||
 	    reservation_advance(&mirror->reservation) || step_lifecycle(mirror) || step_legs(mirror) ||
@@ -586,8 +591,8 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 {
 	bool deactivates = command->type == CONTROL_DEACTIVATE || command->type == CONTROL_DEACTIVATE_FORCED;
 
-	if (mirror_is_isolated(mirror) && ((deactivates && devices_can_stop(&mirror->devices)) ||
-					   (command->type == CONTROL_ACTIVATE && command->degraded))) {
+	if (mirror_is_isolated(mirror) &&
+	    (deactivates || (command->type == CONTROL_ACTIVATE && command->degraded))) {
 		mirror->lifecycle.deferred = *command;
 		mirror->lifecycle.deferred_token = token;
 		degraded_allow(&mirror->context,
@@ -761,13 +766,27 @@ static enum member_role role(const struct mirror *mirror)
 	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }
 
+/* The I/O of a previous daemon may be in flight until the first search has ended (hazard R2). */
+bool mirror_is_frozen(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!service_is_frozen(context) || !devices_are_quiesced(&mirror->devices))
+		return false;
+	if (!phase_has(context, TRAIT_LOADED))
+		return context_has_superblock(context) || lifecycle_is_blocked(mirror);
+	return context_phase(context) == PHASE_STOPPED && !conversion_is_writing(context);
+}
+
 /* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
 struct record_ended mirror_ended_record(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct record_ended record = {.mirror = context->id};
 
-	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_STOPPED; leg++)
+	if (context_phase(context) != PHASE_STOPPED || service_is_frozen(context))
+		return record;
+	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state == LEG_GOOD &&
 		    slot_stored_incarnation(context->slot, leg) != slot_header(context->slot)->life)
 			record.lives[leg] = slot_stored_incarnation(context->slot, leg);
@@ -787,6 +806,9 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	    .role = role(mirror),
 	};
 
+	/* The others would ignore the marks of a stopped incarnation that is named here. */
+	if (mirror_is_frozen(mirror))
+		record.life = 0;
 	if (change_request(context)->wanted)
 		record.request = *change_request(context);
 	return record;

@@ -96,6 +96,9 @@ const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg);
 /* The mirror is active, and waits for a disk that a leg change needs (faults/isolation.h). */
 bool mirror_is_isolated(const struct mirror *mirror);
 
+/* The incarnations of the service note have ended, but the leg devices may still hold their writes. */
+bool mirror_is_frozen(const struct mirror *mirror);
+
 /* Since when I/O has been suspended here while another node serves the mirror; 0 if that is not so. */
 uint64_t mirror_stranded_since_ns(const struct mirror *mirror);
 

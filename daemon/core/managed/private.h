@@ -67,6 +67,7 @@ struct lifecycle {
 	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
 	struct control_request deferred;
 	uint64_t stranded_ns; /* since when this node has been stopped while another serves; 0: it is not */
+	uint64_t freeze_ns;   /* see activate_freeze_if_stuck(); 0: it is not stuck */
 	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
 };
 
@@ -85,6 +86,7 @@ struct mirror {
 	struct change change;
 	struct progress progress;
 	struct pledge pledge;
+	struct service_note service;
 	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;
 	struct liveness liveness;

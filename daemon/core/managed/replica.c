@@ -65,7 +65,13 @@ static void node_forget(struct replica *replica, node_id_t id)
 		free(one);
 	}
 	LIST_INIT(&node->remembered);
-	node->dead_count = node->remembered_count = 0;
+	while (!LIST_EMPTY(&node->frozen)) {
+		struct frozen_incarnation *frozen = LIST_FIRST(&node->frozen);
+
+		LIST_REMOVE(frozen, entry);
+		free(frozen);
+	}
+	node->dead_count = node->remembered_count = node->frozen_count = 0;
 	memset(&node->copying, 0, sizeof(node->copying));
 	node->standing = (struct record_standing){0};
 	node->machine = node->boot = 0;
@@ -317,6 +323,30 @@ static void apply_dead(struct node_report *report, const struct record_dead *rec
 	report->dead_count++;
 }
 
+bool replica_is_frozen(const struct replica *replica, node_id_t node, uint64_t incarnation)
+{
+	const struct frozen_incarnation *frozen;
+
+	LIST_FOREACH (frozen, &replica->nodes[node - 1].frozen, entry)
+		if (frozen->id == incarnation)
+			return true;
+	return false;
+}
+
+static void apply_frozen(struct replica *replica, node_id_t sender, uint64_t incarnation)
+{
+	struct node_report *report = replica_node(replica, sender);
+	struct frozen_incarnation *frozen;
+
+	if (incarnation == 0 || report->frozen_count == REPORTED_FROZEN_MAX ||
+	    replica_is_frozen(replica, sender, incarnation))
+		return;
+	frozen = memory_new(sizeof(*frozen));
+	frozen->id = incarnation;
+	LIST_INSERT_HEAD(&report->frozen, frozen, entry);
+	report->frozen_count++;
+}
+
 /* A frame that was sent in a former view names former members, and completes nothing. */
 static void apply_complete(struct replica *replica, node_id_t sender, const struct record_complete *report)
 {
@@ -363,6 +393,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
 	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
 	case RECORD_REMEMBERED: apply_remembered(node, &record->remembered); break;
+	case RECORD_FROZEN: apply_frozen(replica, sender, record->frozen); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}
@@ -449,7 +480,8 @@ bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t b
 	return false;
 }
 
-const struct record_remembered *replica_remembered(const struct replica *replica, node_id_t node, const struct uuid *mirror)
+const struct record_remembered *replica_remembered(const struct replica *replica, node_id_t node,
+						   const struct uuid *mirror)
 {
 	return find_remembered(&replica->nodes[node - 1], mirror);
 }

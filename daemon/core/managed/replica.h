@@ -63,6 +63,11 @@ struct remembered {
 	struct record_remembered report;
 };
 
+struct frozen_incarnation {
+	LIST_ENTRY(frozen_incarnation) entry;
+	uint64_t id;
+};
+
 struct node_report {
 	bool complete;		  /* has reported everything in this view */
 	uint64_t machine, boot;	  /* 0: not reported yet */
@@ -71,7 +76,8 @@ struct node_report {
 	LIST_HEAD(, report) mirrors;
 	LIST_HEAD(, dead_boot) dead;
 	LIST_HEAD(, remembered) remembered;
-	unsigned mirror_count, dead_count, remembered_count, heartbeat_count;
+	LIST_HEAD(, frozen_incarnation) frozen;
+	unsigned mirror_count, dead_count, remembered_count, frozen_count, heartbeat_count;
 	struct record_copying copying;
 	struct record_standing standing;
 };
@@ -88,8 +94,9 @@ void replica_fini(struct replica *replica);
 /* Who is in the group; node ids beyond SLOTS_MAX are no members. Returns true when that has changed: a new view. */
 bool replica_view(struct replica *replica, const node_id_t *members, size_t count);
 
-/* Limits for each member. Further mirrors and dead boots are ignored, so that no member can keep the others busy. */
+/* Limits for each member. Further entries are ignored, so that no member can keep the others busy. */
 #define REPORTED_MIRRORS_MAX 4096
+#define REPORTED_FROZEN_MAX  4096
 #define REPORTED_DEAD_MAX    1024
 
 /* Apply one record of a member. What makes no sense (regions of a mirror that it has not active) is ignored. */
@@ -143,9 +150,13 @@ node_id_t replica_using_node(const struct replica *replica, const struct uuid *m
 node_id_t replica_running_node(const struct replica *replica, const struct uuid *mirror, node_set_t nodes);
 
 /* That member's node record of the mirror; NULL if it has sent none. */
-const struct record_remembered *replica_remembered(const struct replica *replica, node_id_t node, const struct uuid *mirror);
+const struct record_remembered *replica_remembered(const struct replica *replica, node_id_t node,
+						   const struct uuid *mirror);
 
 /* True when a member says that this boot is dead. */
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot);
+
+/* The node has reported that incarnation as frozen. */
+bool replica_is_frozen(const struct replica *replica, node_id_t node, uint64_t incarnation);
 
 #endif

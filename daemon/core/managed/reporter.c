@@ -415,6 +415,22 @@ static void put_dead(struct frame *frame, const struct node_report *own)
 	}
 }
 
+/* An incarnation never continues after this, so the record is not withdrawn. */
+static void put_frozen(struct frame *frame, const struct node_report *own, const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+
+	if (!mirror_is_frozen(mirror) || own->frozen_count == REPORTED_FROZEN_MAX)
+		return;
+	for (unsigned i = 0; i < SERVICE_INCARNATIONS && !frame->full; i++) {
+		struct record record = {.type = RECORD_FROZEN, .frozen = context->service->incarnations[i]};
+
+		if (record.frozen != 0 &&
+		    !replica_is_frozen(&frame->host->replica, context->node, record.frozen))
+			put_urgent(frame, &record);
+	}
+}
+
 /* Report devices that may be writing although no MIRROR record covers them (hazard A11, a user of the missing disk). */
 static void put_standing(struct frame *frame, const struct node_report *own,
 			 const struct mirror_list *mirrors)
@@ -436,7 +452,7 @@ static void put_standing(struct frame *frame, const struct node_report *own,
 		if (!context_devices_exist(mirror_context(mirror)) ||
 		    context_is_in_use(mirror_context(mirror)))
 			continue;
-		if (!mirror_is_blocked(mirror))
+		if (!mirror_is_blocked(mirror) && !mirror_is_frozen(mirror))
 			truth->loading = true;
 		else if (truth->blocked_count < STANDING_BLOCKED_MAX)
 			truth->blocked[truth->blocked_count++] = mirror_context(mirror)->id;
@@ -484,6 +500,8 @@ static void put_all(struct frame *frame, const struct node_report *own, struct m
 		}
 	put_section(frame, mirrors, BEFORE_BITMAPS);
 	put_standing(frame, own, mirrors);
+	MIRROR_FOREACH (mirror, mirrors)
+		put_frozen(frame, own, mirror);
 	MIRROR_FOREACH (mirror, mirrors)
 		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
 			put_bitmaps(frame, mirror);

@@ -110,13 +110,11 @@ static bool serve(struct mirror *mirror)
 			   "writing. I/O is suspended until the mirror reactivates automatically");
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
-	/* A node that cannot stop stays a participant, so it can still vote for the failure of the disks that it lacks. */
-	if (isolation_must_stop(&mirror->isolation) && devices_can_stop(devices))
+	if (isolation_must_stop(&mirror->isolation))
 		return serve_stop(mirror);
 	if (mirror->lifecycle.command != 0)
 		answer_activation(mirror);
-	if (mirror->lifecycle.command != 0 && devices_error(devices) != 0 &&
-	    !context_devices_exist(context)) {
+	if (mirror->lifecycle.command != 0 && devices_creation_has_failed(devices)) {
 		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
 		lifecycle_begin_removal(mirror);
 		return true;

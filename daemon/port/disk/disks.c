@@ -382,6 +382,7 @@ static void remember(const struct disks *disks, const struct effect *effect)
 
 	(void)snprintf(mirror.name, sizeof(mirror.name), "%s", effect->remember.name);
 	mirror.generation = effect->remember.generation;
+	mirror.service = effect->remember.service;
 	memcpy(mirror.receipts, effect->remember.receipts, sizeof(mirror.receipts));
 	if (effect->remember.in_use)
 		open_mirror_note(disks->config.run_dir, &mirror);

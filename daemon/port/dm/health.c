@@ -241,6 +241,7 @@ static void standing_post(struct health *health, const char *answer)
 			if (uuid_equal(&mirrors[j].mirror, &former[i].id)) {
 				memcpy(mirrors[j].receipts, former[i].receipts, sizeof(former[i].receipts));
 				mirrors[j].generation = former[i].generation;
+				mirrors[j].service = former[i].service;
 			}
 	notes = port_alloc((event.standing.count + 1) * sizeof(*notes));
 	for (size_t i = 0; i < event.standing.count; i++) {

@@ -9,13 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "daemon/port/port.h"
 #include "daemon/port/system/log.h"
 
 #define PREFIX	       "open."
 #define RECEIPT_BYTES  (sizeof(struct uuid) + sizeof(uint64_t))
-#define RECEIPTS_BYTES ((LEGS + 1) * RECEIPT_BYTES) /* the last one has the mirror's UUID and generation */
+#define RECEIPTS_BYTES ((LEGS + 1) * RECEIPT_BYTES) /* the last one has no UUID, and the generation */
+#define HASHED_BYTES   (RECEIPTS_BYTES + (1 + SERVICE_INCARNATIONS) * sizeof(uint64_t))
+#define FILE_BYTES     (HASHED_BYTES + sizeof(uint64_t))
+
+_Static_assert(FILE_BYTES % RECEIPT_BYTES == 0, "any other size counts as damage");
 
 static void path_make(const char *run_dir, const struct open_mirror *mirror, char ret_path[PATH_MAX])
 {
@@ -25,11 +30,14 @@ static void path_make(const char *run_dir, const struct open_mirror *mirror, cha
 	(void)snprintf(ret_path, PATH_MAX, "%s/" PREFIX "%s.%s", run_dir, id, mirror->name);
 }
 
-/* The file is not truncated, so that a daemon that is killed leaves receipts in any case. Older releases read the first two. */
+/*
+ * The file is not truncated, so that a daemon that is killed leaves receipts in any case. Older releases read and overwrite only
+ * its start, so a hash of the whole shows whether the service note is current.
+ */
 void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 {
 	char path[PATH_MAX];
-	uint8_t bytes[RECEIPTS_BYTES];
+	uint8_t bytes[FILE_BYTES];
 	struct bytes_writer writer;
 	int fd;
 
@@ -38,18 +46,41 @@ void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		write_receipt(&writer, &mirror->receipts[leg]);
-	write_receipt(&writer, &(struct heartbeat_receipt){.disk = mirror->id, .number = mirror->generation});
-	if (fd < 0 || write(fd, bytes, writer.size) < 0)
+	write_receipt(&writer, &(struct heartbeat_receipt){.number = mirror->generation});
+	bytes_write_u64(&writer, mirror->service.state);
+	for (unsigned i = 0; i < SERVICE_INCARNATIONS; i++)
+		bytes_write_u64(&writer, mirror->service.incarnations[i]);
+	bytes_write_u64(&writer, XXH3_64bits(bytes, HASHED_BYTES));
+	if (fd < 0 || write(fd, bytes, writer.size) < 0) {
+		bool is_link = errno == ELOOP;
+
 		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
+		/* An outdated note could let a stopped incarnation continue. */
+		if (is_link || truncate(path, RECEIPTS_BYTES) != 0)
+			(void)unlink(path);
+	}
 	if (fd >= 0)
 		close(fd);
+}
+
+static struct service_note read_service(struct bytes_reader *reader, uint64_t hash)
+{
+	struct service_note note;
+	uint64_t state = bytes_read_u64(reader);
+
+	for (unsigned i = 0; i < SERVICE_INCARNATIONS; i++)
+		note.incarnations[i] = bytes_read_u64(reader);
+	if (bytes_read_u64(reader) != hash || state >= SERVICE_STATES_END)
+		return (struct service_note){.state = SERVICE_UNKNOWN};
+	note.state = (enum service_state)state;
+	return note;
 }
 
 /* The files of release 0.2 are empty. */
 static void receipts_read(const char *run_dir, struct open_mirror *mirror)
 {
 	char path[PATH_MAX];
-	uint8_t bytes[RECEIPTS_BYTES] = {0};
+	uint8_t bytes[FILE_BYTES] = {0};
 	struct bytes_reader reader;
 	struct heartbeat_receipt last;
 	int fd;
@@ -65,6 +96,7 @@ static void receipts_read(const char *run_dir, struct open_mirror *mirror)
 		read_receipt(&reader, &mirror->receipts[leg]);
 	read_receipt(&reader, &last);
 	mirror->generation = last.number;
+	mirror->service = read_service(&reader, XXH3_64bits(bytes, HASHED_BYTES));
 }
 
 void open_mirror_forget(const char *run_dir, const struct open_mirror *mirror)

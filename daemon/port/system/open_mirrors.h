@@ -4,7 +4,7 @@
  *
  * A daemon that ends while it activates or deactivates a mirror leaves a header that says "in use", and perhaps no device. The
  * next one learns of that mirror here. Files of the run directory, "open.UUID.NAME", are all there is to it. Each holds
- * the daemon's heartbeat receipts, which the next one needs to notice a disk that was rolled back meanwhile.
+ * the daemon's heartbeat receipts, which the next one needs to notice a disk that was rolled back meanwhile, and its service note.
  */
 #ifndef DAEMON_PORT_OPEN_MIRRORS_H
 #define DAEMON_PORT_OPEN_MIRRORS_H
@@ -18,6 +18,7 @@ struct open_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct heartbeat_receipt receipts[LEGS]; /* zero: none */
 	uint64_t generation;			 /* likewise */
+	struct service_note service;		 /* likewise */
 };
 
 void open_mirror_note(const char *run_dir, const struct open_mirror *mirror);

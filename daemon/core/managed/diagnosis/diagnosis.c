@@ -14,18 +14,6 @@ static bool explain_tables(const struct mirror *mirror, struct status_mirror *st
 		       CONDITION(CONDITION_TABLES, .detail = devices_error_text(mirror_devices(mirror))));
 }
 
-/* A suspended leg must drain before the mirror can be suspended, and that takes a new table for it. */
-static bool explain_undrained_leg(const struct mirror *mirror, struct status_mirror *status)
-{
-	const struct context *context = mirror_context(mirror);
-	leg_set_t missing = superblock_members(&context->superblock) & ~disks_present(context);
-
-	if (context_phase(context) != PHASE_HOLDING || missing == 0 ||
-	    devices_applying(mirror_devices(mirror)) != NULL || devices_are_quiesced(mirror_devices(mirror)))
-		return false;
-	return explain(mirror, status, CONDITION(CONDITION_UNDRAINED_LEG, .leg = leg_set_first(missing)));
-}
-
 static bool explain_start(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -36,7 +24,7 @@ static bool explain_start(const struct mirror *mirror, struct status_mirror *sta
 		return false;
 	if (mirror_wait(mirror).code != CONDITION_NONE)
 		condition = mirror_wait(mirror);
-	else if (explain_tables(mirror, status) || explain_undrained_leg(mirror, status))
+	else if (explain_tables(mirror, status))
 		return true;
 	if (phase_has(context, TRAIT_PAST_REMOVAL) && context_is_in_use(context) && disks_lack_data(context))
 		condition.advice = ADVICE_FORCE_DEACTIVATION;

@@ -35,7 +35,8 @@ static node_id_t unready_node(const struct context *context)
 
 		if (node != context->node && peers_bar(context->peers, node) &&
 		    !nodes_is_finished(context, node) &&
-		    (report == NULL || report->record.role == MEMBER_FOLLOWS))
+		    (report == NULL || report->record.role == MEMBER_FOLLOWS ||
+		     nodes_is_frozen(context, node)))
 			return node;
 	}
 	return NODE_NONE;

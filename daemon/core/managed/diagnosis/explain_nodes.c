@@ -78,8 +78,8 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
 	late = rules_late_node(context);
-if (late == NODE_NONE && recording_is_awaited(context))
-return explain(mirror, status, CONDITION(CONDITION_UNRECORDED));
+	if (late == NODE_NONE && recording_is_awaited(context))
+		return explain(mirror, status, CONDITION(CONDITION_UNRECORDED));
 	return explain(mirror, status,
 		       CONDITION(late == NODE_NONE ? CONDITION_LEG_CHANGE : CONDITION_LATE_VOTER,
 				 .node = late));
@@ -91,7 +91,8 @@ bool explain_stopped_node(const struct mirror *mirror, struct status_mirror *sta
 	const struct context *context = mirror_context(mirror);
 
 	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		if (node == context->node || !nodes_has_stopped(context, node))
+		if (node == context->node ||
+		    !(nodes_has_stopped(context, node) || nodes_is_frozen(context, node)))
 			continue;
 		return explain(mirror, status, CONDITION(CONDITION_STOPPED_NODE, .node = node));
 	}

@@ -10,15 +10,19 @@
 
 #define RETRY_NS CORE_NS_PER_S
 
+/* A second attempt avoids the tables that the kernel may have refused in the first. */
+#define ATTEMPTS 2
+
 /* A plan that succeeds leads to one of these from any state. */
-#define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_REMOVED))
+#define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_FROZEN) | TO(DEVICES_REMOVED))
 
 static const struct machine_state DEVICE_STATES[] = {
     [DEVICES_NONE] = {"absent", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
     [DEVICES_UNVERIFIED] = {"unverified", TO_KNOWN},
     [DEVICES_LIVE] = {"live", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
     [DEVICES_SUSPENDED] = {"suspended", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
-    [DEVICES_REMOVED] = {"removed", TO(DEVICES_NONE) | TO_KNOWN},
+    [DEVICES_FROZEN] = {"frozen", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_REMOVED] = {"removed", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
 };
 
 enum process_state { PROCESS_IDLE, PROCESS_APPLYING, PROCESS_BACKING_OFF };
@@ -38,6 +42,7 @@ void dm_devices_init(struct devices *devices, struct context *context, struct yi
 	devices->tables = tables;
 	devices->reconnect = reconnect;
 	devices->shortcut = shortcut;
+	devices->were_created = exist;
 	devices->process.states = PROCESS_STATES;
 	top_init(&devices->top, context, &devices->applied);
 	context->devices = (struct machine){.states = DEVICE_STATES,
@@ -85,13 +90,8 @@ bool devices_are_current(const struct devices *devices)
 
 bool devices_are_quiesced(const struct devices *devices)
 {
-	return !is_applying(devices) && (!context_devices_exist(devices->context) ||
-					 devices->context->devices.now == DEVICES_SUSPENDED);
-}
-
-bool devices_can_stop(const struct devices *devices)
-{
-	return plan_can_stop(devices->context, &devices->applied, devices->error != 0);
+	return !is_applying(devices) &&
+	       (!context_devices_exist(devices->context) || context_devices_are_halted(devices->context));
 }
 
 bool devices_allow_vote(const struct devices *devices)
@@ -153,6 +153,11 @@ const char *devices_error_text(const struct devices *devices)
 	return devices->error_text;
 }
 
+bool devices_creation_has_failed(const struct devices *devices)
+{
+	return devices->error != 0 && !devices->were_created;
+}
+
 /* --- changes --- */
 
 void devices_reload(struct devices *devices, bool fail_queued)
@@ -203,8 +208,14 @@ bool devices_are_stopped(const struct devices *devices)
 	return devices->plan.stop && context_devices_exist(devices->context);
 }
 
+void devices_freeze(struct devices *devices)
+{
+	devices->freezes = devices->context->devices.now != DEVICES_FROZEN;
+}
+
 void devices_appeared(struct devices *devices)
 {
+	devices->were_created = true;
 	move_devices(devices,
 		     context_devices_are_known(devices->context) ? DEVICES_LIVE : DEVICES_UNVERIFIED);
 }
@@ -279,8 +290,41 @@ static bool stop_legs(struct devices *devices)
 	struct table_plan plan = {.mirror = devices->context->id, .stop = true};
 
 	memcpy(plan.name, devices->context->name, sizeof(plan.name));
-	return devices->stop == STOP_PENDING && devices->context->devices.now == DEVICES_UNVERIFIED &&
-	       !is_backing_off(devices) && apply(devices, &plan);
+	return !is_backing_off(devices) && apply(devices, &plan);
+}
+
+static bool suspends_a_leg(const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].suspended)
+			return true;
+	return false;
+}
+
+/* An inherited table may have to reconnect before it drains, and the reply to that waits for the disks (hazard K2). */
+static bool drain_may_hang(const struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	return context->inherited && !context->was_suspended && devices->reloaded_ns == 0 &&
+	       !disks_all_work(context);
+}
+
+/* Other nodes wait for a stop or a vote, and the plan for that cannot be made or keeps failing. `plan` is NULL if there is none. */
+static bool must_freeze(const struct devices *devices, const struct table_plan *plan)
+{
+	const struct context *context = devices->context;
+	bool keeps_failing = devices->failures >= ATTEMPTS;
+
+	if (devices_are_quiesced(devices) || phase_has(context, TRAIT_DEACTIVATING))
+		return false;
+	if (devices->freezes)
+		return true;
+	if (context_phase(context) == PHASE_HOLDING)
+		return plan == NULL || !plan->suspended || drain_may_hang(devices) ||
+		       (keeps_failing && devices->plan.suspended);
+	return leg_change_is_failure(&context->superblock.proposal) && keeps_failing &&
+	       suspends_a_leg(&devices->plan);
 }
 
 bool devices_remove_inherited(struct devices *devices)
@@ -306,17 +350,15 @@ static bool holds_failed_writes(const struct devices *devices)
 
 static bool may_route(const struct devices *devices)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices->applied.legs[leg].suspended)
-			return false;
-	return devices->context->devices.now == DEVICES_LIVE && !devices->reload &&
-	       !top_is_stale(&devices->top) && !holds_failed_writes(devices);
+	return !suspends_a_leg(&devices->applied) && devices->context->devices.now == DEVICES_LIVE &&
+	       !devices->reload && !top_is_stale(&devices->top) && !holds_failed_writes(devices);
 }
 
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
 	struct table_plan plan;
+	bool has_plan;
 
 	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
@@ -324,8 +366,13 @@ bool devices_advance(struct devices *devices)
 	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0 &&
 	    phase_has(context, TRAIT_JOINED))
 		(void)devices_request_health(devices);
-	if (!make_plan(devices, &plan))
+	has_plan = make_plan(devices, &plan);
+	devices->freezes = must_freeze(devices, has_plan ? &plan : NULL);
+	if (devices->freezes)
 		return stop_legs(devices);
+	if (!has_plan)
+		return devices->stop == STOP_PENDING && context->devices.now == DEVICES_UNVERIFIED &&
+		       stop_legs(devices);
 	if (context_devices_exist(context) && context_is_active(context) &&
 	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect) ||
 	     shortcut_needs_reload(devices->shortcut)))
@@ -353,6 +400,15 @@ bool devices_advance(struct devices *devices)
 	return apply(devices, &plan);
 }
 
+/* All are then replaced, like inherited ones. */
+static void forget_tables(struct devices *devices, enum devices_state next)
+{
+	devices->applied = (struct table_plan){.remove = false};
+	top_adopt_legs(&devices->top);
+	move_devices(devices, next);
+	devices->reload = true;
+}
+
 static void plan_failed(struct devices *devices, const char *text)
 {
 	const struct context *context = devices->context;
@@ -364,11 +420,8 @@ static void plan_failed(struct devices *devices, const char *text)
 	move_process(devices, PROCESS_BACKING_OFF);
 	if (devices->plan.remove)
 		return;
-	/* The table process may have changed some of the devices, so all are replaced, like inherited ones. */
-	devices->applied = (struct table_plan){.remove = false};
-	top_adopt_legs(&devices->top);
-	move_devices(devices, context_devices_exist(context) ? DEVICES_UNVERIFIED : DEVICES_NONE);
-	devices->reload = true;
+	/* The helper may have changed some of the devices. If it was killed, it may also have left new ones, and these may be open. */
+	forget_tables(devices, DEVICES_UNVERIFIED);
 }
 
 static void plan_succeeded(struct devices *devices, const struct route_result *result)
@@ -379,8 +432,11 @@ static void plan_succeeded(struct devices *devices, const struct route_result *r
 	move_process(devices, PROCESS_IDLE);
 	if (plan->stop) {
 		devices->stop = STOP_DONE;
+		if (devices->freezes)
+			forget_tables(devices, DEVICES_FROZEN);
 		return;
 	}
+	devices->were_created = true;
 	devices->applied = *plan;
 	if (!context_devices_exist(devices->context))
 		top_adopt_legs(&devices->top);
@@ -413,6 +469,7 @@ void devices_applied(struct devices *devices, const struct event *event)
 		return;
 	}
 	devices->error = error;
+	devices->failures = error != 0 ? devices->failures + 1 : 0;
 	if (devices->plan.fail_held)
 		devices->errors_ns = devices->context->host->now_ns;
 	if (error != 0)
@@ -527,7 +584,7 @@ static bool status_shows_failed_io(const struct devices *devices)
 /* The last status of a table that is ending counts, too. A suspended one only repeats its errors. */
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
-	bool repeats = devices->context->devices.now == DEVICES_SUSPENDED && status_shows_failed_io(devices);
+	bool repeats = context_devices_are_halted(devices->context) && status_shows_failed_io(devices);
 
 	devices->health = *letters;
 	devices->health_replies += requested;

@@ -26,6 +26,9 @@ struct devices {
 	bool reload, fail_queued;
 	leg_set_t preferred;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
+	bool freezes;
+	bool were_created; /* completely, or by a previous daemon */
+	unsigned failures; /* of plans, in a row */
 	uint64_t retry_ns, reloaded_ns;
 	int error;
 	char error_text[256];
@@ -46,11 +49,8 @@ void dm_devices_init(struct devices *devices, struct context *context, struct yi
 /* The devices match the plan, and no change is pending. */
 bool devices_are_current(const struct devices *devices);
 
-/* No application can write: the mirror is suspended or has no devices. */
+/* No application can write: the mirror is suspended, is frozen or has no devices. */
 bool devices_are_quiesced(const struct devices *devices);
-
-/* A plan exists that suspends the mirror. */
-bool devices_can_stop(const struct devices *devices);
 
 /* No write completes, and none is read from a leg that the open proposal does not keep. */
 bool devices_allow_vote(const struct devices *devices);
@@ -70,6 +70,9 @@ bool devices_are_suspending(const struct devices *devices);
 /* The result of the last change: 0, or a negative errno and its message. */
 int devices_error(const struct devices *devices);
 const char *devices_error_text(const struct devices *devices);
+
+/* No plan has succeeded yet, and one has failed. It may have left devices all the same. */
+bool devices_creation_has_failed(const struct devices *devices);
 
 /* --- changes --- */
 
@@ -92,6 +95,9 @@ bool devices_are_stopped(const struct devices *devices);
 
 /* Remove them after that. Returns false if they have not been stopped yet. */
 bool devices_remove_inherited(struct devices *devices);
+
+/* Suspend all legs as they are, which needs no disk and no new table. They resume when the mirror is active without a proposal. */
+void devices_freeze(struct devices *devices);
 
 /* A table process of the previous daemon has created the devices only now. */
 void devices_appeared(struct devices *devices);

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/ranking.h"
 
@@ -103,7 +104,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 static bool waits_for_superblock(const struct context *context, const struct table_plan *applied)
 {
 	bool acknowledged = slot_header(context->slot)->vote == context->superblock.generation;
-	bool is_down = !context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED;
+	bool is_down = !context_devices_exist(context) || context_devices_are_halted(context);
 	bool is_paused = is_down || !context_devices_are_known(context);
 
 	if ((is_down || (is_paused && acknowledged)) &&
@@ -225,13 +226,6 @@ static bool disks_are_available(const struct context *context, const struct tabl
 	return true;
 }
 
-/* Then the mirror can be suspended without a new table for any leg. */
-static bool inherited_legs_hold_no_io(const struct context *context)
-{
-	return context->devices.now == DEVICES_UNVERIFIED &&
-	       (context->was_suspended || context->legs_ran == superblock_in_sync(&context->superblock));
-}
-
 /* While the tables may not change, a rejected leg is still suspended. */
 static bool stop_rejected_legs(const struct context *context, const struct table_plan *applied,
 			       struct table_plan *ret_plan)
@@ -273,10 +267,11 @@ static void rank_legs(const struct superblock *superblock, struct table_plan *pl
 	}
 }
 
-static bool make_for_phase(const struct context *context, enum phase phase, const struct table_plan *applied,
-			   bool last_failed, struct table_plan *ret_plan)
+bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
+	       struct table_plan *ret_plan)
 {
 	const struct superblock *superblock = &context->superblock;
+	enum phase phase = context_phase(context);
 	bool rejected = false;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -289,11 +284,11 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 		return true;
 	if (phase != PHASE_ACTIVE && phase != PHASE_HOLDING)
 		return false;
-	if (phase == PHASE_HOLDING && !context_devices_exist(context))
+	if (phase == PHASE_HOLDING && (!context_devices_exist(context) || service_is_frozen(context)))
 		return false;
 	if (phase == PHASE_ACTIVE && waits_for_superblock(context, applied))
 		return rejected && stop_rejected_legs(context, applied, ret_plan);
-	if (rejected && (!context_devices_exist(context) || applied->suspended))
+	if (rejected && (!context_devices_exist(context) || context_devices_are_halted(context)))
 		return false;
 	ret_plan->listed = superblock->listed | leg_change_legs(&superblock->proposal);
 	ret_plan->source = superblock->source;
@@ -321,26 +316,7 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 		drain_legs(context, ret_plan);
 	if (ret_plan->suspended && rejected)
 		cut_off_rejected_disks(context, ret_plan);
-	if (ret_plan->suspended && !disks_are_available(context, ret_plan) &&
-	    inherited_legs_hold_no_io(context))
-		for (unsigned leg = 0; leg < LEGS; leg++)
-			ret_plan->legs[leg].suspended = !disks_is_rejected(context,
-									   leg); /* with their tables */
 	return disks_are_available(context, ret_plan);
-}
-
-bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
-	       struct table_plan *ret_plan)
-{
-	return make_for_phase(context, context_phase(context), applied, last_failed, ret_plan);
-}
-
-bool plan_can_stop(const struct context *context, const struct table_plan *applied, bool last_failed)
-{
-	struct table_plan plan;
-
-	return !context_devices_exist(context) || applied->suspended ||
-	       (make_for_phase(context, PHASE_HOLDING, applied, last_failed, &plan) && plan.suspended);
 }
 
 bool plan_rebuilds_a_leg(const struct table_plan *plan)

@@ -13,9 +13,6 @@
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan);
 
-/* The disks that this node has are enough to drain and suspend the mirror. */
-bool plan_can_stop(const struct context *context, const struct table_plan *applied, bool last_failed);
-
 /* The leg's device has the table that belongs to its state in the superblock. */
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
 

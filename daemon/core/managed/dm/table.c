@@ -70,7 +70,8 @@ static void end_live_tables(struct tables *tables)
 	LIST_FOREACH (table, &tables->constructed, entry)
 		if (table->state.now == TABLE_LIVE)
 			move(table, TABLE_SUSPENDING);
-	if (tables->inherited.state.now == TABLE_LIVE && tables->context->devices.now == DEVICES_UNVERIFIED)
+	if (tables->inherited.state.now == TABLE_LIVE && context_devices_exist(tables->context) &&
+	    !context_devices_are_known(tables->context))
 		move(&tables->inherited, TABLE_SUSPENDING);
 }
 

@@ -42,7 +42,7 @@ static node_id_t leg_change_blocker(const struct context *context)
 			   ? leader_or_its_blocker(context)
 			   : NODE_NONE;
 	if (recording_is_awaited(context))
-return NODE_NONE;
+		return NODE_NONE;
 	/* The leader aborts any other proposal that is not acknowledged. */
 	if (proposal->state != LEG_OUT)
 		return leader_or_its_blocker(context);
@@ -64,6 +64,7 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 {
 	return node != NODE_NONE && peers_header(context->peers, node)->lock.count > 0 &&
 	       peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
+	       !nodes_is_frozen(context, node) &&
 	       (heartbeat_count(context, node, context->superblock.source) > 0 ||
 		context->host->replica.nodes[node - 1].features.compatible != 0);
 }

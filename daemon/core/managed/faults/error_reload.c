@@ -73,7 +73,7 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	    devices_reload_is_pending(devices) || context->superblock.proposal.wanted)
 		return false;
 	/* A suspended table reports errors that may be over. It is replaced when it resumes, and its writes are tried again. */
-	if (context->devices.now == DEVICES_SUSPENDED)
+	if (context_devices_are_halted(context))
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		writes_fail |= devices_leg_fails_writes(devices, leg);

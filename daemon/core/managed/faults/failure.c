@@ -23,7 +23,7 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 	/* No table is loaded before the epoch was read from each leg in sync. */
 	leg_set_t usable = superblock_is_spread(context) ? disks_present(context) : disks_working(context);
 
-	return context->devices.now != DEVICES_SUSPENDED && (others & ~usable) == 0 &&
+	return !context_devices_are_halted(context) && (others & ~usable) == 0 &&
 	       !devices_are_suspending(failure->devices);
 }
 

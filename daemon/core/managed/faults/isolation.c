@@ -56,8 +56,7 @@ bool isolation_must_stop(struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
 
-	if (!isolation_is_lasting(isolation) ||
-	    !(nodes_others_can_serve(context) || nodes_waiting_to_lead(context) != 0)) {
+	if (!isolation_is_lasting(isolation) || !nodes_others_gain_by_stop(context)) {
 		isolation->view_ticket = 0;
 		return false;
 	}

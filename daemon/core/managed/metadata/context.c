@@ -61,7 +61,13 @@ bool context_devices_exist(const struct context *context)
 
 bool context_devices_are_known(const struct context *context)
 {
-	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_UNVERIFIED;
+	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_UNVERIFIED &&
+	       context->devices.now != DEVICES_FROZEN;
+}
+
+bool context_devices_are_halted(const struct context *context)
+{
+	return context->devices.now == DEVICES_SUSPENDED || context->devices.now == DEVICES_FROZEN;
 }
 
 bool context_superblock_is_old(const struct context *context)

@@ -15,10 +15,11 @@
 
 /* The mirror's device-mapper devices on this node. */
 enum devices_state {
-	DEVICES_NONE,	    /* not created yet, or creating them has failed */
+	DEVICES_NONE,	    /* not created yet */
 	DEVICES_UNVERIFIED, /* they exist with unknown tables: inherited, or after a failed change */
 	DEVICES_LIVE,
 	DEVICES_SUSPENDED,
+	DEVICES_FROZEN, /* all legs are suspended, with unknown tables and whatever I/O they hold */
 	DEVICES_REMOVED,
 };
 
@@ -29,7 +30,7 @@ struct context {
 	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
 	bool inherited;	    /* from a previous daemon */
 	leg_set_t legs_ran; /* under that daemon; see struct standing_mirror */
-	bool was_suspended; /* likewise */
+	bool was_suspended; /* likewise, and not just for a reload */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */
@@ -59,6 +60,7 @@ struct context {
 	struct change *change;
 	struct progress *progress;
 	struct pledge *pledge;
+	struct service_note *service;
 	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;
 	struct liveness *liveness;
@@ -141,6 +143,9 @@ static inline bool context_is_in_use(const struct context *context)
 }
 
 bool context_devices_exist(const struct context *context);
+
+/* They exist, and do no I/O until their tables are replaced. */
+bool context_devices_are_halted(const struct context *context);
 
 /* This daemon has set up or removed the devices, so it knows their tables. */
 bool context_devices_are_known(const struct context *context);

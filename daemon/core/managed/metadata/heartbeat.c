@@ -39,6 +39,7 @@ void heartbeat_remember(const struct context *context, bool in_use)
 	effect->remember.mirror = context->id;
 	effect->remember.name = effect_text(&context->host->effects, "%s", context->name);
 	effect->remember.in_use = in_use;
+	effect->remember.service = *context->service;
 	effect->remember.generation = context->heartbeat->spread_generation;
 	heartbeat_receipts(context, effect->remember.receipts);
 }
@@ -408,9 +409,10 @@ static bool check(const struct context *context, unsigned leg)
 	fault = judge(context, leg);
 	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected)) {
 		/* Another node may have a heartbeat in flight. */
-		rejections_note(context, &cycle->disk, fault.kind, cycle->own.acknowledged > 0 ? context->node : fault.node);
+		rejections_note(context, &cycle->disk, fault.kind,
+				cycle->own.acknowledged > 0 ? context->node : fault.node);
 		reject(context, leg, fault.kind);
-}
+	}
 	cycle->suspected = fault;
 	if (fault.kind != DISK_INTACT) {
 		heartbeat_verify(context, leg);
@@ -506,8 +508,8 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	next.boot = context->host->config.boot;
 	next.fencing = fencing_bit(context->host->config.fencing);
 	if (writer->has_stamp)
-next.stamp = writer->stamp;
-cycle->own.is_unstamped &= next.stamp == 0;
+		next.stamp = writer->stamp;
+	cycle->own.is_unstamped &= next.stamp == 0;
 	next.active = writer->state == WRITER_RUNNING;
 	block = write_begin(context, leg, bytes, heartbeat_block_offset(context->node, next.count));
 	next.superblock = is_first ? heartbeat_name_superblock(bytes, context->node, block) : 0;
@@ -553,7 +555,7 @@ void heartbeat_write_ended(const struct context *context, const struct disk_requ
 	}
 	cycle->own.known = true;
 	cycle->own.last = cycle->own.tried;
-cycle->own.is_unstamped = cycle->own.last.stamp == 0;
+	cycle->own.is_unstamped = cycle->own.last.stamp == 0;
 	cycle->own.acknowledged += cycle->own.acknowledged < BLOCKS_PER_NODE;
 	heartbeat_remember(context, true);
 }

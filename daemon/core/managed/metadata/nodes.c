@@ -108,6 +108,11 @@ bool nodes_has_stopped(const struct context *context, node_id_t node)
 	       names_life(context_report(context, node), peers_header(context->peers, node)->life);
 }
 
+bool nodes_is_frozen(const struct context *context, node_id_t node)
+{
+	return replica_is_frozen(&context->host->replica, node, peers_header(context->peers, node)->life);
+}
+
 bool nodes_is_finished(const struct context *context, node_id_t node)
 {
 	return nodes_has_stopped(context, node) || nodes_is_dead(context, node);
@@ -148,6 +153,11 @@ bool nodes_others_can_serve(const struct context *context)
 	return false;
 }
 
+bool nodes_others_gain_by_stop(const struct context *context)
+{
+	return nodes_others_can_serve(context) || nodes_waiting_to_lead(context) != 0;
+}
+
 uint64_t nodes_check_view(const struct context *context)
 {
 	return slot_new_version(context->slot);
@@ -171,7 +181,8 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node)
 	if (context_is_active(context) && superblock_members(superblock) == leg_bit(superblock->source) &&
 	    !superblock->proposal.wanted && !peers_header(context->peers, node)->is_older)
 		return false;
-	return peers_bar(context->peers, node) && !nodes_has_stopped(context, node);
+	return peers_bar(context->peers, node) && !nodes_has_stopped(context, node) &&
+	       !nodes_is_frozen(context, node);
 }
 
 node_id_t nodes_locking(const struct context *context, struct window window)

@@ -105,6 +105,9 @@ bool nodes_is_dead(const struct context *context, node_id_t node);
  */
 bool nodes_has_stopped(const struct context *context, node_id_t node);
 
+/* The same, but its leg devices may hold writes. So its write-intent bits still count, and it consents only to failures. */
+bool nodes_is_frozen(const struct context *context, node_id_t node);
+
 /* The node has stopped or is dead. */
 bool nodes_is_finished(const struct context *context, node_id_t node);
 
@@ -122,6 +125,9 @@ bool nodes_others_are_running(const struct context *context);
 
 /* Such a member uses the newest superblock, and reaches a leg that has all data. */
 bool nodes_others_can_serve(const struct context *context);
+
+/* A member can serve, or waits to lead `activate --degraded`. */
+bool nodes_others_gain_by_stop(const struct context *context);
 
 /*
  * Corosync takes seconds to notice that a member is lost, and delivers nothing meanwhile. So the view is current only when a new

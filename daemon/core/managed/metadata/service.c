@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/service.h"
+
+#include <string.h>
+
+#include "daemon/core/managed/metadata/heartbeat.h"
+
+bool service_is_frozen(const struct context *context)
+{
+	return context->service->state == SERVICE_FROZEN;
+}
+
+static enum service_state current_state(const struct context *context)
+{
+	if (!context_devices_exist(context))
+		return SERVICE_UNKNOWN;
+	if (context->devices.now == DEVICES_FROZEN)
+		return SERVICE_FROZEN;
+	if (context->devices.now == DEVICES_LIVE)
+		return context_is_active(context) ? SERVICE_RUNNING : SERVICE_UNKNOWN;
+	if (phase_has(context, TRAIT_ENDING_WRITES) && !service_is_frozen(context))
+		return SERVICE_UNKNOWN;
+	return context->service->state;
+}
+
+/* An incarnation that has run is on all member legs. A later one may have reached only some. */
+static void note_incarnation(const struct context *context, uint64_t incarnations[SERVICE_INCARNATIONS])
+{
+	uint64_t current = slot_header(context->slot)->life;
+
+	if (context_participates(context)) {
+		memset(incarnations, 0, SERVICE_INCARNATIONS * sizeof(*incarnations));
+		incarnations[0] = current;
+	} else if (context_is_in_use(context) && current != incarnations[0] && current != incarnations[1]) {
+		memmove(incarnations + 2, incarnations + 1,
+			(SERVICE_INCARNATIONS - 2) * sizeof(*incarnations));
+		incarnations[1] = current;
+	}
+}
+
+void service_update(const struct context *context)
+{
+	struct service_note *stored = context->service, note = *stored;
+
+	note.state = current_state(context);
+	note_incarnation(context, note.incarnations);
+	if (note.state == stored->state &&
+	    memcmp(note.incarnations, stored->incarnations, sizeof(note.incarnations)) == 0)
+		return;
+	*stored = note;
+	heartbeat_remember(context, true);
+}

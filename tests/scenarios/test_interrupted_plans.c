@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The table helper or the daemon is killed while the devices change. */
+#include <errno.h>
+
+#include "tests/scenarios/more_legs.h"
+
+static void open_devices_of_a_killed_helper_take_part_in_leg_changes(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	helper_gets_stuck(cluster);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 3000);
+	mirror_is_open(cluster, 2, true);
+	stuck_helper_ends(cluster, 2, -EIO);
+	assert_int_equal(command_ends(cluster, 2, NULL), -EIO);
+	pass_ms(cluster, 3000);
+	failure_awaits_votes(cluster, leg_bit(1));
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	votes_resume(cluster);
+	await_legs(cluster, "go");
+	writes_byte(cluster, 2, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void reload_is_finished_without_the_group(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	reload_is_interrupted(cluster, 1);
+	node_kill_daemon(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	group_stalls(cluster);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_false(last_plan_of(cluster, 1).suspended);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void reload_is_finished_without_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	reload_is_interrupted(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	node_start(cluster, 1, false);
+	await_legs(cluster, "og");
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void stop_is_not_taken_for_a_reload(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	uint64_t incarnation = header_on_disk(cluster, 0, 2).life;
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(1));
+	leg_fails(cluster, 0, 2, true);
+	pass_ms(cluster, 15000);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	votes_resume(cluster);
+	await_legs(cluster, "go");
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 0, 2, false);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 5000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, incarnation);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(open_devices_of_a_killed_helper_take_part_in_leg_changes),
+	    cmocka_unit_test(reload_is_finished_without_the_group),
+	    cmocka_unit_test(reload_is_finished_without_a_disk),
+	    cmocka_unit_test(stop_is_not_taken_for_a_reload),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
