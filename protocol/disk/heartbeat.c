@@ -298,6 +298,16 @@ struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum dis
 }
 
 /*
+ * A daemon writes a superblock of version 2 only after its first heartbeat, and mirrorlogctl writes both blocks. So this one is a
+ * part of a write that has landed after a rollback.
+ */
+static bool has_stray_epoch(const struct heartbeat_history *history)
+{
+	return history->stored == 0 && !history->has_marker && generation_has_epoch(history->generation) &&
+	       !generation_has_epoch(history->lasting_generation);
+}
+
+/*
  * Release 0.2 erases heartbeats when it writes a superblock, and when it prepares a disk for re-add. The superblock that it
  * leaves proves that the disk is newer than every count up to its base.
  */
@@ -305,8 +315,8 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 {
 	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
 
-	return history->stored < BLOCKS_PER_NODE && !is_first(history->newest.count) &&
-	       count <= heartbeats_base(heartbeats);
+	return history->stored < BLOCKS_PER_NODE && !has_stray_epoch(history) &&
+	       !is_first(history->newest.count) && count <= heartbeats_base(heartbeats);
 }
 
 /*

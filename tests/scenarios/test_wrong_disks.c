@@ -560,6 +560,81 @@ static void lone_superblock_beside_a_first_heartbeat_is_stale(void **state)
 	cluster_free(cluster);
 }
 
+static void torn_write_does_not_hide_a_rollback_to_version_1(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint8_t sector[SECTOR_BYTES];
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	activate(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	node_crashes(cluster, 1);
+	memcpy(sector, metadata_on_disk(cluster, 0), sizeof(sector));
+	snapshot_restore(cluster, 0);
+	memcpy(metadata_on_disk(cluster, 0), sector, sizeof(sector));
+	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* The superblock that ended the rebuild in version 1 has reached only the source. */
+static void leg_that_missed_its_promotion_gets_a_receipt_at_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	struct superblock promoted = label_on_disk(cluster, 0);
+
+	(void)state;
+	promoted.generation += GENERATION_NODES;
+	promoted.legs[1].state = LEG_GOOD;
+	label_write(&promoted, metadata_on_disk(cluster, 0));
+	snapshot_take(cluster, 1);
+	writes_wait_from_superblock(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, FAILOVER_MS);
+	snapshot_restore(cluster, 1);
+
+	const struct heartbeats source = heartbeats_on_disk(cluster, 0),
+				restored = heartbeats_on_disk(cluster, 1);
+
+	assert_int_equal(heartbeats_judge(&restored, &source).kind, DISK_STALE);
+	cluster_free(cluster);
+}
+
+static void receipts_of_a_node_that_came_and_went_during_an_activation_count(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	headers_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	activate(cluster, 2);
+	deactivate(cluster, 2);
+	snapshot_restore(cluster, 1);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	assert_int_not_equal(command_ends(cluster, 1, NULL), 0);
+	assert_contains(last_answer_of(cluster, 1), disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+static void joining_disk_is_checked_while_a_vote_is_missing(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(2);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct control_request join = leg_command(1, LEG_BUILDING, &superblock.legs[1].disk);
+
+	(void)state;
+	tables_of_node_wait(cluster, 2);
+	command_begins(cluster, 1, &join);
+	pass_ms(cluster, FAILOVER_MS);
+	memset(unused_sector(cluster, 1), 1, SECTOR_BYTES);
+	await_next_check(cluster);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_OVERWRITTEN));
+	cluster_free(cluster);
+}
+
 static void lost_placeholder_is_not_written_again(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -749,6 +824,10 @@ int main(void)
 	    cmocka_unit_test(new_disk_has_receipts_once_it_is_in_sync),
 	    cmocka_unit_test(first_heartbeat_does_not_revive_a_zeroed_disk),
 	    cmocka_unit_test(lone_superblock_beside_a_first_heartbeat_is_stale),
+	    cmocka_unit_test(torn_write_does_not_hide_a_rollback_to_version_1),
+	    cmocka_unit_test(leg_that_missed_its_promotion_gets_a_receipt_at_activation),
+	    cmocka_unit_test(receipts_of_a_node_that_came_and_went_during_an_activation_count),
+	    cmocka_unit_test(joining_disk_is_checked_while_a_vote_is_missing),
 	    cmocka_unit_test(lost_placeholder_is_not_written_again),
 	    cmocka_unit_test(failing_disk_gets_no_first_heartbeat),
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),

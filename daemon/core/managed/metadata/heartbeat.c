@@ -186,12 +186,12 @@ bool heartbeat_is_settled(const struct context *context)
 	return !disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS) && context->heartbeat->rounds_owed == 0;
 }
 
-/* A leg that takes no heartbeats because it is failing still gets this node's slot, so its check continues. */
+/* A leg that takes no heartbeats because it is failing or about to join is written all the same, so its check continues. */
 static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context_is_active(context) && context->superblock.legs[leg].state != LEG_OUT &&
+		if (context_is_active(context) && context->heartbeat->legs[leg].open &&
 		    !takes_heartbeats(context, leg))
 			heartbeat_verify(context, leg);
 }
@@ -223,6 +223,9 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 		if (history->stored > 0 || history->generation > 0)
 			return true;
 	}
+	/* A node may have come and gone while this one was waiting to be admitted. */
+	if (context->heartbeat->state == WRITER_NEW)
+		return true;
 	return node == context->node || peers_bar(context->peers, node) ||
 	       context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE;
 }
@@ -458,7 +461,8 @@ static bool awaits_first_count(const struct context *context, unsigned leg)
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	return !context_is_converted(context) && !has_record(context, leg) && cycle->own.last.count == 0 &&
-	       cycle->disk.rebuilding && cycle->disk.generation < context->superblock.generation;
+	       context->superblock.legs[leg].state != LEG_GOOD && cycle->disk.rebuilding &&
+	       cycle->disk.generation < context->superblock.generation;
 }
 
 static void advance_pair(const struct context *context, unsigned leg, unsigned partner, bool is_first,
