@@ -610,6 +610,15 @@ static bool degraded_is_held_up(const struct mirror *mirror)
 	       ballot_is_idle(&mirror->ballot);
 }
 
+/* The others have continued without its disks. While it runs, joining nodes would take that for a split brain. */
+static bool degraded_is_left_behind(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return isolation_is_lasting(&mirror->isolation) && context_superblock_is_old(context) &&
+	       nodes_others_can_serve(context) && ballot_is_idle(&mirror->ballot);
+}
+
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
 static bool step_back_if_isolated(struct mirror *mirror)
 {
@@ -618,7 +627,8 @@ static bool step_back_if_isolated(struct mirror *mirror)
 	if (context->incarnation == INCARNATION_CONTINUED)
 		return false;
 	if (degraded_is_allowed(context))
-		return degraded_is_held_up(mirror) && lifecycle_move(mirror, PHASE_STOPPED);
+		return (degraded_is_held_up(mirror) || degraded_is_left_behind(mirror)) &&
+		       lifecycle_move(mirror, PHASE_STOPPED);
 	return (isolation_is_lasting(&mirror->isolation) || holds_up_degraded(mirror)) &&
 	       lifecycle_move(mirror, PHASE_STOPPED);
 }
