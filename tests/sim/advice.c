@@ -315,7 +315,8 @@ static void follow_command(struct advice *advice)
 		if (strncmp(advice->command, COMMANDS[i].words, strlen(COMMANDS[i].words)) != 0)
 			continue;
 		sim_trace(advice->sim, advice->node, "trial of the advice: %s", advice->command);
-		if (COMMANDS[i].run != NULL && runs(advice->sim, advice->node))
+		if (COMMANDS[i].run != NULL &&
+		    !excuse_if(advice->sim, EXCUSE_ADVICE_UNTRIED, !runs(advice->sim, advice->node)))
 			run_in_copy(advice, COMMANDS[i].run);
 		return;
 	}

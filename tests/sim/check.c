@@ -20,12 +20,6 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-/* A live node that is confirmed dead may see and do anything until it notices; only what is left at the end counts. */
-static bool is_mistaken(const struct sim *sim)
-{
-	return sim->options.faults >> FAULT_MISTAKE & 1;
-}
-
 /* --- what is on the disks --- */
 
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io)
@@ -194,7 +188,7 @@ static bool may_lag_behind_source(const struct truth *truth, const struct sim_di
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (truth->disks[leg] == disk && truth->label->legs[leg].state == LEG_GOOD &&
 		    leg != truth->label->source)
-			return excuse_if(truth->sim, EXCUSE_MISTAKE, is_mistaken(truth->sim)) ||
+			return excuse_mistake(truth->sim) ||
 			       excuse_if(truth->sim, EXCUSE_RECONNECT, is_reconnect_open(truth));
 	return false;
 }
@@ -269,7 +263,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 				check_in_sync(&truth, disk, watched, "in sync for a subset of the disks");
 		}
 		if (holds_for_a_pair(&truth, watched, pair_may_differ) && !is_covered(&truth, region) &&
-		    !excuse_if(sim, EXCUSE_MISTAKE, is_mistaken(sim)))
+		    !excuse_mistake(sim))
 			fail_uncovered(&truth, watched);
 	}
 }
@@ -301,7 +295,7 @@ void check_one_leg(struct sim *sim, unsigned node, unsigned mirror, region_t reg
 /* Until a wrong disk is detected, nodes may read old marks and locks from it. */
 static bool is_misled(struct sim *sim, unsigned mirror)
 {
-	return excuse_if(sim, EXCUSE_MISTAKE, is_mistaken(sim)) ||
+	return excuse_mistake(sim) ||
 	       excuse_if(sim, EXCUSE_MISLED_RESYNC, mirror == 0 && sim->incident.stage == INCIDENT_STRUCK);
 }
 

@@ -1179,6 +1179,25 @@ static bool is_mapped(const struct sim_node *node, const struct sim_disk *disk)
 	return false;
 }
 
+/* As daemon/port/disk/find.c: a search waits only briefly for a disk that hangs, once it has all legs. */
+static uint64_t search_patience_ns(const struct event *result)
+{
+	struct superblock superblock, newest = {.listed = ALL_LEGS};
+	leg_set_t legs = 0;
+
+	for (size_t i = 0; i < result->found.count; i++) {
+		const struct found_disk *disk = &result->found.disks[i];
+
+		if (superblock_decode(disk->label, &superblock) != SUPERBLOCK_GOOD ||
+		    superblock.upkeep.is_spare)
+			continue;
+		legs |= leg_bit(superblock.self) | (disk->in_mirror ? superblock_failed(&superblock) : 0);
+		if (superblock.generation > newest.generation)
+			newest = superblock;
+	}
+	return (newest.listed & ~legs) == 0 ? SECOND : 10 * SECOND;
+}
+
 void disk_find_event(struct sim *sim, struct sim_event *event)
 {
 	const struct search *search = event->data;
@@ -1186,6 +1205,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	struct found_disk *found;
 	uint8_t *labels;
 	uint64_t delay_ns = sim_latency(sim, MS);
+	bool hangs = false;
 
 	/* I/O of the former daemon may still land (hazard R2). */
 	if (former_io(sim, event->node, search)) {
@@ -1206,7 +1226,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		(void)note_error(sim, disk, event->node,
 				 disk->sightings[event->node] != SEEN_WHOLE ? -EIO : 0);
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
-			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
+			hangs = true;
 			continue;
 		}
 		if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
@@ -1226,7 +1246,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		labels += SUPERBLOCK_AREA_BYTES;
 		input->event.found.count++;
 	}
-	host_post(sim, event->node, input, NULL, delay_ns);
+	host_post(sim, event->node, input, NULL, hangs ? search_patience_ns(&input->event) : delay_ns);
 }
 
 void disk_cache_left(struct sim_disk *disk, uint32_t nodes)

@@ -29,7 +29,9 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_WAIT_NODES] = {"wait-nodes", "a leg change may be due, and nodes are missing"},
     [EXCUSE_WAIT_LOCK] = {"wait-lock", "I/O waits for a resync range lock"},
     [EXCUSE_WAIT_SHORT_QUEUE] = {"wait-short-queue", "a new daemon may have dropped a request"},
+    [EXCUSE_LATE_DETECTION] = {"late-detection", "a fault delays the check of a wrong disk"},
     [EXCUSE_FORMER_DISK] = {"former-disk", "a disk is rejected that has left the mirror"},
+    [EXCUSE_INHERITED_ERROR] = {"inherited-error", "I/O fails on a table of the previous daemon"},
     [EXCUSE_UNREPORTED_ERROR] = {"unreported-error", "the kernel does not report an I/O error"},
     [EXCUSE_STALL_NO_DAEMON] = {"stall-no-daemon", "the node's daemon does not run"},
     [EXCUSE_STALL_NO_QUORUM] = {"stall-no-quorum", "the node has no quorum"},
@@ -39,6 +41,8 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_STALL_UNFENCED] = {"stall-unfenced", "an absent node is not fenced"},
     [EXCUSE_STALL_REBUILD] = {"stall-rebuild", "the leg has not recorded the end of its rebuild"},
     [EXCUSE_STALL_RECONNECT] = {"stall-reconnect", "the source is lost during a log reconnect"},
+    [EXCUSE_LATE_WRITE] = {"late-write", "a disk is prepared under I/O that nothing shows"},
+    [EXCUSE_ADVICE_UNTRIED] = {"advice-untried", "advice concerns a node whose daemon does not run"},
     [EXCUSE_REPLACED_FAULTY] = {"replaced-faulty", "a disk is failed before its replacement is in sync"},
     [EXCUSE_END_NO_LEG] = {"end-no-leg", "run ends: no intact leg has all data"},
     [EXCUSE_END_CLONE] = {"end-clone", "run ends: no node could expose a clone"},
@@ -67,6 +71,11 @@ bool excuse_if(struct sim *sim, enum excuse which, bool applies)
 	if (applies)
 		excuse_count(sim, which);
 	return applies;
+}
+
+bool excuse_mistake(struct sim *sim)
+{
+	return excuse_if(sim, EXCUSE_MISTAKE, (sim->options.faults >> FAULT_MISTAKE & 1) != 0);
 }
 
 void excuse_rest_of_run(struct sim *sim, enum excuse which)

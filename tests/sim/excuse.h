@@ -34,7 +34,9 @@ enum excuse {
 	EXCUSE_WAIT_NODES,
 	EXCUSE_WAIT_LOCK,
 	EXCUSE_WAIT_SHORT_QUEUE,
+	EXCUSE_LATE_DETECTION,
 	EXCUSE_FORMER_DISK,
+	EXCUSE_INHERITED_ERROR,
 	EXCUSE_UNREPORTED_ERROR,
 	EXCUSE_STALL_NO_DAEMON,
 	EXCUSE_STALL_NO_QUORUM,
@@ -44,6 +46,8 @@ enum excuse {
 	EXCUSE_STALL_UNFENCED,
 	EXCUSE_STALL_REBUILD,
 	EXCUSE_STALL_RECONNECT,
+	EXCUSE_LATE_WRITE,
+	EXCUSE_ADVICE_UNTRIED,
 	EXCUSE_REPLACED_FAULTY,
 	EXCUSE_END_NO_LEG,
 	EXCUSE_END_CLONE,
@@ -58,6 +62,8 @@ const struct seed_excuse *excuse_find(const char *name); /* NULL: unknown */
 void excuse_count(struct sim *sim, enum excuse which);
 /* Counts the excuse if it applies, and returns `applies`. */
 bool excuse_if(struct sim *sim, enum excuse which, bool applies);
+/* For runs with the fault `mistake`, in which only the final state counts. */
+bool excuse_mistake(struct sim *sim);
 /* Nothing is promised from here on. */
 void excuse_rest_of_run(struct sim *sim, enum excuse which);
 

@@ -599,8 +599,14 @@ static void paths_lose(struct sim *sim)
 	}
 }
 
-void fault_break_legs(struct sim *sim)
+void fault_begin_hold(struct sim *sim)
 {
+	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
+
+	if (is_enabled(sim, FAULT_KILL) && sim->nodes[node].core != NULL && sim_chance(sim, 25)) {
+		host_daemon_kill(sim, node);
+		sim_plan(sim, SIM_DAEMON_START, node, sim->hold_until_ns - sim->now_ns - SECOND);
+	}
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
 		for (unsigned leg = 0; leg < LEGS; leg++) {
 			const struct sim_disk *disk = truth_disk(sim, mirror, leg);

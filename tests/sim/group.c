@@ -540,8 +540,7 @@ void group_expel(struct sim *sim, unsigned node, unsigned target)
 	if (!keeps_quorum_without(sim, node, 1) || !(sim->nodes[node].ring->nodes & bit(target)) ||
 	    !sim->nodes[target].corosync_up)
 		return;
-	if (!disturbance_of_node(sim, target, sim_before(sim->now_ns, EXPULSION_NS)) &&
-	    (sim->options.faults >> FAULT_MISTAKE & 1) == 0)
+	if (!disturbance_of_node(sim, target, sim_before(sim->now_ns, EXPULSION_NS)) && !excuse_mistake(sim))
 		sim_fail(sim, 9, "node %u expels node %u, which is healthy", node, target);
 	sim_trace(sim, target, "is expelled by node %u", node);
 	story(sim, target, "is removed from the cluster");

@@ -25,7 +25,7 @@ static bool may_have_failed_by_error(struct sim *sim, unsigned mirror)
 			if (disturbance_of_disk(sim, &sim->disks[i], node, since_ns) ||
 			    sim->disks[i].salvaged_ns > since_ns)
 				return true;
-	return mirror == 0 && (sim->options.faults & WRONG_DISK_FAULTS) != 0;
+	return sim->mirrors[mirror].wronged_ns >= since_ns || (mirror == 0 && sim->disks[SIM_SNAPSHOT].wrong);
 }
 
 static void check_start(struct sim *sim, unsigned number, unsigned mirror)
@@ -34,8 +34,7 @@ static void check_start(struct sim *sim, unsigned number, unsigned mirror)
 		sim_fail(sim, 10, "node %u heals a leg that only an administrator can have failed", number);
 	for (unsigned other = 1; other <= sim->node_count; other++)
 		if (is_running(&sim->nodes[other], mirror) &&
-		    !sim->nodes[other].devices[mirror].healer.killed &&
-		    (sim->options.faults >> FAULT_MISTAKE & 1) == 0)
+		    !sim->nodes[other].devices[mirror].healer.killed && !excuse_mistake(sim))
 			sim_fail(sim, 10, "nodes %u and %u heal %s at once", other, number,
 				 sim->mirrors[mirror].name);
 }

@@ -61,13 +61,13 @@ static bool has_inherited_table(const struct sim_node *node, unsigned mirror)
 }
 
 /* Why the mirror must be reported as failed; NULL if it need not be. */
-static const char *find_outage(const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+static const char *find_outage(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	uint64_t since_ns = watching_since_ns(node), error_ns = node->devices[mirror].error_ns;
 
-	if (error_ns > since_ns && !has_inherited_table(node, mirror) &&
-	    at_ns >= error_ns + SAMPLED_ERROR_NS && at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS &&
-	    !node->devices[mirror].closed)
+	if (error_ns > since_ns && at_ns >= error_ns + SAMPLED_ERROR_NS &&
+	    at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS && !node->devices[mirror].closed &&
+	    !excuse_if(sim, EXCUSE_INHERITED_ERROR, has_inherited_table(node, mirror)))
 		return "has failed";
 	since_ns = later(since_ns, node->devices[mirror].false_drain_ns);
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
@@ -160,7 +160,7 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 
 static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
-	const char *outage = find_outage(node, mirror, at_ns);
+	const char *outage = find_outage(sim, node, mirror, at_ns);
 	/* A status is expensive, and a false alarm lasts. */
 	bool is_healthy = at_ns % (2 * SECOND) < SECOND / 2 &&
 			  !disturbance_of_node(sim, node->id, sim_before(at_ns, 2 * IO_OUTAGE_NS));

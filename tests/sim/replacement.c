@@ -51,7 +51,7 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 		old->may_leave |= state_of(label, disk) == LEG_GOOD;
 		if (old->was_in_sync && state_of(label, old) == LEG_OUT && !old->may_leave &&
 		    !excuse_if(sim, EXCUSE_REPLACED_FAULTY, disturbance_may_fail_leg(sim, old)) &&
-		    !excuse_if(sim, EXCUSE_MISTAKE, sim->options.faults >> FAULT_MISTAKE & 1))
+		    !excuse_mistake(sim))
 			sim_fail(sim, 14, "%s: disk %u leaves before disk %u, which replaces it, is in sync",
 				 label->name, old->number, disk->number);
 	}

@@ -417,7 +417,7 @@ static void end_faults(struct sim *sim)
 	if (sim->options.hold && sim->hold_until_ns == 0) {
 		sim->hold_from_ns = sim->now_ns + sim_below(sim, 8 * SECOND);
 		sim->hold_until_ns = sim->hold_from_ns + HOLD_NS;
-		fault_break_legs(sim);
+		fault_begin_hold(sim);
 	}
 	if (sim->now_ns >= sim->hold_until_ns)
 		fault_end(sim);

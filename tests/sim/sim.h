@@ -268,6 +268,7 @@ struct sim_mirror {
 	struct alarm_record alarm;
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
+	uint64_t wronged_ns; /* when one of its disks was last rolled back or overwritten; 0: never */
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
 	uint64_t fault_ns;   /* when a disk was not well, or a leg change was under way */
@@ -815,7 +816,7 @@ void fault_event(struct sim *sim, const struct sim_event *event);
 uint64_t fault_aim(struct sim *sim, unsigned node, const struct sim_disk *disk, bool is_superblock,
 		   uint64_t delay_ns);
 void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror); /* a helper begins to change it */
-void fault_break_legs(struct sim *sim); /* some of them, for some nodes, without a repair */
+void fault_begin_hold(struct sim *sim); /* some legs fail for some nodes, and a daemon may die */
 void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);

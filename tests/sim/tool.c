@@ -320,7 +320,7 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 	const struct superblock *label = truth_label(sim, tool->mirror);
 	const struct disk_io *io;
 
-	if (sim->options.faults >> FAULT_MISTAKE & 1)
+	if (excuse_mistake(sim))
 		return;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (label->legs[leg].state != LEG_OUT &&
@@ -330,7 +330,7 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 	TAILQ_FOREACH (io, &sim->ios, link)
 		for (unsigned i = 0; i < LEGS; i++)
 			if (io->type != EFFECT_READ && io->disks[i] == tool->disk && !io->answered[i] &&
-			    must_be_awaited(sim, tool, io))
+			    !excuse_if(sim, EXCUSE_LATE_WRITE, !must_be_awaited(sim, tool, io)))
 				sim_fail(sim, 13,
 					 "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
 					 tool->node, tool->disk->number, io->node);

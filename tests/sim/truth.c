@@ -265,7 +265,7 @@ void truth_judge(struct sim *sim, unsigned mirror)
 		return;
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		sim->disks[i].relied_regions = 0;
-	if ((sim->options.faults >> FAULT_MISTAKE & 1) == 0)
+	if (!excuse_mistake(sim))
 		judge_subsets(sim, mirror, intact, given_up);
 }
 
@@ -345,8 +345,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	written.upkeep.failed_by_error = 0; /* a proposal has its own */
 	superblock_encode(&written, canonical);
 	if (first->epoch == epoch && memcmp(first->sector, canonical, sizeof(first->sector)) != 0 &&
-	    !excuse_if(sim, EXCUSE_MISTAKE, sim->options.faults >> FAULT_MISTAKE & 1) &&
-	    !excuse_if(sim, EXCUSE_EPOCH_REUSED, sim->options.faults & WRONG_DISK_FAULTS))
+	    !excuse_mistake(sim) &&
+	    !excuse_if(sim, EXCUSE_EPOCH_REUSED, sim->mirrors[mirror].wronged_ns != 0))
 		sim_fail(sim, 3, "%s: nodes %u and %u publish different superblocks for epoch %llu",
 			 written.name, first->node, node, (unsigned long long)epoch);
 	if (first->epoch >= epoch)

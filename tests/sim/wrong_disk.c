@@ -215,6 +215,7 @@ static void strike(struct sim *sim)
 		disk->label_known = false;
 	}
 	disk->wrong = true;
+	sim->mirrors[0].wronged_ns = sim->now_ns;
 	incident->stage = INCIDENT_STRUCK;
 	incident->counted_ns = sim->now_ns;
 	incident->old_nodes = nodes_in_use(sim);

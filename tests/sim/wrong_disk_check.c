@@ -164,6 +164,8 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 	} else if (incident->stage != INCIDENT_STRUCK || disk != incident->disk ||
 		   (incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) {
 		sim_fail(sim, 7, "node %u %s disk %u, which is a wrong disk", node, how, disk->number);
+	} else if (sim->now_ns > sim->mirrors[0].wronged_ns + DETECTION_NS) {
+		excuse_count(sim, EXCUSE_LATE_DETECTION);
 	}
 }
 
