@@ -178,9 +178,31 @@ static void inherited_table_is_not_drained_without_the_disks(void **state)
 	cluster_free(cluster);
 }
 
+/* A table with errors on all legs fails the writes that the thaw releases. */
+static void errors_of_a_frozen_table_show_in_the_status(void **state)
+{
+	struct small_cluster *cluster = node_3_is_frozen();
+	struct core_status *status;
+
+	(void)state;
+	health_is(cluster, 3, "DDD");
+	pass_ms(cluster, 30000);
+	disks_fail_for(cluster, 3, false);
+	for (unsigned ms = 0; leg_is_suspended(cluster, 3, 0); ms += 100) {
+		assert_true(ms < 30000);
+		pass_ms(cluster, 100);
+	}
+	pass_ms(cluster, 2000);
+	status = status_of(cluster, 3);
+	assert_true(status->mirrors[0].io_errors);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(errors_of_a_frozen_table_show_in_the_status),
 	    cmocka_unit_test(daemon_without_disks_does_not_hold_up_a_failure),
 	    cmocka_unit_test(frozen_incarnation_does_not_continue_after_another_restart),
 	    cmocka_unit_test(marks_stay_until_the_frozen_legs_have_drained),

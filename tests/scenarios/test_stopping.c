@@ -183,9 +183,31 @@ static void request_of_a_stopped_node_does_not_paralyse_a_restarted_leader(void 
 	cluster_free(cluster);
 }
 
+static void changing_leaders_do_not_keep_a_proposal_open(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct control_request re_add = change_of(cluster, 2, LEG_BUILDING);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	leg_fails(cluster, 2, 3, true);
+	command_begins(cluster, 2, &re_add);
+	pass_ms(cluster, 1000);
+	assert_true(newest_label(cluster).proposal.wanted);
+	for (unsigned turn = 0; turn < 5; turn++) {
+		node_kill_daemon(cluster, 1);
+		pass_ms(cluster, 4000);
+		node_start(cluster, 1, false);
+		pass_ms(cluster, 4000);
+	}
+	assert_false(newest_label(cluster).proposal.wanted);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(changing_leaders_do_not_keep_a_proposal_open),
 	    cmocka_unit_test(repeated_proposals_do_not_delay_expelling_a_stuck_lock_holder),
 	    cmocka_unit_test(node_with_a_range_lock_on_a_dead_source_does_not_stop),
 	    cmocka_unit_test(node_stops_with_its_old_tables_if_its_disks_are_dead),

@@ -264,7 +264,7 @@ static const char *choose(struct context *context, const struct found_disk *foun
 		return refusal;
 	context_identify(context, &superblock->mirror);
 	context->superblock = *superblock;
-	change_note_proposal(context);
+	change_note_proposal(context, false);
 	(void)snprintf(context->superblock.name, sizeof(context->superblock.name), "%s",
 		       naming_choose(context, superblock, disks, count));
 	return open_legs(context, disks, count);

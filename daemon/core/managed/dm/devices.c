@@ -581,10 +581,10 @@ static bool status_shows_failed_io(const struct devices *devices)
 	return (legs_in_status(devices) != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices);
 }
 
-/* The last status of a table that is ending counts, too. A suspended one only repeats its errors. */
+/* The last status of a table that is ending counts, too. A suspended one only repeats its errors, unlike a frozen one. */
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
-	bool repeats = context_devices_are_halted(devices->context) && status_shows_failed_io(devices);
+	bool repeats = devices->context->devices.now == DEVICES_SUSPENDED && status_shows_failed_io(devices);
 
 	devices->health = *letters;
 	devices->health_replies += requested;

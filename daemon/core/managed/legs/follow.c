@@ -125,7 +125,8 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		slot_drop_retained(context->slot);
 	if (must_schedule_growth(context, next))
 		slot_add_growth(context->slot, context_regions(context), superblock_regions(next));
-	change_note_proposal(context);
+	change_note_proposal(context, context->superblock.proposal.wanted &&
+					  context_shares_epoch(context, next->generation));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))
 			disks_note_requester(context, leg, requesting_node(context, leg));

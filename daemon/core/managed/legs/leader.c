@@ -25,6 +25,9 @@
 /* A change that can wait is aborted unless all nodes acknowledge it within this time, or one still drains. */
 #define ABORT_NS (10 * CORE_NS_PER_S)
 
+/* Each new leader begins a new round, so all rounds together have a limit, too. */
+#define ALL_ROUNDS_NS (3 * ABORT_NS)
+
 /* A proposal that no node can lead any more is replaced after this time. */
 #define ORPHAN_NS (5 * CORE_NS_PER_S)
 
@@ -442,7 +445,10 @@ static bool collect(struct leader *leader)
 		return decide(leader);
 	if (nodes_is_finished(context, missing))
 		return abort_proposal(leader, missing);
-	if (!proposal_has_timed_out(context) || !abort_proposal(leader, missing))
+	if (!proposal_has_timed_out(context) &&
+	    !progress_has_timed_out(context, change_first_round_ns(context), ALL_ROUNDS_NS))
+		return false;
+	if (!abort_proposal(leader, missing))
 		return false;
 	if (context->superblock.proposal.state == LEG_GOOD)
 		rebuild_check_back_off(leader->check);

@@ -106,9 +106,16 @@ leg_set_t change_pending_failures(const struct context *context)
 	return pending_legs(context, failing_but_not_removed);
 }
 
-void change_note_proposal(const struct context *context)
+void change_note_proposal(const struct context *context, bool is_further_round)
 {
 	context->change->proposal_ns = context->host->now_ns;
+	if (!is_further_round)
+		context->change->first_round_ns = context->host->now_ns;
+}
+
+uint64_t change_first_round_ns(const struct context *context)
+{
+	return context->change->first_round_ns;
 }
 
 uint64_t change_proposal_ns(const struct context *context)

@@ -8,7 +8,7 @@
 struct change {
 	struct leg_change request;
 	uint64_t command; /* 0: none */
-	uint64_t proposal_ns;
+	uint64_t proposal_ns, first_round_ns;
 };
 
 /* `wanted` is false if there is no request. */
@@ -51,7 +51,10 @@ bool change_failure_is_pending(const struct context *context);
 leg_set_t change_pending_failures(const struct context *context);
 
 /* When this node switched to its superblock, and so first saw any proposal in it. */
-void change_note_proposal(const struct context *context);
+void change_note_proposal(const struct context *context, bool is_further_round);
 uint64_t change_proposal_ns(const struct context *context);
+
+/* The same for the first proposal of this epoch. */
+uint64_t change_first_round_ns(const struct context *context);
 
 #endif
