@@ -107,7 +107,7 @@ const char *options_help(void)
 	       "                            volumes on them to 1.4 s of writing; off: do not\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --state-dir=DIR       what this node remembers of each mirror (/var/lib/mirrorlogd)\n"
-"      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
+	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"
 	       "  -V, --version             version\n"
 	       "\n"
@@ -349,8 +349,9 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 		return OPTIONS_ERROR;
 	}
 	/* Tests with fake disks leave nothing on the host. */
-if (ret_options->state_dir == NULL)
-ret_options->state_dir = ret_options->disks_dir != NULL ? ret_options->run_dir : "/var/lib/mirrorlogd";
+	if (ret_options->state_dir == NULL)
+		ret_options->state_dir = ret_options->disks_dir != NULL ? ret_options->run_dir
+									: "/var/lib/mirrorlogd";
 	if (linger_disabled)
 		ret_options->linger_ns = 0;
 	return OPTIONS_RUN;

@@ -14,7 +14,8 @@ const struct recorded_disk *node_record_disk(const struct node_record *record, c
 	return NULL;
 }
 
-struct recorded_disk *node_record_add_disk(struct node_record *record, const struct uuid *id, const struct superblock *superblock)
+struct recorded_disk *node_record_add_disk(struct node_record *record, const struct uuid *id,
+					   const struct superblock *superblock)
 {
 	const struct recorded_disk *known = node_record_disk(record, id);
 	struct recorded_disk *disks = record->disks;
@@ -80,7 +81,8 @@ void read_node_record(struct bytes_reader *reader, struct node_record *ret_recor
 	}
 }
 
-void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine, uint8_t ret_sector[SECTOR_BYTES])
+void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,
+			uint8_t ret_sector[SECTOR_BYTES])
 {
 	uint8_t block[BLOCK_BYTES];
 	struct bytes_writer writer;
@@ -94,11 +96,13 @@ void node_record_encode(const struct node_record *record, node_id_t node, uint64
 	memcpy(ret_sector, block, SECTOR_BYTES);
 }
 
-bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine, struct node_record *ret_record)
+bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine,
+			struct node_record *ret_record)
 {
 	struct bytes_reader reader;
 
-	if (!sector_open(&reader, sector, TITLE) || bytes_read_u32(&reader) != node || bytes_read_u64(&reader) != machine)
+	if (!sector_open(&reader, sector, TITLE) || bytes_read_u32(&reader) != node ||
+	    bytes_read_u64(&reader) != machine)
 		return false;
 	read_node_record(&reader, ret_record);
 	return !reader.failed;

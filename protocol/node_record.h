@@ -5,13 +5,13 @@
 
 #include "protocol/disk/heartbeat.h"
 
-#define RECORDED_DISKS (2 * LEGS)
+#define RECORDED_DISKS	 (2 * LEGS)
 #define NODE_RECORDS_MAX 1024 /* that a daemon loads */
 
 struct recorded_disk {
 	struct uuid id;
 	bool is_in_sync;
-	bool is_leaving; /* it may lack writes from the record's `decision` on */
+	bool is_leaving;  /* it may lack writes from the record's `decision` on */
 	uint64_t since_s; /* when it left, or began to; 0: it has not */
 	uint64_t receipt; /* a heartbeat count that it has acknowledged to this node; 0: none */
 	/* A device with this UUID is rejected unless it has a later heartbeat of that node, as the original of a clone does. */
@@ -24,9 +24,9 @@ struct recorded_disk {
 
 struct node_record {
 	struct uuid mirror;
-	uint64_t stamp; /* increases with each change while the mirror is active; 0: it never was */
+	uint64_t stamp;	     /* increases with each change while the mirror is active; 0: it never was */
 	uint64_t generation; /* with which the last epoch that the node has used began */
-	uint64_t decision; /* the generation that a proposal would lead to; 0: no disk is leaving */
+	uint64_t decision;   /* the generation that a proposal would lead to; 0: no disk is leaving */
 	unsigned disk_count;
 	struct recorded_disk disks[RECORDED_DISKS]; /* the oldest first */
 };
@@ -35,13 +35,16 @@ struct node_record {
 const struct recorded_disk *node_record_disk(const struct node_record *record, const struct uuid *id);
 
 /* Adds it if necessary, in place of the oldest one that `superblock` does not name. Earlier results are invalid then. */
-struct recorded_disk *node_record_add_disk(struct node_record *record, const struct uuid *id, const struct superblock *superblock);
+struct recorded_disk *node_record_add_disk(struct node_record *record, const struct uuid *id,
+					   const struct superblock *superblock);
 
 void write_node_record(struct bytes_writer *writer, const struct node_record *record);
 void read_node_record(struct bytes_reader *reader, struct node_record *ret_record);
 
 /* The file. That of another node or machine does not decode. */
-void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine, uint8_t ret_sector[SECTOR_BYTES]);
-bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine, struct node_record *ret_record);
+void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,
+			uint8_t ret_sector[SECTOR_BYTES]);
+bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine,
+			struct node_record *ret_record);
 
 #endif

@@ -221,8 +221,8 @@ struct json_object *managed_status_json(const struct core_status *status)
 	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
 	nodes_add(object, "older_nodes", status->older, status->older_count);
 	add_fencing(object, status);
-add_refusals(object, status);
-flag_add(object, "records_unwritable", status->records_are_unwritable);
+	add_refusals(object, status);
+	flag_add(object, "records_unwritable", status->records_are_unwritable);
 	flag_add(object, "copy_paused", status->copy_paused);
 	number_add(object, "copy_rate_bytes", status->copy_rate_bytes);
 	json_object_object_add(object, "counters", counters_json(status));

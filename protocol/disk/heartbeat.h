@@ -42,7 +42,7 @@ struct heartbeat {
 	struct heartbeat_pair pairs[LEGS - 1]; /* see heartbeat_pair_index() */
 	uint64_t boot;			       /* of the writer */
 	fencing_set_t fencing;		       /* likewise */
-	uint64_t stamp; /* of its stored node record; 0: that cannot be relied on */
+	uint64_t stamp;			       /* of its stored node record; 0: that cannot be relied on */
 	bool active;			       /* false after an orderly deactivation */
 	uint64_t superblock; /* only in a first heartbeat; see heartbeat_name_superblock() */
 };

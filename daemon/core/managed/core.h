@@ -16,7 +16,7 @@ struct core_config {
 	uint64_t seed;	  /* differs after each start of a daemon: lives of mirrors are drawn from it */
 	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
 	enum fencing fencing;
-	bool no_shortcut;			   /* all writes pass through the daemon */
+	bool no_shortcut; /* all writes pass through the daemon */
 
 	uint32_t linger_regions;  /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
 	uint32_t extent_regions;  /* that a busy writer marks at once */

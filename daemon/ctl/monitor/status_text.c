@@ -136,7 +136,10 @@ void status_refusals_print(FILE *out, struct json_object *status, const char *na
 
 		if (name != NULL && strcmp(name, member_text(refusal, "name")) != 0)
 			continue;
-		(void)snprintf(text, sizeof(text), "activation of %s was refused %s ago: %s", member_text(refusal, "name"), duration_text((uint64_t)now > at_s ? (uint64_t)now - at_s : 0, age), member_text(refusal, "text"));
+		(void)snprintf(text, sizeof(text), "activation of %s was refused %s ago: %s",
+			       member_text(refusal, "name"),
+			       duration_text((uint64_t)now > at_s ? (uint64_t)now - at_s : 0, age),
+			       member_text(refusal, "text"));
 		fold_print(out, fold_width(out), 0, text);
 	}
 }

@@ -7,7 +7,7 @@
 
 struct recording {
 	struct own_record *own; /* NULL until the mirror is in use */
-	uint64_t generation; /* of the superblock whose legs were last recorded; 0: none */
+	uint64_t generation;	/* of the superblock whose legs were last recorded; 0: none */
 	uint64_t renewed_ns;
 	uint64_t decision; /* for which these legs were recorded */
 	leg_set_t leaving;

@@ -10,7 +10,7 @@ struct search {
 	struct context *context;
 	bool running, rescan;
 	bool was_confirmed; /* selection_is_confirmed(), before the disks were chosen */
-	leg_set_t found; /* the members for which search_choose() had a disk, perhaps a rejected one */
+	leg_set_t found;    /* the members for which search_choose() had a disk, perhaps a rejected one */
 	uint64_t next_ns, pause_ns;
 };
 

@@ -14,7 +14,7 @@
 /* What this node knows of its own heartbeats on one disk. It outlasts closing and reopening that disk. */
 struct own_history {
 	bool known;		/* `last` was read or acknowledged */
-	bool is_unstamped; /* it was acknowledged without a stamp, and no later write had one */
+	bool is_unstamped;	/* it was acknowledged without a stamp, and no later write had one */
 	struct heartbeat last;	/* the next count follows this one, also after a failed write */
 	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
 	unsigned acknowledged;	/* writes of this daemon, up to BLOCKS_PER_NODE */

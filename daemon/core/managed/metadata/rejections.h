@@ -6,9 +6,11 @@
 #include "daemon/core/managed/metadata/context.h"
 
 /* `disk` is as it was just read. A later heartbeat of `node` would show that a device is not this one. */
-void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind, node_id_t node);
+void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
+		     node_id_t node);
 
 /* Why one of these nodes has rejected the disk; DISK_INTACT if none has. */
-enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk, node_set_t nodes);
+enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
+				     node_set_t nodes);
 
 #endif
