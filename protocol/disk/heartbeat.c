@@ -206,8 +206,12 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 		struct superblock superblock = {.mirror = heartbeats->mirror};
 		uint64_t generation = 0;
 
-		if (has_foreign_sector(block))
-			return DISK_OVERWRITTEN;
+		/* A rejection records the count in the other block, which is all that is left if this one becomes unreadable. */
+		if (has_foreign_sector(block)) {
+			kind = DISK_OVERWRITTEN;
+			lowest = 0;
+			continue;
+		}
 		if (superblock_decode_block(block, &superblock) == SUPERBLOCK_GOOD)
 			generation = note_superblock(history, &heartbeats->disk, &superblock);
 		if (generation < lowest)

@@ -452,6 +452,22 @@ static void a_rejection_outlives_its_witness(void **state)
 	cluster_free(cluster);
 }
 
+static void a_rejection_needs_no_earlier_record(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 10000);
+	*record_file_of(cluster, 1) = (struct record_file){.error = 0};
+	power_fails(cluster, ALL_LEGS);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 1, "is refused");
+	power_fails(cluster, leg_bit(0));
+	assert_int_not_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	cluster_free(cluster);
+}
+
 static void the_original_of_a_rejected_clone_is_used(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -576,6 +592,7 @@ int main(void)
 	    cmocka_unit_test(of_two_sites_one_starts),
 	    cmocka_unit_test(a_disk_rejected_in_use_stays_rejected),
 	    cmocka_unit_test(a_rejection_outlives_its_witness),
+	    cmocka_unit_test(a_rejection_needs_no_earlier_record),
 	    cmocka_unit_test(the_original_of_a_rejected_clone_is_used),
 	    cmocka_unit_test(a_discarded_disk_does_not_start_by_itself),
 	    cmocka_unit_test(the_status_withdraws_a_verdict_that_is_overtaken),

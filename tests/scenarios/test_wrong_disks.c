@@ -635,6 +635,22 @@ static void joining_disk_is_checked_while_a_vote_is_missing(void **state)
 	cluster_free(cluster);
 }
 
+static void overwritten_disk_stays_rejected_when_that_block_becomes_unreadable(void **state)
+{
+	(void)state;
+	for (size_t at = 0; at < HEARTBEAT_NODE_BYTES; at += BLOCK_BYTES) {
+		struct small_cluster *cluster = cluster_active_on(1);
+
+		deactivate(cluster, 1);
+		memset(metadata_on_disk(cluster, 1) + at, 1, BLOCK_BYTES);
+		assert_activation_refused(cluster, 1, disk_fault_text(DISK_OVERWRITTEN));
+		node_crashes(cluster, 1);
+		block_becomes_unreadable(cluster, 1, at);
+		assert_activation_refused(cluster, 1, disk_fault_text(DISK_OVERWRITTEN));
+		cluster_free(cluster);
+	}
+}
+
 static void lost_placeholder_is_not_written_again(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -828,6 +844,7 @@ int main(void)
 	    cmocka_unit_test(leg_that_missed_its_promotion_gets_a_receipt_at_activation),
 	    cmocka_unit_test(receipts_of_a_node_that_came_and_went_during_an_activation_count),
 	    cmocka_unit_test(joining_disk_is_checked_while_a_vote_is_missing),
+	    cmocka_unit_test(overwritten_disk_stays_rejected_when_that_block_becomes_unreadable),
 	    cmocka_unit_test(lost_placeholder_is_not_written_again),
 	    cmocka_unit_test(failing_disk_gets_no_first_heartbeat),
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),

@@ -31,7 +31,7 @@ void rejections_note(const struct context *context, const struct heartbeats *dis
 	const struct heartbeat_history *history = &disk->nodes[node - 1];
 	struct node_record *record;
 
-	if ((kind != DISK_STALE && kind != DISK_OVERWRITTEN) || !was_used(context->host, disk) ||
+	if ((kind != DISK_STALE && (kind != DISK_OVERWRITTEN || !was_used(context->host, disk))) ||
 	    rejections_find(context, disk, node_bit(context->node)) != DISK_INTACT)
 		return;
 	record = records_change(context->host, records_open(context->host, &disk->mirror));
