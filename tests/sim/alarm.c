@@ -42,11 +42,35 @@ static void follow_loss(struct sim *sim, struct sim_disk *disk)
 	loss->is_final = false;
 }
 
+/* No node has the mirror in use, and no disk in sync has the alarm outside an unreadable block. */
+static bool is_only_in_bad_blocks(struct sim *sim, unsigned mirror)
+{
+	bool is_stored = false;
+
+	for (node_id_t node = 1; node <= sim->node_count; node++) {
+		if (sim->nodes[node].core != NULL && sim->nodes[node].devices[mirror].remembered)
+			return false;
+		for (leg_set_t legs = superblock_in_sync(truth_label(sim, mirror)); legs != 0;
+		     legs &= legs - 1) {
+			struct sim_disk *disk = truth_disk(sim, mirror, leg_set_first(legs));
+
+			if (disk == NULL || disk_header(disk, node)->alarm.raised_s == 0)
+				continue;
+			if (!disk->has_bad_block || disk->bad_bytes != superblock_header_offset(node))
+				return false;
+			is_stored = true;
+		}
+	}
+	return is_stored;
+}
+
 void alarm_look(struct sim *sim)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (sim->disks[i].loss.is_final)
 			follow_loss(sim, &sim->disks[i]);
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		sim->mirrors[mirror].alarm.was_unreadable |= is_only_in_bad_blocks(sim, mirror);
 }
 
 static unsigned count_reporting_nodes(const struct sim *sim, unsigned mirror)
@@ -70,7 +94,8 @@ bool alarm_is_missing(struct sim *sim, unsigned mirror)
 
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		is_due |= sim->disks[i].loss.is_final;
-	return is_due && count_reporting_nodes(sim, mirror) < sim->node_count;
+	return is_due && count_reporting_nodes(sim, mirror) < sim->node_count &&
+	       !excuse_if(sim, EXCUSE_SILENT_UNREADABLE, sim->mirrors[mirror].alarm.was_unreadable);
 }
 
 static bool had_disk_fault(const struct sim *sim, unsigned mirror)

@@ -250,6 +250,7 @@ struct decision {
 
 /* alarm.c */
 struct alarm_record {
+	bool was_unreadable; /* in the only place that had it */
 	bool is_due;
 	bool was_interrupted, was_copied; /* why a loss may have stayed silent */
 	bool has_cause;			  /* a disk has failed a flush of a node that could reach it */

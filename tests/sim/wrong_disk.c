@@ -276,6 +276,11 @@ static void follow_clone(struct sim *sim)
 
 	incident->unanswered |= !can_answer(sim, incident->peer, incident->joiner) ||
 				joiner->view != incident->view || !is_steady(sim);
+	/* A node that has stopped without the disk waits until an administrator corrects the mapping. */
+	if (sim->settling && sim->now_ns > incident->due_ns + 60 * SECOND) {
+		end_incident(sim);
+		return;
+	}
 	/* Once the leg has failed, the node can activate the mirror without it. */
 	if (sim->now_ns < incident->due_ns || (joiner->up && joiner->devices[0].remembered &&
 					       truth_label(sim, 0)->legs[incident->leg].state != LEG_OUT))
