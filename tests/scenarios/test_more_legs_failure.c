@@ -288,8 +288,13 @@ static void source_fails_before_a_removed_leg_has_left_the_tables(void **state)
 	assert_true(leg_is_suspended(cluster, 1, 2));
 	leg_fails(cluster, 0, NODE_NONE, true);
 	pass_ms(cluster, 10000);
+	flushes_wait(cluster, true);
 	for (node_id_t node = 1; node <= 2; node++)
 		stuck_helper_ends(cluster, node, -EIO);
+	pass_ms(cluster, 5000);
+	for (node_id_t node = 1; node <= 2; node++)
+		assert_false(leg_is_suspended(cluster, node, 1));
+	votes_resume(cluster);
 	await_legs(cluster, "og");
 	activate(cluster, 3);
 	assert_all_nodes_write(cluster);

@@ -783,6 +783,27 @@ static void node_with_a_rejected_disk_stops_for_degraded_activation(void **state
 	cluster_free(cluster);
 }
 
+/* Node 2 learns only after the rollback that it was declared dead. Frozen legs would keep that disk from being replaced. */
+static void node_with_a_rejected_disk_drains_when_it_stops(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	headers_wait(cluster, 2);
+	members_are(cluster, 5);
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, 1000);
+	flushes_wait(cluster, true);
+	roll_back_two_heartbeats(cluster, 1);
+	await_next_check(cluster);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 3000);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	cluster_free(cluster);
+}
+
 static void failed_deactivation_does_not_revive_an_incarnation_that_has_ended(void **state)
 {
 	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
@@ -851,6 +872,7 @@ int main(void)
 	    cmocka_unit_test(activation_is_answered_if_a_disk_is_rejected_meanwhile),
 	    cmocka_unit_test(a_disk_that_is_reused_while_an_activation_waits_is_not_written),
 	    cmocka_unit_test(node_with_a_rejected_disk_stops_for_degraded_activation),
+	    cmocka_unit_test(node_with_a_rejected_disk_drains_when_it_stops),
 	    cmocka_unit_test(failed_deactivation_does_not_revive_an_incarnation_that_has_ended),
 	};
 
