@@ -85,6 +85,7 @@ static void no_leg_joins_without_a_frozen_node(void **state)
 	pass_ms(cluster, 15000);
 	assert_int_not_equal(command_ends(cluster, 1, NULL), 0);
 	assert_legs(cluster, "ggo");
+	assert_contains(last_answer_of(cluster, 1), "node 3 has lost its disks");
 	cluster_free(cluster);
 }
 
@@ -199,9 +200,56 @@ static void errors_of_a_frozen_table_show_in_the_status(void **state)
 	cluster_free(cluster);
 }
 
+static void open_proposal_to_join_still_needs_a_node_that_freezes(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct control_request re_add = change_of(cluster, 2, LEG_BUILDING);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	restart_without_disks(cluster, 3);
+	pass_ms(cluster, 10000);
+	command_begins(cluster, 1, &re_add);
+	pass_ms(cluster, 15000);
+	assert_int_equal(command_ends(cluster, 1, NULL), -EAGAIN);
+	assert_legs(cluster, "ggo");
+	cluster_free(cluster);
+}
+
+/* Each such proposal would hold up all writes until its abort. */
+static void rebuild_is_not_proposed_while_a_node_is_frozen(void **state)
+{
+	struct small_cluster *cluster = node_3_is_frozen();
+	uint64_t generation = newest_label(cluster).generation;
+
+	(void)state;
+	requests_fail(cluster, 2);
+	pass_ms(cluster, 15000);
+	assert_int_equal(newest_label(cluster).generation, generation);
+	disks_fail_for(cluster, 3, false);
+	pass_ms(cluster, 60000);
+	assert_true(newest_label(cluster).generation > generation);
+	cluster_free(cluster);
+}
+
+/* Nobody expels it, so the resource agent must have it fenced. */
+static void frozen_node_is_stranded(void **state)
+{
+	struct small_cluster *cluster = node_3_is_frozen();
+	struct core_status *status = status_of(cluster, 3);
+
+	(void)state;
+	assert_int_not_equal(status->mirrors[0].stranded_ns, 0);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(open_proposal_to_join_still_needs_a_node_that_freezes),
+	    cmocka_unit_test(rebuild_is_not_proposed_while_a_node_is_frozen),
+	    cmocka_unit_test(frozen_node_is_stranded),
 	    cmocka_unit_test(errors_of_a_frozen_table_show_in_the_status),
 	    cmocka_unit_test(daemon_without_disks_does_not_hold_up_a_failure),
 	    cmocka_unit_test(frozen_incarnation_does_not_continue_after_another_restart),

@@ -278,8 +278,8 @@ static void note_if_stranded(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (context_phase(context) != PHASE_STOPPED || !context_devices_exist(context) ||
-	    !nodes_others_can_serve(context))
+	if ((context_phase(context) != PHASE_STOPPED && !mirror_is_frozen(mirror)) ||
+	    !context_devices_exist(context) || !nodes_others_can_serve(context))
 		mirror->lifecycle.stranded_ns = 0;
 	else if (mirror->lifecycle.stranded_ns == 0)
 		mirror->lifecycle.stranded_ns = context->host->now_ns;

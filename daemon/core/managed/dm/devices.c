@@ -230,6 +230,7 @@ void devices_cancel_removal(struct devices *devices)
 	/* After any other error, some of the devices may be gone. */
 	devices->reload |= devices->error != -EBUSY;
 	devices->error = 0;
+	devices->failures = 0;
 	devices->error_text[0] = '\0';
 	move_process(devices, PROCESS_IDLE);
 }

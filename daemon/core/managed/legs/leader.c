@@ -304,8 +304,8 @@ static bool start_work(struct leader *leader)
 	/* A disk that does not work is failed first. */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next))
 		return ballot_begin(leader->ballot, &next);
-	/* Writes wait during a proposal. With an unreachable node that may take long, and only a failure is worth it. */
-	if (requester != NODE_NONE && nodes_unreachable(context) == 0)
+	/* Writes wait during a proposal. With an unreachable or frozen node that may take long, and only a failure is worth it. */
+	if (requester != NODE_NONE && nodes_unreachable(context) == 0 && nodes_frozen(context) == 0)
 		return propose(leader, rules_request_of(context, requester));
 	if (removal.wanted && disks_all_work(context) && nodes_unreachable(context) == 0)
 		return propose(leader, &removal);

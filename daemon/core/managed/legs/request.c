@@ -92,6 +92,11 @@ static const char *refusal(const struct context *context, const struct leg_chang
 		    superblock_leg_word(&context->superblock, change->leg).text);
 	if (!rules_allow(context, change))
 		return impossible_text(context, change);
+	if (change->state == LEG_BUILDING && nodes_frozen(context) != 0)
+		return effect_text(effects,
+				   "node %u has lost its disks with writes in flight, so no disk can join. "
+				   "Next, on that node: mirrorlogctl status",
+				   node_set_first(nodes_frozen(context)));
 	if (change->removes && nodes_unreachable(context) != 0)
 		return effect_text(
 		    effects,

@@ -113,6 +113,16 @@ bool nodes_is_frozen(const struct context *context, node_id_t node)
 	return replica_is_frozen(&context->host->replica, node, peers_header(context->peers, node)->life);
 }
 
+node_set_t nodes_frozen(const struct context *context)
+{
+	node_set_t nodes = peers_in_use(context->peers);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node,
+			     nodes_is_frozen(context, node) && !nodes_is_finished(context, node));
+	return nodes;
+}
+
 bool nodes_is_finished(const struct context *context, node_id_t node)
 {
 	return nodes_has_stopped(context, node) || nodes_is_dead(context, node);

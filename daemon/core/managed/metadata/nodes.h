@@ -82,6 +82,9 @@ node_set_t nodes_left_behind(const struct context *context);
 /* Other nodes whose slot is in use, and that are neither members nor known to be dead. */
 node_set_t nodes_unreachable(const struct context *context);
 
+/* Those whose slot is in use by a frozen incarnation; see nodes_is_frozen(). */
+node_set_t nodes_frozen(const struct context *context);
+
 /* Other nodes outside the group that no probe has found idle. They may have begun to use the mirror, whatever the disks show. */
 node_set_t nodes_unaccounted(const struct context *context);
 
