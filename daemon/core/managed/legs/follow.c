@@ -25,21 +25,23 @@ static uint64_t announced_generation(const struct context *context)
 		   : ballot;
 }
 
-/* A poll reads every leg, so more legs are polled less often. */
-static uint64_t next_poll_ns(struct follow *follow)
-{
-	const struct context *context = follow->context;
-	uint64_t now_ns = context->host->now_ns;
-	uint64_t pause_ns = backoff_next_ns(&follow->polling_since_ns, now_ns, POLL_NS) - now_ns;
-
-	return now_ns + pause_ns * leg_set_count(context->superblock.listed) / LEGS_MIN;
-}
-
 /* A node that does not participate may lead a failure only when it can read all members again. */
 static bool awaits_member(const struct context *context)
 {
 	return !context_participates(context) && change_failure_is_pending(context) &&
 	       !superblock_members_are_readable(context);
+}
+
+/* A poll reads every leg, so more legs are polled less often. */
+static uint64_t next_poll_ns(struct follow *follow)
+{
+	const struct context *context = follow->context;
+	uint64_t now_ns = context->host->now_ns;
+	bool is_retry = awaits_member(context) && !context->superblock.proposal.wanted;
+	uint64_t next_ns = is_retry ? backoff_retry_ns(&follow->polling_since_ns, now_ns)
+				    : backoff_next_ns(&follow->polling_since_ns, now_ns, POLL_NS);
+
+	return now_ns + (next_ns - now_ns) * leg_set_count(context->superblock.listed) / LEGS_MIN;
 }
 
 void follow_poll(struct follow *follow)
