@@ -549,6 +549,7 @@ struct incident {
 	uint32_t old_nodes; /* have had the mirror in use since the snapshot, later since the fault struck */
 	uint32_t writers;   /* have written data since the snapshot */
 	uint64_t rejected_by[SIM_NODES + 1]; /* the daemon that has rejected the disk */
+	uint32_t informed;		     /* have rejected or refused the disk, under any daemon */
 	unsigned joiner, peer;		     /* the node that sees the clone, and an active one */
 	uint64_t view;
 	bool unanswered; /* the peer may have been unable to answer the challenge */
@@ -864,6 +865,7 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 void wrong_disk_step(struct sim *sim);
 /* Takes a snapshot of the leg, and restores it after that time, or as soon after that as a receipt can show it. */
 void wrong_disk_plan_rollback(struct sim *sim, unsigned leg, uint64_t delay_ns);
+bool wrong_disk_is_hidden(struct sim *sim); /* all evidence against it is in its unreadable block */
 /* What a search of this node finds in place of the disk. */
 struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates);
 
@@ -902,7 +904,8 @@ void cache_judge(struct sim *sim, unsigned mirror);
 void mix_draw(struct sim_options *options); /* from its seed */
 
 /* superblocks.c */
-const struct superblock *disk_label(struct sim_disk *disk);		    /* NULL: it has none */
+const struct superblock *disk_label(struct sim_disk *disk); /* NULL: it has none */
+bool superblocks_hide_epoch(struct sim_disk *disk);	    /* only an unreadable block has its newest one */
 void superblocks_compare_selection(struct sim *sim, struct sim_disk *disk); /* with the product's */
 
 /* history.c */

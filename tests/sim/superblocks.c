@@ -81,6 +81,20 @@ const struct superblock *disk_label(struct sim_disk *disk)
 		   : NULL;
 }
 
+bool superblocks_hide_epoch(struct sim_disk *disk)
+{
+	struct superblock stored;
+
+	if (!disk->has_bad_block || disk_label(disk) == NULL)
+		return false;
+	for (size_t at = 0; at < disk->owned_bytes; at += BLOCK_BYTES)
+		if (at != disk->bad_bytes &&
+		    superblock_decode_block(disk->metadata + at, &stored) == SUPERBLOCK_GOOD &&
+		    stored.generation >= generation_decided(disk->label.generation))
+			return false;
+	return true;
+}
+
 static bool say_the_same(const struct superblock *a, const struct superblock *b)
 {
 	return a->generation == b->generation && a->size_bytes == b->size_bytes && a->source == b->source &&

@@ -60,7 +60,7 @@ static bool is_complete_other_leg(struct sim *sim, unsigned leg)
 	const struct superblock *label = truth_label(sim, 0);
 
 	return leg != sim->incident.leg && leg_set_has(superblock_kept(label, &label->proposal), leg) &&
-	       truth_disk(sim, 0, leg)->broken == 0;
+	       truth_disk(sim, 0, leg)->broken == 0 && !superblocks_hide_epoch(truth_disk(sim, 0, leg));
 }
 
 static bool other_leg_is_complete(struct sim *sim)
@@ -124,10 +124,10 @@ void wrong_disk_plan_rollback(struct sim *sim, unsigned leg, uint64_t delay_ns)
 	sim->incident.due_ns = sim->now_ns + delay_ns;
 }
 
-/* The other leg has a receipt for a heartbeat that the snapshot lacks. */
-static bool has_receipt(struct sim *sim, unsigned witness)
+/* The other leg has a receipt for a heartbeat that the disk lacks. That disk may hide one further heartbeat of `hidden`. */
+static bool has_receipt(struct sim *sim, const struct sim_disk *disk, unsigned witness, node_id_t hidden)
 {
-	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT], truth_disk(sim, 0, witness)};
+	const struct sim_disk *disks[] = {disk, truth_disk(sim, 0, witness)};
 	unsigned subject = sim->incident.leg;
 	struct heartbeats found[2];
 	struct superblock label;
@@ -140,13 +140,28 @@ static bool has_receipt(struct sim *sim, unsigned witness)
 	for (unsigned i = 0; i < sim->node_count; i++) {
 		const struct heartbeat_receipt
 		    *receipt = &found[1].nodes[i].newest.pairs[heartbeat_pair_index(witness, subject)].other;
+		uint64_t shared =
+		    found[0].nodes[i].newest.pairs[heartbeat_pair_index(subject, witness)].shared;
 
-		if (uuid_equal(&receipt->disk, &found[0].disk) &&
-		    receipt->number >
-			found[0].nodes[i].newest.pairs[heartbeat_pair_index(subject, witness)].shared)
+		if (i + 1 == hidden)
+			shared = (shared == 0 ? heartbeats_base(&found[0]) : shared) + 1;
+		if (uuid_equal(&receipt->disk, &found[0].disk) && receipt->number > shared)
 			return true;
 	}
 	return false;
+}
+
+bool wrong_disk_is_hidden(struct sim *sim)
+{
+	const struct sim_disk *disk = sim->incident.disk;
+
+	if (!disk->has_bad_block || disk->bad_bytes >= disk->owned_bytes)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (is_complete_other_leg(sim, leg) &&
+		    has_receipt(sim, disk, leg, (node_id_t)(disk->bad_bytes / HEARTBEAT_NODE_BYTES) + 1))
+			return false;
+	return true;
 }
 
 /* A lost write is also outside the window if its node activated the mirror after the snapshot, or has deactivated it since. */
@@ -189,7 +204,8 @@ static bool moment_has_come(struct sim *sim)
 		return true;
 	incident->due_ns = sim->now_ns + 50 * MS;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (is_complete_other_leg(sim, leg) && has_receipt(sim, leg))
+		if (is_complete_other_leg(sim, leg) &&
+		    has_receipt(sim, &sim->disks[SIM_SNAPSHOT], leg, NODE_NONE))
 			return true;
 	return false;
 }

@@ -94,6 +94,7 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
 	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner))
 		sim_fail(sim, 7, "node %u rejects a healthy disk: %s", node, text);
+	incident->informed |= UINT32_C(1) << node;
 	if (strstr(text, "is no longer used") != NULL)
 		incident->rejected_by[node] = sim->nodes[node].daemon;
 }
@@ -149,6 +150,16 @@ bool wrong_disk_is_in_window(const struct sim *sim)
 	return false;
 }
 
+/* The node has no record of a rejection, and the disks show nothing. */
+static bool cannot_know(struct sim *sim, unsigned node, const struct sim_disk *disk)
+{
+	const struct incident *incident = &sim->incident;
+
+	return incident->stage == INCIDENT_STRUCK && disk == incident->disk &&
+	       (incident->informed >> node & 1) == 0 &&
+	       ((incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) && wrong_disk_is_hidden(sim);
+}
+
 /* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how)
 {
@@ -161,6 +172,8 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 	} else if (sim->nodes[node].devices[0].generation == 0 && !is_member(sim, disk) &&
 		   sees_only_former_disks(sim, node)) {
 		excuse_rest_of_run(sim, EXCUSE_END_FORMER_DISKS);
+	} else if (cannot_know(sim, node, disk)) {
+		excuse_rest_of_run(sim, EXCUSE_END_HIDDEN);
 	} else if (incident->stage != INCIDENT_STRUCK || disk != incident->disk ||
 		   (incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) {
 		sim_fail(sim, 7, "node %u %s disk %u, which is a wrong disk", node, how, disk->number);
