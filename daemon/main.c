@@ -20,6 +20,7 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/process.h"
 #include "daemon/port/system/recorder.h"
+#include "daemon/port/system/supervisor.h"
 #include "daemon/tables/table_helper.h"
 
 /* STATUS_HOPELESS: starting again does not help (RestartPreventExitStatus= of the unit). */
@@ -174,12 +175,11 @@ static int run(const struct options *options)
 	return status;
 }
 
-/* A service manager wants to hear of the process that it has started. */
 static int background_if_asked(const struct options *options)
 {
 	int error;
 
-	if (options->foreground || getenv("NOTIFY_SOCKET") != NULL)
+	if (options->foreground)
 		return 0;
 	error = process_daemonize();
 	if (error != 0)
@@ -206,6 +206,35 @@ static int program_run(const char *path, char *argv[], const struct options *opt
 	error = errno;
 	if (log_start(options->foreground) == 0)
 		log_write(LOG_ERR, "cannot run %s: %s", path, strerror(error));
+	return STATUS_FAILED;
+}
+
+static int run_as_child(const void *context)
+{
+	const struct options *options = context;
+	int status;
+
+	if (log_start(options->foreground) != 0)
+		return STATUS_FAILED;
+	status = run(options);
+	log_stop();
+	if (status == STATUS_RELOAD)
+		process_name_successor(options->pid_file, getppid());
+	return status;
+}
+
+/* A reload replaces the supervisor too, which keeps its process ID. */
+static int run_as_service(const char *program, char *argv[], const struct options *options)
+{
+	struct supervised daemon = {.run_fn = run_as_child, .context = options};
+	int status = supervisor_run(&daemon);
+
+	if (status != STATUS_RELOAD)
+		return status;
+	if (daemon.was_stopped)
+		return STATUS_GOOD;
+	(void)execv(program, argv);
+	fprintf(stderr, "mirrorlogd: cannot run %s: %s\n", program, strerror(errno));
 	return STATUS_FAILED;
 }
 
@@ -237,6 +266,8 @@ int main(int argc, char *argv[])
 		return STATUS_HOPELESS;
 	}
 	(void)umask(022);
+	if (getenv("NOTIFY_SOCKET") != NULL)
+		return run_as_service(program, argv, &options);
 	if (background_if_asked(&options) != 0 || log_start(options.foreground) != 0)
 		return STATUS_FAILED;
 	status = run(&options);

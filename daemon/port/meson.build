@@ -57,7 +57,9 @@ port_sources = files(
   'system/log.c',
   'system/open_mirrors.c',
   'system/process.c',
+  'system/process_state.c',
   'system/service_manager.c',
+  'system/supervisor.c',
   'system/syslog_socket.c',
   'system/table_files.c',
 )

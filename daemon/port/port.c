@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Enough for the daemon's functions and those of its libraries. */
 #define THREAD_STACK_BYTES ((size_t)256 * 1024)
@@ -36,20 +37,28 @@ int port_thread_start(void *(*run_fn)(void *argument), void *argument, pthread_t
 	return -error;
 }
 
-ssize_t port_send_fd(int socket, struct msghdr *message, int fd, int flags)
+static void add_control(struct msghdr *message, int type, const void *data, size_t size)
 {
-	union {
-		struct cmsghdr header;
-		char bytes[CMSG_SPACE(sizeof(fd))];
-	} room = {0};
+	struct cmsghdr *header = (void *)((char *)message->msg_control + message->msg_controllen);
 
-	if (fd >= 0) {
-		room.header.cmsg_level = SOL_SOCKET;
-		room.header.cmsg_type = SCM_RIGHTS;
-		room.header.cmsg_len = CMSG_LEN(sizeof(fd));
-		memcpy(CMSG_DATA(&room.header), &fd, sizeof(fd));
-		message->msg_control = room.bytes;
-		message->msg_controllen = sizeof(room.bytes);
-	}
-	return sendmsg(socket, message, flags | MSG_NOSIGNAL);
+	*header = (struct cmsghdr){.cmsg_len = CMSG_LEN(size), .cmsg_level = SOL_SOCKET, .cmsg_type = type};
+	memcpy(CMSG_DATA(header), data, size);
+	message->msg_controllen += CMSG_SPACE(size);
+}
+
+ssize_t port_send_fd(int socket, const struct msghdr *message, int fd, pid_t sender)
+{
+	const struct ucred credentials = {.pid = sender, .uid = getuid(), .gid = getgid()};
+	union {
+		char bytes[CMSG_SPACE(sizeof(fd)) + CMSG_SPACE(sizeof(credentials))];
+		struct cmsghdr header;
+	} room = {0};
+	struct msghdr whole = *message;
+
+	whole.msg_control = room.bytes;
+	if (fd >= 0)
+		add_control(&whole, SCM_RIGHTS, &fd, sizeof(fd));
+	if (sender != 0)
+		add_control(&whole, SCM_CREDENTIALS, &credentials, sizeof(credentials));
+	return sendmsg(socket, &whole, MSG_NOSIGNAL);
 }

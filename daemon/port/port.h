@@ -46,7 +46,8 @@ void *port_alloc(size_t size_bytes);
 int port_thread_start(void *(*run_fn)(void *argument), void *argument, pthread_t *ret_thread);
 
 /* Send `message` with the descriptor `fd` attached (-1: without one); its control part is not the caller's.
- * Returns what sendmsg(2) returns. Any thread. */
-ssize_t port_send_fd(int socket, struct msghdr *message, int fd, int flags);
+ * Returns what sendmsg(2) returns. Any thread.
+ * Unless `sender` is 0, the message has the credentials of that process. */
+ssize_t port_send_fd(int socket, const struct msghdr *message, int fd, pid_t sender);
 
 #endif

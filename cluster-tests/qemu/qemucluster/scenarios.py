@@ -122,12 +122,12 @@ def restart_while_queueing(lab):
     state_wait("the daemon's I/O hangs", lambda: daemon.mirror_status(busy.mirror.name)["reason"], lambda reason: reason == "disk")
     daemon.kill()
     daemon.expected_restarts += 1
-    # The process cannot exit, so systemd starts the next one only after the watchdog. By then the other node is failing the leg.
     state_wait("systemd restarts the daemon", lambda: daemon.systemctl("show", "--property=NRestarts", "--value"),
                lambda restarts: restarts == "1")  # fmt: skip
     since = time.time()
     busy.leg_wait(source, "out")
-    busy.in_time("restart while all paths are lost", since, HANG_SECONDS)
+    # The restart comes before --hang-timeout has passed on either node.
+    busy.in_time("restart while all paths are lost", since, FENCE_SECONDS)
     for node in busy.nodes:
         queueing_wait(node, source)
     busy.disk_replace(source)

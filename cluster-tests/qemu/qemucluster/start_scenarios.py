@@ -31,7 +31,7 @@ def quorum_arrives_after_restart(cluster, services):
     cluster.corosync_start(second)
     services[second].start()
     on_each(Service.ready_wait, services.values())
-    expect_equal("processes of the daemon", len(first.run("pgrep", "--exact", "mirrorlogd").split()), 1)
+    expect_equal("the daemon and its supervisor", len(first.run("pgrep", "--exact", "mirrorlogd").split()), 2)
     # The lockup is a loop in the kernel's list of misc devices, which both of these walk.
     first.shell("test $(grep -c dlm_mirrorlogd /proc/misc) = 1; : </dev/misc/dlm_mirrorlogd")
     checks.check_daemons(services.values())

@@ -5,31 +5,11 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The first thread of a killed process is a zombie until the others have ended. */
-static bool process_is_exiting(pid_t pid)
-{
-	char path[64], text[512];
-	const char *state;
-	size_t size;
-	FILE *file;
-
-	if (pid <= 0)
-		return false;
-	snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-	file = fopen(path, "re");
-	if (file == NULL)
-		return false;
-	size = fread(text, 1, sizeof(text) - 1, file);
-	fclose(file);
-	text[size] = '\0';
-	state = strrchr(text, ')'); /* the name before it may hold anything */
-	return state != NULL && state[1] == ' ' && (state[2] == 'Z' || state[2] == 'X');
-}
+#include "daemon/port/system/process_state.h"
 
 /* Returns 0, -EEXIST with the holder, or another negative errno. */
 static int file_lock(int fd, pid_t *ret_holder)
@@ -41,9 +21,10 @@ static int file_lock(int fd, pid_t *ret_holder)
 		return 0;
 	if (errno != EACCES && errno != EAGAIN)
 		return -errno;
-	if (fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK)
-		*ret_holder = lock.l_pid > 0 ? lock.l_pid : 0;
-	return -EEXIST;
+	if (fcntl(fd, F_GETLK, &lock) != 0)
+		return -EEXIST;
+	*ret_holder = lock.l_pid > 0 ? lock.l_pid : 0;
+	return lock.l_type == F_UNLCK ? -ESTALE : -EEXIST;
 }
 
 /* For people. There may be no room for it, and the lock is what counts. */
@@ -71,6 +52,15 @@ static void remove_stale(int fd, const char *path)
 		unlink(path);
 }
 
+static int judge_holder(int fd, const char *path, pid_t holder)
+{
+	switch (process_state_of(holder)) {
+	case PROCESS_RUNS: return -EEXIST;
+	case PROCESS_KILLED: return -EAGAIN;
+	default: remove_stale(fd, path); return -ESTALE;
+	}
+}
+
 /* -ESTALE: try again. */
 static int take(const char *path, int *ret_fd, pid_t *ret_holder)
 {
@@ -82,9 +72,8 @@ static int take(const char *path, int *ret_fd, pid_t *ret_holder)
 	error = file_lock(fd, ret_holder);
 	if (error == 0 && !has_name(fd, path)) {
 		error = -ESTALE;
-	} else if (error == -EEXIST && process_is_exiting(*ret_holder)) {
-		remove_stale(fd, path);
-		error = -ESTALE;
+	} else if (error == -EEXIST) {
+		error = judge_holder(fd, path, *ret_holder);
 	}
 	if (error != 0) {
 		close(fd);

@@ -228,25 +228,28 @@ static int successor_main(void *argument)
 	return EXIT_FAILURE;
 }
 
-/* Run the program in a sibling process, report that as the main process, and exit. Returns only on failure. */
-static void start_successor(struct successor *successor)
+void process_name_successor(const char *pid_file, pid_t pid)
 {
-	static char stack[SUCCESSOR_STACK_BYTES] __attribute__((aligned(64)));
-	FILE *file;
-	pid_t pid;
+	FILE *file = fopen(pid_file, "we");
 
-	if (pipe2(successor->ends, O_CLOEXEC) != 0)
-		return;
-	(void)unsetenv("WATCHDOG_PID"); /* it names this process */
-	pid = clone(successor_main, stack + sizeof(stack), CLONE_PARENT | SIGCHLD, successor);
-	if (pid < 0)
-		return;
-	service_manager_set_main_pid(pid);
-	file = fopen(successor->pid_file, "we");
 	if (file != NULL) {
 		(void)fprintf(file, "%d\n", (int)pid);
 		(void)fclose(file);
 	}
+}
+
+/* Run the program in a sibling process, and exit. Returns only on failure. */
+static void start_successor(struct successor *successor)
+{
+	static char stack[SUCCESSOR_STACK_BYTES] __attribute__((aligned(64)));
+	pid_t pid;
+
+	if (pipe2(successor->ends, O_CLOEXEC) != 0)
+		return;
+	pid = clone(successor_main, stack + sizeof(stack), CLONE_PARENT | SIGCHLD, successor);
+	if (pid < 0)
+		return;
+	process_name_successor(successor->pid_file, pid);
 	_exit(EXIT_SUCCESS);
 }
 

@@ -3,6 +3,8 @@
 #ifndef DAEMON_PORT_SYSTEM_PROCESS_H
 #define DAEMON_PORT_SYSTEM_PROCESS_H
 
+#include <sys/types.h>
+
 /*
  * Protect the daemon, because the I/O of the host waits for it: all code and data stay in memory (about 5 MiB
  * more than without), memory that is mapped later stays from its first use, no allocation waits for I/O
@@ -46,5 +48,8 @@ int process_run_dir_check(const char *path);
  * program starts in a new process, whose ID is written to `pid_file`, and this process exits.
  */
 void process_become(const char *path, char *argv[], const char *pid_file);
+
+/* Before this process exits for a reload: the file names the one that continues, until that has locked it. */
+void process_name_successor(const char *pid_file, pid_t pid);
 
 #endif

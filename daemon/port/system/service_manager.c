@@ -26,6 +26,7 @@ static struct {
 	uint64_t watchdog_interval_ns;
 	bool ready_missed; /* READY=1 was not delivered; the watchdog timer repeats it */
 	bool fd_is_stored; /* the descriptor came from the service manager, which still has it */
+	pid_t main_pid;	   /* 0: this process */
 } manager;
 
 /*
@@ -52,7 +53,7 @@ static bool notify(const char *state, int fd)
 	socket_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (socket_fd < 0)
 		return false;
-	sent = port_send_fd(socket_fd, &message, fd, 0);
+	sent = port_send_fd(socket_fd, &message, fd, manager.main_pid);
 	close(socket_fd);
 	return sent >= 0;
 }
@@ -80,12 +81,27 @@ void service_manager_stopping(void)
 	(void)notify("STOPPING=1", -1);
 }
 
-void service_manager_set_main_pid(pid_t pid)
+static void take_over_variable(const char *name)
 {
-	char state[32];
+	const char *value = getenv(name);
+	char own[16];
 
-	(void)snprintf(state, sizeof(state), "MAINPID=%d", (int)pid);
-	(void)notify(state, -1);
+	(void)snprintf(own, sizeof(own), "%d", (int)getpid());
+	if (value != NULL && strtol(value, NULL, 10) == manager.main_pid)
+		(void)setenv(name, own, 1);
+}
+
+void service_manager_speak_for(pid_t main_pid)
+{
+	manager.main_pid = main_pid;
+	take_over_variable("LISTEN_PID");
+	take_over_variable("WATCHDOG_PID");
+}
+
+void service_manager_drop_fds(void)
+{
+	(void)close_range(STDERR_FILENO + 1, ~0u, 0);
+	(void)unsetenv("LISTEN_PID");
 }
 
 #ifdef HAVE_SYSTEMD

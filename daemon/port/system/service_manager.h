@@ -9,7 +9,12 @@
 
 void service_manager_ready(void);
 void service_manager_stopping(void);
-void service_manager_set_main_pid(pid_t pid);
+
+/* In a child of the main process: take over its watchdog and descriptors, and notify in its name, which needs CAP_SYS_ADMIN. */
+void service_manager_speak_for(pid_t main_pid);
+
+/* In the main process, after that. */
+void service_manager_drop_fds(void);
 
 /* Set the line that `systemctl status` shows. An unchanged line is not sent again. */
 void service_manager_set_status(const char *text);
