@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Disks with a write cache that join a mirror whose other disks have none."""
+"""Disks with a write cache: those that join a mirror whose other disks have none, and a last leg that fails a flush."""
 
 import struct
 
 from umlcluster import checks
 from umlcluster.busy import Busy
 from umlcluster.cluster import Cluster
+from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD, MODULE_ROOT, SHARE
-from umlcluster.lab import test, wait_until
+from umlcluster.lab import Lab, test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mirror import COPY_SECONDS, SECTOR_BYTES
+from umlcluster.outage import expect_metrics
+from umlcluster.single_node import single_node_mirror
 from umlcluster.writer import BLOCK_BYTES
 
 from .leg_tests import device_sysfs, leg_state_wait
@@ -110,3 +113,30 @@ def held_write_keeps_fua(lab):
         raise checks.CheckError("the write has lost its FUA flag")
     expect_flushes(second, busy.load.devices[second])
     busy.end()
+
+
+@test
+def last_leg_fails_a_flush(lab: Lab) -> None:
+    """Only the daemon gets the error. Its alarm lasts until accept-loss, and a path outage raises none."""
+    node, daemon, mirror = single_node_mirror(lab)
+    mirror.activate(node)
+    mirror.tell(node, "fail", "data", "1")
+    node.run("dd", "if=/dev/urandom", f"of={mirror.device}", "bs=64K", "count=1", "oflag=direct")
+    for how, raises in ("everything", False), ("writes", True):
+        mirror.disk_break(node, "leg0", how)
+        mirror.status_wait(daemon, "the daemon gets an error", lambda status: status["io_errors"])
+        mirror.disk_mend(node, "leg0")
+        mirror.status_wait(daemon, "the disk works again", lambda status: status["state"] == "degraded")
+        expect_equal(f"the alarm after {how} failed", daemon.mirror_status("data")["lost_writes_s"] != 0, raises)
+    raised_s = daemon.mirror_status("data")["lost_writes_s"]
+    mirror.deactivate(node)
+    daemon.kill()
+    daemon.start()
+    daemon.ready_wait()
+    mirror.activate(node)
+    expect_metrics(node, {'lost_writes_timestamp_seconds{mirror="data"}': raised_s})
+    expect_equal("the status has the advice", "accept-loss data" in mirror.tell(node, "status"), True)
+    expect_equal("check", node.start(f"{BUILD}/mirrorlogctl", "check").wait(PROGRESS_SECONDS), 2)
+    mirror.tell(node, "accept-loss", "data")
+    expect_equal("check after accept-loss", node.start(f"{BUILD}/mirrorlogctl", "check").wait(PROGRESS_SECONDS), 1)
+    mirror.deactivate(node)
