@@ -21,8 +21,9 @@ RUN_AGENT = f"PATH=/usr/local/sbin:$PATH OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INST
 
 def is_replaced(service: Service, old: str) -> bool:
     """The first answer may still be one of the old daemon."""
-    node = service.node
-    return bool(node.ask(SOCKET, REQUEST, SYSTEM_SECONDS)) and node.run("cat", "/run/mirrorlogd.pid").strip() != old and service.running()
+    if not service.node.ask(SOCKET, REQUEST, SYSTEM_SECONDS):
+        return False
+    return service.node.run("cat", "/run/mirrorlogd.pid").strip() != old and service.running()
 
 
 def replace_while_disk_hangs(busy: Busy, service: Service, what: str, script: str, limit: int = LIMIT_SECONDS) -> None:
@@ -53,7 +54,8 @@ def killed_while_disk_hangs(lab: Lab) -> None:
     programs_install(lab)
     busy = Busy(lab, node_count=1, leg_mib=16)
     node = busy.nodes[0]
-    busy.allowed = "autofs4|kbrequest"  # what systemd misses in these kernels
+    # What systemd misses in these kernels. And the kernel repeats a request that has waited 15 s for the hanging disk.
+    busy.allowed = "autofs4|kbrequest|Request timed out"
     service = Service(node)
     service.run_in_system("cp", "/run/machine-id", "/etc")
     stop_quietly(busy.daemons[node])
