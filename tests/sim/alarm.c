@@ -9,6 +9,7 @@
 /* The witness needs one read and one write. While another leg is in sync, it first tries for 10 s to have this one failed. */
 #define LAST_LEG_S 3
 #define ANY_LEG_S  15
+#define PROMPT_S   5
 
 static bool is_held_up(const struct sim *sim, const struct sim_node *node)
 {
@@ -64,13 +65,39 @@ static bool is_only_in_bad_blocks(struct sim *sim, unsigned mirror)
 	return is_stored;
 }
 
+/* An error justifies no alarm if its leg is failed promptly, and one without errors remains. */
+void alarm_judge_errors(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *truth = truth_label(sim, mirror);
+	bool has_sound_leg = false, has_stayed = false;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+		bool had_error = false;
+
+		if (disk != NULL && truth->legs[leg].state == LEG_OUT)
+			disk->out_ns = sim->now_ns;
+		if (disk == NULL || truth->legs[leg].state != LEG_GOOD)
+			continue;
+		for (unsigned node = 1; node <= sim->node_count; node++)
+			had_error |= disk->error_ns[node] > disk->out_ns;
+		if (!had_error || disk->sound_ns <= disk->out_ns)
+			disk->sound_ns = sim->now_ns;
+		has_sound_leg |= !had_error;
+		has_stayed |= sim->now_ns >= disk->sound_ns + PROMPT_S * SECOND;
+	}
+	sim->mirrors[mirror].alarm.is_allowed |= has_stayed || !has_sound_leg;
+}
+
 void alarm_look(struct sim *sim)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (sim->disks[i].loss.is_final)
 			follow_loss(sim, &sim->disks[i]);
-	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
 		sim->mirrors[mirror].alarm.was_unreadable |= is_only_in_bad_blocks(sim, mirror);
+		alarm_judge_errors(sim, mirror);
+	}
 }
 
 static unsigned count_reporting_nodes(const struct sim *sim, unsigned mirror)
@@ -98,15 +125,6 @@ bool alarm_is_missing(struct sim *sim, unsigned mirror)
 	       !excuse_if(sim, EXCUSE_SILENT_UNREADABLE, sim->mirrors[mirror].alarm.was_unreadable);
 }
 
-static bool had_disk_fault(const struct sim *sim, unsigned mirror)
-{
-	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
-		for (unsigned node = 1; node <= sim->node_count; node++)
-			if (sim->disks[i].error_ns[node] != 0)
-				return true;
-	return false;
-}
-
 void alarm_run_ends(struct sim *sim)
 {
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
@@ -115,9 +133,11 @@ void alarm_run_ends(struct sim *sim)
 		if (count_reporting_nodes(sim, mirror) == 0) {
 			(void)excuse_if(sim, EXCUSE_SILENT_INTERRUPTED, alarm->was_interrupted);
 			(void)excuse_if(sim, EXCUSE_SILENT_COPIED, alarm->was_copied);
-		} else if (!alarm->has_cause &&
-			   !excuse_if(sim, EXCUSE_NEEDLESS_ALARM, had_disk_fault(sim, mirror))) {
-			sim_fail(sim, 8, "%s reports lost writes, although no disk has had an error",
+		} else if (alarm->is_allowed) {
+			(void)excuse_if(sim, EXCUSE_NEEDLESS_ALARM, !alarm->has_cause);
+		} else {
+			sim_fail(sim, 8,
+				 "%s reports lost writes, although no disk has stayed in sync after an error",
 				 sim->mirrors[mirror].name);
 		}
 	}

@@ -236,6 +236,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 {
 	truth_judge(sim, number);
 	cache_judge(sim, number);
+	alarm_judge_errors(sim, number);
 	replacement_judge(sim, number);
 	if (truth_kept(sim, number) == truth_label(sim, number)->listed)
 		sim->mirrors[number].in_sync_ns = sim->now_ns;

@@ -140,6 +140,8 @@ struct sim_disk {
 	bool forgetful;	    /* says so once, and has lost what was in its cache */
 	bool cache;
 	struct cache_loss loss;
+	uint64_t out_ns;		  /* when alarm.c last saw its leg failed */
+	uint64_t sound_ns;		  /* and when it last saw it in sync without a later error */
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
 	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
 	uint64_t
@@ -251,7 +253,7 @@ struct decision {
 /* alarm.c */
 struct alarm_record {
 	bool was_unreadable; /* in the only place that had it */
-	bool is_due;
+	bool is_due, is_allowed;
 	bool was_interrupted, was_copied; /* why a loss may have stayed silent */
 	bool has_cause;			  /* a disk has failed a flush of a node that could reach it */
 };
@@ -920,6 +922,7 @@ enum kinship history_compare(struct sim *sim, unsigned mirror, const struct supe
 			     const struct superblock *b);
 
 /* alarm.c */
+void alarm_judge_errors(struct sim *sim, unsigned mirror);
 void alarm_look(struct sim *sim);
 bool alarm_is_missing(struct sim *sim, unsigned mirror); /* while all nodes are active */
 void alarm_run_ends(struct sim *sim);
