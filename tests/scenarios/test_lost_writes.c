@@ -67,6 +67,18 @@ static void failed_flush_of_a_deactivation_alarms_the_next_activation(void **sta
 	cluster_free(cluster);
 }
 
+static void forced_deactivation_stores_it_first(void **state)
+{
+	const struct control_request forced = command_for(CONTROL_DEACTIVATE_FORCED, MIRROR);
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	flush_fails(cluster, 1, 0);
+	assert_int_equal(command(cluster, 1, &forced, NULL), 0);
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).alarm.raised_s, 0);
+	cluster_free(cluster);
+}
+
 static void error_of_the_kernel_raises_it_once(void **state)
 {
 	struct small_cluster *cluster = degraded_cluster();
@@ -247,6 +259,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(failed_heartbeat_on_the_last_leg_alarms_all_nodes),
 	    cmocka_unit_test(failed_flush_of_a_deactivation_alarms_the_next_activation),
+	    cmocka_unit_test(forced_deactivation_stores_it_first),
 	    cmocka_unit_test(error_of_the_kernel_raises_it_once),
 	    cmocka_unit_test(it_needs_no_quorum_and_survives_a_restart),
 	    cmocka_unit_test(it_outlasts_the_witness_and_the_disk),

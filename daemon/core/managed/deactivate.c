@@ -211,6 +211,8 @@ static bool drop_marks(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct slot *slot = context->slot;
 
+	if (lost_writes_is_busy(&mirror->lost_writes) && !context_is_due(context, mirror->lifecycle.retry_ns))
+		return false;
 	if (leaves_slot_in_use(mirror) && copier_is_idle(&mirror->copier))
 		return lifecycle_move(mirror, PHASE_LEAVING);
 	if (disks_lack_data(context))

@@ -9,6 +9,7 @@
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
+#include "daemon/ctl/disks/slots.h"
 #include "protocol/disk/selection.h"
 #include "protocol/disk/superblock_v1.h"
 
@@ -134,6 +135,26 @@ static bool take_accepted_size(const struct disk *disk, struct superblock *super
 	return good;
 }
 
+/* The alarm for lost writes concerns the data of this disk, so it stays, in an empty slot. */
+static bool clear_slots(const struct disk *disk, const struct superblock *label)
+{
+	uint8_t *bytes = disk_buffer(slots_end_bytes(label));
+	struct slot_header first = {.state = SLOT_EMPTY};
+	struct slots slots = {0};
+	bool good;
+
+	if (disk_read_metadata(disk, bytes, slots_end_bytes(label), 0))
+		slots_decode(label, bytes, &slots);
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
+		(void)loss_alarm_merge(&first.alarm, slots.nodes[i].alarm);
+	slot_header_encode(&first, 1, bytes);
+	good = metadata_clear_slots(disk, label) &&
+	       (first.alarm.raised_s == 0 ||
+		disk_write(disk, bytes, BLOCK_BYTES, superblock_header_offset(1)));
+	free(bytes);
+	return good;
+}
+
 /*
  * The superblock is written first: the evidence against the disk must not vanish while another leg counts as in sync. After a
  * power cut, remaining heartbeats name the old UUID, so the disk is rejected until the command is repeated. The bitmaps are not
@@ -141,7 +162,7 @@ static bool take_accepted_size(const struct disk *disk, struct superblock *super
  */
 static bool write_metadata(const struct disk *disk, const struct superblock *label)
 {
-	return metadata_write_label(disk, label) && metadata_clear_slots(disk, label) &&
+	return metadata_write_label(disk, label) && clear_slots(disk, label) &&
 	       metadata_reset_label(disk, label, NULL);
 }
 

@@ -43,6 +43,7 @@ static void raise_alarm(struct lost_writes *lost)
 		learn(lost, (struct loss_alarm){.raised_s = clock_fits ? (uint32_t)wall_s
 								       : lost->alarm.raised_s + 1});
 	slot_record_alarm(lost->context->slot, lost->alarm);
+	lost->slot_version = slot_hurry(lost->context->slot);
 }
 
 /* --- errors --- */
@@ -138,6 +139,12 @@ static void judge_errors(struct lost_writes *lost)
 		return;
 	lost->doubted = 0;
 	raise_alarm(lost);
+}
+
+bool lost_writes_is_busy(const struct lost_writes *lost)
+{
+	return lost->doubted != 0 || disk_io_is_pending(lost->context, FOR_LOSS_PROBE, ALL_LEGS) ||
+	       !slot_is_on_a_leg_in_sync(lost->context->slot, lost->slot_version);
 }
 
 /* --- the command --- */

@@ -18,7 +18,8 @@ struct lost_writes {
 	leg_set_t flagged;   /* the last status of the table has shown a failed write or flush */
 	uint64_t flagged_ns; /* when it last showed a new one */
 	struct loss_alarm alarm;
-	uint64_t command, command_ns, slot_version; /* of `accept-loss`; 0: none */
+	uint64_t slot_version;	      /* with which this node has last raised or cleared it */
+	uint64_t command, command_ns; /* of `accept-loss`; 0: none */
 };
 
 /* For each request of the daemon, including the reads of this module. */
@@ -26,6 +27,9 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 			  const struct event *event);
 void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters);
 void lost_writes_advance(struct lost_writes *lost);
+
+/* An error is still being examined, or its alarm is not on a disk yet. */
+bool lost_writes_is_busy(const struct lost_writes *lost);
 
 /* `mirrorlogctl accept-loss`. Returns NULL, or why it is refused. */
 const char *lost_writes_accept(struct lost_writes *lost, uint64_t token);
