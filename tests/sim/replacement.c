@@ -35,7 +35,24 @@ struct uuid replacement_task(struct sim *sim, unsigned mirror, const struct uuid
 {
 	const struct sim_disk *disk = disk_with(sim, mirror, previous);
 
+	for (unsigned leg = 0; leg < LEGS && disk == NULL; leg++)
+		if (uuid_equal(&sim->mirrors[mirror].tasks[leg].disk, previous))
+			return sim->mirrors[mirror].tasks[leg].replaces;
 	return disk != NULL ? disk->replaces : (struct uuid){0};
+}
+
+static void remember_tasks(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = disk_with(sim, mirror, &label->legs[leg].disk);
+
+		if (disk == NULL)
+			continue;
+		sim->mirrors[mirror].tasks[leg].disk = disk->uuid;
+		sim->mirrors[mirror].tasks[leg].replaces = disk->replaces;
+	}
 }
 
 void replacement_judge(struct sim *sim, unsigned mirror)
@@ -63,6 +80,7 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 		disk->was_listed = superblock_has_disk(label, &disk->uuid);
 		disk->was_in_sync = state_of(label, disk) == LEG_GOOD;
 	}
+	remember_tasks(sim, mirror);
 }
 
 bool replacement_is_open(struct sim *sim, unsigned mirror)

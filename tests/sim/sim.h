@@ -271,6 +271,9 @@ struct sim_mirror {
 	struct alarm_record alarm;
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
+	struct {
+		struct uuid disk, replaces;
+	} tasks[LEGS]; /* replacement.c: of the last disk of each leg, which may have been wiped since */
 	uint64_t wronged_ns; /* when one of its disks was last rolled back or overwritten; 0: never */
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
