@@ -647,7 +647,8 @@ void fault_end(struct sim *sim)
 {
 	sim_trace(sim, 0, "no more faults");
 	sim->settling = true;
-	sim->settle_until_ns = sim->now_ns + SETTLE_NS;
+	if (sim->settle_until_ns < sim->now_ns + SETTLE_NS)
+		sim->settle_until_ns = sim->now_ns + SETTLE_NS;
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		sim->nodes[node].kill_after = 0;
 		sim->nodes[node].kill_at_io = sim->nodes[node].die_at_write = false;

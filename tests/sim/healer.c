@@ -4,6 +4,8 @@
 
 #include "tests/sim/sim.h"
 
+#define RETRY_MAX_NS (600 * SECOND) /* the longest pause after a failed attempt */
+
 bool healer_is_enabled(const struct sim *sim)
 {
 	return sim->options.heal || (sim->options.seed % 4 == 2 && sim->options.script == NULL);
@@ -65,6 +67,9 @@ static void end(struct sim *sim, unsigned number, unsigned mirror, int error)
 	input->event.healed.text = error != 0 ? "mirrorlogctl says no" : "";
 	host_post(sim, number, input, NULL, sim_latency(sim, 100 * US));
 	healer->token = 0;
+	/* An attempt that fails while disks are still lost starts a pause, which may outlast that fault. */
+	if (error != 0 && sim->settling && sim->broken_disk_ns + SECOND > sim->now_ns)
+		sim->settle_until_ns = sim->now_ns + RETRY_MAX_NS + SETTLE_NS;
 }
 
 void healer_stop(struct sim *sim, unsigned number, uint64_t token)

@@ -42,6 +42,8 @@ void node_records_store(struct sim *sim, struct sim_node *node, const struct eff
 		input->event.store_error = -EIO;
 	else
 		memcpy(record->cached, effect->store.sector, SECTOR_BYTES);
+	if (input->event.store_error != 0 && record == node->records)
+		wrong_disk_record_is_lost(sim, node->id);
 	host_post(sim, node->id, input, NULL, strikes(sim, 20) ? sim_below(sim, 8 * SECOND) : 2 * MS);
 }
 
@@ -54,8 +56,11 @@ void node_records_stored(struct sim_node *node, const struct event *event)
 
 void node_records_boot(struct sim *sim, struct sim_node *node)
 {
+	if (memcmp(node->records[0].cached, node->records[0].durable, SECTOR_BYTES) != 0)
+		wrong_disk_record_is_lost(sim, node->id);
 	if (node->life > 1 && strikes(sim, 10)) {
 		sim_trace(sim, node->id, "has lost its records");
+		wrong_disk_record_is_lost(sim, node->id);
 		memset(node->records, 0, sizeof(node->records));
 	}
 	for (struct sim_record *record = node->records; record < node->records + SIM_MIRRORS; record++)

@@ -876,6 +876,7 @@ struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk
 
 /* wrong_disk_check.c */
 void wrong_disk_message(struct sim *sim, unsigned node, const char *text); /* a log line or an answer */
+void wrong_disk_record_is_lost(struct sim *sim, unsigned node); /* or its last change is, by a fault */
 void wrong_disk_io_delayed(struct sim *sim, unsigned node, uint64_t delay_ns);
 void wrong_disk_count_time(struct sim *sim);
 bool wrong_disk_is_in_window(const struct sim *sim);

@@ -99,6 +99,11 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 		incident->rejected_by[node] = sim->nodes[node].daemon;
 }
 
+void wrong_disk_record_is_lost(struct sim *sim, unsigned node)
+{
+	sim->incident.informed &= ~(UINT32_C(1) << node);
+}
+
 void wrong_disk_io_delayed(struct sim *sim, unsigned number, uint64_t delay_ns)
 {
 	struct sim_node *node = &sim->nodes[number];
