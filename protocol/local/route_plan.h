@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A request to the table helper about the write shortcut (protocol/README, section 4.2), and what the helper reports about it.
+ * A request to the table helper about the write shortcut (protocol/DATA-PATH, section 2.2), and what the helper reports about it.
  * Both are text.
  */
 #ifndef PROTOCOL_ROUTE_PLAN_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The device-mapper devices of one mirror as they should stand (protocol/README, section 2).
+ * The device-mapper devices of one mirror as they should stand (protocol/DATA-PATH, section 1).
  *
  * The daemon writes a plan to the standard input of its table helper, a process of its own (hazard K4). The
  * helper makes it so, legs before the mirror, and prints "ok", or "error ERRNO TEXT". A plan is text, one

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Guarantee 9: once no new fault arrives, the I/O of a quorate node that reaches a complete leg resumes in a bounded time. The
- * exceptions here are those of protocol/README.
+ * exceptions here are those of protocol/GUARANTEES.
  *
  * The injected faults and the decided states of the legs determine who must be served. A proposal, a suspend or a status never
  * creates an exception. They can only rule one out.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides which regions are routed, so that their writes bypass the daemon (protocol/README, section 4.2).
+ * Decides which regions are routed, so that their writes bypass the daemon (protocol/DATA-PATH, section 2.2).
  *
  * Only checked regions are routed. They are active from before the table helper starts until it has reported that their writes have
  * ended. Each table reload withdraws the whole route. Under a new daemon the inherited table stands for it (hazard W4).

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides the next epoch by a Disk Paxos ballot on the kept legs (protocol/README, "Leg changes"; protocol/model/leg_sets.pml).
+ * Decides the next epoch by a Disk Paxos ballot on the kept legs (protocol/LEG-CHANGES; protocol/model/leg_sets.pml).
  *
  * A ballot is safe whoever runs it, and may be abandoned at any step. leader.c chooses when to run one, and counts the votes.
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Lets this node read from the leg at its site while the legs are known to be equal, and returns it to the source before anybody
- * can rely on a block in which they differ (protocol/README, "Local reads").
+ * can rely on a block in which they differ (protocol/DATA-PATH, "Local reads").
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
 #define DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H

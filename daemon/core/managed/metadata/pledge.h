@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Votes are binding: all proposals for which a node votes in one epoch must share a kept leg. Ballots on disjoint legs cannot see
- * each other, and this is what connects them (protocol/README, "Leg changes").
+ * each other, and this is what connects them (protocol/LEG-CHANGES).
  *
  * The pledge is not stored, because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns
  * it from the open ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
