@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The blocks of each leg that are known to be bad (protocol/DATA-PATH, "Flaws and the ranking of legs"). The superblock records them.
+ * The blocks of each leg that are known to be bad (protocol/DATA-PATH, section 3.2). The superblock records them.
  *
  * The list is bounded. When it is full, the two closest ranges of one leg and kind are joined, so a flaw is never forgotten.
  */

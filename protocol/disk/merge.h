@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A merge reads a range from all legs, and chooses the best copy of each block (protocol/DATA-PATH, "Flaws and the ranking of legs").
+ * A merge reads a range from all legs, and chooses the best copy of each block (protocol/DATA-PATH, section 3.2).
  * It replaces a plain copy from the source wherever a leg has had a read error or is known to be flawed.
  */
 #ifndef PROTOCOL_MERGE_H

@@ -13,7 +13,8 @@ CORE = ("common/", "protocol/", "daemon/core/")
 C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "tests", "cluster-tests")]
 UML_HARNESS = ["cluster-tests/*.py", "cluster-tests/uml/*.c", "cluster-tests/uml/umlcluster"]
 NETNS_HARNESS = [*UML_HARNESS, "cluster-tests/netns"]
-QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "build/qemu/base-*/vmlinuz", "build/qemu/base-*/root/var/lib/dpkg/status"]
+QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "contrib/man/*.7",
+        "build/qemu/base-*/vmlinuz", "build/qemu/base-*/root/var/lib/dpkg/status"]
 INSTALLED = [f"contrib/{name}" for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "scsi", "systemd", "udev")]
 
 

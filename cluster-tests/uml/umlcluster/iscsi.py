@@ -73,7 +73,7 @@ class ArrayCluster(HostCluster):
 
 
 class Reserving(Administered):
-    """Three nodes that fence as under `Fencing with SCSI reservations` in mirrorlog(7)."""
+    """Three nodes that fence as under `Fencing with SCSI reservations` in mirrorlog-sites(7)."""
 
     node_count = 4
     cluster_arguments = {"kind": ArrayCluster}

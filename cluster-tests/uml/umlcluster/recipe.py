@@ -1,21 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The commands of mirrorlog(7), taken from the page itself, so that what is tested is what is written there."""
+"""The commands of the guides, taken from the pages themselves, so that what is tested is what is written there."""
 
 import os
 import re
 import shlex
 import subprocess
+from pathlib import Path
 
 from .sandbox import COMMAND_SECONDS
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-MANUAL = os.path.join(ROOT, "contrib", "man", "mirrorlog.7")
+GUIDES = [Path(ROOT, "contrib", "man", name) for name in ("mirrorlog.7", "mirrorlog-rescue.7", "mirrorlog-sites.7")]
 
 
 def commands(section):
-    """The blocks of lines in a section, each a list."""
-    with open(MANUAL, encoding="utf-8") as file:
-        text = re.search(rf"^\.S[sh] {section}\n(.*?)^\.S[sh] ", file.read(), re.MULTILINE | re.DOTALL)[1]
+    """The blocks of lines in a section, each a list. Exactly one guide must have a section with that title."""
+    guides = "".join(guide.read_text(encoding="utf-8") for guide in GUIDES)
+    (text,) = re.findall(rf"^\.S[sh] {section}\n(.*?)^\.S[sh] ", guides, re.MULTILINE | re.DOTALL)
     return [block.splitlines() for block in re.findall(r"^\.Bd .*?\n(.*?)^\.Ed", text, re.MULTILINE | re.DOTALL)]
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Two sites and a quorum device, as in mirrorlog(7). Node 1 and leg 0 are one site, and node 2 and leg 1 the other.
+"""Two sites and a quorum device, as in mirrorlog-sites(7). Node 1 and leg 0 are one site, and node 2 and leg 1 the other.
 
 The nodes run neither systemd nor pcsd. So pcs edits corosync.conf as a file, and the services are started directly."""
 

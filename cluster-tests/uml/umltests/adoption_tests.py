@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Disks with data become mirrors and plain disks again, as under MOVING IN AND OUT in mirrorlog(7)."""
+"""Disks with data become mirrors and plain disks again, as under MOVING IN AND OUT in mirrorlog-rescue(7)."""
 
 import hashlib
 import json

@@ -158,7 +158,7 @@ def rescue_script_finds_the_legs(busy, disk):
 
 @test
 def array_exchange(lab):
-    """Both disks are exchanged under load, as in mirrorlog(7), and the node that began the second exchange dies in it."""
+    """Both disks are exchanged under load, as in mirrorlog-rescue(7). The node that began the second exchange dies in it."""
     busy = Arrays(lab)
     mirror, (lines,) = busy.mirror, recipe.commands("From two old arrays to two new ones")
     mirror.converted_wait()

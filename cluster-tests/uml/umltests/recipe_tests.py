@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The recipes for quorum and fencing in mirrorlog(7), with pcs, pcsd and systemd."""
+"""The recipes for quorum and fencing in mirrorlog-sites(7), with pcs, pcsd and systemd."""
 
 import re
 import time

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""fence_scsi with the parameters of mirrorlog(7), but without Pacemaker, so that the test chooses the node that fences."""
+"""fence_scsi with the parameters of mirrorlog-sites(7), but without Pacemaker, so that the test chooses the node that fences."""
 
 import shlex
 

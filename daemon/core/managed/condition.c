@@ -240,7 +240,7 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_ADD] = "mirrorlogctl add {mirror} NEWDISK",
     [ADVICE_AWAIT_REMOVAL] =
 	"it has a replacement, and is about to be removed. If this lasts, on each node: mirrorlogctl status",
-    [ADVICE_RESCUE] = "save what only that disk has (RESCUE in mirrorlog(7)). Then, to discard it: "
+    [ADVICE_RESCUE] = "save what only that disk has (RESCUE in mirrorlog-rescue(7)). Then, to discard it: "
 		      "mirrorlogctl replace {mirror} {word} {remedy} --wipe",
     [ADVICE_REPLACE] =
 	"mirrorlogctl replace {mirror} {word} NEWDISK. Its own disk needs that full rebuild too, with --wipe",

@@ -10,7 +10,7 @@
 
 #define MD_DEVICES_MAX 1920
 
-#define MD_COPY_ADVICE "Copy the array instead, as under \"By copying\" in mirrorlog(7)"
+#define MD_COPY_ADVICE "Copy the array instead, as under \"By copying\" in mirrorlog-rescue(7)"
 
 struct md_member {
 	struct uuid array;

@@ -91,9 +91,9 @@ static bool plan(const struct disk *disk, const struct superblock *current, stru
 		return true;
 	}
 	if (current->data_offset_bytes < DATA_OFFSET_MIN || current->size_bytes < copy_bytes) {
-		(void)
-		    complain("%s is smaller than its metadata. Copy its data as under RESCUE in mirrorlog(7)",
-			     current->name);
+		(void)complain(
+		    "%s is smaller than its metadata. Copy its data as under RESCUE in mirrorlog-rescue(7)",
+		    current->name);
 		return false;
 	}
 	*ret_transit = (struct transit){.mirror = current->mirror,

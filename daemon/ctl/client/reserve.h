@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The reservation that a command needs before it writes to a disk that is not a member of its mirror (protocol/LEG-CHANGES, section 4). It
+ * The reservation that a command needs to write to a disk that is not a member of its mirror (protocol/LEG-CHANGES 4). It
  * lasts until the process exits. What the command has read before it may be outdated. All failures are complained about.
  */
 #ifndef DAEMON_CTL_RESERVE_H

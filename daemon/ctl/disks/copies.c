@@ -177,7 +177,7 @@ static bool review_flaws(const struct found_mirror *mirror, const struct labelle
 static bool review_fault(const struct labelled_disk *disk, enum disk_fault_kind kind)
 {
 	if (kind != DISK_INTACT)
-		printf("%s: %s. See SNAPSHOTS in mirrorlog(7).\n", disk->path, disk_fault_text(kind));
+		printf("%s: %s. See SNAPSHOTS in mirrorlog-rescue(7).\n", disk->path, disk_fault_text(kind));
 	if (kind == DISK_OVERWRITTEN)
 		printf("Its data may be damaged, too. Check the file system before it is mounted.\n");
 	return kind != DISK_INTACT;

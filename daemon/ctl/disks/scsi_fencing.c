@@ -26,7 +26,7 @@ enum service_action { READ_KEYS = 0, READ_RESERVATION = 1, REPORT_CAPABILITIES =
 /* Each change of the registrations leaves a unit attention, which the next command gets instead of its answer. */
 #define ATTEMPTS 16
 
-#define GUIDE  "\"Fencing with SCSI reservations\" in mirrorlog(7)"
+#define GUIDE  "\"Fencing with SCSI reservations\" in mirrorlog-sites(7)"
 #define ADVICE "List it in the fence device again; see " GUIDE
 
 struct reservation {

@@ -250,7 +250,7 @@ static void print_heartbeats(const struct disk *disk, const struct examination *
 				   "a superblock block of node %u is unreadable, or was before a re-add",
 				   node);
 	if (examination->fault != DISK_INTACT)
-		table_note(&table, "%s: %s. See SNAPSHOTS in mirrorlog(7)", disk->path,
+		table_note(&table, "%s: %s. See SNAPSHOTS in mirrorlog-rescue(7)", disk->path,
 			   disk_fault_text(examination->fault));
 	table_print(&table, stdout);
 }

@@ -183,7 +183,7 @@ static bool keep_claimed(const struct found_disks *found, const struct labelled_
 	if (label.generation >= GENERATION_END) {
 		(void)complain(
 		    "%s has used up its epochs, and nothing was changed. To copy its data, see RESCUE in "
-		    "mirrorlog(7)",
+		    "mirrorlog-rescue(7)",
 		    label.name);
 		return false;
 	}

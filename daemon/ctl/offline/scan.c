@@ -41,7 +41,7 @@ static void fault_note(struct table *table, const struct found_mirror *mirror,
 	struct disk_verdict verdict;
 
 	if (disk_faults_judge(mirror, disk, &verdict) && verdict.fault.kind != DISK_INTACT)
-		table_note(table, "%s: %s. See SNAPSHOTS in mirrorlog(7)", disk->path,
+		table_note(table, "%s: %s. See SNAPSHOTS in mirrorlog-rescue(7)", disk->path,
 			   disk_fault_text(verdict.fault.kind));
 }
 

@@ -55,7 +55,7 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 	printf("leg %u of %s was removed\n", number, name);
 	consequences_print(name, &legs, removal);
 	if (last_copy_is_on(found, &legs, leg))
-		puts("Keep its disk until you have saved those blocks; see RESCUE in mirrorlog(7)");
+		puts("Keep its disk until you have saved those blocks; see RESCUE in mirrorlog-rescue(7)");
 	else
 		print_disk(name, found, leg);
 	if (leg->state == LEG_GOOD)
