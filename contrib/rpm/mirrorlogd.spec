@@ -112,7 +112,9 @@ fi
 
 %files
 %license COPYING
-%doc NEWS protocol/JSON
+%doc NEWS protocol/ACTIVATION protocol/COMMANDS protocol/DATA-PATH protocol/EXTERNAL protocol/FENCING
+%doc protocol/FORMATS protocol/GUARANTEES protocol/HAZARDS protocol/HEARTBEAT protocol/JSON protocol/LEG-CHANGES
+%doc protocol/LIMITS protocol/README protocol/RECORDS
 %config(noreplace) %{_sysconfdir}/default/%{name}
 %config(noreplace) %{_sysconfdir}/dnf/protected.d/%{name}.conf
 %{_sbindir}/mirrorlogctl
