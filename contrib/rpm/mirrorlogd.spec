@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# For RHEL and Fedora, but tested only with Debian's rpmbuild: see "Systems" in README. It calls meson and systemctl
+# For RHEL and Fedora, but tested only with Debian's rpmbuild: see INSTALL. It calls meson and systemctl
 # without the distributions' macros, which Debian lacks, so that the tested commands are those that run elsewhere.
 
 # RHEL 10 has no DLM: rpmbuild --without dlm
