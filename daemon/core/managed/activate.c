@@ -610,13 +610,13 @@ static bool degraded_is_held_up(const struct mirror *mirror)
 	       ballot_is_idle(&mirror->ballot);
 }
 
-/* The others have continued without its disks. While it runs, joining nodes would take that for a split brain. */
+/* The others give up its disks. While it runs, they wait for its vote, or joining nodes would see a split brain. */
 static bool degraded_is_left_behind(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	return isolation_is_lasting(&mirror->isolation) && context_superblock_is_old(context) &&
-	       nodes_others_can_serve(context) && ballot_is_idle(&mirror->ballot);
+	return isolation_is_lasting(&mirror->isolation) && nodes_others_can_serve(context) &&
+	       ballot_is_idle(&mirror->ballot);
 }
 
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
