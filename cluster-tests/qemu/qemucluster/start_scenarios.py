@@ -121,6 +121,7 @@ def single_host_loses_array(lab):
     cluster.disk_take("leg0")
     node.boot()
     node.boot_wait()
-    state_wait("the unit is active", lambda: node.shell("systemctl is-active mirrorlog@data || true"), lambda text: text == "active\n")
+    state_wait("the unit is active", lambda: node.shell("systemctl is-active mirrorlog@data || true"),
+               lambda text: text == "active\n")
     node.shell(f"cmp -n 1M /run/share/data {mirror.device}")
     expect("Nothing is lost: leg 1" in Service(node).log(), "the log says that nothing is lost")
