@@ -20,8 +20,8 @@ static struct node_record full_record(void)
 	const struct superblock superblock = {.listed = 1, .legs[0].disk = {{1}}};
 	struct node_record record = {.mirror = {{1}}, .stamp = 5};
 
-	for (uint8_t i = 1; i <= RECORDED_DISKS + 1; i++)
-		node_record_add_disk(&record, &(struct uuid){{i}}, &superblock)
+	for (unsigned i = 1; i <= RECORDED_DISKS + 1; i++)
+		node_record_add_disk(&record, &(struct uuid){{(uint8_t)i}}, &superblock)
 		    ->rejection = (struct rejection){DISK_STALE, SLOTS_MAX, i};
 	return record;
 }

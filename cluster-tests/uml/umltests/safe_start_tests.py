@@ -86,7 +86,8 @@ def pacemaker_outdated_array(lab):
         return next(iter((managed.daemons[node].status() or {}).get("refused", [])), None)
 
     first_s = wait_until("the activation is refused", lambda: refusal(managed.nodes[0]), CHANGE_SECONDS, poll_seconds=3)["at_s"]
-    wait_until("it is refused after the delay", lambda: refusal(managed.nodes[0])["at_s"] > first_s + 50, CHANGE_SECONDS, poll_seconds=5)
+    wait_until("it is refused after the delay", lambda: refusal(managed.nodes[0])["at_s"] > first_s + 50, CHANGE_SECONDS,
+               poll_seconds=5)
     for node in managed.nodes:
         expect_equal("the visible data", refusal(node)["visible_data"], "outdated")
         node.run("test", "!", "-e", managed.mirror.device)
