@@ -124,4 +124,4 @@ def single_host_loses_array(lab):
     state_wait("the unit is active", lambda: node.shell("systemctl is-active mirrorlog@data || true"),
                lambda text: text == "active\n")
     node.shell(f"cmp -n 1M /run/share/data {mirror.device}")
-    expect("Nothing is lost: leg 1" in Service(node).log(), "the log says that nothing is lost")
+    state_wait("the log says that nothing is lost", node.journal, lambda text: "without leg 0. Nothing is lost: leg 1" in text)
