@@ -77,7 +77,7 @@ def disks_at_odds(lab):
     busy.boot(node)
     must_refuse(busy, device("leg0"), device("spare"), "copy")
     disk_wipe("spare")
-    must_refuse(busy, device("leg0"), device("leg1"), "out")
+    must_refuse(busy, device("leg0"), device("leg1"), "split brain")
     disk_wipe("leg1")
     busy.mirror.activate(node)
     busy.write(node)
