@@ -17,7 +17,8 @@
 #define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_FROZEN) | TO(DEVICES_REMOVED))
 
 static const struct machine_state DEVICE_STATES[] = {
-    [DEVICES_NONE] = {"absent", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_NONE] = {"absent", TO(DEVICES_PARTIAL) | TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_PARTIAL] = {"partial", TO_KNOWN},
     [DEVICES_UNVERIFIED] = {"unverified", TO_KNOWN},
     [DEVICES_LIVE] = {"live", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
     [DEVICES_SUSPENDED] = {"suspended", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
@@ -42,7 +43,6 @@ void dm_devices_init(struct devices *devices, struct context *context, struct yi
 	devices->tables = tables;
 	devices->reconnect = reconnect;
 	devices->shortcut = shortcut;
-	devices->were_created = exist;
 	devices->process.states = PROCESS_STATES;
 	top_init(&devices->top, context, &devices->applied);
 	context->devices = (struct machine){.states = DEVICE_STATES,
@@ -155,7 +155,7 @@ const char *devices_error_text(const struct devices *devices)
 
 bool devices_creation_has_failed(const struct devices *devices)
 {
-	return devices->error != 0 && !devices->were_created;
+	return devices->error != 0 && devices->context->devices.now == DEVICES_PARTIAL;
 }
 
 /* --- changes --- */
@@ -210,12 +210,12 @@ bool devices_are_stopped(const struct devices *devices)
 
 void devices_freeze(struct devices *devices)
 {
-	devices->freezes = devices->context->devices.now != DEVICES_FROZEN;
+	if (devices->context->devices.now != DEVICES_FROZEN)
+		devices->stop = STOP_FREEZING;
 }
 
 void devices_appeared(struct devices *devices)
 {
-	devices->were_created = true;
 	move_devices(devices,
 		     context_devices_are_known(devices->context) ? DEVICES_LIVE : DEVICES_UNVERIFIED);
 }
@@ -319,7 +319,7 @@ static bool must_freeze(const struct devices *devices, const struct table_plan *
 
 	if (devices_are_quiesced(devices) || phase_has(context, TRAIT_DEACTIVATING))
 		return false;
-	if (devices->freezes)
+	if (devices->stop == STOP_FREEZING)
 		return true;
 	if (context_phase(context) == PHASE_HOLDING)
 		return plan == NULL || !plan->suspended || drain_may_hang(devices) ||
@@ -364,13 +364,16 @@ bool devices_advance(struct devices *devices)
 	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
 	/* The errors of an inherited table must show even if its reload has to wait, or takes long. */
-	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0 &&
+	if (context_devices_exist(context) && devices->health_requests == 0 &&
 	    phase_has(context, TRAIT_JOINED))
 		(void)devices_request_health(devices);
 	has_plan = make_plan(devices, &plan);
-	devices->freezes = must_freeze(devices, has_plan ? &plan : NULL);
-	if (devices->freezes)
+	if (must_freeze(devices, has_plan ? &plan : NULL)) {
+		devices_freeze(devices);
 		return stop_legs(devices);
+	}
+	if (devices->stop == STOP_FREEZING)
+		devices->stop = STOP_PENDING;
 	if (!has_plan)
 		return devices->stop == STOP_PENDING && context->devices.now == DEVICES_UNVERIFIED &&
 		       stop_legs(devices);
@@ -413,6 +416,7 @@ static void forget_tables(struct devices *devices, enum devices_state next)
 static void plan_failed(struct devices *devices, const char *text)
 {
 	const struct context *context = devices->context;
+	bool are_new = context->devices.now == DEVICES_NONE || context->devices.now == DEVICES_PARTIAL;
 
 	if (strcmp(text, devices->error_text) != 0)
 		log_mirror(context, LOG_ERR, "%s", text);
@@ -422,7 +426,7 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (devices->plan.remove)
 		return;
 	/* The helper may have changed some of the devices. If it was killed, it may also have left new ones, and these may be open. */
-	forget_tables(devices, DEVICES_UNVERIFIED);
+	forget_tables(devices, are_new ? DEVICES_PARTIAL : DEVICES_UNVERIFIED);
 }
 
 static void plan_succeeded(struct devices *devices, const struct route_result *result)
@@ -432,12 +436,11 @@ static void plan_succeeded(struct devices *devices, const struct route_result *r
 	devices->error_text[0] = '\0';
 	move_process(devices, PROCESS_IDLE);
 	if (plan->stop) {
-		devices->stop = STOP_DONE;
-		if (devices->freezes)
+		if (devices->stop == STOP_FREEZING)
 			forget_tables(devices, DEVICES_FROZEN);
+		devices->stop = STOP_DONE;
 		return;
 	}
-	devices->were_created = true;
 	devices->applied = *plan;
 	if (!context_devices_exist(devices->context))
 		top_adopt_legs(&devices->top);

@@ -25,9 +25,7 @@ struct devices {
 	struct top top;
 	bool reload, fail_queued;
 	leg_set_t preferred;
-	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
-	bool freezes;
-	bool were_created; /* completely, or by a previous daemon */
+	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_FREEZING, STOP_DONE } stop;
 	unsigned failures; /* of plans, in a row */
 	uint64_t retry_ns, reloaded_ns;
 	int error;

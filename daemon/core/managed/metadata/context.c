@@ -61,8 +61,8 @@ bool context_devices_exist(const struct context *context)
 
 bool context_devices_are_known(const struct context *context)
 {
-	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_UNVERIFIED &&
-	       context->devices.now != DEVICES_FROZEN;
+	return context->devices.now == DEVICES_LIVE || context->devices.now == DEVICES_SUSPENDED ||
+	       context->devices.now == DEVICES_REMOVED;
 }
 
 bool context_devices_are_halted(const struct context *context)

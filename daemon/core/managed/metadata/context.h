@@ -16,6 +16,7 @@
 /* The mirror's device-mapper devices on this node. */
 enum devices_state {
 	DEVICES_NONE,	    /* not created yet */
+	DEVICES_PARTIAL,    /* their creation has failed, and may have left some */
 	DEVICES_UNVERIFIED, /* they exist with unknown tables: inherited, or after a failed change */
 	DEVICES_LIVE,
 	DEVICES_SUSPENDED,
