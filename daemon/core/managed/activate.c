@@ -600,53 +600,26 @@ static bool holds_up_degraded(const struct mirror *mirror)
 	       !leg_leader_is_eligible(&mirror->leader);
 }
 
-/* Another activating node has read a newer superblock from the lost disk. It stops only for a node that has stopped itself. */
-static bool degraded_is_held_up(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return degraded_forces(context) && context_superblock_is_old(context) &&
-	       nodes_others_are_running(context) && !nodes_others_can_serve(context) &&
-	       ballot_is_idle(&mirror->ballot);
-}
-
-/* The others give up its disks. While it runs, they wait for its vote, or joining nodes would see a split brain. */
-static bool degraded_is_left_behind(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return isolation_is_lasting(&mirror->isolation) && nodes_others_can_serve(context) &&
-	       ballot_is_idle(&mirror->ballot);
-}
-
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
-static bool step_back_if_isolated(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	if (context->incarnation == INCARNATION_CONTINUED)
-		return false;
-	if (degraded_is_allowed(context))
-		return (degraded_is_held_up(mirror) || degraded_is_left_behind(mirror)) &&
-		       lifecycle_move(mirror, PHASE_STOPPED);
-	return (isolation_is_lasting(&mirror->isolation) || holds_up_degraded(mirror)) &&
-	       lifecycle_move(mirror, PHASE_STOPPED);
-}
-
-/* Two nodes were told at the same time to give up opposite disks. */
-static bool yield_to_rival(struct mirror *mirror)
+static bool step_back(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	node_id_t winner = degraded_winner(context);
+	bool is_isolated;
 
-	if (winner == NODE_NONE || !ballot_is_idle(&mirror->ballot))
+	if (context->incarnation == INCARNATION_CONTINUED)
 		return false;
-	lifecycle_answer(
-	    mirror, -EBUSY,
-	    effect_text(&context->host->effects,
-			"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
-			winner));
-	degraded_allow(context, false);
+	is_isolated = isolation_is_lasting(&mirror->isolation);
+	if (!degraded_is_allowed(context))
+		return (is_isolated || holds_up_degraded(mirror)) && lifecycle_move(mirror, PHASE_STOPPED);
+	if (!degraded_is_outranked(context, is_isolated) || !ballot_is_idle(&mirror->ballot))
+		return false;
+	if (winner != NODE_NONE)
+		(void)refuse_degraded(
+		    mirror,
+		    effect_text(&context->host->effects,
+				"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
+				winner));
 	return lifecycle_move(mirror, PHASE_STOPPED);
 }
 
@@ -654,14 +627,12 @@ static bool enter(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (yield_to_rival(mirror))
+	if (step_back(mirror))
 		return true;
 	if (waits_for_degraded(mirror))
 		return false;
 	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
 	if (!slot_is_durable(context->slot, mirror->lifecycle.slot_version)) {
-		if (step_back_if_isolated(mirror))
-			return true;
 		if (!disks_all_work(context))
 			return wait_for_failing_disk(mirror);
 		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
@@ -744,7 +715,7 @@ static bool survey(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	if (step_back_if_isolated(mirror))
+	if (step_back(mirror))
 		return true;
 	if (!peers_answered(context->peers, lifecycle->headers_ticket))
 		return false;

@@ -319,3 +319,13 @@ node_id_t degraded_winner(const struct context *context)
 {
 	return gives_up_disk(context) ? find_node(context, is_winner) : NODE_NONE;
 }
+
+bool degraded_is_outranked(const struct context *context, bool is_isolated)
+{
+	if (degraded_winner(context) != NODE_NONE)
+		return true;
+	if (nodes_others_can_serve(context))
+		return is_isolated;
+	return degraded_forces(context) && context_superblock_is_old(context) &&
+	       nodes_others_are_running(context);
+}

@@ -90,4 +90,10 @@ node_id_t degraded_awaited_rival(const struct context *context);
 /* A member that wants to give up this node's disk and takes precedence; NODE_NONE if there is none. */
 node_id_t degraded_winner(const struct context *context);
 
+/*
+ * A running member has the better claim: the winning request, a ballot that isolates this node, or a newer superblock. It continues,
+ * or stops in turn, only after this node has stopped.
+ */
+bool degraded_is_outranked(const struct context *context, bool is_isolated);
+
 #endif
