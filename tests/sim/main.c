@@ -188,12 +188,6 @@ static int run_script(const char *path, bool trace)
 	return 2;
 }
 
-static int usage_error(void)
-{
-	fputs(usage, stderr);
-	return 2;
-}
-
 /* `steps` and `faults` have all bits set unless they were given. */
 static void apply_defaults(struct sim_options *options)
 {
@@ -213,7 +207,55 @@ static void apply_defaults(struct sim_options *options)
 		(void)fault_parse(lasts ? "none" : "all", &options->faults);
 }
 
-int main(int argc, char **argv)
+struct command {
+	struct sim_options options;
+	struct seeds seeds;
+	const char *script;
+	bool shrinks, wants_help;
+};
+
+static bool parse_nodes(const char *text, struct sim_options *options)
+{
+	uint64_t low = 0, high = 0;
+
+	if (!seeds_parse_range(text, &low, &high) || low == 0 || high > SIM_NODES)
+		return false;
+	options->nodes_min = (unsigned)low;
+	options->nodes_max = (unsigned)high;
+	return true;
+}
+
+static bool parse_option(int letter, const char *value, struct command *command)
+{
+	struct sim_options *options = &command->options;
+
+	switch (letter) {
+	case 's': return seeds_parse_range(value, &command->seeds.first, &command->seeds.last);
+	case 'n': return parse_nodes(value, options);
+	case 'f': return fault_parse(value, &options->faults) == 0;
+	case 'l': return (options->lasting = lasting_find(value)) != NULL;
+	case 'F': return (options->forbidden = excuse_find(value)) != NULL;
+	case 'k': options->steps = strtoull(value, NULL, 10); break;
+	case 't': options->trace = true; break;
+	case '1': options->small = true; break;
+	case 'o': options->one_leg = true; break;
+	case 'g': options->legs = true; break;
+	case 'L': options->no_loop = true; break;
+	case 'R': options->reserve = true; break;
+	case 'S': options->sites = true; break;
+	case 'E': options->heal = true; break;
+	case 'H': options->hold = true; break;
+	case 'j': command->seeds.jobs = (unsigned)strtoul(value, NULL, 10); break;
+	case 'q': command->seeds.fail_fast = true; break;
+	case 'x': command->shrinks = true; break;
+	case 'p': command->script = value; break;
+	case 'h': command->wants_help = true; break;
+	default: return false;
+	}
+	return true;
+}
+
+static bool parse_command(int argc, char **argv, struct command *command)
 {
 	static const struct option longs[] =
 	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
@@ -227,74 +269,43 @@ int main(int argc, char **argv)
 	     {"reserve", no_argument, NULL, 'R'},	{"hold", no_argument, NULL, 'H'},
 	     {"sites", no_argument, NULL, 'S'},		{"forbid", required_argument, NULL, 'F'},
 	     {"heal", no_argument, NULL, 'E'},		{NULL, 0, NULL, 0}};
-	struct sim_options options = {.steps = UINT64_MAX, .faults = UINT32_MAX};
-	struct seeds many = {.first = 1,
-			     .last = 1,
-			     .jobs = 1,
-			     .run = run_quietly,
-			     .context = &options,
-			     .excuses = EXCUSE_TABLE,
-			     .excuse_count = EXCUSES,
-			     .situations = {"with routed writes", "of them on a degraded mirror"}};
-	uint64_t low = 0, high = 0;
-	const char *script = NULL;
-	bool shrink = false;
+	struct sim_options *options = &command->options;
 	int letter;
 
 	while ((letter = getopt_long(argc, argv, "", longs, NULL)) != -1)
-		switch (letter) {
-		case 's':
-			if (!seeds_parse_range(optarg, &many.first, &many.last))
-				return usage_error();
-			break;
-		case 'n':
-			if (!seeds_parse_range(optarg, &low, &high) || !low || high > SIM_NODES)
-				return usage_error();
-			options.nodes_min = (unsigned)low;
-			options.nodes_max = (unsigned)high;
-			break;
-		case 'k': options.steps = strtoull(optarg, NULL, 10); break;
-		case 'f':
-			if (fault_parse(optarg, &options.faults))
-				return usage_error();
-			break;
-		case 't': options.trace = true; break;
-		case 'j': many.jobs = (unsigned)strtoul(optarg, NULL, 10); break;
-		case 'x': shrink = true; break;
-		case '1': options.small = true; break;
-		case 'o': options.one_leg = true; break;
-		case 'g': options.legs = true; break;
-		case 'L': options.no_loop = true; break;
-		case 'R': options.reserve = true; break;
-		case 'S': options.sites = true; break;
-		case 'E': options.heal = true; break;
-		case 'H': options.hold = true; break;
-		case 'p': script = optarg; break;
-		case 'l':
-			options.lasting = lasting_find(optarg);
-			if (!options.lasting)
-				return usage_error();
-			break;
-		case 'F':
-			options.forbidden = excuse_find(optarg);
-			if (options.forbidden == NULL)
-				return usage_error();
-			break;
-		case 'q': many.fail_fast = true; break;
-		case 'h': fputs(usage, stdout); return 0;
-		default: return usage_error();
-		}
-	apply_defaults(&options);
-	if (optind != argc || (options.lasting != NULL && options.nodes_min < 2) || !many.jobs ||
-	    many.jobs > SEEDS_JOBS_MAX)
-		return usage_error();
+		if (!parse_option(letter, optarg, command))
+			return false;
+	apply_defaults(options);
+	options->seed = command->seeds.first;
+	return optind == argc && (options->lasting == NULL || options->nodes_min >= 2) &&
+	       command->seeds.jobs > 0 && command->seeds.jobs <= SEEDS_JOBS_MAX;
+}
+
+int main(int argc, char **argv)
+{
+	struct command command = {.options = {.steps = UINT64_MAX, .faults = UINT32_MAX},
+				  .seeds = {.first = 1,
+					    .last = 1,
+					    .jobs = 1,
+					    .run = run_quietly,
+					    .context = &command.options,
+					    .excuses = EXCUSE_TABLE,
+					    .excuse_count = EXCUSES,
+					    .situations = {"with routed writes",
+							   "of them on a degraded mirror"}}};
+	bool is_valid = parse_command(argc, argv, &command);
+
+	if (command.wants_help || !is_valid) {
+		fputs(usage, command.wants_help ? stdout : stderr);
+		return command.wants_help ? 0 : 2;
+	}
 	/* Labels come and go all the time: their memory stays. */
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 30);
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
-	if (script)
-		return run_script(script, options.trace);
-	options.seed = many.first;
-	if (shrink)
-		return run_shrink(&options);
-	return many.first == many.last ? run_one(&options) : seeds_run(&many);
+	if (command.script != NULL)
+		return run_script(command.script, command.options.trace);
+	if (command.shrinks)
+		return run_shrink(&command.options);
+	return command.seeds.first == command.seeds.last ? run_one(&command.options)
+							 : seeds_run(&command.seeds);
 }
