@@ -165,6 +165,8 @@ struct event {
 		struct {
 			const struct found_disk *disks;
 			size_t count;
+			leg_set_t
+			    overwritten; /* those of `mapped` that are readable, but have no superblock of the mirror */
 		} found;
 		/* `errors` are 0 or negative errnos, in the order of the effect's disks. */
 		struct {
@@ -295,7 +297,8 @@ struct effect {
 		} fence;
 		struct {
 			struct uuid mirror;
-			const char *name; /* or a UUID; empty: look for `mirror` */
+			const char *name;		   /* or a UUID; empty: look for `mirror` */
+			struct device_number mapped[LEGS]; /* disks of inherited legs; zero: none */
 		} find;
 		struct {
 			struct uuid mirror;

@@ -1117,6 +1117,7 @@ struct search {
 	uint64_t token;
 	struct uuid mirror;
 	char name[MIRROR_NAME_BYTES];
+	struct device_number mapped[LEGS];
 };
 
 void disk_find(struct sim *sim, unsigned node, const struct effect *effect)
@@ -1125,6 +1126,7 @@ void disk_find(struct sim *sim, unsigned node, const struct effect *effect)
 
 	search->token = effect->token;
 	search->mirror = effect->find.mirror;
+	memcpy(search->mapped, effect->find.mapped, sizeof(search->mapped));
 	snprintf(search->name, sizeof(search->name), "%s", effect->find.name ? effect->find.name : "");
 	sim_plan(sim, SIM_FIND, node, sim_latency(sim, 2 * MS))->data = search;
 }
@@ -1220,6 +1222,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		struct sim_disk *disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
 							!strcmp(search->name, sim->mirrors[0].name));
+		enum superblock_verdict verdict;
 		struct superblock label;
 
 		request_rate_note_search(sim, event->node, disk);
@@ -1231,8 +1234,14 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		}
 		if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
 			continue;
-		if (disk_is_broken(disk, event->node) ||
-		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD || !search_matches(search, &label))
+		if (disk_is_broken(disk, event->node))
+			continue;
+		verdict = superblock_decode(labels, &label);
+		for (unsigned leg = 0; leg < LEGS && verdict == SUPERBLOCK_NONE; leg++)
+			if (search->mapped[leg].minor == disk->number &&
+			    is_mapped(&sim->nodes[event->node], disk))
+				input->event.found.overwritten |= leg_bit(leg);
+		if (verdict != SUPERBLOCK_GOOD || !search_matches(search, &label))
 			continue;
 		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk, &label),
 					       .major = 8,

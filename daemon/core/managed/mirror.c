@@ -16,6 +16,7 @@
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/disk_io.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/slot_io.h"
@@ -162,6 +163,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->lifecycle.handed_over = standing->handed_over;
 	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing);
+	disks_inherit(&mirror->context, standing->leg_disks);
 	hang_inherit(&mirror->hang, standing->leg_disks);
 	reservation_inherit(&mirror->reservation);
 	/* The slot may still be in use, and leg changes would wait for it. */
@@ -567,13 +569,15 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 				  event->found.count);
 		return false;
 	}
-	if (context_phase(&mirror->context) == PHASE_FINDING)
-		return activate_found(mirror, event->found.disks, event->found.count);
 	if (context_phase(&mirror->context) == PHASE_ABANDONING) {
 		search_discard(&mirror->context);
 		return false;
 	}
-	search_ended(&mirror->context, event->found.disks, event->found.count);
+	if (context_phase(&mirror->context) != PHASE_FINDING)
+		search_ended(&mirror->context, event->found.disks, event->found.count);
+	else if (!activate_found(mirror, event->found.disks, event->found.count))
+		return false;
+	search_check_inherited(&mirror->context, event);
 	return true;
 }
 

@@ -353,6 +353,7 @@ static int label_read(struct labelled_disk *disk, int fd)
 	error = block_device_read_metadata(fd, buffer, (size_t)SUPERBLOCK_AREA_BYTES, 0, NULL);
 	if (error == 0)
 		disk->verdict = superblock_decode(buffer, &disk->label);
+	disk->is_blank_leg = error == 0 && disk->in_mirror && disk->verdict == SUPERBLOCK_NONE;
 	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);
 	for (size_t at = 0; at <= BLOCK_BYTES && error == 0; at += BLOCK_BYTES)
 		if (memcmp(buffer + at, &(uint32_t){htole32(MD_SB_MAGIC)}, sizeof(uint32_t)) == 0)
@@ -545,6 +546,7 @@ static size_t scan_collect(struct scan *scan, const struct find_request *request
 			disk->verdict = SUPERBLOCK_NONE;
 			count++;
 		} else if (reader->disk.error != 0 || reader->disk.verdict != SUPERBLOCK_NONE ||
+			   (request->with_blank_legs && reader->disk.is_blank_leg) ||
 			   (request->with_md_members && reader->disk.has_md_magic)) {
 			*disk = reader->disk;
 			disk->bytes = NULL;

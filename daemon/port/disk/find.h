@@ -41,6 +41,7 @@ struct find_request {
 	const struct find_wanted *wanted;
 	size_t wanted_count;
 	bool with_md_members; /* also return the disks that begin with md metadata 1.1 or 1.2 */
+	bool with_blank_legs; /* likewise those with `is_blank_leg` */
 	/* If set, the thread that reads a disk calls this first. It may block, even beyond the end of the search. */
 	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
 	const void *context;
@@ -52,7 +53,8 @@ struct labelled_disk {
 	char wwid[WWID_BYTES]; /* empty: none, or the disk does not answer */
 	bool has_signature;    /* see protocol/disk/signature.h */
 	bool has_md_magic;
-	bool in_mirror; /* devices of an active mirror stand on it */
+	bool in_mirror;	   /* devices of an active mirror stand on it */
+	bool is_blank_leg; /* they do, and it was read, but has no superblock */
 	int error; /* 0, -ETIMEDOUT (it does not answer), or another negative errno: there is no label then */
 	struct disk_traits traits;
 	enum superblock_verdict verdict;

@@ -39,6 +39,8 @@ struct search {
 	enum search_stage stage;
 	char name[MIRROR_NAME_BYTES];
 	struct find_wanted wanted;
+	struct device_number mapped[LEGS];
+	leg_set_t overwritten;
 	struct labelled_disk *labelled; /* the disks of the mirror */
 	enum udev_state *udev_states;	/* of each of them */
 	size_t count;
@@ -207,7 +209,9 @@ static void troubles_log(const struct label_scan *scan)
 static void search_answer(struct search *search)
 {
 	struct found_disk *found = port_alloc((search->opened_count + 1) * sizeof(*found));
-	struct event event = {.type = EVENT_FOUND, .token = search->token, .found = {.disks = found}};
+	struct event event = {.type = EVENT_FOUND,
+			      .token = search->token,
+			      .found = {.disks = found, .overwritten = search->overwritten}};
 	struct disks *disks = search->disks;
 
 	for (size_t i = 0; i < search->opened_count; i++) {
@@ -316,6 +320,20 @@ static void formers_waited(struct job *job)
 	scan_begin(search->disks);
 }
 
+static leg_set_t overwritten_legs(const struct search *search, const struct label_scan *scan)
+{
+	leg_set_t legs = 0;
+
+	for (const struct labelled_disk *disk = scan->labelled; disk < scan->labelled + scan->count; disk++)
+		for (unsigned leg = 0; leg < LEGS && disk->in_mirror; leg++)
+			if (disk->major == search->mapped[leg].major &&
+			    disk->minor == search->mapped[leg].minor &&
+			    (disk->is_blank_leg ||
+			     (disk->verdict == SUPERBLOCK_GOOD && !find_matches(&search->wanted, disk))))
+				legs |= leg_bit(leg);
+	return legs;
+}
+
 /* Copies, for two searches may look for the same mirror. */
 static void matches_take(struct search *search, const struct label_scan *scan)
 {
@@ -335,6 +353,7 @@ static void matches_take(struct search *search, const struct label_scan *scan)
 		memcpy(own->bytes, scan->labelled[i].bytes, SUPERBLOCK_AREA_BYTES);
 		search->count++;
 	}
+	search->overwritten = overwritten_legs(search, scan);
 	search->stage = SEARCH_OPENS;
 	search->job = (struct job){.run_fn = formers_wait, .finish_fn = formers_waited};
 	crew_submit(search->disks->waiters, &search->job);
@@ -382,6 +401,7 @@ static void scan_begin(struct disks *disks)
 				    .running = true,
 				    .request = {.disks_dir = disks->config.disks_dir,
 						.scratch_dir = disks->config.run_dir,
+						.with_blank_legs = true,
 						.wanted = wanted,
 						.wanted_count = count}};
 	LIST_FOREACH (search, &disks->searches, entry) {
@@ -402,6 +422,7 @@ void search_begin(struct disks *disks, const struct effect *effect)
 	search->token = effect->token;
 	snprintf(search->name, sizeof(search->name), "%s", effect->find.name);
 	search->wanted = (struct find_wanted){.name = search->name, .mirror = effect->find.mirror};
+	memcpy(search->mapped, effect->find.mapped, sizeof(search->mapped));
 	LIST_INSERT_HEAD(&disks->searches, search, entry);
 	scan_begin(disks);
 }

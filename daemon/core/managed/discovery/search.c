@@ -143,6 +143,8 @@ bool search_start(const struct context *context, const char *name)
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SEARCH));
 	effect->find.mirror = context->id;
 	effect->find.name = name;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		effect->find.mapped[leg] = disks_get(context, leg)->inherited;
 	return true;
 }
 
@@ -355,4 +357,34 @@ void search_ended(const struct context *context, const struct found_disk *found,
 		}
 	}
 	close_unused(context, found, found_count);
+}
+
+/* --- inherited legs --- */
+
+static bool is_other_disk(const struct context *context, unsigned leg, const struct found_disk *found)
+{
+	struct device_number device = disks_get(context, leg)->inherited;
+	struct superblock superblock;
+
+	return found->major == device.major && found->minor == device.minor &&
+	       superblock_decode(found->label, &superblock) == SUPERBLOCK_GOOD &&
+	       !is_needed(context, leg, &superblock.legs[superblock.self].disk);
+}
+
+void search_check_inherited(const struct context *context, const struct event *event)
+{
+	/* Once the legs are stopped, they serve no reads, and may change without this node. */
+	if (!context_has_superblock(context) || context->devices.now != DEVICES_UNVERIFIED)
+		return;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		bool is_overwritten = leg_set_has(event->found.overwritten, leg);
+
+		if (disks_get(context, leg)->inherited.major == 0 ||
+		    context->superblock.legs[leg].state != LEG_GOOD)
+			continue;
+		for (size_t i = 0; i < event->found.count; i++)
+			is_overwritten |= is_other_disk(context, leg, &event->found.disks[i]);
+		if (is_overwritten)
+			disks_reject_inherited(context, leg);
+	}
 }

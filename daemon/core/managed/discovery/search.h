@@ -41,6 +41,9 @@ const char *search_conclude(const struct context *context, struct evidence evide
 bool search_advance(const struct context *context);
 void search_ended(const struct context *context, const struct found_disk *found, size_t count);
 
+/* Call after either. A disk that has lost its superblock is not merely missing if the kernel reads from it: it is rejected. */
+void search_check_inherited(const struct context *context, const struct event *event);
+
 /* The leg needs a disk that is not open. */
 bool search_disk_is_missing(const struct context *context, unsigned leg);
 

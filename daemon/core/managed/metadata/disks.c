@@ -27,6 +27,13 @@ const struct leg_disk *disks_get(const struct context *context, unsigned leg)
 
 /* --- opening and closing --- */
 
+void disks_inherit(const struct context *context, const struct device_number devices[LEGS])
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(context->legs_ran, leg))
+			disk_of(context, leg)->inherited = devices[leg];
+}
+
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
 		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit, bool forgives)
 {
@@ -101,6 +108,7 @@ void disks_follow(const struct context *context, unsigned leg, const struct supe
 	bool is_member = next->legs[leg].state != LEG_OUT;
 
 	disk->was_in_sync = is_member && context->superblock.legs[leg].state == LEG_GOOD;
+	disk->inherited = (struct device_number){0};
 	disk_health_forget_error(&disk->health);
 	end_suspicions(context, next);
 	if (is_member)
@@ -369,6 +377,18 @@ void disks_reject(const struct context *context, unsigned leg, enum disk_fault_k
 	disk->failure = disk_fault_text(kind);
 	log_mirror(context, LOG_ERR, "leg %u (%s) is no longer used: %s. Next: mirrorlogctl status",
 		   context_number(context, leg), disk->path, disk->failure);
+}
+
+void disks_reject_inherited(const struct context *context, unsigned leg)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	*disk = (struct leg_disk){.major = disk->inherited.major,
+				  .minor = disk->inherited.minor,
+				  .id = context->superblock.legs[leg].disk,
+				  .mapped = true};
+	(void)snprintf(disk->path, sizeof(disk->path), "/dev/block/%u:%u", disk->major, disk->minor);
+	disks_reject(context, leg, DISK_OVERWRITTEN);
 }
 
 void disks_wake_after_errors(const struct context *context)

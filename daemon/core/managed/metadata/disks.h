@@ -10,6 +10,8 @@
 struct leg_disk {
 	uint32_t handle; /* 0: not open */
 	uint32_t major, minor;
+	struct device_number
+	    inherited;		   /* that its leg device reads, until the disk is found or the leg changes */
 	struct disk_traits traits; /* at the last search */
 	struct fit fit;		   /* a misfit stays until the disk is opened again */
 	struct uuid id;
@@ -33,6 +35,9 @@ struct disks {
 const struct leg_disk *disks_get(const struct context *context, unsigned leg);
 
 /* --- opening and closing --- */
+
+/* The disks to which the inherited leg devices write. */
+void disks_inherit(const struct context *context, const struct device_number devices[LEGS]);
 
 /*
  * Record a disk that a search has found. One with a fault stays closed, and so does a misfit that is not mapped.
@@ -115,6 +120,9 @@ void disks_note_conflict(const struct context *context, unsigned leg);
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what);
 
 void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
+
+/* The same for the device of an inherited leg that has lost its superblock. */
+void disks_reject_inherited(const struct context *context, unsigned leg);
 
 /* Fail a disk that works except for an unreadable block; and take that back, because no other leg is left. */
 void disks_give_up(const struct context *context, unsigned leg, const char *what);
