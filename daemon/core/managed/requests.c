@@ -379,17 +379,11 @@ static bool regions_exist(const struct context *context, const struct ulog_reque
 	return true;
 }
 
-/* Returns true if the request was answered. */
-static bool dispatch(struct mirror *mirror, struct queued_request *queued)
+static bool handle(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
 	const struct context *context = &mirror->context;
 	const struct ulog_request *request = &queued->request;
-	struct table *table = tables_find(&mirror->tables, request->luid);
 
-	if (!may_reply(context, request, table))
-		return false;
-	if (!regions_exist(context, request))
-		return reply(mirror, request, -EINVAL);
 	switch (request->type) {
 	case ULOG_CTR: return handle_ctr(mirror, queued, table);
 	case ULOG_DTR: return handle_dtr(mirror, request, table);
@@ -414,6 +408,48 @@ static bool dispatch(struct mirror *mirror, struct queued_request *queued)
 	case ULOG_TYPE_END: break;
 	}
 	return reply(mirror, request, -EINVAL);
+}
+
+/* This daemon cannot serve, and its stop of the legs waits for a reload that the previous one has begun. */
+static bool holds_up_stop(struct mirror *mirror, const struct table *table)
+{
+	uint64_t since_ns = devices_stopping_since_ns(&mirror->devices);
+
+	return table == tables_inherited(&mirror->tables) && since_ns != NEVER_NS &&
+	       context_is_due(&mirror->context, since_ns + BLOCKING_NS);
+}
+
+/* Lets that reload end. It needs no disk, and admits no write. Only a reconnect must be recorded first (hazard K2). */
+static bool end_previous_reload(struct mirror *mirror, struct queued_request *queued, struct table *table)
+{
+	const struct ulog_request *request = &queued->request;
+	struct constructor arguments;
+	bool reconnects = false;
+	const char *why;
+
+	switch (request->type) {
+	case ULOG_CTR:
+		(void)constructor_parse(request->data, request->data_bytes, &arguments, &reconnects, &why);
+		return !reconnects && reply(mirror, request, -ESTALE);
+	case ULOG_GET_REGION_SIZE: return reply(mirror, request, -ESTALE);
+	case ULOG_FLUSH:
+	case ULOG_MARK_REGION: table_presuspend(table, true); return handle_write(mirror, queued, table);
+	default: return handle(mirror, queued, table);
+	}
+}
+
+/* Returns true if the request was answered. */
+static bool dispatch(struct mirror *mirror, struct queued_request *queued)
+{
+	const struct context *context = &mirror->context;
+	const struct ulog_request *request = &queued->request;
+	struct table *table = tables_find(&mirror->tables, request->luid);
+
+	if (!may_reply(context, request, table))
+		return holds_up_stop(mirror, table) && end_previous_reload(mirror, queued, table);
+	if (!regions_exist(context, request))
+		return reply(mirror, request, -EINVAL);
+	return handle(mirror, queued, table);
 }
 
 /* --- the queue --- */

@@ -133,6 +133,11 @@ const struct table_plan *devices_applying(const struct devices *devices)
 	return is_applying(devices) ? &devices->plan : NULL;
 }
 
+uint64_t devices_stopping_since_ns(const struct devices *devices)
+{
+	return is_applying(devices) && devices->plan.stop ? devices->begun_ns : NEVER_NS;
+}
+
 const struct table_plan *devices_last_plan(const struct devices *devices)
 {
 	return &devices->plan;
@@ -281,6 +286,7 @@ static bool apply(struct devices *devices, const struct table_plan *plan)
 	struct table_plan *copy = effect_memory(&context->host->effects, sizeof(*copy));
 
 	devices->plan = *copy = *plan;
+	devices->begun_ns = context->host->now_ns;
 	move_process(devices, PROCESS_APPLYING);
 	effect_add(&context->host->effects, EFFECT_TABLES, disks_token(context, FOR_TABLES))->tables = copy;
 	return true;

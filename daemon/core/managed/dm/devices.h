@@ -27,7 +27,7 @@ struct devices {
 	leg_set_t preferred;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_FREEZING, STOP_DONE } stop;
 	unsigned failures; /* of plans, in a row */
-	uint64_t retry_ns, reloaded_ns;
+	uint64_t begun_ns, retry_ns, reloaded_ns;
 	int error;
 	char error_text[256];
 	struct device_damage damage;
@@ -58,6 +58,9 @@ bool devices_map_only_members(const struct devices *devices);
 
 /* The plan that the table process is working on; NULL if it is not running. */
 const struct table_plan *devices_applying(const struct devices *devices);
+
+/* Since when the table process has been trying to suspend all legs as they are; NEVER_NS if it is not. */
+uint64_t devices_stopping_since_ns(const struct devices *devices);
 
 /* The last plan that was handed to the table process. */
 const struct table_plan *devices_last_plan(const struct devices *devices);
