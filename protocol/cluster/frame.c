@@ -280,12 +280,14 @@ static void read_ended(struct bytes_reader *reader, struct record *record)
 
 static void write_frozen(struct bytes_writer *writer, const struct record *record)
 {
-	bytes_write_u64(writer, record->frozen);
+	bytes_write_u64(writer, record->frozen.incarnation);
+	write_uuid(writer, &record->frozen.mirror);
 }
 
 static void read_frozen(struct bytes_reader *reader, struct record *record)
 {
-	record->frozen = bytes_read_u64(reader);
+	record->frozen.incarnation = bytes_read_u64(reader);
+	read_uuid(reader, &record->frozen.mirror);
 }
 
 static void write_reservation(struct bytes_writer *writer, const struct record *record)

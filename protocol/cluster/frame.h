@@ -193,6 +193,11 @@ struct record_remembered {
 	struct node_record record;
 };
 
+struct record_frozen {
+	uint64_t incarnation;
+	struct uuid mirror;
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -214,7 +219,7 @@ struct record {
 		struct record_drained drained;
 		struct record_progress draining;
 		struct record_remembered remembered;
-		uint64_t frozen;      /* the incarnation */
+		struct record_frozen frozen;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -320,13 +320,16 @@ static void unknown_drain_state_reads_as_no_reply(void **state)
 
 static void frozen_record_is_optional(void **state)
 {
-	(void)state;
-	frame_put(&frame, &(struct record){.type = RECORD_FROZEN, .frozen = UINT64_MAX - 1});
-	/* Type 14, optional, 8 bytes. */
-	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x0e\0\0\0\x08\0", GONE_BYTES);
-	struct frame_reader reader = open_frame();
+	const struct record sent = {.type = RECORD_FROZEN, .frozen = {UINT64_MAX - 1, {{1, 2, 3}}}};
 
-	assert_int_equal(expect_record(&reader, RECORD_FROZEN).frozen, UINT64_MAX - 1);
+	(void)state;
+	frame_put(&frame, &sent);
+	/* Type 14, optional, 24 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x0e\0\0\0\x18\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	const struct record received = expect_record(&reader, RECORD_FROZEN);
+
+	assert_memory_equal(&received.frozen, &sent.frozen, sizeof(sent.frozen));
 	expect_end(&reader);
 }
 

@@ -638,7 +638,7 @@ static bool enter(struct mirror *mirror)
 		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
 	}
 	/* They may know of a newer superblock that this node's disks do not show. */
-	if (!lifecycle_group_is_complete(context))
+	if (!lifecycle_group_is_complete(context) || !nodes_self_is_announced(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);

@@ -328,21 +328,31 @@ bool replica_is_frozen(const struct replica *replica, node_id_t node, uint64_t i
 	const struct frozen_incarnation *frozen;
 
 	LIST_FOREACH (frozen, &replica->nodes[node - 1].frozen, entry)
-		if (frozen->id == incarnation)
+		if (frozen->record.incarnation == incarnation)
 			return true;
 	return false;
 }
 
-static void apply_frozen(struct replica *replica, node_id_t sender, uint64_t incarnation)
+bool replica_has_frozen(const struct replica *replica, node_id_t node, const struct uuid *mirror)
+{
+	const struct frozen_incarnation *frozen;
+
+	LIST_FOREACH (frozen, &replica->nodes[node - 1].frozen, entry)
+		if (uuid_equal(&frozen->record.mirror, mirror))
+			return true;
+	return false;
+}
+
+static void apply_frozen(struct replica *replica, node_id_t sender, const struct record_frozen *record)
 {
 	struct node_report *report = replica_node(replica, sender);
 	struct frozen_incarnation *frozen;
 
-	if (incarnation == 0 || report->frozen_count == REPORTED_FROZEN_MAX ||
-	    replica_is_frozen(replica, sender, incarnation))
+	if (record->incarnation == 0 || report->frozen_count == REPORTED_FROZEN_MAX ||
+	    replica_is_frozen(replica, sender, record->incarnation))
 		return;
 	frozen = memory_new(sizeof(*frozen));
-	frozen->id = incarnation;
+	frozen->record = *record;
 	LIST_INSERT_HEAD(&report->frozen, frozen, entry);
 	report->frozen_count++;
 }
@@ -393,7 +403,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
 	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
 	case RECORD_REMEMBERED: apply_remembered(node, &record->remembered); break;
-	case RECORD_FROZEN: apply_frozen(replica, sender, record->frozen); break;
+	case RECORD_FROZEN: apply_frozen(replica, sender, &record->frozen); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}

@@ -65,7 +65,7 @@ struct remembered {
 
 struct frozen_incarnation {
 	LIST_ENTRY(frozen_incarnation) entry;
-	uint64_t id;
+	struct record_frozen record;
 };
 
 struct node_report {
@@ -158,5 +158,8 @@ bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t b
 
 /* The node has reported that incarnation as frozen. */
 bool replica_is_frozen(const struct replica *replica, node_id_t node, uint64_t incarnation);
+
+/* It has reported that for any incarnation of the mirror. */
+bool replica_has_frozen(const struct replica *replica, node_id_t node, const struct uuid *mirror);
 
 #endif

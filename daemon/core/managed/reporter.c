@@ -423,10 +423,11 @@ static void put_frozen(struct frame *frame, const struct node_report *own, const
 	if (!mirror_is_frozen(mirror) || own->frozen_count == REPORTED_FROZEN_MAX)
 		return;
 	for (unsigned i = 0; i < SERVICE_INCARNATIONS && !frame->full; i++) {
-		struct record record = {.type = RECORD_FROZEN, .frozen = context->service->incarnations[i]};
+		struct record record = {.type = RECORD_FROZEN,
+					.frozen = {context->service->incarnations[i], context->id}};
 
-		if (record.frozen != 0 &&
-		    !replica_is_frozen(&frame->host->replica, context->node, record.frozen))
+		if (record.frozen.incarnation != 0 &&
+		    !replica_is_frozen(&frame->host->replica, context->node, record.frozen.incarnation))
 			put_urgent(frame, &record);
 	}
 }

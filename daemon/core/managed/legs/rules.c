@@ -186,7 +186,8 @@ node_id_t rules_missing_node(const struct context *context)
 
 	NODE_FOREACH (node, peers_in_use(context->peers))
 		if (!rules_has_acknowledged(context, node) &&
-		    !(proposed == LEG_OUT && nodes_is_frozen(context, node)) &&
+		    !(proposed == LEG_OUT &&
+		      (nodes_is_frozen(context, node) || nodes_is_halted_unseen(context, node))) &&
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;
 	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;

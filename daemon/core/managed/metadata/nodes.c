@@ -113,6 +113,25 @@ bool nodes_is_frozen(const struct context *context, node_id_t node)
 	return replica_is_frozen(&context->host->replica, node, peers_header(context->peers, node)->life);
 }
 
+bool nodes_is_halted_unseen(const struct context *context, node_id_t node)
+{
+	const struct replica *replica = &context->host->replica;
+	const struct report *own = context_report(context, context->node);
+
+	if (!peers_unreadable(context->peers, node) || own == NULL ||
+	    own->record.generation != context->superblock.generation ||
+	    (replica->nodes[node - 1].features.compatible & FEATURE_NODE_RECORDS) == 0)
+		return false;
+	return !node_set_has(nodes_running(context), node) &&
+	       (node_set_has(nodes_using(context), node) || replica_has_frozen(replica, node, &context->id));
+}
+
+bool nodes_self_is_announced(const struct context *context)
+{
+	return node_set_has(nodes_running(context), context->node) &&
+	       context_report(context, context->node)->record.life == slot_header(context->slot)->life;
+}
+
 node_set_t nodes_frozen(const struct context *context)
 {
 	node_set_t nodes = peers_in_use(context->peers);

@@ -111,6 +111,13 @@ bool nodes_has_stopped(const struct context *context, node_id_t node);
 /* The same, but its leg devices may hold writes. So its write-intent bits still count, and it consents only to failures. */
 bool nodes_is_frozen(const struct context *context, node_id_t node);
 
+/*
+ * Its header is unreadable, and so names no incarnation. But it is stopped or frozen after this node's report of the open proposal.
+ * It will find that proposal, because it reads the superblocks only once nodes_self_is_announced() (model/unseen_stop.pml).
+ */
+bool nodes_is_halted_unseen(const struct context *context, node_id_t node);
+bool nodes_self_is_announced(const struct context *context);
+
 /* The node has stopped or is dead. */
 bool nodes_is_finished(const struct context *context, node_id_t node);
 
