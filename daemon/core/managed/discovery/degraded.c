@@ -96,16 +96,22 @@ static bool may_be_opposed(const struct context *context)
 	return rivals(context) != 0 || (nodes_running(context) & nodes_lower(context)) != 0;
 }
 
-/* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
+/*
+ * This node reaches a leg to keep, and no other node can lead. They lack the legs that the open proposal keeps, or they have lost the
+ * same disk while they were activating.
+ */
 static bool others_are_stuck(const struct context *context)
 {
+	const struct leg_change *proposal = &context->superblock.proposal;
 	bool is_unopposed = context_is_in_use(context) && !may_be_opposed(context);
+	node_set_t others = nodes_running(context) & nodes_others(context);
 
-	return (context_devices_exist(context) || is_unopposed) &&
-	       leg_change_is_failure(&context->superblock.proposal) && disks_can_serve(context) &&
-	       !nodes_are_ahead(context) &&
-	       nodes_highest_ballot(context, nodes_running(context)) == context->superblock.generation &&
-	       !nodes_others_can_serve(context);
+	if (!disks_can_serve(context) || nodes_are_ahead(context) || nodes_others_can_serve(context))
+		return false;
+	if (!proposal->wanted)
+		return is_unopposed && (others & ~giving_up(context, ~disks_working(context))) == 0;
+	return (context_devices_exist(context) || is_unopposed) && leg_change_is_failure(proposal) &&
+	       nodes_highest_ballot(context, nodes_running(context)) == context->superblock.generation;
 }
 
 bool degraded_is_possible(const struct context *context)
