@@ -223,8 +223,9 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 		if (history->stored > 0 || history->generation > 0)
 			return true;
 	}
-	/* A node may have come and gone while this one was waiting to be admitted. */
-	if (context->heartbeat->state == WRITER_NEW)
+	/* Until this node's own heartbeats would expose a rollback, another may have come and gone unseen. */
+	if (context->heartbeat->state == WRITER_NEW ||
+	    (context->heartbeat->state == WRITER_RUNNING && context->heartbeat->rounds_owed > 0))
 		return true;
 	return node == context->node || peers_bar(context->peers, node) ||
 	       context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE;
