@@ -295,7 +295,7 @@ static unsigned place_of(const struct advice *advice)
 			place = at >= advice->text + 3 && strncasecmp(at - 3, "on ", 3) == 0 ? named : place;
 		} else if (strncasecmp(at, "there:", 6) == 0) {
 			place = named;
-		} else if (strncmp(at, " here:", 6) == 0 || strncmp(at, "Next:", 5) == 0 ||
+		} else if (strncmp(at, " here:", 6) == 0 || strncmp(at, "Next", 4) == 0 ||
 			   strncmp(at, "DLM:", 4) == 0 || strncmp(at, "exist:", 6) == 0) {
 			place = advice->node;
 		}
