@@ -55,6 +55,8 @@ void write_node_record(struct bytes_writer *writer, const struct node_record *re
 		bytes_write_u8(writer, (uint8_t)(disk->rejection.node - 1));
 		bytes_write_u64(writer, disk->rejection.count);
 	}
+	bytes_write_u32(writer, record->alarm.raised_s);
+	write_bool(writer, record->alarm.is_cleared);
 }
 
 void read_node_record(struct bytes_reader *reader, struct node_record *ret_record)
@@ -79,6 +81,8 @@ void read_node_record(struct bytes_reader *reader, struct node_record *ret_recor
 		disk->rejection.node = read_below(reader, SLOTS_MAX) + 1;
 		disk->rejection.count = bytes_read_u64(reader);
 	}
+	ret_record->alarm.raised_s = bytes_read_u32(reader);
+	ret_record->alarm.is_cleared = read_bool(reader);
 }
 
 void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,

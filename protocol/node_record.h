@@ -4,6 +4,7 @@
 #define PROTOCOL_NODE_RECORD_H
 
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/slot.h"
 
 #define RECORDED_DISKS	 (2 * LEGS)
 #define NODE_RECORDS_MAX 1024 /* that a daemon loads */
@@ -29,6 +30,7 @@ struct node_record {
 	uint64_t decision;   /* the generation that a proposal would lead to; 0: no disk is leaving */
 	unsigned disk_count;
 	struct recorded_disk disks[RECORDED_DISKS]; /* the oldest first */
+	struct loss_alarm alarm;
 };
 
 /* NULL if the record does not have it. */

@@ -122,7 +122,9 @@ bool alarm_is_missing(struct sim *sim, unsigned mirror)
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		is_due |= sim->disks[i].loss.is_final;
 	return is_due && count_reporting_nodes(sim, mirror) < sim->node_count &&
-	       !excuse_if(sim, EXCUSE_SILENT_UNREADABLE, sim->mirrors[mirror].alarm.was_unreadable);
+	       !excuse_if(sim, EXCUSE_SILENT_UNREADABLE,
+			  sim->mirrors[mirror].alarm.was_unreadable &&
+			      (sim->options.faults >> FAULT_RECORD & 1) != 0);
 }
 
 void alarm_run_ends(struct sim *sim)

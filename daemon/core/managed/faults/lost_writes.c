@@ -6,6 +6,7 @@
 
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/records.h"
 
 #define COMMAND_NS (15 * CORE_NS_PER_S)
 
@@ -21,10 +22,12 @@ uint64_t lost_writes_since_s(const struct lost_writes *lost)
 
 static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 {
+	struct host *host = lost->context->host;
 	bool was_raised = lost_writes_since_s(lost) != 0;
 
 	if (!loss_alarm_merge(&lost->alarm, alarm))
 		return;
+	(void)loss_alarm_merge(&records_change(host, records_open(host, &lost->context->id))->alarm, alarm);
 	if (!was_raised && !alarm.is_cleared)
 		log_mirror(lost->context, LOG_ERR,
 			   "writes may have been lost with a disk's cache. Next: check the data, then: "
@@ -32,6 +35,22 @@ static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 			   lost->context->name);
 	else if (was_raised && alarm.is_cleared)
 		log_mirror(lost->context, LOG_NOTICE, "an administrator has accepted the loss of writes");
+}
+
+/* The only slot header with the alarm may be torn or unreadable, or may never have been written. */
+static void recall(struct lost_writes *lost)
+{
+	const struct context *context = lost->context;
+	struct loss_alarm newest = peers_alarm(context->peers);
+
+	NODE_FOREACH (node, nodes_members(context) | node_bit(context->node)) {
+		const struct node_record *record = records_of(context->host, node, &context->id);
+
+		if (record != NULL)
+			(void)loss_alarm_merge(&newest, record->alarm);
+	}
+	learn(lost, newest);
+	lost->has_recalled = true;
 }
 
 static void raise_alarm(struct lost_writes *lost)
@@ -187,12 +206,13 @@ void lost_writes_advance(struct lost_writes *lost)
 {
 	const struct context *context = lost->context;
 
-	if (peers_alarm(context->peers).raised_s != 0) {
+	if (!lost->has_recalled && context_is_in_use(context))
+		recall(lost);
+	if (peers_alarm(context->peers).raised_s != 0)
 		learn(lost, peers_alarm(context->peers));
-		/* A new disk gets only the slots of active nodes. */
-		if (context_is_active(context))
-			slot_record_alarm(context->slot, lost->alarm);
-	}
+	/* A new disk gets only the slots of active nodes. */
+	if (lost->alarm.raised_s != 0 && context_is_active(context))
+		slot_record_alarm(context->slot, lost->alarm);
 	if ((lost->failed | lost->doubted) != 0 && context_is_in_use(context))
 		judge_errors(lost);
 	if (lost->command != 0)
