@@ -109,6 +109,9 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 			disks_take_back(context, leg);
 			failed = failed_legs(failure);
 		}
+	/* The failure of a kept leg must leave one that this node may still vote for. */
+	if ((in_sync & failed & pledge_voted(context)) != 0)
+		in_sync &= pledge_voted(context);
 	return (in_sync & ~failed & ~without_cache) != 0 ? failed | without_cache : failed;
 }
 
