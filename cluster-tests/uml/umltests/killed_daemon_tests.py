@@ -8,15 +8,15 @@ from umlcluster.checks import CheckError
 from umlcluster.daemon import stop_quietly
 from umlcluster.external.expect import expect_equal
 from umlcluster.lab import Lab, test, wait_until
-from umlcluster.pacemaker import SLOWNESS, programs_install
+from umlcluster.pacemaker import programs_install
 from umlcluster.status_watch import REQUEST, SOCKET
 
 from .package_tests import AGENT, SYSTEM_SECONDS, Service
 
 LIMIT_SECONDS = 10
-MONITOR_SECONDS = 5  # the interval that the agent advises
+MONITOR_SECONDS = 2  # the interval that the agent advises without systemd
 KILL = "kill -KILL $(cat /run/mirrorlogd.pid)"
-RUN_AGENT = f"PATH=/usr/local/sbin:$PATH OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE=test OCF_RESKEY_CRM_meta_interval=5000 {AGENT}"
+RUN_AGENT = f"PATH=/usr/local/sbin:$PATH OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE=test OCF_RESKEY_CRM_meta_interval=2000 {AGENT}"
 
 
 def is_replaced(service: Service, old: str) -> bool:
@@ -26,7 +26,7 @@ def is_replaced(service: Service, old: str) -> bool:
     return service.node.run("cat", "/run/mirrorlogd.pid").strip() != old and service.running()
 
 
-def replace_while_disk_hangs(busy: Busy, service: Service, what: str, script: str, limit: int = LIMIT_SECONDS) -> None:
+def replace_while_disk_hangs(busy: Busy, service: Service, what: str, script: str) -> None:
     node, (_, disk) = busy.nodes[0], busy.mirror.source_and_other()
     old = node.run("cat", "/run/mirrorlogd.pid").strip()
     waiting = f"grep -l '^State:.D' /proc/{old}/task/*/status || true"
@@ -38,7 +38,7 @@ def replace_while_disk_hangs(busy: Busy, service: Service, what: str, script: st
     seconds = time.monotonic() - begin
     command.check(SYSTEM_SECONDS)
     busy.lab.note(f"{what}: replaced after {seconds:.1f} s")
-    if seconds > limit:
+    if seconds > LIMIT_SECONDS:
         raise CheckError(f"{what}: the daemon was replaced after {seconds:.1f} s")
     expect_equal("the old process has I/O in flight", bool(service.run_in_system("sh", "-c", waiting)), True)
     status = wait_until("the next daemon knows the mirror", lambda: service.mirror_status("data"))
@@ -69,7 +69,5 @@ def killed_while_disk_hangs(lab: Lab) -> None:
     replace_while_disk_hangs(busy, service, "agent with systemd", f"{KILL}; {RUN_AGENT} monitor")
     service.run_in_system("sh", "-c", f"systemctl stop mirrorlogd; mv /run/systemd/system /run/systemd/hidden; {RUN_AGENT} start")
     busy.good_wait()
-    # The agent starts dozens of processes first, so its share is stretched like the timeouts of Pacemaker.
-    replace_while_disk_hangs(busy, service, "agent alone", f"{KILL}; sleep {MONITOR_SECONDS}; {RUN_AGENT} monitor",
-                             MONITOR_SECONDS + (LIMIT_SECONDS - MONITOR_SECONDS) * SLOWNESS)  # fmt: skip
+    replace_while_disk_hangs(busy, service, "agent alone", f"{KILL}; sleep {MONITOR_SECONDS}; {RUN_AGENT} monitor")
     busy.end()
