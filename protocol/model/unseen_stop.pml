@@ -12,7 +12,8 @@
 
 mtype = { RUNS, STOPPED, PROPOSED, ENTERING };
 
-chan sent = [2 * STOPS] of { mtype, byte }, to_leader = [2 * STOPS + 1] of { mtype };
+chan sent = [2 * STOPS] of { mtype, byte };
+chan to_leader = [2 * STOPS + 1] of { mtype };
 mtype node = RUNS, seen = RUNS, report;
 byte life, ordered_life, reported_life;
 bool is_stored, is_ordered, is_received, is_decided;

@@ -254,6 +254,36 @@ static void mirror_without_writes_raises_none(void **state)
 	cluster_free(cluster);
 }
 
+static void node_records_keep_it_if_its_only_header_is_lost(void **state)
+{
+	(void)state;
+	for (node_id_t next = 1; next <= 2; next++) {
+		struct small_cluster *cluster = degraded_cluster();
+
+		deactivate(cluster, 2);
+		cache_is_lost(cluster, 1, 0);
+		node_crashes(cluster, 1);
+		block_becomes_unreadable(cluster, 0, superblock_header_offset(1));
+		activate(cluster, next);
+		assert_true(is_alarmed(cluster, next));
+		cluster_free(cluster);
+	}
+}
+
+static void old_node_record_does_not_raise_it_again(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	pass_ms(cluster, SPREAD_MS);
+	deactivate(cluster, 1);
+	assert_int_equal(command(cluster, 2, &ACCEPTANCE, NULL), 0);
+	activate(cluster, 1);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -273,6 +303,8 @@ int main(void)
 	    cmocka_unit_test(reservation_conflict_raises_none),
 	    cmocka_unit_test(disk_without_a_cache_raises_none),
 	    cmocka_unit_test(mirror_without_writes_raises_none),
+	    cmocka_unit_test(node_records_keep_it_if_its_only_header_is_lost),
+	    cmocka_unit_test(old_node_record_does_not_raise_it_again),
 	};
 
 	return cmocka_run_group_tests_name("lost_writes", tests, NULL, NULL);

@@ -829,6 +829,50 @@ static void failed_deactivation_does_not_revive_an_incarnation_that_has_ended(vo
 	cluster_free(cluster);
 }
 
+static void receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_count(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	next_write_waits(cluster, 1, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	members_are(cluster, 6);
+	activate(cluster, 3);
+	deactivate(cluster, 3);
+	snapshot_restore(cluster, 1);
+	members_are(cluster, 7);
+	writes_wait(cluster, false);
+	await_next_check(cluster);
+	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+static void nodes_that_lose_a_disk_while_they_activate_get_advice(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct core_status *status;
+
+	(void)state;
+	deactivate(cluster, 1);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	labels_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 5000);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 30000);
+	status = status_of(cluster, 1);
+	assert_contains(status->mirrors[0].trouble.help, "--degraded");
+	core_status_free(status);
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -874,6 +918,8 @@ int main(void)
 	    cmocka_unit_test(node_with_a_rejected_disk_stops_for_degraded_activation),
 	    cmocka_unit_test(node_with_a_rejected_disk_drains_when_it_stops),
 	    cmocka_unit_test(failed_deactivation_does_not_revive_an_incarnation_that_has_ended),
+	    cmocka_unit_test(receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_count),
+	    cmocka_unit_test(nodes_that_lose_a_disk_while_they_activate_get_advice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

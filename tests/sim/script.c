@@ -396,7 +396,9 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 	} else if (!strcmp(verb, "short-queue")) {
 		sim->limits.waiting_max = first;
 	} else if (!strcmp(verb, "rollback")) {
-		wrong_disk_plan_rollback(sim, first % LEGS, second * SECOND);
+		wrong_disk_plan(sim, FAULT_ROLLBACK, first % LEGS, second * SECOND);
+	} else if (!strcmp(verb, "erase")) {
+		wrong_disk_plan(sim, FAULT_OVERWRITE, first % LEGS, second * SECOND);
 	} else if (!strcmp(verb, "legs-lost")) {
 		sim->options.lasting = lasting_find(verb);
 		lasting_begin(sim);

@@ -868,8 +868,8 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 
 /* wrong_disk.c */
 void wrong_disk_step(struct sim *sim);
-/* Takes a snapshot of the leg, and restores it after that time, or as soon after that as a receipt can show it. */
-void wrong_disk_plan_rollback(struct sim *sim, unsigned leg, uint64_t delay_ns);
+/* Erases the leg after that time. For a rollback, restores its present state then, or as soon as a receipt can show that. */
+void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64_t delay_ns);
 bool wrong_disk_is_hidden(struct sim *sim); /* all evidence against it is in its unreadable block */
 /* What a search of this node finds in place of the disk. */
 struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates);

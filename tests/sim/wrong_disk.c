@@ -116,10 +116,10 @@ static void prepare(struct sim *sim)
 	incident->due_ns = sim->now_ns + (sim_chance(sim, 50) ? 0 : sim_below(sim, 10 * SECOND));
 }
 
-void wrong_disk_plan_rollback(struct sim *sim, unsigned leg, uint64_t delay_ns)
+void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64_t delay_ns)
 {
-	sim->options.faults |= 1u << FAULT_ROLLBACK;
-	sim->incident = (struct incident){.kind = FAULT_ROLLBACK, .leg = leg};
+	sim->options.faults |= 1u << kind;
+	sim->incident = (struct incident){.kind = kind, .leg = leg};
 	prepare(sim);
 	sim->incident.due_ns = sim->now_ns + delay_ns;
 }
@@ -223,7 +223,7 @@ static void strike(struct sim *sim)
 		copy_content(disk, &sim->disks[SIM_SNAPSHOT]);
 	} else {
 		/* Zeroes everywhere, or another program's superblock in the blocks of node 1. */
-		if (sim_chance(sim, 50))
+		if (sim->options.script != NULL || sim_chance(sim, 50))
 			disk_clear_metadata(disk);
 		else
 			memset(disk->metadata, 0xa5, HEARTBEAT_NODE_BYTES);
