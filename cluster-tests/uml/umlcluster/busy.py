@@ -30,6 +30,7 @@ class Busy:
     """A cluster at work. One node alone has no corosync."""
 
     cluster_arguments = {}  # for subclasses
+    mirror_kind = Mirror
 
     def __init__(self, lab, node_count=3, token_ms=3000, fencing="none", daemon_options=(), copied=True, leg_mib=32,
                  think_ms=40, create_options=(), **arguments):  # fmt: skip
@@ -44,7 +45,7 @@ class Busy:
         self.prepare(self.nodes)
         self.daemons = daemons_start(self.cluster, self.nodes, cluster_kind="none" if self.alone else "corosync", fencing=fencing,
                                      options=[*daemon_options, *lab.options.daemon_option])  # fmt: skip
-        self.mirror = Mirror(self.cluster, **arguments)
+        self.mirror = self.mirror_kind(self.cluster, **arguments)
         self.mirror.disks_scramble(lab.options.seed)
         self.mirror.create(self.nodes[0], *create_options)
         self.mirror.activate(*self.nodes)

@@ -88,6 +88,30 @@ def reads_stop_for_unknown_disks(lab):
 
 
 @test
+def source_erased_without_daemon(lab):
+    """The next daemon rejects the disk. Reads wait until its leg has failed, and then return the data."""
+    busy = Busy(lab, node_count=2, leg_mib=12)
+    (node, other), (source, _) = busy.nodes, busy.mirror.source_and_other()
+    busy.load.stop(busy.nodes)
+    read = ("sh", "-c", f"dd if={busy.mirror.device} bs=1M iflag=direct | md5sum")
+    checksum = node.run(*read)
+    busy.daemons[node].kill()
+    busy.daemons[other].signal(signal.SIGSTOP)
+    swap_superblocks(busy, {source: bytes(busy.cluster.disk_bytes(source))})
+    busy.daemons_start([node])
+    wait_until("the disk is rejected", lambda: "was overwritten" in busy.daemons[node].log())
+    wait_until("its leg is suspended", lambda: "SUSPENDED" in node.run("dmsetup", "info", f"data-{source}"))
+    reader = node.start(*read)
+    wait_until("a read waits", lambda: node.run("cat", f"{device_sysfs(node, 'data')}/inflight").split()[0] != "0")
+    busy.daemons[other].signal(signal.SIGCONT)
+    checks.expect("the checksum", reader.check(PROGRESS_SECONDS), checksum)
+    leg_state_wait(busy, 0, "out")
+    busy.mirror.tell(node, "replace", "data", "0", busy.mirror.disk_device("spare"), "--wipe")
+    busy.write(*busy.nodes)
+    busy.end()
+
+
+@test
 def leg_fails_while_it_joins(lab):
     """The joining leg is so slow that the top device does not drain. Its reload is given up, and the leg can be failed."""
     busy = Busy(lab, node_count=1, think_ms=0)
