@@ -64,7 +64,8 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 		return event->io.bytes;
 	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
 								"its metadata could not be read");
-	return NULL;
+	/* The kernel uses the disk until its leg has failed, so the check for a rollback continues. */
+	return event->io.errors[0] == 0 && purpose == FOR_HEARTBEATS ? event->io.bytes : NULL;
 }
 
 /* A header that fails again must get another marker than before. */
