@@ -158,7 +158,9 @@ static void watch_headers(const struct context *context)
 		return;
 	if (host->now_ns >= context->unreadable->reread_ns) {
 		context->unreadable->reread_ns = host->now_ns + REREAD_NS;
-		(void)peers_ask(context->peers);
+		/* An open proposal polls them already. */
+		if (!context->superblock.proposal.wanted || !context_is_active(context))
+			(void)peers_ask(context->peers);
 		if (own) {
 			effect_log(&host->effects, LOG_WARNING,
 				   "%s: this node's slot header is unreadable, and is rewritten",
