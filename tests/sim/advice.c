@@ -240,11 +240,10 @@ static void rebuild(struct advice *advice)
 	if (!begin_rebuild(advice))
 		return;
 	refusal = await_refusal(advice);
-	if (refusal != NULL && !was_failing && is_failing_or_out(advice, source)) {
-		for (uint64_t end_ns = sim->now_ns + ANSWER_NS; sim->now_ns < end_ns;)
-			sim_step(sim);
+	for (uint64_t end_ns = sim->now_ns + ANSWER_NS; refusal != NULL && sim->now_ns < end_ns;)
+		sim_step(sim);
+	if (refusal != NULL && !was_failing && is_failing_or_out(advice, source))
 		refusal = begin_rebuild(advice) ? await_refusal(advice) : NULL;
-	}
 	if (refusal != NULL)
 		complain(advice, "is refused", refusal);
 }

@@ -131,6 +131,21 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
 }
 
+/* That node can neither vote nor freeze: the kernel repeats the CTR until it succeeds, and that must be recorded first (hazard K2). */
+static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mirror)
+{
+	for (unsigned other = 1; other <= sim->node_count; other++) {
+		const struct sim_device *device = &sim->nodes[other].devices[mirror];
+
+		if (sim->nodes[node].group >> other & 1 && device->is_reconnecting &&
+		    device->helpers != NULL &&
+		    (superblock_kept(truth_label(sim, mirror), &truth_label(sim, mirror)->proposal) &
+		     reached_legs(sim, other, mirror)) == 0)
+			return true;
+	}
+	return false;
+}
+
 static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
 {
 	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
@@ -173,6 +188,8 @@ static enum excuse find_exception(struct sim *sim, unsigned node, unsigned mirro
 
 	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return EXCUSE_STALL_BLOCKER;
+	if (reload_awaits_reconnect(sim, node, mirror))
+		return EXCUSE_STALL_RELOAD;
 	return names_command(&status) ? need : EXCUSES;
 }
 

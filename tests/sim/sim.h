@@ -368,6 +368,7 @@ struct sim_device {
 	uint64_t reported_error_ns; /* when the status of its table last showed the daemon an error */
 	unsigned refusals;	    /* of the last commands to activate it */
 	uint64_t rest_until_ns;	    /* it stays inactive */
+	bool is_reconnecting;	    /* the log of its table */
 	struct helper *helpers;	    /* the first one is at work, the others wait until it has ended */
 	uint64_t command;	    /* of the helper, 0: none */
 	/* Questions for the status, the first one under way. 0: nobody has asked, but something has happened. */
