@@ -97,23 +97,12 @@ node_id_t unreadable_node(const struct context *context)
 			      nodes_others(context));
 }
 
-static bool has_not_deactivated(const struct context *context, node_id_t node)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct heartbeats *disk = heartbeat_disk(context, leg);
-
-		if (disk != NULL && disk->nodes[node - 1].newest.active)
-			return true;
-	}
-	return false;
-}
-
 /* Without a cluster, the slot of another node that has crashed needs `confirm-dead`, as it would if it were readable. */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node)
 {
 	return peers_is_salvaged(context->peers, node) &&
 	       (node == context->node ||
-		(context->host->config.alone && !has_not_deactivated(context, node)));
+		(context->host->config.alone && !heartbeat_shows_active(context, node)));
 }
 
 void unreadable_reclaim(const struct context *context)

@@ -103,10 +103,11 @@ static bool headers_are_outdated(const struct context *context)
 	       context->host->now_ns - begun_ns >= context->host->config.fence_timeout_ns / 4;
 }
 
-/* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
+/* An unreadable header does not show whether its node uses the mirror, but an announcement or a heartbeat does. */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
 	return !peers_unreadable(context->peers, node) || node_set_has(nodes_announced(context), node) ||
+	       heartbeat_shows_active(context, node) ||
 	       departure_is_blocked(&context->host->replica.nodes[node - 1].standing, &context->id);
 }
 

@@ -108,6 +108,17 @@ const struct heartbeats *heartbeat_disk(const struct context *context, unsigned 
 	return cycle->open ? &cycle->disk : NULL;
 }
 
+bool heartbeat_shows_active(const struct context *context, node_id_t node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+
+		if (disk != NULL && disk->nodes[node - 1].newest.active)
+			return true;
+	}
+	return false;
+}
+
 void heartbeat_verify(const struct context *context, unsigned leg)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];

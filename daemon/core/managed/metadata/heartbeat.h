@@ -84,6 +84,9 @@ void heartbeat_disk_closed(const struct context *context, unsigned leg);
 /* The leg's disk as it was last read; NULL if it is not open. */
 const struct heartbeats *heartbeat_disk(const struct context *context, unsigned leg);
 
+/* By its last heartbeat on some open disk, the node has not deactivated the mirror. */
+bool heartbeat_shows_active(const struct context *context, node_id_t node);
+
 /* Check the disk now. It is unverified until a read that begins after this call has passed. */
 void heartbeat_verify(const struct context *context, unsigned leg);
 bool heartbeat_is_verified(const struct context *context, unsigned leg);
