@@ -274,13 +274,12 @@ static void search_again(struct mirror *mirror)
 	(void)lifecycle_move(mirror, PHASE_FINDING);
 }
 
-/* A node that is not in use follows no newer superblock, and the one that it has may prescribe a disk that it lacks. */
-static bool needs_newer_superblock(const struct mirror *mirror)
+/* A node that is still loading follows no newer superblock, and holds up `activate --degraded` on the others. */
+static bool has_lost_its_slot(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	return context->inherited && !disks_can_serve(context) && nodes_are_ahead(context) &&
-	       !mirror->lifecycle.own_bitmaps.reading &&
+	return context->inherited && !disks_can_serve(context) && !mirror->lifecycle.own_bitmaps.reading &&
 	       context_is_due(context, mirror->lifecycle.found_ns + MISSING_NS);
 }
 
@@ -290,7 +289,7 @@ static bool abandon_slot_read(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	bool is_rejected = disks_any_has_rejection(context) && disks_read_handle(context) == 0;
 
-	if ((!is_rejected && !needs_newer_superblock(mirror)) || !heartbeat_is_settled(context))
+	if ((!is_rejected && !has_lost_its_slot(mirror)) || !heartbeat_is_settled(context))
 		return false;
 	search_again(mirror);
 	return true;
