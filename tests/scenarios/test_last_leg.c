@@ -185,6 +185,24 @@ static void a_dead_disk_is_failed_while_the_reload_for_the_other_waits(void **st
 	cluster_free(cluster);
 }
 
+static void an_old_write_error_does_not_block_a_failure_during_a_proposal(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct control_request join = leg_command(2, LEG_BUILDING, &(struct uuid){{7}});
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	command_begins(cluster, 1, &join);
+	assert_true(label_on_disk(cluster, 1).proposal.wanted);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	health_is(cluster, 1, "DD");
+	health_is(cluster, 2, "DD");
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -196,6 +214,7 @@ int main(void)
 	    cmocka_unit_test(a_write_that_both_disks_refuse_ends),
 	    cmocka_unit_test(a_write_that_the_last_disk_refuses_costs_no_other),
 	    cmocka_unit_test(a_dead_disk_is_failed_while_the_reload_for_the_other_waits),
+	    cmocka_unit_test(an_old_write_error_does_not_block_a_failure_during_a_proposal),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,8 +20,11 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
 	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
-	/* No table is loaded before the epoch was read from each leg in sync. */
-	leg_set_t usable = superblock_is_spread(context) ? disks_present(context) : disks_working(context);
+	const struct leg_change *proposal = &context->superblock.proposal;
+	/* No table is loaded before the epoch was read from each leg in sync, nor until a leg has joined. Both need the others. */
+	bool can_reload = superblock_is_spread(context) &&
+			  (!proposal->wanted || leg_change_is_failure(proposal));
+	leg_set_t usable = can_reload ? disks_present(context) : disks_working(context);
 
 	return !context_devices_are_halted(context) && (others & ~usable) == 0 &&
 	       !devices_are_suspending(failure->devices);
