@@ -642,6 +642,9 @@ static void overwritten_disk_stays_rejected_when_that_block_becomes_unreadable(v
 		struct small_cluster *cluster = cluster_active_on(1);
 
 		deactivate(cluster, 1);
+		/* Its heartbeat shows that the disk was in use, even if no record does. */
+		memset(record_file_of(cluster, 1)->sector, 0, SECTOR_BYTES);
+		node_crashes(cluster, 1);
 		memset(metadata_on_disk(cluster, 1) + at, 1, BLOCK_BYTES);
 		assert_activation_refused(cluster, 1, disk_fault_text(DISK_OVERWRITTEN));
 		node_crashes(cluster, 1);

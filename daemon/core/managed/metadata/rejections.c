@@ -6,6 +6,9 @@
 /* A disk that `keep` or `replace` is still preparing looks overwritten. */
 static bool was_used(const struct host *host, const struct heartbeats *disk)
 {
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
+		if (disk->nodes[i].stored > 0)
+			return true;
 	NODE_FOREACH (node, host->replica.members | node_bit(host->config.node)) {
 		const struct node_record *record = records_of(host, node, &disk->mirror);
 
