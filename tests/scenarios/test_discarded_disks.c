@@ -58,6 +58,8 @@ static void rolled_back_disk_does_not_block_activation_after_its_replacement(voi
 	set_leg_0_aside(cluster);
 	replace_leg(cluster, 0);
 	deactivate(cluster, 1);
+	memset(record_file_of(cluster, 1)->sector, 0, SECTOR_BYTES);
+	node_crashes(cluster, 1);
 	activate(cluster, 1);
 	writes(cluster, 1, 5);
 	assert_both_legs_in_sync(cluster);

@@ -118,6 +118,7 @@ static void it_outlasts_the_witness_and_the_disk(void **state)
 	replace_leg(cluster, 1);
 	fail_leg(cluster, 0);
 	deactivate(cluster, 1);
+	assert_int_not_equal(header_on_disk(cluster, 1, 1).alarm.raised_s, 0);
 	activate(cluster, 3);
 	assert_true(is_alarmed(cluster, 3));
 	cluster_free(cluster);

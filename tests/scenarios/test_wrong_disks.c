@@ -205,6 +205,7 @@ static void rejection_leaves_a_receipt_on_the_other_leg(void **state)
 	snapshot_restore(cluster, 0);
 	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_VERIFY, .name = MIRROR});
 	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
+	memset(record_file_of(cluster, 1)->sector, 0, SECTOR_BYTES);
 	node_crashes(cluster, 1);
 	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
 	cluster_free(cluster);

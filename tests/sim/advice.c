@@ -225,6 +225,7 @@ static void rebuild(struct advice *advice)
 {
 	struct sim *sim = advice->sim;
 	unsigned source = truth_label(sim, advice->mirror)->source;
+	const struct sim_disk *source_disk = truth_disk(sim, advice->mirror, source);
 	bool was_failing = is_failing_or_out(advice, source);
 	const char *refusal;
 
@@ -240,10 +241,15 @@ static void rebuild(struct advice *advice)
 	if (!begin_rebuild(advice))
 		return;
 	refusal = await_refusal(advice);
-	for (uint64_t end_ns = sim->now_ns + ANSWER_NS; refusal != NULL && sim->now_ns < end_ns;)
+	for (uint64_t end_ns = sim->now_ns + SECOND;
+	     refusal != NULL && sim->now_ns < end_ns && !is_failing_or_out(advice, source);)
 		sim_step(sim);
-	if (refusal != NULL && !was_failing && is_failing_or_out(advice, source))
+	if (refusal != NULL && !was_failing && is_failing_or_out(advice, source)) {
+		for (uint64_t end_ns = sim->now_ns + ANSWER_NS; sim->now_ns < end_ns;)
+			sim_step(sim);
+		fault_disk(sim, source_disk->number, 0); /* it may be chosen as the new disk now */
 		refusal = begin_rebuild(advice) ? await_refusal(advice) : NULL;
+	}
 	if (refusal != NULL)
 		complain(advice, "is refused", refusal);
 }

@@ -385,9 +385,6 @@ static bool load(struct mirror *mirror)
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 	node_id_t foreign;
 
-	/* I/O waits and no slot can be read, but a disk that was missing may be back. */
-	if (context_devices_exist(context) && disks_lack_data(context) && search_advance(context))
-		return true;
 	if (!context_is_due(context, lifecycle->retry_ns) ||
 	    !peers_answered(context->peers, lifecycle->headers_ticket))
 		return abandon_slot_read(mirror);

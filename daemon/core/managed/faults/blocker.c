@@ -7,7 +7,6 @@
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -107,8 +106,7 @@ static bool headers_are_outdated(const struct context *context)
 static bool is_known_user(const struct context *context, node_id_t node)
 {
 	return !peers_unreadable(context->peers, node) || node_set_has(nodes_announced(context), node) ||
-	       heartbeat_shows_active(context, node) ||
-	       departure_is_blocked(&context->host->replica.nodes[node - 1].standing, &context->id);
+	       heartbeat_shows_active(context, node);
 }
 
 static bool can_go_on(const struct context *context)
