@@ -516,13 +516,16 @@ static bool settle(struct mirror *mirror)
 	bool degraded = degraded_is_allowed(context);
 	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
 	bool disks_are_ready = disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock);
+	/* It would step back at once. */
+	bool is_isolated = context_is_in_use(context) && isolation_is_lasting(&mirror->isolation) &&
+			   (!degraded || nodes_others_can_serve(context));
 
 	if (!may_begin(mirror) || (degraded && !disks_all_work(context) && !disk_is_lost(mirror))) {
 		mirror->lifecycle.freshness = DISKS_UNWATCHED;
 		return context_phase(context) == PHASE_LEAVING;
 	}
 	if (context_is_in_use(context) &&
-	    (context_superblock_is_old(context) || (!degraded && isolation_is_lasting(&mirror->isolation)) ||
+	    (context_superblock_is_old(context) || is_isolated ||
 	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
 		return wait_for_missing_disk(mirror);
 	if (disks_are_fresh(mirror))
