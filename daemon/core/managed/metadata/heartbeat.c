@@ -202,8 +202,8 @@ static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context_is_active(context) && context->heartbeat->legs[leg].open &&
-		    !takes_heartbeats(context, leg))
+		if ((context_is_active(context) || disks_works(context, leg)) &&
+		    context->heartbeat->legs[leg].open && !takes_heartbeats(context, leg))
 			heartbeat_verify(context, leg);
 }
 
