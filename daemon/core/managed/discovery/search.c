@@ -159,7 +159,7 @@ static bool lacks_usable_data(const struct context *context)
 static void back_off(struct search *search)
 {
 	const struct context *context = search->context;
-	bool is_urgent = (context_devices_exist(context) || context->inherited) &&
+	bool is_urgent = (context_is_in_use(context) || context->inherited) &&
 			 (!context_is_active(context) || lacks_usable_data(context));
 
 	search->running = search->rescan = false;
