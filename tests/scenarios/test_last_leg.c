@@ -176,8 +176,9 @@ static void a_dead_disk_is_failed_while_the_reload_for_the_other_waits(void **st
 	activate(cluster, 1);
 	pass_ms(cluster, 2000);
 	helper_gets_stuck(cluster);
-	leg_fails(cluster, 1, 1, true);
 	health_is(cluster, 1, "DD");
+	pass_ms(cluster, 35000);
+	leg_fails(cluster, 1, 1, true);
 	pass_ms(cluster, 30000);
 	assert_true(last_plan_of(cluster, 1).replace);
 	assert_true(label_on_disk(cluster, 0).proposal.wanted);

@@ -838,6 +838,8 @@ static void receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_cou
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
+	activate(cluster, 2);
+	deactivate(cluster, 2);
 	snapshot_take(cluster, 1);
 	next_write_waits(cluster, 1, 1);
 	command_begins(cluster, 1, &ACTIVATION);
@@ -874,6 +876,38 @@ static void nodes_that_lose_a_disk_while_they_activate_get_advice(void **state)
 	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
 	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void activating_node_checks_a_disk_whose_failure_is_proposed(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct control_request failure = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
+
+	(void)state;
+	tables_of_node_wait(cluster, 1);
+	command_begins(cluster, 1, &failure);
+	labels_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	memset(unused_sector(cluster, 1), 1, SECTOR_BYTES);
+	await_next_check(cluster);
+	assert_contains(last_error_of(cluster, 2), disk_fault_text(DISK_OVERWRITTEN));
+	cluster_free(cluster);
+}
+
+static void degraded_activation_that_cannot_read_a_proposal_stops_once(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct control_request failure = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
+
+	(void)state;
+	labels_wait(cluster, 2);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	heartbeats_wait(cluster, 2);
+	assert_int_equal(command(cluster, 1, &failure, NULL), 0);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
 	cluster_free(cluster);
 }
 
@@ -924,6 +958,8 @@ int main(void)
 	    cmocka_unit_test(failed_deactivation_does_not_revive_an_incarnation_that_has_ended),
 	    cmocka_unit_test(receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_count),
 	    cmocka_unit_test(nodes_that_lose_a_disk_while_they_activate_get_advice),
+	    cmocka_unit_test(activating_node_checks_a_disk_whose_failure_is_proposed),
+	    cmocka_unit_test(degraded_activation_that_cannot_read_a_proposal_stops_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
