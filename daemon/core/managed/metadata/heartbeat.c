@@ -197,13 +197,20 @@ bool heartbeat_is_settled(const struct context *context)
 	return !disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS) && context->heartbeat->rounds_owed == 0;
 }
 
+/* By the kernel, or with the slot of a node that is activating. */
+static bool may_be_written(const struct context *context, unsigned leg)
+{
+	return context_is_active(context) ||
+	       (disks_works(context, leg) && !context_superblock_is_old(context));
+}
+
 /* A leg that takes no heartbeats because it is failing or about to join is written all the same, so its check continues. */
 static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if ((context_is_active(context) || disks_works(context, leg)) &&
-		    context->heartbeat->legs[leg].open && !takes_heartbeats(context, leg))
+		if (may_be_written(context, leg) && context->heartbeat->legs[leg].open &&
+		    !takes_heartbeats(context, leg))
 			heartbeat_verify(context, leg);
 }
 
