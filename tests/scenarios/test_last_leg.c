@@ -193,12 +193,11 @@ static void an_old_write_error_does_not_block_a_failure_during_a_proposal(void *
 
 	(void)state;
 	activate(cluster, 1);
-	activate(cluster, 2);
 	command_begins(cluster, 1, &join);
 	assert_true(label_on_disk(cluster, 1).proposal.wanted);
-	leg_fails(cluster, 0, NODE_NONE, true);
 	health_is(cluster, 1, "DD");
-	health_is(cluster, 2, "DD");
+	pass_ms(cluster, 2500);
+	leg_fails(cluster, 0, NODE_NONE, true);
 	pass_ms(cluster, 60000);
 	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
 	cluster_free(cluster);

@@ -454,10 +454,11 @@ static void a_rejection_outlives_its_witness(void **state)
 
 static void a_rejection_needs_no_earlier_record(void **state)
 {
-	struct small_cluster *cluster = cluster_active_on(1);
+	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
 	snapshot_take(cluster, 0);
+	activate(cluster, 1);
 	pass_ms(cluster, 10000);
 	*record_file_of(cluster, 1) = (struct record_file){.error = 0};
 	power_fails(cluster, ALL_LEGS);

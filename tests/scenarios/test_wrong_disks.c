@@ -841,14 +841,19 @@ static void receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_cou
 	activate(cluster, 2);
 	deactivate(cluster, 2);
 	snapshot_take(cluster, 1);
-	next_write_waits(cluster, 1, 1);
+	heartbeats_wait(cluster, 1);
 	command_begins(cluster, 1, &ACTIVATION);
+	for (unsigned reads = 0; header_on_disk(cluster, 0, 1).state != SLOT_IN_USE; reads++) {
+		assert_in_range(reads, 0, 5);
+		labels_come(cluster);
+	}
 	members_are(cluster, 6);
 	activate(cluster, 3);
 	deactivate(cluster, 3);
 	snapshot_restore(cluster, 1);
 	members_are(cluster, 7);
-	writes_wait(cluster, false);
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
 	await_next_check(cluster);
 	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
 	cluster_free(cluster);
