@@ -419,7 +419,7 @@ static bool holds_up_stop(struct mirror *mirror, const struct table *table)
 	       context_is_due(&mirror->context, since_ns + BLOCKING_NS);
 }
 
-/* Lets that reload end. It needs no disk, and admits no write. Only a reconnect must be recorded first (hazard K2). */
+/* Lets that reload end. It needs no superblock, and admits no write. Only a reconnect must be recorded first (hazard K2). */
 static bool end_previous_reload(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
 	const struct ulog_request *request = &queued->request;
@@ -434,7 +434,18 @@ static bool end_previous_reload(struct mirror *mirror, struct queued_request *qu
 	case ULOG_GET_REGION_SIZE: return reply(mirror, request, -ESTALE);
 	case ULOG_FLUSH:
 	case ULOG_MARK_REGION: table_presuspend(table, true); return handle_write(mirror, queued, table);
-	default: return handle(mirror, queued, table);
+	case ULOG_CLEAR_REGION:
+	case ULOG_SET_REGION_SYNC: return reply(mirror, request, 0);
+	case ULOG_IN_SYNC: return reply_number(mirror, request, 1);
+	case ULOG_GET_RESYNC_WORK:
+	case ULOG_IS_REMOTE_RECOVERING: return reply_numbers(mirror, request, 0, 0);
+	case ULOG_DTR:
+	case ULOG_PRESUSPEND:
+	case ULOG_POSTSUSPEND:
+	case ULOG_RESUME:
+	case ULOG_GET_SYNC_COUNT:
+	case ULOG_STATUS_INFO: return handle(mirror, queued, table);
+	default: return false;
 	}
 }
 
@@ -531,6 +542,8 @@ bool requests_submit(struct mirror *mirror, const struct ulog_request *request)
 		return false;
 	}
 	write_fini(&first.write);
+	if (!context_has_superblock(&mirror->context))
+		return false;
 	return request->type == ULOG_IN_SYNC ||
 	       (request->type == ULOG_FLUSH && !shortcut_is_due(&mirror->shortcut)) ||
 	       (request->type == ULOG_CLEAR_REGION && !linger_is_due(&mirror->linger));
