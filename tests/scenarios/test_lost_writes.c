@@ -285,6 +285,24 @@ static void old_node_record_does_not_raise_it_again(void **state)
 	cluster_free(cluster);
 }
 
+static void record_of_a_node_that_joins_later_raises_it(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	deactivate(cluster, 2);
+	cache_is_lost(cluster, 1, 0);
+	node_crashes(cluster, 1);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(1));
+	members_are(cluster, 6);
+	activate(cluster, 2);
+	assert_false(is_alarmed(cluster, 2));
+	members_are(cluster, 7);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_true(is_alarmed(cluster, 2));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -306,6 +324,7 @@ int main(void)
 	    cmocka_unit_test(mirror_without_writes_raises_none),
 	    cmocka_unit_test(node_records_keep_it_if_its_only_header_is_lost),
 	    cmocka_unit_test(old_node_record_does_not_raise_it_again),
+	    cmocka_unit_test(record_of_a_node_that_joins_later_raises_it),
 	};
 
 	return cmocka_run_group_tests_name("lost_writes", tests, NULL, NULL);

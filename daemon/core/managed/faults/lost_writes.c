@@ -41,16 +41,20 @@ static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 static void recall(struct lost_writes *lost)
 {
 	const struct context *context = lost->context;
+	node_set_t nodes = (nodes_members(context) & ~replica_incomplete(&context->host->replica)) |
+			   node_bit(context->node);
 	struct loss_alarm newest = peers_alarm(context->peers);
 
-	NODE_FOREACH (node, nodes_members(context) | node_bit(context->node)) {
+	if (nodes == lost->recalled)
+		return;
+	NODE_FOREACH (node, nodes) {
 		const struct node_record *record = records_of(context->host, node, &context->id);
 
 		if (record != NULL)
 			(void)loss_alarm_merge(&newest, record->alarm);
 	}
 	learn(lost, newest);
-	lost->has_recalled = true;
+	lost->recalled = nodes;
 }
 
 static void raise_alarm(struct lost_writes *lost)
@@ -206,7 +210,7 @@ void lost_writes_advance(struct lost_writes *lost)
 {
 	const struct context *context = lost->context;
 
-	if (!lost->has_recalled && context_is_in_use(context))
+	if (context_is_in_use(context))
 		recall(lost);
 	if (peers_alarm(context->peers).raised_s != 0)
 		learn(lost, peers_alarm(context->peers));

@@ -18,7 +18,7 @@ struct lost_writes {
 	leg_set_t flagged;   /* the last status of the table has shown a failed write or flush */
 	uint64_t flagged_ns; /* when it last showed a new one */
 	struct loss_alarm alarm;
-	bool has_recalled;	      /* that of the node records */
+	node_set_t recalled;	      /* whose node records were last searched for it */
 	uint64_t slot_version;	      /* with which this node has last raised or cleared it */
 	uint64_t command, command_ns; /* of `accept-loss`; 0: none */
 };
