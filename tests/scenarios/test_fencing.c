@@ -287,6 +287,20 @@ static void survivors_take_turns_before_their_reports_arrive(void **state)
 	cluster_free(cluster);
 }
 
+static void an_idle_judge_tells_a_node_of_another_mode_at_once(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_NONE, FENCING_DLM);
+
+	(void)state;
+	activate(cluster, 2);
+	pass_ms(cluster, 10000);
+	lose_writer(cluster);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 7000);
+	assert_true(is_recovered(cluster));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -303,6 +317,7 @@ int main(void)
 	    cmocka_unit_test(a_damaged_header_does_not_keep_the_program_from_a_crashed_node),
 	    cmocka_unit_test(a_failed_disk_does_not_get_a_node_fenced),
 	    cmocka_unit_test(survivors_take_turns_before_their_reports_arrive),
+	    cmocka_unit_test(an_idle_judge_tells_a_node_of_another_mode_at_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -61,6 +61,7 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 static void declare_dead(struct host *host, struct fence_watch *watch)
 {
 	host_unwatch(host, watch);
+	host->has_new_death |= watch->state != WATCH_DEAD;
 	watch->state = WATCH_DEAD;
 }
 

@@ -552,8 +552,10 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 
 	if (reporter->under_way || !replica_is_member(&host->replica, host->config.node))
 		return NEVER_NS;
-	if (host->now_ns < reporter->due_ns && records_are_sent(host) && drains_are_reported(host, drains))
+	if (host->now_ns < reporter->due_ns && !host->has_new_death && records_are_sent(host) &&
+	    drains_are_reported(host, drains))
 		return reporter->due_ns;
+	host->has_new_death = false;
 	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
