@@ -43,7 +43,7 @@ static void follow_loss(struct sim *sim, struct sim_disk *disk)
 	loss->is_final = false;
 }
 
-/* No node has the mirror in use, and no disk in sync has the alarm outside an unreadable block. */
+/* No node has the mirror in use, and no disk in sync has the alarm outside an unreadable or torn block. */
 static bool is_only_in_bad_blocks(struct sim *sim, unsigned mirror)
 {
 	bool is_stored = false;
@@ -55,6 +55,8 @@ static bool is_only_in_bad_blocks(struct sim *sim, unsigned mirror)
 		     legs &= legs - 1) {
 			struct sim_disk *disk = truth_disk(sim, mirror, leg_set_first(legs));
 
+			is_stored |= disk != NULL && sim->mirrors[mirror].alarm.is_due &&
+				     node_set_has(disk->torn_headers, node);
 			if (disk == NULL || disk_header(disk, node)->alarm.raised_s == 0)
 				continue;
 			if (!disk->has_bad_block || disk->bad_bytes != superblock_header_offset(node))

@@ -811,6 +811,8 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 		memcpy(disk->metadata + offset_bytes, block, BLOCK_BYTES);
 	else
 		block_tear(sim, disk->metadata + offset_bytes, block);
+	if (offset_bytes == superblock_header_offset(io->node))
+		node_set_put(&disk->torn_headers, io->node, !all);
 	if (!changes)
 		return;
 	trace_records(sim, io, which, all ? "lands on" : "lands in part on");

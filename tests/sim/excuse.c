@@ -18,7 +18,7 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_CACHE_FLUSHED] = {"cache-flushed", "a write that is lost with a cache had been flushed"},
     [EXCUSE_SILENT_INTERRUPTED] = {"silent-interrupted", "no alarm: the witness lost its daemon or the disk"},
     [EXCUSE_SILENT_UNREADABLE] = {"silent-unreadable",
-				  "no alarm: its header is unreadable, and node records fail"},
+				  "no alarm: its headers are unreadable or torn, and node records fail"},
     [EXCUSE_SILENT_COPIED] = {"silent-copied", "no alarm: a resync spread the loss before the leg failed"},
     [EXCUSE_NEEDLESS_ALARM] = {"needless-alarm", "a path was back when the daemon examined its error"},
     [EXCUSE_READ_UNDEFINED] = {"read-undefined", "a discarded or forfeited block is read"},

@@ -19,6 +19,7 @@
 #include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/local/table_plan.h"
+#include "protocol/node_set.h"
 #include "tests/model/kernel.h"
 #include "tests/sim/excuse.h"
 #include "tests/sim/io_sampling.h"
@@ -126,6 +127,7 @@ struct cache_loss {
 enum sighting { SEEN_WHOLE, SEEN_IN_PART, NOT_SEEN };
 
 struct sim_disk {
+	node_set_t torn_headers;
 	uint32_t number;  /* from 1: the minor number too */
 	struct uuid uuid; /* of its label */
 	unsigned mirror;
