@@ -370,6 +370,9 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 		disk_break_block(disk, argument);
 	} else if (!strcmp(verb, "has-cache")) {
 		disk->cache = true;
+	} else if (!strcmp(verb, "cannot-flush")) {
+		disk->troubled = true;
+		disk->unflushable = nodes_of(argument);
 	} else if (!strcmp(verb, "loses-cache")) {
 		disk->forgetful = disk->troubled = true;
 		disk->unflushable = nodes_of(argument);

@@ -5,6 +5,8 @@
 #include "daemon/core/managed/metadata/nodes.h"
 
 #define LASTING_NS (5 * CORE_NS_PER_S)
+#define RETRY_NS                                                                                             \
+	CORE_NS_PER_S /* a disk that was opened again has failed again by then, if it is only readable */
 
 /* A kept leg that this node lacks is failed too, unless it is the source during a log reconnect (hazard K2). */
 static bool can_vote(const struct context *context)
@@ -36,13 +38,21 @@ static bool blocks_others(const struct isolation *isolation)
 bool isolation_is_lasting(struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
+	uint64_t now_ns = context->host->now_ns;
+	bool blocks = blocks_others(isolation);
 
-	if (!nodes_are_ahead(context) && !blocks_others(isolation)) {
+	if (blocks != isolation->was_blocking) {
+		if (blocks && (isolation->changed_ns == 0 || now_ns >= isolation->changed_ns + RETRY_NS))
+			isolation->blocking_since_ns = now_ns;
+		isolation->was_blocking = blocks;
+		isolation->changed_ns = now_ns;
+	}
+	if (!nodes_are_ahead(context) && !blocks) {
 		isolation->since_ns = isolation->view_ticket = 0;
 		return false;
 	}
 	if (isolation->since_ns == 0)
-		isolation->since_ns = context->host->now_ns;
+		isolation->since_ns = blocks ? isolation->blocking_since_ns : now_ns;
 	return context_is_due(context, isolation->since_ns + LASTING_NS);
 }
 
