@@ -377,6 +377,28 @@ static void restart_beside_a_kept_snapshot_keeps_its_own_disks(void **state)
 	cluster_free(cluster);
 }
 
+static void rolled_back_disk_is_no_split_brain_to_a_later_search(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	snapshot_take(cluster, 0);
+	headers_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	members_are(cluster, 5);
+	re_add_leg(cluster, 1);
+	snapshot_restore(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_leg_rejected(cluster, 1, 0, DISK_STALE);
+	members_are(cluster, 7);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -396,6 +418,7 @@ int main(void)
 	    cmocka_unit_test(discarded_disk_does_not_block_a_new_one),
 	    cmocka_unit_test(restart_beside_two_copies_of_a_failed_disk_keeps_serving),
 	    cmocka_unit_test(restart_beside_a_kept_snapshot_keeps_its_own_disks),
+	    cmocka_unit_test(rolled_back_disk_is_no_split_brain_to_a_later_search),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

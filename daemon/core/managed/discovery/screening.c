@@ -245,6 +245,12 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 	return !screening->pending;
 }
 
+void screening_judge_conflict(const struct context *context, struct screened_disk *disks, unsigned count)
+{
+	if (!has_duplicates(disks, count))
+		(void)screening_judge(context, disks, count);
+}
+
 bool screening_is_pending(const struct context *context)
 {
 	return context->screening->pending;

@@ -36,6 +36,9 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 /* The last search awaits that confirmation. */
 bool screening_is_pending(const struct context *context);
 
+/* The same for a later search. A disk that was rolled back can look like one side of a split brain. */
+void screening_judge_conflict(const struct context *context, struct screened_disk *disks, unsigned count);
+
 /* Why the mirror is not activated with a leg's rejected disk. The text lives as long as the effects of this step. */
 const char *screening_refusal(const struct context *context, unsigned leg, bool other_leg_suffices);
 

@@ -336,6 +336,8 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	bool retries_failed = needs_failed_disk(context), forgives = lacks_usable_data(context);
 	const char *conflict;
 
+	if (selection_conflict(context, disks, count) != NULL)
+		screening_judge_conflict(context, disks, count);
 	/* Nodes could open different copies of a disk, or mix two histories of the mirror. */
 	conflict = selection_conflict(context, disks, count);
 	if (conflict != NULL)
