@@ -203,6 +203,30 @@ static void an_old_write_error_does_not_block_a_failure_during_a_proposal(void *
 	cluster_free(cluster);
 }
 
+static void a_leg_that_only_activating_nodes_reach_is_given_up(void **state)
+{
+	const struct control_request activation = command_for(CONTROL_ACTIVATE, MIRROR);
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 3);
+	for (node_id_t node = 1; node <= 2; node++) {
+		labels_wait(cluster, node);
+		command_begins(cluster, node, &activation);
+		leg_fails(cluster, 1, node, true);
+	}
+	leg_fails(cluster, 0, 3, true);
+	flushes_wait(cluster, true);
+	pass_ms(cluster, 4000);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 55000);
+	writes(cluster, 3, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -215,6 +239,7 @@ int main(void)
 	    cmocka_unit_test(a_write_that_the_last_disk_refuses_costs_no_other),
 	    cmocka_unit_test(a_dead_disk_is_failed_while_the_reload_for_the_other_waits),
 	    cmocka_unit_test(an_old_write_error_does_not_block_a_failure_during_a_proposal),
+	    cmocka_unit_test(a_leg_that_only_activating_nodes_reach_is_given_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -206,6 +206,20 @@ static struct leg_change failure_besides(const struct context *context, unsigned
 	return failure.wanted ? failure : command;
 }
 
+/* Nodes that are still activating may be the only ones that reach the best leg, and they cannot lead without the others. */
+static unsigned or_own_leg(const struct survivor *survivor, unsigned best)
+{
+	const struct context *context = survivor->context;
+
+	NODE_FOREACH (node, nodes_able_to_lead(context))
+		if (works_on(context, context_report(context, node), best))
+			return best;
+	if (disks_works(context, best) || !disks_can_serve(context) || survivor->requested_ns == 0 ||
+	    !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS))
+		return best;
+	return ranking_best(&context->superblock, disks_serving(context), RANKING_ANY_SITE);
+}
+
 struct leg_change survivor_choose_failure(const struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
@@ -219,5 +233,6 @@ struct leg_change survivor_choose_failure(const struct survivor *survivor)
 	     !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS)) ||
 	    awaits_checks(survivor, verdict == SITE_NEEDS_LEG ? leg_bit(favoured) : legs_to_check(context)))
 		return (struct leg_change){.wanted = false};
-	return failure_besides(context, verdict == SITE_NEEDS_LEG ? favoured : best_leg(context));
+	return failure_besides(context, or_own_leg(survivor,
+						   verdict == SITE_NEEDS_LEG ? favoured : best_leg(context)));
 }
