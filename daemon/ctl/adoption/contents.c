@@ -26,8 +26,6 @@
 #define LVM_TEXT_POSITION    40
 #define LVM_GROUP_NAME_BYTES 128
 
-#define PROBE_AMBIGUOUS (-2) /* from blkid_do_safeprobe() */
-
 /* In the header of a GPT, which is in the second sector. */
 #define GPT_MAGIC	    "EFI PART"
 #define GPT_BACKUP_POSITION 32
@@ -310,6 +308,17 @@ bool contents_find_replica(const struct disk *disk, uint64_t size_bytes, char re
 	return good;
 }
 
+/* blkid_do_safeprobe() of util-linux 2.41 returns the same error for that as for an unreadable disk. */
+static bool has_several_signatures(blkid_probe probe)
+{
+	unsigned count = 0;
+
+	blkid_reset_probe(probe);
+	while (blkid_do_probe(probe) == 0)
+		count++;
+	return count > 1;
+}
+
 bool contents_read(const struct disk *disk, struct contents *ret_contents)
 {
 	blkid_probe probe = probe_without_md(disk);
@@ -321,7 +330,7 @@ bool contents_read(const struct disk *disk, struct contents *ret_contents)
 	if (probe == NULL)
 		return false;
 	result = blkid_do_safeprobe(probe);
-	if (result == PROBE_AMBIGUOUS)
+	if (result < 0 && has_several_signatures(probe))
 		(void)
 		    complain("%s has several signatures, so its contents are unknown. Erase the outdated one "
 			     "with wipefs --offset. Next, to list them: wipefs %s",
