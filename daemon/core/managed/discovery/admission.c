@@ -26,7 +26,9 @@ void admission_init(struct admission *admission)
 
 void admission_reset(const struct context *context)
 {
-	if (context->admission->state.now != ADMITTED)
+	/* Unless it withdraws, the others wait for the incarnation that the previous daemon has left in its slot (departure.h). */
+	if (context->admission->state.now != ADMITTED ||
+	    (context->inherited && !context_devices_exist(context)))
 		*context->admission = (struct admission){.state.states = STATES};
 }
 

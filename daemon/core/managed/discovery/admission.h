@@ -23,7 +23,7 @@ struct admission {
 
 void admission_init(struct admission *admission);
 
-/* Forget an admission that is in progress, because the disks are chosen again. One that was granted remains. */
+/* The disks are chosen again. A granted admission remains, unless the mirror is inherited and has no devices. */
 void admission_reset(const struct context *context);
 
 enum admission_result {
