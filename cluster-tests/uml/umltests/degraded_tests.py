@@ -102,7 +102,7 @@ def reload_beside_discarded_disk(lab):
 
 @test
 def degraded_after_interrupted_reload(lab):
-    """A daemon starts in the middle of a reload, without a disk. It stops the legs, and must later suspend the mirror over them."""
+    """A daemon starts in the middle of a reload, without a disk. It fails that leg and ends the reload without a command."""
     cluster = lab.cluster(1)
     node = cluster.nodes[0]
     daemon = daemons_start(cluster)[node]
@@ -115,9 +115,7 @@ def degraded_after_interrupted_reload(lab):
     node.run("dmsetup", "suspend", "--noflush", "--nolockfs", mirror.name)
     mirror.disk_break(node, "leg1")
     daemon.start()
-    wait_until("the legs are stopped", lambda: "SUSPENDED" in node.run("dmsetup", "info", f"{mirror.name}-leg1"))
-
-    start_degraded(node, mirror).check(PROGRESS_SECONDS)
+    wait_until("the leg is failed", lambda: mirror.good_disks() == ["leg0"])
     write(node, mirror)
     if (state := daemon.mirror_status(mirror.name)["state"]) != "degraded":
         raise CheckError(f"the mirror is {state}")
