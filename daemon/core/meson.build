@@ -99,6 +99,8 @@ core_sources = files(
   'managed/upkeep/upkeep.c',
   'managed/requests.c',
   'managed/lifecycle.c',
+  'managed/finding.c',
+  'managed/loading.c',
   'managed/activate.c',
   'managed/serve.c',
   'managed/deactivate.c',

@@ -2,18 +2,15 @@
 #include "daemon/core/managed/activate.h"
 
 #include <errno.h>
-#include <string.h>
-#include <syslog.h>
 
-#include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
-#include "daemon/core/managed/discovery/unreadable.h"
+#include "daemon/core/managed/finding.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/lifecycle.h"
+#include "daemon/core/managed/loading.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/liveness.h"
@@ -21,43 +18,10 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "daemon/core/managed/refusals.h"
 #include "daemon/core/managed/requests.h"
 
-#define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */
-#define MISSING_NS (5 * CORE_NS_PER_S)	/* other nodes have noticed by then that they have lost a disk, too */
 #define STUCK_NS   (15 * CORE_NS_PER_S) /* corosync has noticed by then if the other members are lost, too */
 #define GIVE_UP_NS (15 * CORE_NS_PER_S) /* a new activation waits this long for a disk that accepts writes */
-
-static bool may_begin(struct mirror *mirror)
-{
-	const struct host *host = mirror->context.host;
-
-	if (!host->quorate)
-		return lifecycle_wait(mirror, CONDITION(WAIT_QUORUM));
-	if (!host->fence_held)
-		return lifecycle_wait(mirror,
-				      CONDITION(host->config.fencing == FENCING_PROGRAM ? WAIT_FENCE_PROGRAM
-											: WAIT_DLM));
-	return true;
-}
-
-/* An inherited mirror is retried and never refused: it has devices, or other nodes may be waiting for its slot. */
-static void refuse(struct mirror *mirror, const char *why)
-{
-	const struct context *context = &mirror->context;
-
-	if (context_devices_exist(context) ||
-	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
-		(void)lifecycle_wait_refused(mirror, why);
-		devices_stop_inherited(&mirror->devices);
-		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
-		return;
-	}
-	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
-	lifecycle_answer(mirror, -EINVAL, why);
-	lifecycle_end(mirror);
-}
 
 /* --- commands --- */
 
@@ -89,322 +53,6 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 	if (devices_damage(&mirror->devices) != NULL)
 		devices_restore(&mirror->devices);
 	return true;
-}
-
-/* --- finding --- */
-
-/*
- * The UUIDs and names of this node's mirrors are unique. A command gives only one of the two, so a clash shows when the disks have
- * been found. Before the mirror has a UUID: returns a refusal if these disks belong to a mirror that this node has already.
- */
-static const char *rival_has_disks(const struct mirror *mirror, const struct found_disk *disks, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		const struct mirror *rival;
-		struct superblock superblock;
-
-		if (superblock_decode(disks[i].label, &superblock) != SUPERBLOCK_GOOD)
-			continue;
-		rival = mirror_by_id(mirror->list, &superblock.mirror);
-		if (rival != NULL)
-			return effect_text(
-			    &mirror->context.host->effects,
-			    "another command has activated this mirror as %s. Next: mirrorlogctl "
-			    "status %s",
-			    rival->context.name, rival->context.name);
-	}
-	return NULL;
-}
-
-/* After the mirror has got its superblock: returns a refusal if another one has the name in it. */
-static const char *rival_has_name(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	const struct mirror *rival;
-
-	MIRROR_FOREACH (rival, mirror->list)
-		if (rival != mirror && context_is_identified(&rival->context) &&
-		    strcmp(rival->context.name, context->superblock.name) == 0)
-			return effect_text(
-			    &context->host->effects,
-			    "its name %s belongs to the mirror %s on this node. Next: mirrorlogctl "
-			    "rename %s NEWNAME",
-			    context->superblock.name, rival->context.id_text, context->id_text);
-	return NULL;
-}
-
-static bool begin_loading(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	refusals_forget(context->host, &context->id);
-	search_hurry(context);
-	mirror->lifecycle.found_ns = context->host->now_ns;
-	degraded_note_generation(context);
-	heartbeat_remember(context, true);
-	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
-	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
-	return lifecycle_move(mirror, PHASE_LOADING);
-}
-
-bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)
-{
-	const struct context *context = &mirror->context;
-	bool is_first = !context_is_identified(context);
-	const char *refusal, *clash = is_first ? rival_has_disks(mirror, disks, count) : NULL;
-
-	if (clash != NULL) {
-		refuse(mirror, clash);
-		return false;
-	}
-	refusal = search_choose(context, disks, count);
-	if (screening_is_pending(context))
-		return true;
-	if (!context->inherited && context_is_identified(context))
-		clash = rival_has_name(mirror);
-	if (clash != NULL || refusal != NULL) {
-		refuse(mirror, clash != NULL ? clash : refusal);
-		return true;
-	}
-	failed_disk_found(&mirror->failed_disk, context, disks, count);
-	refusal = search_conclude(context, evidence_judge(context, false));
-	if (refusal == NULL)
-		(void)begin_loading(mirror);
-	else if (context_devices_exist(context))
-		refuse(mirror, refusal);
-	else
-		safe_start_begin(&mirror->safe_start, context);
-	return true;
-}
-
-static bool judge_missing_disk(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct safe_start *start = &mirror->safe_start;
-	const char *refusal;
-
-	switch (safe_start_judge(start, context)) {
-	case START_PENDING: return false;
-	case START_DELAYED: (void)lifecycle_wait(mirror, safe_start_wait(start, context)); return true;
-	case START_DECIDED: break;
-	}
-	refusal = context->inherited ? NULL : rival_has_name(mirror);
-	if (refusal == NULL)
-		refusal = search_conclude(context, safe_start_evidence(start));
-	if (refusal == NULL)
-		return begin_loading(mirror);
-	if (!context->inherited)
-		safe_start_note_refusal(start, context, refusal);
-	refuse(mirror, refusal);
-	return true;
-}
-
-/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
-static bool find(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	if (safe_start_is_judging(&mirror->safe_start))
-		return judge_missing_disk(mirror);
-	if (!context->inherited) {
-		if (!may_begin(mirror))
-			return false;
-		/* Their records may reject a disk. */
-		if (!replica_is_complete(&context->host->replica))
-			return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
-		if (mirror->lifecycle.wait.code != WAIT_START_DELAY)
-			(void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE));
-	}
-	return search_start(context, context_is_identified(context) ? "" : context->name);
-}
-
-/* --- loading --- */
-
-/* Another machine that uses the mirror under this node's ID, or under any ID if this node has no cluster. */
-static node_id_t foreign_user(const struct context *context)
-{
-	const struct core_config *config = &context->host->config;
-
-	NODE_FOREACH (node, peers_in_use(context->peers)) {
-		const struct slot_header *header = peers_header(context->peers, node);
-
-		/* The devices show that the slot is this machine's. */
-		if (node == context->node && context_devices_exist(context) &&
-		    peers_unreadable(context->peers, node))
-			continue;
-		if ((node == context->node || config->alone) &&
-		    !unreadable_is_left_to_admission(context, node) && header->machine != config->machine &&
-		    !host_knows_dead(context->host, node, header->machine, header->boot))
-			return node;
-	}
-	return NODE_NONE;
-}
-
-static const char *foreign_user_text(const struct context *context, node_id_t node)
-{
-	if (peers_unreadable(context->peers, node))
-		return effect_text(
-		    &context->host->effects,
-		    "the slot header of node %u is damaged or needs a newer release. Next, if no other "
-		    "machine has %s active with that node ID: mirrorlogctl confirm-dead %u",
-		    node, context->name, node);
-	return effect_text(
-	    &context->host->effects,
-	    "another machine uses %s as node %u. If it is running, both need the same corosync.conf, with a "
-	    "nodeid for each. If it is dead: mirrorlogctl confirm-dead %u",
-	    context->name, node, node);
-}
-
-static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
-{
-	const struct context *context = &mirror->context;
-	const struct slot_header *header = peers_header(context->peers, node);
-
-	(void)host_suspect(context->host, node, header->machine, header->boot);
-	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
-	refuse(mirror, foreign_user_text(context, node));
-}
-
-static void search_again(struct mirror *mirror)
-{
-	admission_reset(&mirror->context);
-	/* The proof for a safe start holds only for the disks that were found. */
-	if (!degraded_is_commanded(&mirror->context))
-		degraded_allow(&mirror->context, false);
-	(void)lifecycle_move(mirror, PHASE_FINDING);
-}
-
-/* A node that is still loading follows no newer superblock, and holds up `activate --degraded` on the others. */
-static bool has_lost_its_slot(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return context->inherited && !disks_can_serve(context) && !mirror->lifecycle.own_bitmaps.reading &&
-	       context_is_due(context, mirror->lifecycle.found_ns + MISSING_NS);
-}
-
-/* No read of the slots can end then, nor if the only disk that has them was rejected. The next search gives the reason. */
-static bool abandon_slot_read(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	bool is_rejected = disks_any_has_rejection(context) && disks_read_handle(context) == 0;
-
-	if ((!is_rejected && !has_lost_its_slot(mirror)) || !heartbeat_is_settled(context))
-		return false;
-	search_again(mirror);
-	return true;
-}
-
-/* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
-static bool is_admitted(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct condition wait;
-
-	switch (admission_request(context, &wait)) {
-	case ADMISSION_GRANTED: (void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE)); return true;
-	case ADMISSION_PENDING: return lifecycle_wait(mirror, wait);
-	case ADMISSION_REJECTED: search_again(mirror); return false;
-	case ADMISSION_DIVERGED:
-		refuse(mirror, effect_text(&context->host->effects,
-					   "split brain: node %u uses another disk of %s, which this node "
-					   "cannot reach. Next, on "
-					   "node %u: mirrorlogctl status",
-					   admission_diverged_node(context), context->name,
-					   admission_diverged_node(context)));
-		return false;
-	case ADMISSION_TWIN:
-		refuse(mirror,
-		       effect_text(&context->host->effects,
-				   "another host with this machine ID has %s active. Next: deactivate "
-				   "it there. To share it, give each host its own /etc/machine-id, "
-				   "and join them in one cluster",
-				   context->name));
-		return false;
-	}
-	return false;
-}
-
-/*
- * The inherited devices belong to an incarnation of this boot that no other node has recovered. If they are suspended, the previous daemon
- * may have reported a stop, and other nodes then ignore the marks of that incarnation.
- */
-static bool incarnation_continues(const struct context *context, const struct slot_header *header)
-{
-	const struct core_config *config = &context->host->config;
-	const struct leg_change *proposal = &context->superblock.proposal;
-
-	if (!context_devices_exist(context) || context->was_suspended || service_is_frozen(context) ||
-	    peers_is_recovered(context->peers, context->node))
-		return false;
-	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
-	if (peers_unreadable(context->peers, context->node))
-		return !proposal->wanted || leg_change_is_failure(proposal);
-	return header->state == SLOT_IN_USE && header->machine == config->machine &&
-	       header->boot == config->boot;
-}
-
-static bool take_over_slot(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
-	struct slot_header header = *peers_header(context->peers, context->node);
-
-	header.lock = (struct window){0};
-	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
-				 context_devices_exist(context);
-	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
-	if (header.state == SLOT_LEFT && peers_is_recovered(context->peers, context->node))
-		region_set_clear(&own->resync_bits);
-	if (context_devices_exist(context))
-		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
-	slot_load(context->slot, context_regions(context), &header, &own->marks, &own->beyond);
-	bitmaps_take_over_resync(own, context->slot);
-	region_set_clear(&own->resync_bits);
-	reconnect_load(&mirror->reconnect);
-	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
-	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
-		slot_add_resync(context->slot, slot_marks(context->slot));
-	unreadable_reclaim(context);
-	if (context->inherited)
-		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
-	mirror->lifecycle.slot_generation = context->superblock.generation;
-	if (incarnation_continues(context, &header)) {
-		pledge_inherit(context, context->legs_ran);
-		return lifecycle_move_with(mirror, PHASE_SURVEYING, INCARNATION_CONTINUED);
-	}
-	/* The devices of an incarnation that is over must not write before the new one begins. */
-	if (context_devices_exist(context))
-		return lifecycle_move(mirror, PHASE_HOLDING);
-	return lifecycle_move(mirror, context->inherited ? PHASE_STOPPED : PHASE_SETTLING);
-}
-
-static bool load(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct lifecycle *lifecycle = &mirror->lifecycle;
-	node_id_t foreign;
-
-	if (!context_is_due(context, lifecycle->retry_ns) ||
-	    !peers_answered(context->peers, lifecycle->headers_ticket))
-		return abandon_slot_read(mirror);
-	foreign = foreign_user(context);
-	if (foreign != NODE_NONE) {
-		refuse_foreign_user(mirror, foreign);
-		return context_phase(context) == PHASE_ENDED;
-	}
-	if (!is_admitted(mirror))
-		return context_phase(context) != PHASE_LOADING;
-	if (unreadable_awaits_heartbeats(context))
-		return false;
-	if (liveness_awaits_own_mode(context))
-		return false;
-	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) ||
-	    !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
-		context_wake(context, lifecycle->own_bitmaps.retry_ns);
-		return abandon_slot_read(mirror);
-	}
-	return take_over_slot(mirror);
 }
 
 /* --- settling and stopped --- */
@@ -455,7 +103,7 @@ static bool disk_is_lost(struct mirror *mirror)
 	    others_fail_the_disk_too(context))
 		return true;
 	if (mirror->lifecycle.poll_ns == 0)
-		mirror->lifecycle.poll_ns = context->host->now_ns + MISSING_NS;
+		mirror->lifecycle.poll_ns = context->host->now_ns + LIFECYCLE_MISSING_NS;
 	if (!context_is_due(context, mirror->lifecycle.poll_ns))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_REACH));
 	return refuse_degraded(
@@ -520,7 +168,7 @@ static bool settle(struct mirror *mirror)
 	bool is_isolated = context_is_in_use(context) && isolation_is_lasting(&mirror->isolation) &&
 			   (!degraded || nodes_others_can_serve(context));
 
-	if (!may_begin(mirror) || (degraded && !disks_all_work(context) && !disk_is_lost(mirror))) {
+	if (!lifecycle_may_begin(mirror) || (degraded && !disks_all_work(context) && !disk_is_lost(mirror))) {
 		mirror->lifecycle.freshness = DISKS_UNWATCHED;
 		return context_phase(context) == PHASE_LEAVING;
 	}
@@ -777,7 +425,7 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 				: mirror->lifecycle.own_bitmaps.failing_since_ns;
 
 	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||
-	    !context_is_due(context, since_ns + MISSING_NS))
+	    !context_is_due(context, since_ns + LIFECYCLE_MISSING_NS))
 		return false;
 	lifecycle_answer(mirror, -EIO,
 			 effect_text(&context->host->effects,
@@ -845,8 +493,8 @@ bool activate_advance(struct mirror *mirror)
 	    activate_refuse_if_lapsed(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
-	case PHASE_FINDING: return find(mirror);
-	case PHASE_LOADING: return load(mirror);
+	case PHASE_FINDING: return finding_advance(mirror);
+	case PHASE_LOADING: return loading_advance(mirror);
 	case PHASE_SETTLING:
 	case PHASE_STOPPED: return settle(mirror);
 	case PHASE_ENTERING: return enter(mirror);
@@ -861,7 +509,7 @@ bool activate_halt(struct mirror *mirror)
 	const char *why = effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, context->newer_disk);
 
 	if (!phase_has(context, TRAIT_LOADED)) {
-		refuse(mirror, why);
+		lifecycle_refuse(mirror, why);
 		return context_phase(context) == PHASE_ENDED;
 	}
 	lifecycle_answer(mirror, -EINVAL, why);

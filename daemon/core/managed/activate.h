@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases before the mirror is active: finding, loading, settling, stopped, entering and surveying. */
+/* The phases before the mirror is active: finding (finding.h), loading (loading.h), settling, stopped, entering and surveying. */
 #ifndef DAEMON_CORE_MANAGED_ACTIVATE_H
 #define DAEMON_CORE_MANAGED_ACTIVATE_H
 
@@ -10,10 +10,6 @@ bool activate_advance(struct mirror *mirror);
 
 /* `activate --degraded` covers only what had happened by then. An active node may have accepted it, too. */
 bool activate_refuse_if_lapsed(struct mirror *mirror);
-
-/* The search for the disks has ended. */
-/* Returns false if the caller must close the disks. */
-bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count);
 
 /*
  * Let `command` wait for the activation in place of an earlier one. With `degraded` it continues without a disk that is missing

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/lifecycle.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+
+#define RETRY_NS CORE_NS_PER_S /* until a refused mirror with inherited devices is tried again */
 
 static bool permits(enum phase phase, enum incarnation incarnation)
 {
@@ -80,4 +83,34 @@ bool lifecycle_group_is_complete(const struct context *context)
 		if (context_report(context, node)->record.stamp == 0)
 			return false;
 	return replica_is_complete(&context->host->replica);
+}
+
+bool lifecycle_may_begin(struct mirror *mirror)
+{
+	const struct host *host = mirror->context.host;
+
+	if (!host->quorate)
+		return lifecycle_wait(mirror, CONDITION(WAIT_QUORUM));
+	if (!host->fence_held)
+		return lifecycle_wait(mirror,
+				      CONDITION(host->config.fencing == FENCING_PROGRAM ? WAIT_FENCE_PROGRAM
+											: WAIT_DLM));
+	return true;
+}
+
+/* An inherited mirror is retried and never refused: it has devices, or other nodes may be waiting for its slot. */
+void lifecycle_refuse(struct mirror *mirror, const char *why)
+{
+	const struct context *context = &mirror->context;
+
+	if (context_devices_exist(context) ||
+	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
+		(void)lifecycle_wait_refused(mirror, why);
+		devices_stop_inherited(&mirror->devices);
+		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
+		return;
+	}
+	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
+	lifecycle_answer(mirror, -EINVAL, why);
+	lifecycle_end(mirror);
 }

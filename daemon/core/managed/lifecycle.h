@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Moves a mirror through its phases (metadata/phase.h), and has what activate.c, serve.c and deactivate.c share. */
+/* Moves a mirror through its phases (metadata/phase.h), and has what their files share. */
 #ifndef DAEMON_CORE_MANAGED_LIFECYCLE_H
 #define DAEMON_CORE_MANAGED_LIFECYCLE_H
 
 #include "daemon/core/managed/private.h"
 
-#define LIFECYCLE_POLL_NS                                                                                    \
-	CORE_NS_PER_S /* between reads while a node is unreachable or a disk does not answer */
+/* Between reads while a node is unreachable or a disk does not answer. */
+#define LIFECYCLE_POLL_NS CORE_NS_PER_S
+
+/* Other nodes have noticed by then that they have lost a disk, too. */
+#define LIFECYCLE_MISSING_NS (5 * CORE_NS_PER_S)
 
 /* Enter the next phase. That ends an incarnation whose state it does not permit. Both always return true (progress). */
 bool lifecycle_move(struct mirror *mirror, enum phase next);
@@ -26,6 +29,12 @@ bool lifecycle_is_blocked(const struct mirror *mirror);
 
 /* Answer the command that waits, if there is one. */
 void lifecycle_answer(struct mirror *mirror, int error, const char *text);
+
+/* An activation needs quorum and fencing. Records the wait if one is missing. */
+bool lifecycle_may_begin(struct mirror *mirror);
+
+/* Before the slot is loaded: end the activation, or let an inherited mirror try again. */
+void lifecycle_refuse(struct mirror *mirror, const char *why);
 
 void lifecycle_begin_removal(struct mirror *mirror);
 

@@ -11,6 +11,7 @@
 #include "daemon/core/managed/activate.h"
 #include "daemon/core/managed/deactivate.h"
 #include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/finding.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/request.h"
 #include "daemon/core/managed/legs/sites.h"
@@ -575,7 +576,7 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 	}
 	if (context_phase(&mirror->context) != PHASE_FINDING)
 		search_ended(&mirror->context, event->found.disks, event->found.count);
-	else if (!activate_found(mirror, event->found.disks, event->found.count))
+	else if (!finding_search_ended(mirror, event->found.disks, event->found.count))
 		return false;
 	search_check_inherited(&mirror->context, event);
 	return true;

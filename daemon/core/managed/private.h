@@ -46,7 +46,7 @@
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
-/* Shared by lifecycle.c, activate.c, serve.c and deactivate.c, which each handle some of the phases. */
+/* Shared by lifecycle.c and the files that handle the phases. */
 struct lifecycle {
 	uint64_t command; /* that waits for the activation or deactivation; 0: none */
 	struct condition wait;
