@@ -428,12 +428,17 @@ node_set_t replica_incomplete(const struct replica *replica)
 	return nodes;
 }
 
+bool replica_supports(const struct replica *replica, node_id_t node, uint64_t feature)
+{
+	return (replica->nodes[node - 1].features.compatible & feature) != 0;
+}
+
 node_set_t replica_supporting(const struct replica *replica, uint64_t feature)
 {
 	node_set_t nodes = 0;
 
 	NODE_FOREACH (node, replica->members)
-		if ((replica->nodes[node - 1].features.compatible & feature) != 0)
+		if (replica_supports(replica, node, feature))
 			nodes |= node_bit(node);
 	return nodes;
 }

@@ -128,6 +128,9 @@ node_set_t replica_incomplete(const struct replica *replica);
 /* The members that have announced this compatible feature. */
 node_set_t replica_supporting(const struct replica *replica, uint64_t feature);
 
+/* The same for one node, which need not be a member any more. */
+bool replica_supports(const struct replica *replica, node_id_t node, uint64_t feature);
+
 /* True when there are members, and each has reported everything. */
 bool replica_is_complete(const struct replica *replica);
 

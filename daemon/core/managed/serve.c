@@ -43,8 +43,7 @@ static void poll_metadata(struct mirror *mirror)
 	if (members != lifecycle->members || now_ns >= lifecycle->poll_ns ||
 	    (often && now_ns + LIFECYCLE_POLL_NS < lifecycle->poll_ns)) {
 		lifecycle->poll_ns = now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS);
-		if (!context->superblock.proposal.wanted) /* legs/follow.c polls them then */
-			(void)peers_ask(context->peers);
+		nodes_poll_headers(context);
 		(void)superblock_read(context);
 	}
 	lifecycle->members = members;

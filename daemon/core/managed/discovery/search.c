@@ -14,7 +14,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define PAUSE_NS	CORE_NS_PER_S /* doubles after each search */
@@ -149,18 +148,11 @@ bool search_start(const struct context *context, const char *name)
 	return true;
 }
 
-/* A leg that this node has voted against is of no use, even if it works again. */
-static bool lacks_usable_data(const struct context *context)
-{
-	return (superblock_in_sync(&context->superblock) & pledge_voted(context) & disks_working(context)) ==
-	       0;
-}
-
 static void back_off(struct search *search)
 {
 	const struct context *context = search->context;
 	bool is_urgent = (context_is_in_use(context) || context->inherited) &&
-			 (!context_is_active(context) || lacks_usable_data(context));
+			 (!context_is_active(context) || disks_lack_usable_data(context));
 
 	search->running = search->rescan = false;
 	search->pause_ns = backoff_double(search->pause_ns, PAUSE_NS,
@@ -298,7 +290,7 @@ const char *search_choose(const struct context *context, const struct found_disk
 /* A failed disk may be back as another device. It is needed if no leg has the data, or if this node has stopped without it. */
 static bool needs_failed_disk(const struct context *context)
 {
-	return lacks_usable_data(context) || (!context_is_active(context) && !disks_all_work(context));
+	return disks_lack_usable_data(context) || (!context_is_active(context) && !disks_all_work(context));
 }
 
 /* This node may have found only former disks, which will never show the superblock that the others have. */
@@ -333,7 +325,7 @@ void search_ended(const struct context *context, const struct found_disk *found,
 {
 	struct screened_disk disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
-	bool retries_failed = needs_failed_disk(context), forgives = lacks_usable_data(context);
+	bool retries_failed = needs_failed_disk(context), forgives = disks_lack_usable_data(context);
 	const char *conflict;
 
 	if (selection_conflict(context, disks, count) != NULL)

@@ -147,9 +147,7 @@ static void watch_headers(const struct context *context)
 		return;
 	if (host->now_ns >= context->unreadable->reread_ns) {
 		context->unreadable->reread_ns = host->now_ns + REREAD_NS;
-		/* An open proposal polls them already. */
-		if (!context->superblock.proposal.wanted || !context_is_active(context))
-			(void)peers_ask(context->peers);
+		nodes_poll_headers(context);
 		if (own) {
 			effect_log(&host->effects, LOG_WARNING,
 				   "%s: this node's slot header is unreadable, and is rewritten",

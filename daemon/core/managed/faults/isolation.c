@@ -5,8 +5,9 @@
 #include "daemon/core/managed/metadata/nodes.h"
 
 #define LASTING_NS (5 * CORE_NS_PER_S)
-#define RETRY_NS                                                                                             \
-	CORE_NS_PER_S /* a disk that was opened again has failed again by then, if it is only readable */
+
+/* A disk that was opened again has failed again by then, if it is only readable. */
+#define RETRY_NS CORE_NS_PER_S
 
 /* A kept leg that this node lacks is failed too, unless it is the source during a log reconnect (hazard K2). */
 static bool can_vote(const struct context *context)
@@ -41,12 +42,12 @@ bool isolation_is_lasting(struct isolation *isolation)
 	uint64_t now_ns = context->host->now_ns;
 	bool blocks = blocks_others(isolation);
 
-	if (blocks != isolation->was_blocking) {
-		if (blocks && (isolation->changed_ns == 0 || now_ns >= isolation->changed_ns + RETRY_NS))
-			isolation->blocking_since_ns = now_ns;
-		isolation->was_blocking = blocks;
-		isolation->changed_ns = now_ns;
-	}
+	if (blocks && now_ns >= isolation->blocking_until_ns)
+		isolation->blocking_since_ns = now_ns;
+	if (blocks)
+		isolation->blocking_until_ns = NEVER_NS;
+	else if (isolation->blocking_until_ns == NEVER_NS)
+		isolation->blocking_until_ns = now_ns + RETRY_NS;
 	if (!nodes_are_ahead(context) && !blocks) {
 		isolation->since_ns = isolation->view_ticket = 0;
 		return false;

@@ -16,9 +16,8 @@ struct isolation {
 	const struct ballot *ballot;
 	uint64_t since_ns;    /* 0: not isolated */
 	uint64_t view_ticket; /* 0: none */
-	bool was_blocking;
-	uint64_t changed_ns;	    /* when that last changed */
-	uint64_t blocking_since_ns; /* apart from brief retries of its disks */
+	/* The last period in which it blocked other nodes. A brief retry of its disks does not end one. */
+	uint64_t blocking_since_ns, blocking_until_ns;
 };
 
 /* For several seconds this node has not reached a kept leg, the current superblock, or its own range lock. */

@@ -10,7 +10,7 @@ static bool has_ballots(const struct context *context, node_id_t node)
 	if (!replica_is_member(&context->host->replica, node) && node <= context->superblock.slots)
 		return !peers_header(context->peers, node)->is_older &&
 		       !peers_unreadable(context->peers, node);
-	return (context->host->replica.nodes[node - 1].features.compatible & FEATURE_BALLOTS) != 0;
+	return replica_supports(&context->host->replica, node, FEATURE_BALLOTS);
 }
 
 bool conversion_yields_lead(const struct context *context)

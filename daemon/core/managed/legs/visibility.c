@@ -158,7 +158,7 @@ static bool needs_disk(const struct context *context, node_id_t node)
 
 static bool can_reply(const struct context *context, node_id_t node)
 {
-	return (context->host->replica.nodes[node - 1].features.compatible & FEATURE_VISIBILITY) != 0;
+	return replica_supports(&context->host->replica, node, FEATURE_VISIBILITY);
 }
 
 static bool has_replied(const struct visibility *visibility, node_id_t node)

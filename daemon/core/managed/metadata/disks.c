@@ -194,6 +194,12 @@ bool disks_lack_data(const struct context *context)
 	return (superblock_in_sync(&context->superblock) & disks_working(context)) == 0;
 }
 
+bool disks_lack_usable_data(const struct context *context)
+{
+	return (superblock_in_sync(&context->superblock) & pledge_voted(context) & disks_working(context)) ==
+	       0;
+}
+
 bool disks_is_too_small(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);

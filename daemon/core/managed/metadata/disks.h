@@ -79,6 +79,9 @@ bool disks_all_work(const struct context *context);
 /* No in-sync leg works, so none can be failed. */
 bool disks_lack_data(const struct context *context);
 
+/* The same without the legs that this node has voted against, which are of no use even if they work again. */
+bool disks_lack_usable_data(const struct context *context);
+
 /* If no in-sync leg works: a rebuilding disk that was only demoted, and that `keep` therefore accepts. Otherwise NULL. */
 const struct leg_disk *disks_last_resort(const struct context *context);
 

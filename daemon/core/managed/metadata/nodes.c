@@ -120,7 +120,7 @@ bool nodes_is_halted_unseen(const struct context *context, node_id_t node)
 
 	if (!peers_unreadable(context->peers, node) || own == NULL ||
 	    own->record.generation != context->superblock.generation ||
-	    (replica->nodes[node - 1].features.compatible & FEATURE_NODE_RECORDS) == 0)
+	    !replica_supports(replica, node, FEATURE_NODE_RECORDS))
 		return false;
 	return !node_set_has(nodes_running(context), node) &&
 	       (node_set_has(nodes_using(context), node) || replica_has_frozen(replica, node, &context->id));
@@ -257,4 +257,10 @@ bool nodes_may_owe_resync(const struct context *context, struct window window)
 	return peers_reconnect_open(context->peers) ||
 	       region_set_count_range(slot_resync_bits(own), window.first, window_limit(window)) >
 		   region_set_count_range(slot_rebuild_only(own), window.first, window_limit(window));
+}
+
+void nodes_poll_headers(const struct context *context)
+{
+	if (!context->superblock.proposal.wanted || !context_is_active(context))
+		(void)peers_ask(context->peers);
 }

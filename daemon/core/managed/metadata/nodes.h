@@ -164,4 +164,7 @@ node_id_t nodes_marking(const struct context *context, struct window window);
  */
 bool nodes_may_owe_resync(const struct context *context, struct window window);
 
+/* A periodic read. An active node omits it during a proposal, when legs/follow.c reads the headers. */
+void nodes_poll_headers(const struct context *context);
+
 #endif
