@@ -46,13 +46,23 @@ static bool runs(const struct sim *sim, const struct sim_node *node)
 	return node->core && node->paused_until_ns <= sim->now_ns;
 }
 
+/* That node can neither vote nor freeze: the kernel repeats the CTR until it succeeds, and that must be recorded first (hazard K2). */
+static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct sim_device *device = &sim->nodes[node].devices[mirror];
+	const struct superblock *label = truth_label(sim, mirror);
+
+	return device->is_reconnecting && device->helpers != NULL &&
+	       (superblock_kept(label, &label->proposal) & reached_legs(sim, node, mirror)) == 0;
+}
+
 /* Nodes whose daemon can neither vote nor report, although the others need that. */
-static unsigned count_blockers(const struct sim *sim)
+static unsigned count_blockers(struct sim *sim, unsigned mirror)
 {
 	unsigned count = 0;
 
 	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		count += node->up && !runs(sim, node);
+		count += node->up && (!runs(sim, node) || reload_awaits_reconnect(sim, node->id, mirror));
 	return count;
 }
 
@@ -131,21 +141,6 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
 }
 
-/* That node can neither vote nor freeze: the kernel repeats the CTR until it succeeds, and that must be recorded first (hazard K2). */
-static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mirror)
-{
-	for (unsigned other = 1; other <= sim->node_count; other++) {
-		const struct sim_device *device = &sim->nodes[other].devices[mirror];
-
-		if (sim->nodes[node].group >> other & 1 && device->is_reconnecting &&
-		    device->helpers != NULL &&
-		    (superblock_kept(truth_label(sim, mirror), &truth_label(sim, mirror)->proposal) &
-		     reached_legs(sim, other, mirror)) == 0)
-			return true;
-	}
-	return false;
-}
-
 static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
 {
 	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
@@ -184,12 +179,10 @@ static enum excuse find_exception(struct sim *sim, unsigned node, unsigned mirro
 {
 	const struct status_mirror status = status_of(sim, node, mirror);
 	enum excuse need = find_need_for_command(sim, node, mirror);
-	unsigned blockers = count_blockers(sim);
+	unsigned blockers = count_blockers(sim, mirror);
 
 	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return EXCUSE_STALL_BLOCKER;
-	if (reload_awaits_reconnect(sim, node, mirror))
-		return EXCUSE_STALL_RELOAD;
 	return names_command(&status) ? need : EXCUSES;
 }
 
@@ -212,8 +205,8 @@ static void count_second(struct sim *sim, unsigned node, struct user_bio *bio)
 	bio->owed_ns += SECOND;
 	if (excuse == EXCUSES) {
 		bio->stalled_ns += SECOND;
-		if (count_blockers(sim) > bio->blockers)
-			bio->blockers = count_blockers(sim);
+		if (count_blockers(sim, bio->mirror) > bio->blockers)
+			bio->blockers = count_blockers(sim, bio->mirror);
 		if (bio->stalled_ns % EXCEPTION_NS == 0)
 			excuse = find_exception(sim, node, bio->mirror);
 		if (excuse != EXCUSES)

@@ -43,7 +43,6 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_STALL_UNFENCED] = {"stall-unfenced", "an absent node is not fenced"},
     [EXCUSE_STALL_REBUILD] = {"stall-rebuild", "the leg has not recorded the end of its rebuild"},
     [EXCUSE_STALL_RECONNECT] = {"stall-reconnect", "the source is lost during a log reconnect"},
-    [EXCUSE_STALL_RELOAD] = {"stall-reload", "a reload waits for a log reconnect, and that for a disk"},
     [EXCUSE_LATE_WRITE] = {"late-write", "a disk is prepared under I/O that nothing shows"},
     [EXCUSE_ADVICE_UNTRIED] = {"advice-untried", "advice concerns a node whose daemon does not run"},
     [EXCUSE_REPLACED_FAULTY] = {"replaced-faulty", "a disk is failed before its replacement is in sync"},
