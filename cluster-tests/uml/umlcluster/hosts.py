@@ -40,7 +40,6 @@ if $first; then
 	hostname >/etc/hostname
 	find /etc/init.d -type f ! -name corosync-qdevice -delete
 	{ echo DefaultTimeoutStartSec=600; echo DefaultEnvironment=DM_DISABLE_UDEV=1; } >>/etc/systemd/system.conf
-	echo PCSD_WORKER_COUNT=1 >>/etc/default/pcsd
 fi
 settings=/usr/lib/python3/dist-packages/pcs/settings.py
 { cat $settings; echo default_request_timeout = 600; } >/run/settings.py
