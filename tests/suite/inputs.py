@@ -11,7 +11,9 @@ COMMON = ["/var/lib/dpkg/status", "tests/suite/results.py", "tests/suite/step.py
 PACKAGE = "build/mirrorlogd.deb"
 CORE = ("common/", "protocol/", "daemon/core/")
 C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "tests", "cluster-tests")]
-UML_HARNESS = ["cluster-tests/*.py", "cluster-tests/uml/*.c", "cluster-tests/uml/umlcluster"]
+UML_LIBRARY = "cluster-tests/uml/umlcluster"
+UML_SUPPORT = ["cluster-tests/*.py", "cluster-tests/uml/*.c"]
+UML_HARNESS = [*UML_SUPPORT, UML_LIBRARY]
 NETNS_HARNESS = [*UML_HARNESS, "cluster-tests/netns"]
 QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "contrib/man/*.7",
         "build/qemu/base-*/vmlinuz", "build/qemu/base-*/root/var/lib/dpkg/status"]
@@ -71,6 +73,8 @@ def uml_test(name: str, build: str) -> list[str]:
     modules = modules_of(name, sources)
     text = "".join(sources[path] for path in modules)
     manuals = [page for page in Path("contrib/man").glob("*.[0-9]") if page.name in text]
-    return [*programs(build), f"{build}/contrib", *INSTALLED, *UML_HARNESS, "cluster-tests/uml/run",
+    # The nodes run these, so no import need show them.
+    scripts = [path for path in Path(UML_LIBRARY).iterdir() if path.is_file() and os.access(path, os.X_OK)]
+    return [*programs(build), f"{build}/contrib", *INSTALLED, *UML_SUPPORT, "cluster-tests/uml/run", f"{UML_LIBRARY}/debian.py",
             "cluster-tests/shortcut-hazards", "cluster-tests/buffered-writers",
-            *map(str, [*modules, *manuals]), *([PACKAGE] if "options.package" in text else [])]
+            *map(str, [*modules, *scripts, *manuals]), *([PACKAGE] if "options.package" in text else [])]
