@@ -274,6 +274,24 @@ static void disk_does_not_join_under_a_number_from_before_a_daemon_restart(void 
 	cluster_free(cluster);
 }
 
+/* Otherwise a node that has voted could write past the new leg, until it learns of the decision. */
+static void voter_has_the_new_leg_in_its_table(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	const struct control_request addition = addition_of(cluster, 2);
+
+	(void)state;
+	tables_of_node_wait(cluster, 3);
+	command_begins(cluster, 1, &addition);
+	pass_ms(cluster, 3000);
+	assert_true(newest_label(cluster).proposal.wanted);
+	assert_int_equal(last_plan_of(cluster, 2).listed, 0x7);
+	assert_true(leg_is_suspended(cluster, 2, 2));
+	tables_wait(cluster, false);
+	await_legs(cluster, "ggg");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -292,6 +310,7 @@ int main(void)
 	    cmocka_unit_test(replacement_continues_when_the_new_disk_is_re_added),
 	    cmocka_unit_test(removal_ends_a_command_that_prepares_a_disk),
 	    cmocka_unit_test(disk_does_not_join_under_a_number_from_before_a_daemon_restart),
+	    cmocka_unit_test(voter_has_the_new_leg_in_its_table),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
