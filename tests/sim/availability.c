@@ -57,12 +57,13 @@ static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mir
 }
 
 /* Nodes whose daemon can neither vote nor report, although the others need that. */
-static unsigned count_blockers(struct sim *sim, unsigned mirror)
+static unsigned count_blockers(struct sim *sim, unsigned waiter, unsigned mirror)
 {
 	unsigned count = 0;
 
 	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		count += node->up && (!runs(sim, node) || reload_awaits_reconnect(sim, node->id, mirror));
+		count += node->up && (!runs(sim, node) || (sim->nodes[waiter].group >> node->id & 1 &&
+							   reload_awaits_reconnect(sim, node->id, mirror)));
 	return count;
 }
 
@@ -179,7 +180,7 @@ static enum excuse find_exception(struct sim *sim, unsigned node, unsigned mirro
 {
 	const struct status_mirror status = status_of(sim, node, mirror);
 	enum excuse need = find_need_for_command(sim, node, mirror);
-	unsigned blockers = count_blockers(sim, mirror);
+	unsigned blockers = count_blockers(sim, node, mirror);
 
 	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return EXCUSE_STALL_BLOCKER;
@@ -204,9 +205,11 @@ static void count_second(struct sim *sim, unsigned node, struct user_bio *bio)
 
 	bio->owed_ns += SECOND;
 	if (excuse == EXCUSES) {
+		unsigned blockers = count_blockers(sim, node, bio->mirror);
+
 		bio->stalled_ns += SECOND;
-		if (count_blockers(sim, bio->mirror) > bio->blockers)
-			bio->blockers = count_blockers(sim, bio->mirror);
+		if (blockers > bio->blockers)
+			bio->blockers = blockers;
 		if (bio->stalled_ns % EXCEPTION_NS == 0)
 			excuse = find_exception(sim, node, bio->mirror);
 		if (excuse != EXCUSES)
