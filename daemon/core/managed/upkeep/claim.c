@@ -5,12 +5,10 @@
 
 node_id_t claim_older_node(const struct host *host, node_id_t first)
 {
-	for (node_id_t node = first; node <= SLOTS_MAX; node++) {
-		const struct node_report *report = &host->replica.nodes[node - 1];
-
-		if (report->boot != 0 && (report->features.compatible & FEATURE_UPKEEP) == 0)
+	for (node_id_t node = first; node <= SLOTS_MAX; node++)
+		if (host->replica.nodes[node - 1].boot != 0 &&
+		    !replica_supports(&host->replica, node, FEATURE_UPKEEP))
 			return node;
-	}
 	return NODE_NONE;
 }
 
