@@ -54,12 +54,13 @@ void follow_poll(struct follow *follow)
 	/* No superblock can end the wait for an upgrade. */
 	if ((!context->superblock.proposal.wanted && !is_behind) || context_needs_upgrade(context))
 		return;
-	if (follow->announced != announced) {
-		follow->announced = announced;
+	/* It falls when a node leaves, which puts nothing new on the disks. */
+	if (announced > follow->announced) {
 		follow->polling_since_ns = 0;
 		if (follow->poll_ns > context->host->now_ns + POLL_NS)
 			follow->poll_ns = context->host->now_ns;
 	}
+	follow->announced = announced;
 	if (context->host->now_ns >= follow->poll_ns) {
 		if (is_behind || nodes_leader(context) != context->node)
 			(void)superblock_read(context);
