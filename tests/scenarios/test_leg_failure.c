@@ -80,6 +80,14 @@ static void a_disk_that_is_gone_when_a_daemon_returns_goes_out(void **state)
 	}
 }
 
+static uint64_t reads_within_ms(struct small_cluster *cluster, uint64_t ms)
+{
+	uint64_t reads = work_of(cluster).effects[EFFECT_READ];
+
+	pass_ms(cluster, ms);
+	return work_of(cluster).effects[EFFECT_READ] - reads;
+}
+
 /* Nodes that look all the time whether others have agreed leave these no time to do so. */
 static void who_waits_for_a_slow_node_looks_rarely(void **state)
 {
@@ -94,9 +102,37 @@ static void who_waits_for_a_slow_node_looks_rarely(void **state)
 	leg_fails(cluster, 1, 1, true);
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
 	pass_ms(cluster, 6000); /* the leader waits for its check of the surviving leg */
-	reads = work_of(cluster).effects[EFFECT_READ];
-	pass_ms(cluster, 10000);
-	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 10, 200);
+	reads = reads_within_ms(cluster, 10000);
+	assert_in_range(reads, 10, 200);
+	cluster_free(cluster);
+}
+
+/* Only node 1 follows its ballot, so the announced generation falls when it leaves. The request of node 3 keeps node 2 polling. */
+static void poll_stays_slow_when_the_leader_leaves(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct control_request leave = command_for(CONTROL_DEACTIVATE_FORCED, MIRROR);
+	uint64_t reads, settled_reads;
+
+	(void)state;
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 1, 3, true);
+	writes_of_node_wait(cluster, 1);
+	assert_false(ask(cluster, 3, ULOG_FLUSH, 5).given);
+	node_hangs(cluster, 3);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 6000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 30000);
+	assert_int_equal(command(cluster, 1, &leave, NULL), 0);
+	reads = reads_within_ms(cluster, 5000);
+	pass_ms(cluster, 30000);
+	settled_reads = reads_within_ms(cluster, 5000);
+	assert_in_range(reads, 1, 2 * settled_reads);
 	cluster_free(cluster);
 }
 
@@ -549,6 +585,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_cannot_follow_holds_up_nobody),
 	    cmocka_unit_test(a_disk_that_is_gone_when_a_daemon_returns_goes_out),
 	    cmocka_unit_test(who_waits_for_a_slow_node_looks_rarely),
+	    cmocka_unit_test(poll_stays_slow_when_the_leader_leaves),
 	    cmocka_unit_test(the_source_goes_out_after_a_copy_from_it_has_ended),
 	    cmocka_unit_test(what_users_have_read_does_not_vanish_in_a_copy),
 	    cmocka_unit_test(nobody_writes_without_a_leg_that_others_still_read),

@@ -117,7 +117,7 @@ static bool group_is_whole(const struct sim *sim)
 	return ring != NULL && ring->quorate && !ring->frozen;
 }
 
-/* A search gets no error from such a disk. It only does not find it, or finds a clone in its place. */
+/* A node that has closed such a disk gets no error until its next search, and none from a clone in its place. */
 static bool a_disk_is_broken(const struct sim *sim)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
