@@ -2,6 +2,7 @@
 /* Where no node can go on by itself, the status names a command, and that command ends the wait. */
 #include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/shared_steps.h"
 
 static void assert_advises_degraded(struct small_cluster *cluster, node_id_t node, bool advises)
 {
@@ -216,6 +217,64 @@ static void only_an_activating_node_has_read_the_last_superblock(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 has stopped, and lacks leg 1. Node 2 then loses every leg in sync, so no node can propose a failure. */
+static struct small_cluster *stopped_node_alone_has_data(bool is_rebuilding)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	if (is_rebuilding) {
+		fail_leg(cluster, 1);
+		copies_wait(cluster, true);
+		begin_replacement(cluster, 1);
+	}
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 1, true);
+	epoch_ends(cluster, 2);
+	copies_end(cluster);
+	pass_ms(cluster, 10000);
+	assert_int_equal(role_of(cluster, 1), MEMBER_STOPPED);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, !is_rebuilding);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, 60000);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, is_rebuilding ? LEG_BUILDING : LEG_GOOD);
+	assert_int_equal(role_of(cluster, 2), MEMBER_FOLLOWS);
+	return cluster;
+}
+
+static void an_active_node_without_data_stops_for_the_command(void **state)
+{
+	(void)state;
+	for (int is_rebuilding = 0; is_rebuilding <= 1; is_rebuilding++) {
+		struct small_cluster *cluster = stopped_node_alone_has_data(is_rebuilding);
+
+		assert_continues_on(cluster, 1, 0);
+		assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+		leg_fails(cluster, 0, 2, false);
+		pass_ms(cluster, 30000);
+		writes(cluster, 2, 6);
+		cluster_free(cluster);
+	}
+}
+
+static void a_deactivation_without_data_stops_for_the_command(void **state)
+{
+	(void)state;
+	for (int is_rebuilding = 0; is_rebuilding <= 1; is_rebuilding++) {
+		struct small_cluster *cluster = stopped_node_alone_has_data(is_rebuilding);
+
+		deactivate(cluster, 2);
+		assert_continues_on(cluster, 1, 0);
+		leg_fails(cluster, 0, 2, false);
+		pass_ms(cluster, 60000);
+		activate(cluster, 2);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -228,6 +287,8 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_that_was_declared_dead_lacks_a_disk),
 	    cmocka_unit_test(an_activation_that_lacks_a_disk_steps_back_for_the_command),
 	    cmocka_unit_test(only_an_activating_node_has_read_the_last_superblock),
+	    cmocka_unit_test(an_active_node_without_data_stops_for_the_command),
+	    cmocka_unit_test(a_deactivation_without_data_stops_for_the_command),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

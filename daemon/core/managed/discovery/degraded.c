@@ -97,8 +97,8 @@ static bool may_be_opposed(const struct context *context)
 }
 
 /*
- * This node reaches a leg to keep, and no other node can lead. They lack the legs that the open proposal keeps, or they have lost the
- * same disk while they were activating.
+ * This node reaches a leg to keep, and no other node can lead. They lack the legs that the open proposal keeps, or all legs in sync,
+ * or they have lost the same disk while they were activating.
  */
 static bool others_are_stuck(const struct context *context)
 {
@@ -108,6 +108,8 @@ static bool others_are_stuck(const struct context *context)
 
 	if (!disks_can_serve(context) || nodes_are_ahead(context) || nodes_others_can_serve(context))
 		return false;
+	if (!proposal->wanted && context_phase(context) == PHASE_STOPPED && context_devices_exist(context))
+		return rivals(context) == 0;
 	if (!proposal->wanted)
 		return is_unopposed && (others & ~giving_up(context, ~disks_working(context))) == 0;
 	return (context_devices_exist(context) || is_unopposed) && leg_change_is_failure(proposal) &&

@@ -18,13 +18,14 @@ static bool can_vote(const struct context *context)
 	       !(leg_set_has(kept, context->superblock.source) && disks_lack_reconnecting_source(context));
 }
 
-/* Other nodes wait for this node's acknowledgement or unlock, and it reaches no leg on which they could go on together. */
+/* Other nodes wait for this node's acknowledgement, unlock or stop, and it reaches no leg on which they could go on together. */
 static bool blocks_others(const struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 	bool unlock_is_pending = copier_is_idle(isolation->copier) &&
 				 !range_lock_is_durable(&isolation->copier->lock);
+	bool is_awaited = unlock_is_pending || (nodes_waiting_to_lead(context) & nodes_others(context)) != 0;
 	/* Open ballots may leave a node that has just activated without a leg to keep. Another stop would change nothing. */
 	bool has_done_all = disks_all_work(context) &&
 			    slot_header(context->slot)->vote == context->superblock.generation;
@@ -32,7 +33,7 @@ static bool blocks_others(const struct isolation *isolation)
 	/* An active node that is alone has nobody to stop for, but the commands for an isolated node are its way out, too. */
 	if (!nodes_others_are_present(context) && !(proposal->wanted && context_is_active(context)))
 		return false;
-	return (proposal->wanted ? !has_done_all : unlock_is_pending) && !can_vote(context) &&
+	return (proposal->wanted ? !has_done_all : is_awaited) && !can_vote(context) &&
 	       !participant_objection(context, isolation->ballot).wanted;
 }
 
