@@ -206,6 +206,26 @@ static void leg_that_is_failed_raises_none(void **state)
 	cluster_free(cluster);
 }
 
+static void late_answer_of_a_replaced_disk_raises_none(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	writes(cluster, 1, 5);
+	reads_wait(cluster, 1, true);
+	write_fails(cluster, 1, 1);
+	pass_ms(cluster, SPREAD_MS);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	reads_hang(cluster, 1);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	replace_leg(cluster, 1);
+	assert_both_legs_in_sync(cluster);
+	reads_wait(cluster, 1, false);
+	pass_ms(cluster, SPREAD_MS);
+	assert_false(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
 static void path_outage_raises_none(void **state)
 {
 	struct small_cluster *cluster = degraded_cluster();
@@ -318,6 +338,7 @@ int main(void)
 	    cmocka_unit_test(loss_on_all_legs_raises_it),
 	    cmocka_unit_test(leg_that_could_not_be_failed_raises_it),
 	    cmocka_unit_test(leg_that_is_failed_raises_none),
+	    cmocka_unit_test(late_answer_of_a_replaced_disk_raises_none),
 	    cmocka_unit_test(path_outage_raises_none),
 	    cmocka_unit_test(reservation_conflict_raises_none),
 	    cmocka_unit_test(disk_without_a_cache_raises_none),

@@ -87,7 +87,7 @@ static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 		if (slot_header_decode(event->io.bytes + i * BLOCK_BYTES, (node_id_t)i + 1, &header) == 0)
 			(void)loss_alarm_merge(&newest, header.alarm);
 	learn(lost, newest);
-	lost->doubted |= leg_bit(TOKEN_LEG(event->token));
+	lost->doubted |= lost->probed & leg_bit(TOKEN_LEG(event->token));
 }
 
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
@@ -152,6 +152,7 @@ static void judge_errors(struct lost_writes *lost)
 {
 	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
 
+	lost->probed |= lost->failed & in_sync;
 	for (lost->failed &= in_sync; lost->failed != 0; lost->failed &= lost->failed - 1)
 		probe(lost->context, leg_set_first(lost->failed));
 	lost->doubted &= in_sync;
@@ -217,6 +218,8 @@ void lost_writes_advance(struct lost_writes *lost)
 	/* A new disk gets only the slots of active nodes. */
 	if (lost->alarm.raised_s != 0 && context_is_active(context))
 		slot_record_alarm(context->slot, lost->alarm);
+	/* A probe can hang until its leg has been failed and rebuilt. */
+	lost->probed &= superblock_in_sync(&context->superblock);
 	if ((lost->failed | lost->doubted) != 0 && context_is_in_use(context))
 		judge_errors(lost);
 	if (lost->command != 0)

@@ -14,6 +14,7 @@
 struct lost_writes {
 	const struct context *context;
 	leg_set_t failed;    /* a flush has failed there, and the disk is yet to be read */
+	leg_set_t probed;    /* read after such an error, and in sync ever since */
 	leg_set_t doubted;   /* that read has succeeded, so the cause was not the path */
 	leg_set_t flagged;   /* the last status of the table has shown a failed write or flush */
 	uint64_t flagged_ns; /* when it last showed a new one */
