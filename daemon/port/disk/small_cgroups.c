@@ -78,7 +78,11 @@ static DIR *open_group(DIR *parent, const struct dirent *entry)
 	if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
 		return NULL;
 	fd = openat(dirfd(parent), entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd >= 0 && (faccessat(fd, "memory.max", F_OK, 0) != 0 || (group = fdopendir(fd)) == NULL))
+	if (fd < 0)
+		return NULL;
+	if (faccessat(fd, "memory.max", F_OK, 0) == 0)
+		group = fdopendir(fd);
+	if (group == NULL)
 		close(fd);
 	return group;
 }
@@ -90,10 +94,13 @@ static void read_hierarchy(struct small_cgroups *groups)
 	for (unsigned depth = path[0] != NULL; depth > 0;) {
 		const struct dirent *entry = readdir(path[depth - 1]);
 
-		if (entry == NULL)
+		if (entry == NULL) {
 			closedir(path[--depth]);
-		else if (depth < DEPTH_MAX && (path[depth] = open_group(path[depth - 1], entry)) != NULL)
-			add_if_small(groups, dirfd(path[depth++]));
+		} else if (depth < DEPTH_MAX) {
+			path[depth] = open_group(path[depth - 1], entry);
+			if (path[depth] != NULL)
+				add_if_small(groups, dirfd(path[depth++]));
+		}
 	}
 	groups->is_read = true;
 }
