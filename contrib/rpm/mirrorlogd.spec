@@ -127,7 +127,6 @@ fi
 %{_udevrulesdir}/65-mirrorlog.rules
 %{_datadir}/%{name}/
 %{_datadir}/bash-completion/
-%ghost %attr(0700,root,root) %dir /var/lib/%{name}
 %{_mandir}/man7/mirrorlog*.7*
 %{_mandir}/man8/mirrorlog*.8*
 
