@@ -13,6 +13,22 @@ from umlcluster.pacemaker import CHANGE_SECONDS, STORAGE, Managed
 FAILOVER_SECONDS = 20.0
 
 
+class UnderLoad(Managed):
+    """All nodes write when a test begins and ends. Pacemaker shows a writer as started seconds before its first write."""
+
+    def __init__(self, lab):
+        super().__init__(lab)
+        self.load.progress_wait(self.nodes)
+
+    def begin_again(self):
+        super().begin_again()
+        self.load.progress_wait(self.nodes)
+
+    def end(self):
+        self.load.progress_wait(self.alive)
+        super().end()
+
+
 def node_is_fenced(managed, victim):
     """A node loses its network: it is fenced, the others write on, and it comes back."""
     lost = time.time()
@@ -59,7 +75,7 @@ def daemon_is_killed(managed, victim):
     managed.step(f"the daemon of {victim.name} was killed {time.time() - killed:.0f} s ago")
 
 
-@shared_test(Managed)
+@shared_test(UnderLoad)
 def pacemaker(managed):
     """Pacemaker runs everything: a node is fenced under load, a daemon is killed, a disk dies."""
     managed.step("all runs")
@@ -102,7 +118,7 @@ def mirror_is_kept(managed, node):
     managed.boot(node)
 
 
-@shared_test(Managed)
+@shared_test(UnderLoad)
 def pacemaker_maintenance(managed):
     """A new version and a standby disturb nobody; a mirror that cannot be stopped costs its node the power."""
     daemons_are_replaced(managed)
@@ -112,7 +128,7 @@ def pacemaker_maintenance(managed):
     mirror_is_kept(managed, managed.nodes[2])
 
 
-@shared_test(Managed)
+@shared_test(UnderLoad)
 def pacemaker_quorum(managed):
     """Without quorum nothing is stopped, and writes go on; when it returns everything runs again."""
     managed.good_wait()  # a node that dies while it copies holds up writes there until it is fenced, which takes quorum
@@ -127,7 +143,7 @@ def pacemaker_quorum(managed):
     managed.step("quorum is back")
 
 
-@shared_test(Managed)
+@shared_test(UnderLoad)
 def pacemaker_power_cut(managed):
     """All nodes lose power at once; Pacemaker starts everything again, and nothing is lost."""
     managed.cluster.power_cut()
@@ -138,7 +154,7 @@ def pacemaker_power_cut(managed):
     managed.step("power is back")
 
 
-@shared_test(Managed)
+@shared_test(UnderLoad)
 def pacemaker_late_array(managed):
     """A node starts the mirror by itself when a disk arrives after the start has failed. One that loses the last disk is fenced."""
     managed.good_wait()
