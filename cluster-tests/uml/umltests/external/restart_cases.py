@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Daemons and corosync restart under load. No write may fail or miss a leg."""
 
+import contextlib
 import signal
 
 from umlcluster import checks
 from umlcluster.alerts import expect_alerts
+from umlcluster.daemon import ORPHAN_REFUSED, RUN_DIR
 from umlcluster.external.content import THINK_MS
 from umlcluster.external.expect import expect_equal
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
@@ -82,33 +84,85 @@ def reload_daemon(mirror, node):
     mirror.content.progress_wait()
 
 
-@DLM.case()
-def daemons_restart_beside_managed_mirror(testbed):
-    """Both kinds of mirror are written on all nodes. The leader's daemon, another one, and then all are replaced."""
+def kill_main_thread(testbed, node):
+    """Returns the directory of the process. A thread that reads an external table can exit only under the next daemon."""
+    process = "/proc/" + node.run("cat", f"{RUN_DIR}.pid").strip()
+    testbed.daemons[node].signal(signal.SIGKILL)
+    node.shell(f"while grep -qs '^State:.[^Z]' {process}/status; do sleep 0.1; done")
+    node.tolerate_once(ORPHAN_REFUSED)
+    return process
+
+
+def await_exit(node, process):
+    node.shell(f"while [ -e {process} ]; do sleep 0.1; done")
+
+
+def restart_searching_daemons(mirror, *nodes):
+    """For daemons that may still be reading all devices, to find the disks of a managed mirror."""
+    processes = {node: kill_main_thread(mirror.testbed, node) for node in nodes}
+    mirror.testbed.start_daemons(*nodes)
+    mirror.content.progress_wait()
+    for node, process in processes.items():
+        await_exit(node, process)
+
+
+@contextlib.contextmanager
+def busy_managed_mirror(testbed):
     managed = Mirror(testbed.cluster, region_kib=1024)
     managed.create(testbed.node, "--assume-clean")
     managed.activate(*testbed.nodes)
-    managed_load = WriterLoad(managed, testbed.chance, THINK_MS)
+    load = WriterLoad(managed, testbed.chance, THINK_MS)
     for node in testbed.nodes:
-        managed_load.start(node)
-    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
-    leader, follower, _ = testbed.nodes
-    restart_daemons(mirror, leader)
-    reload_daemon(mirror, follower)
-    mirror.speed_up()
-    mirror.sync_wait()
-    reload_daemon(mirror, leader)
-    restart_daemons(mirror, follower)
-    restart_daemons(mirror, *testbed.nodes)
-    managed_load.progress_wait(testbed.nodes)
-    managed_load.stop(testbed.nodes)
-    mirror.finish()
-    managed_load.slices_remove()
-    managed.good_wait(testbed.daemons[leader])
+        load.start(node)
+    yield
+    load.progress_wait(testbed.nodes)
+    load.stop(testbed.nodes)
+    load.slices_remove()
+    managed.good_wait(testbed.daemons[testbed.node])
     managed.deactivate(*testbed.nodes)
     checks.check_legs_equal(managed)
     for node in testbed.nodes:
-        checks.check_record(managed_load.record(node), node, managed)
+        checks.check_record(load.record(node), node, managed)
+
+
+@DLM.case()
+def daemons_restart_beside_managed_mirror(testbed):
+    """Both kinds of mirror are written on all nodes. The leader's daemon, another one, and then all are replaced."""
+    leader, follower, _ = testbed.nodes
+    with busy_managed_mirror(testbed):
+        mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
+        restart_searching_daemons(mirror, leader)
+        reload_daemon(mirror, follower)
+        mirror.speed_up()
+        mirror.sync_wait()
+        reload_daemon(mirror, leader)
+        restart_searching_daemons(mirror, follower)
+        restart_searching_daemons(mirror, *testbed.nodes)
+    mirror.finish()
+
+
+@QUORUM.case()
+def killed_while_reading_own_table(testbed):
+    """The search for disks reads an external table, so the killed daemon waits for its successor. That must not wait in turn."""
+    leader, node, _ = testbed.nodes
+    testbed.allow(REQUEST_REPEATED)
+    with busy_managed_mirror(testbed):
+        mirror = ExternalMirror(testbed).start_synced()
+        device = f"/dev/mapper/{mirror.name}"
+        testbed.daemons[leader].kill()
+        # Its mark waits for the leader, and the kernel queues reads behind it.
+        write = node.start("dd", f"if={device}", f"of={device}", "bs=4k", "count=1", "iflag=direct", "oflag=direct")
+        wait_until("the write waits", lambda: testbed.log_status(node)["oldest_wait_ms"] > 1000)
+        testbed.daemons[node].kill()
+        testbed.start_daemons(node)
+        wait_until("the search waits", lambda: f"{device} does not answer" in testbed.daemons[node].log())
+        process = kill_main_thread(testbed, node)
+        testbed.start_daemons(leader)
+        expect_equal("a thread remains", bool(node.shell(f"grep -ls '^State:.D' {process}/task/*/status || true")), True)
+        testbed.start_daemons(node)
+        write.check(90)
+        await_exit(node, process)
+    mirror.finish()
 
 
 @DLM.case("disk", "core")
