@@ -164,10 +164,13 @@ class Session:
 
         copies = product.use_mirror(self.now.name, lambda device: [
             copy for first in range(0, MIRROR_BLOCKS, REGION_BLOCKS) for copy in read_range(device, first, REGION_BLOCKS)])
+        not_retried = [block for block, copy in enumerate(copies) if copy is None and not self.oracle.holders(block)]
         self.observe()
+        regained = set(filter(self.oracle.holders, not_retried))  # a rebuild has ended meanwhile
         for block, copy in enumerate(copies):
-            self.oracle.check_read(block, copy)
-        return copies
+            if block not in regained:
+                self.oracle.check_read(block, copy)
+        return self.read() if regained else copies
 
     # --- faults ---
 
