@@ -16,9 +16,13 @@
 #define NAME_BYTES 128
 #define RECHECK_S  5 /* between two looks at the cache flags of the disks */
 
+/* A device becomes a holder when its table is loaded, but gets its cache flag at the resume. So a finding must last this long. */
+#define SETTLE_NS NS_PER_S
+
 /* The kernel can hold the lock of a queue's attributes for as long as a disk hangs, so a thread reads them. */
 struct flush_search {
 	pthread_t thread;
+	uint64_t started_ns;
 	uint64_t generation;
 	dev_t disks[LEGS];
 	leg_set_t cached; /* the legs whose disk has a write cache */
@@ -36,6 +40,7 @@ struct flush_check {
 	struct uuid mirror;
 	struct flush_search *running; /* NULL: none */
 	struct flush_search last;
+	uint64_t found_ns; /* since when every search has found a holder */
 	time_t recheck_s;
 };
 
@@ -114,6 +119,8 @@ static void check_advance(struct flush_check *check, const struct status_mirror 
 
 	if (search != NULL && pthread_tryjoin_np(search->thread, NULL) != 0)
 		return;
+	if (check->last.holder == 0)
+		check->found_ns = clock_ns(CLOCK_MONOTONIC);
 	if (search != NULL)
 		check->last = *search;
 	free(search);
@@ -123,6 +130,7 @@ static void check_advance(struct flush_check *check, const struct status_mirror 
 		return;
 	check->recheck_s = clock_s(CLOCK_MONOTONIC) + RECHECK_S;
 	search = memory_new(sizeof(*search));
+	search->started_ns = clock_ns(CLOCK_MONOTONIC);
 	search->passed = has_passed ? check->last.cached : 0;
 	search->generation = mirror->generation;
 	for (unsigned leg = 0; leg < mirror->leg_count; leg++)
@@ -138,7 +146,8 @@ static bool warn_of_dropped_flushes(struct flush_check *check, struct status_mir
 	char name[NAME_BYTES];
 
 	check_advance(check, mirror);
-	if (check->last.holder == 0 || check->last.generation != mirror->generation)
+	if (check->last.holder == 0 || check->last.generation != mirror->generation ||
+	    check->last.started_ns < check->found_ns + SETTLE_NS)
 		return false;
 	status_explain(&mirror->trouble, REASON_DISK,
 		       "the device %s drops flushes, but leg %u (%s) has a write cache. A power cut can lose "

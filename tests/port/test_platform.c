@@ -3,6 +3,7 @@
 #include "daemon/port/system/multipath_map.h"
 #include "tests/port/port_test.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
@@ -234,6 +235,15 @@ static const char *warning_once(struct disk_warnings *warnings, enum status_reas
 	return mirror.trouble.text;
 }
 
+/* This outlasts the second for which a finding must persist. */
+static void expect_no_warning(struct disk_warnings *warnings)
+{
+	for (int polls = 0; polls < 150; polls++) {
+		assert_string_equal(warning(warnings, REASON_NONE), "");
+		(void)usleep(10000);
+	}
+}
+
 static void volume_that_drops_flushes_is_reported(void **state)
 {
 	stack("253:0", "8:16", "data-leg1");
@@ -254,13 +264,33 @@ static void cache_that_is_enabled_in_use_is_reported(void **state)
 {
 	stack("253:0", "8:16", "data-leg1");
 	set_attribute("253:0", "queue/write_cache", "write through");
-	for (int polls = 0; polls < 20; polls++) {
-		assert_string_equal(warning(*state, REASON_NONE), "");
-		(void)usleep(10000);
-	}
+	expect_no_warning(*state);
 	set_attribute("8:16", "queue/write_cache", "write back");
 	assert_non_null(strstr(warning_once(*state, REASON_NONE, true),
 			       "data-leg1 drops flushes, but leg 1"));
+}
+
+/* The FIFO holds the search at the flag, so exactly one search sees the old value. */
+static void table_change_is_not_reported(void **state)
+{
+	const char *flag = "/sys/dev/block/253:0/queue/write_cache";
+	int fifo = -1;
+
+	stack("253:0", "8:16", "data");
+	set_attribute("8:16", "queue/write_cache", "write back");
+	assert_int_equal(unlink(flag), 0);
+	assert_int_equal(mkfifo(flag, 0600), 0);
+	assert_string_equal(warning(*state, REASON_NONE), "");
+	for (int polls = 0; polls < 3000 && fifo < 0; polls++) {
+		(void)usleep(10000);
+		fifo = open(flag, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+	}
+	assert_true(fifo >= 0);
+	assert_int_equal(unlink(flag), 0);
+	set_attribute("253:0", "queue/write_cache", "write back");
+	assert_true(dprintf(fifo, "write through") > 0);
+	assert_int_equal(close(fifo), 0);
+	expect_no_warning(*state);
 }
 
 static void native_nvme_multipath_is_recognised(void **state)
@@ -375,6 +405,7 @@ int main(void)
 	    SYSFS_TEST(leg_on_a_path_of_a_map_is_reported),
 	    SYSFS_TEST(volume_that_drops_flushes_is_reported),
 	    SYSFS_TEST(cache_that_is_enabled_in_use_is_reported),
+	    SYSFS_TEST(table_change_is_not_reported),
 	    SYSFS_TEST(thin_lun_without_lbprz_has_unstable_zeroes),
 	    SYSFS_TEST(native_nvme_multipath_is_recognised),
 	    cmocka_unit_test(multipath_status_shows_working_paths),

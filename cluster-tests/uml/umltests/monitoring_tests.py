@@ -12,6 +12,8 @@ from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mirror import Mirror
 from umlcluster.outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, expect_check, expect_metrics
 
+from .cache_tests import expect_flushes
+
 FAILED = 'failed{mirror="data"}'
 REMOVE_ALL = "dmsetup remove data data:route data:read data:logged data-leg0 data-leg1"
 CHANGES = {
@@ -61,6 +63,7 @@ def devices_are_changed(lab):
 
     def expect_serving():
         expect_check(node, CHECK_OK)
+        expect_flushes(node, "data")
         expect_equal("the devices", own_devices(node), devices)
         node.shell(f"dd if=/dev/urandom of=/run/block bs=4k count=1 status=none && dd if=/run/block of={mirror.device} "
                    f"oflag=direct conv=nocreat,fsync status=none && dd if={mirror.device} bs=4k count=1 iflag=direct status=none "
