@@ -105,15 +105,20 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 	if (generation_has_epoch(newest.generation) && !records_flaws(newest_block))
 		recover_flaws(&newest, bytes);
 	*ret_ballots = (struct ballots){.highest = newest.generation, .stored = stored, .kept = ALL_LEGS};
-	*ret_superblock = newest;
 	if (!generation_has_epoch(newest.generation)) {
-		superblock_v1_complete(ret_superblock, bytes);
+		superblock_v1_complete(&newest, bytes);
 		ret_ballots->kept = newest.proposal.wanted ? superblock_kept(&newest, &newest.proposal)
 							   : ALL_LEGS;
 	} else if (generation_round(newest.generation) > 0) {
-		*ret_superblock = superblock_decided(&newest);
-		add_ballots(ret_superblock, ret_ballots, bytes);
+		struct superblock decided = superblock_decided(&newest);
+
+		newest = decided;
+		add_ballots(&newest, ret_ballots, bytes);
+		/* Each sector is valid, but a node also writes these combinations of them. */
+		if (!superblock_is_valid(&decided) || !superblock_is_valid(&newest))
+			return SUPERBLOCK_BROKEN;
 	}
+	*ret_superblock = newest;
 	return SUPERBLOCK_GOOD;
 }
 

@@ -73,6 +73,9 @@ struct superblock {
 /* Title, version, mirror, name and checksum have the same place in each version. */
 #define SUPERBLOCK_TITLE "mirrorlogd label"
 
+/* Only a valid superblock may be encoded. */
+bool superblock_is_valid(const struct superblock *superblock);
+
 /* Encode into sectors 0 and 1 of a block, and zero the rest. */
 void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BLOCK_BYTES]);
 
@@ -91,7 +94,7 @@ bool accept_decode(const uint8_t block[BLOCK_BYTES], struct accept_record *ret_a
 enum superblock_verdict {
 	SUPERBLOCK_GOOD,
 	SUPERBLOCK_NONE,   /* no block begins as a superblock does */
-	SUPERBLOCK_BROKEN, /* there was a superblock; no block has a correct checksum */
+	SUPERBLOCK_BROKEN, /* no superblock has a correct checksum, or a ballot does not fit the legs */
 	SUPERBLOCK_NEWER, /* intact, but with a version, value or incompatible feature that this program does not know */
 };
 

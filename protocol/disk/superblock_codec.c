@@ -111,6 +111,11 @@ static bool is_valid(const struct superblock *superblock, unsigned version, uint
 	       superblock_sizes_are_valid(superblock);
 }
 
+bool superblock_is_valid(const struct superblock *superblock)
+{
+	return is_valid(superblock, generation_version(superblock->generation), 0);
+}
+
 static uint32_t valid_sector_bytes(uint32_t bytes)
 {
 	return bytes >= SECTOR_BYTES && bytes <= BLOCK_BYTES && (bytes & (bytes - 1)) == 0 ? bytes : 0;

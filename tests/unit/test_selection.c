@@ -118,6 +118,36 @@ static void test_highest_accept_record_of_the_epoch_counts(void **state)
 	assert_int_equal(ballots.accepted.next.reservation, 2);
 }
 
+static void test_ballot_that_does_not_fit_the_legs_is_damage(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), found = {.generation = 0};
+	struct superblock proposal = sample_proposal(&before, 1, 2, 1);
+	struct accept_record accepted = {.next = sample_failed(epoch(5), 0, 1)};
+
+	(void)state;
+	superblock_encode(&proposal, block_of(2, 0));
+
+	/* It keeps legs that are not listed. */
+	accepted.next.proposal = proposal.proposal;
+	accepted.ballot = generation_of_ballot(before.generation, 3, ALL_LEGS, 2);
+	accept_encode(&accepted, block_of(2, 0));
+	assert_int_equal(superblock_decode(area, &found), SUPERBLOCK_BROKEN);
+
+	/* It names the disk of another leg. */
+	accepted.ballot = generation_of_ballot(before.generation, 3, leg_bit(0), 2);
+	accepted.next.legs[0].disk = before.legs[1].disk;
+	accepted.next.legs[1].disk = accepted.next.proposal.disk = before.legs[0].disk;
+	accept_encode(&accepted, block_of(2, 0));
+	assert_int_equal(superblock_decode(area, &found), SUPERBLOCK_BROKEN);
+
+	/* Without it, the disk would be the third of two legs. */
+	proposal.self = proposal.proposal.leg = 2;
+	proposal.proposal.disk = (struct uuid){{0x77}};
+	superblock_encode(&proposal, block_of(2, 0));
+	assert_int_equal(superblock_decode(area, &found), SUPERBLOCK_BROKEN);
+	assert_int_equal(found.generation, 0);
+}
+
 static void test_version_1_proposal_counts_as_a_ballot(void **state)
 {
 	struct superblock old = sample_superblock(V1_GENERATION);
@@ -290,6 +320,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_highest_ballot_is_followed_and_all_narrow_the_kept_legs, clear_area),
 	    cmocka_unit_test_setup(test_ballot_without_a_leg_change_hides_no_proposal, clear_area),
 	    cmocka_unit_test_setup(test_highest_accept_record_of_the_epoch_counts, clear_area),
+	    cmocka_unit_test_setup(test_ballot_that_does_not_fit_the_legs_is_damage, clear_area),
 	    cmocka_unit_test_setup(test_version_1_proposal_counts_as_a_ballot, clear_area),
 	    cmocka_unit_test_setup(test_conversion_outranks_version_1_on_the_same_disk, clear_area),
 	    cmocka_unit_test(test_higher_generation_takes_precedence),
