@@ -72,6 +72,14 @@ class Daemon:
         self._command.wait(60)
         self.node.tolerate_once(ORPHAN_REFUSED)
 
+    def kill_main_thread(self) -> str:
+        """Returns the directory of the process. A thread that reads an external table can exit only under the next daemon."""
+        process = "/proc/" + self.node.run("cat", f"{RUN_DIR}.pid").strip()
+        self.signal(signal.SIGKILL)
+        self.node.shell(f"while grep -qs '^State:.[^Z]' {process}/status; do sleep 0.1; done")
+        self.node.tolerate_once(ORPHAN_REFUSED)
+        return process
+
     def signal(self, signum):
         self._command.signal(signum)
 

@@ -6,7 +6,6 @@ import signal
 
 from umlcluster import checks
 from umlcluster.alerts import expect_alerts
-from umlcluster.daemon import ORPHAN_REFUSED, RUN_DIR
 from umlcluster.external.content import THINK_MS
 from umlcluster.external.expect import expect_equal
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
@@ -84,22 +83,13 @@ def reload_daemon(mirror, node):
     mirror.content.progress_wait()
 
 
-def kill_main_thread(testbed, node):
-    """Returns the directory of the process. A thread that reads an external table can exit only under the next daemon."""
-    process = "/proc/" + node.run("cat", f"{RUN_DIR}.pid").strip()
-    testbed.daemons[node].signal(signal.SIGKILL)
-    node.shell(f"while grep -qs '^State:.[^Z]' {process}/status; do sleep 0.1; done")
-    node.tolerate_once(ORPHAN_REFUSED)
-    return process
-
-
 def await_exit(node, process):
     node.shell(f"while [ -e {process} ]; do sleep 0.1; done")
 
 
 def restart_searching_daemons(mirror, *nodes):
     """For daemons that may still be reading all devices, to find the disks of a managed mirror."""
-    processes = {node: kill_main_thread(mirror.testbed, node) for node in nodes}
+    processes = {node: mirror.testbed.daemons[node].kill_main_thread() for node in nodes}
     mirror.testbed.start_daemons(*nodes)
     mirror.content.progress_wait()
     for node, process in processes.items():
@@ -156,7 +146,7 @@ def killed_while_reading_own_table(testbed):
         testbed.daemons[node].kill()
         testbed.start_daemons(node)
         wait_until("the search waits", lambda: f"{device} does not answer" in testbed.daemons[node].log())
-        process = kill_main_thread(testbed, node)
+        process = testbed.daemons[node].kill_main_thread()
         testbed.start_daemons(leader)
         expect_equal("a thread remains", bool(node.shell(f"grep -ls '^State:.D' {process}/task/*/status || true")), True)
         testbed.start_daemons(node)
