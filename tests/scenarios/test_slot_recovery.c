@@ -318,6 +318,98 @@ static void what_a_node_has_left_is_copied_though_nobody_writes(void **state)
 	cluster_free(cluster);
 }
 
+/* --- the status until then --- */
+
+static enum mirror_state state_on(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	enum mirror_state state = status->mirrors[0].state;
+
+	core_status_free(status);
+	return state;
+}
+
+static struct small_cluster *cluster_with_torn_write(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	writes(cluster, 3, 7);
+	pass_ms(cluster, 3000);
+	memset(data_on_disk(cluster, 0, 7), 0xcd, 50);
+	node_kill_daemon(cluster, 3);
+	return cluster;
+}
+
+static void is_good_only_after_resync(struct small_cluster *cluster, node_id_t node)
+{
+	assert_int_equal(state_on(cluster, node), MIRROR_COPYING);
+	for (unsigned polls = 0; polls < 2000 && state_on(cluster, node) != MIRROR_GOOD; polls++)
+		pass_ms(cluster, 10);
+	assert_int_equal(state_on(cluster, node), MIRROR_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 7)[0], 0xcd);
+}
+
+static void mirror_is_not_good_before_a_dead_node_is_recovered(void **state)
+{
+	struct small_cluster *cluster = cluster_with_torn_write();
+
+	(void)state;
+	headers_wait(cluster, 1);
+	node_is_dead(cluster, 3);
+	assert_int_equal(state_on(cluster, 1), MIRROR_COPYING);
+	is_good_only_after_resync(cluster, 2);
+	cluster_free(cluster);
+}
+
+static void mirror_is_not_good_while_a_new_daemon_loads_its_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_with_torn_write();
+	struct core_status *status;
+
+	(void)state;
+	searches_wait(cluster, true);
+	node_start(cluster, 3, false);
+	pass_ms(cluster, 1000);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].state, MIRROR_COPYING);
+	assert_int_equal(status->mirrors[0].trouble.node, 3);
+	assert_string_equal(status->mirrors[0].trouble.help, ""); /* advice would make `check` warn */
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+static void mirror_is_not_good_when_the_resyncing_node_leaves(void **state)
+{
+	struct small_cluster *cluster = cluster_with_torn_write();
+	struct control_request pause = command_for(CONTROL_COPY_PAUSE, "");
+
+	(void)state;
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	node_is_dead(cluster, 3);
+	deactivate(cluster, 1);
+	for (unsigned polls = 0; polls < 200; polls++) {
+		assert_int_equal(state_on(cluster, 2), MIRROR_COPYING);
+		pass_ms(cluster, 10);
+	}
+	cluster_free(cluster);
+}
+
+static void mirror_is_good_after_a_node_has_come_or_gone(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	assert_int_equal(state_on(cluster, 1), MIRROR_GOOD);
+	pass_ms(cluster, 3000);
+	deactivate(cluster, 2);
+	assert_int_equal(state_on(cluster, 1), MIRROR_GOOD);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -335,6 +427,10 @@ int main(void)
 	    cmocka_unit_test(a_new_life_waits_for_a_copy_where_the_former_one_has_written),
 	    cmocka_unit_test(a_header_can_be_damaged_twice),
 	    cmocka_unit_test(what_a_node_has_left_is_copied_though_nobody_writes),
+	    cmocka_unit_test(mirror_is_not_good_before_a_dead_node_is_recovered),
+	    cmocka_unit_test(mirror_is_not_good_while_a_new_daemon_loads_its_slot),
+	    cmocka_unit_test(mirror_is_not_good_when_the_resyncing_node_leaves),
+	    cmocka_unit_test(mirror_is_good_after_a_node_has_come_or_gone),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,9 +14,10 @@ from .daemon import RUN_DIR
 from .external.dlm import GatedSwitch, dlm_start
 from .guest import BUILD
 from .lab import wait_until
+from .mirror import COPY_SECONDS
 from .release import build_release
 from .status_watch import PROGRAM as STATUS_WATCH
-from .torn import check_torn, start_torn_writes
+from .torn import block_differs, check_torn, start_torn_writes
 from .writer import PROGRAM as WRITER
 
 RELEASE_0_2 = "938b367e6add0aed8115df893195e182db1d0d65"
@@ -110,10 +111,15 @@ class Mixed(Busy):
         """The node dies during a write. DLM fences it, and the others resync without an administrator."""
         self.good_wait()
         self.expect_fenced()
-        check_torn(self, start_torn_writes(self, [victim]), lambda: self.kill(victim))
+        (torn,) = start_torn_writes(self, [victim])
+        check_torn(self, {torn}, lambda: self.kill(victim))
         wait_until(f"{victim.name} is fenced", lambda: self.switch.cuts)
         for node in self.alive:
             self.mirror.status_wait(self.daemons[node], f"{victim.name} is gone",
                                     lambda status: victim.number not in status["active_nodes"])  # fmt: skip
+        if not any(self.runs(node, NEW) for node in self.alive):
+            # Earlier releases report `good` between the fencing and the recovery of the slot.
+            wait_until("the torn write is resynced", lambda: not block_differs(self.mirror, self.mirror.free_block(torn)),
+                       COPY_SECONDS)  # fmt: skip
         self.check()
         self.expect_fenced(victim)

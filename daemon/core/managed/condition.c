@@ -195,6 +195,8 @@ static const struct {
 	 "resync waits for a pause in the writes to the window that starts at region {count}", ""},
     [CONDITION_RESYNC] = {MIRROR_COPYING, REASON_COPYING,
 			  "{count} of {regions} regions remain to be resynced", ""},
+    [CONDITION_UNREPORTED_SLOT] = {MIRROR_COPYING, REASON_COPYING,
+				   "it is not known yet whether node {node} has left regions to resync", ""},
     [CONDITION_REBUILT] = {MIRROR_COPYING, REASON_LEG_CHANGE,
 			   "leg {number} is rebuilt, and is about to become good", STATUS_EVERYWHERE},
     [CONDITION_REPLACED] = {MIRROR_COPYING, REASON_LEG_CHANGE,

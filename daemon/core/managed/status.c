@@ -192,6 +192,8 @@ static enum mirror_state state_of(const struct mirror *mirror, uint64_t now_ns,
 	for (unsigned number = 0; number < status->leg_count; number++)
 		if (status->legs[number].replaces != 0)
 			return MIRROR_COPYING;
+	if (nodes_unreported(context) != 0)
+		return MIRROR_COPYING;
 	return status->dirty_regions == 0 && context_legs_are_in_sync(context) ? status->state
 									       : MIRROR_COPYING;
 }

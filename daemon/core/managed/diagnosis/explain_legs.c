@@ -126,9 +126,11 @@ bool explain_copying(const struct mirror *mirror, struct status_mirror *status)
 	const struct context *context = mirror_context(mirror);
 	const struct copier *copier = mirror_copier(mirror);
 	struct window wanted = schedule_yield_request(&copier->schedule);
+	node_id_t unreported = node_set_first(nodes_unreported(context));
 
 	if (status->dirty_regions == 0)
-		return false;
+		return unreported != NODE_NONE &&
+		       explain(mirror, status, CONDITION(CONDITION_UNREPORTED_SLOT, .node = unreported));
 	if (!replica_is_complete(&context->host->replica))
 		return explain(mirror, status, CONDITION(CONDITION_RESYNC_AWAITS_DAEMONS));
 	if (range_lock_is_incoherent(&copier->lock))

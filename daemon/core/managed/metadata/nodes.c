@@ -89,6 +89,12 @@ node_set_t nodes_unreachable(const struct context *context)
 	return nodes;
 }
 
+node_set_t nodes_unreported(const struct context *context)
+{
+	return (peers_in_use(context->peers) | peers_released(context->peers)) & nodes_others(context) &
+	       ~nodes_using(context);
+}
+
 static bool names_incarnation(const struct record_ended *ended, uint64_t life)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)

@@ -82,6 +82,9 @@ node_set_t nodes_left_behind(const struct context *context);
 /* Other nodes whose slot is in use, and that are neither members nor known to be dead. */
 node_set_t nodes_unreachable(const struct context *context);
 
+/* Other nodes whose slot may have regions to resync that no report shows. It awaits its recovery, or the node's next report. */
+node_set_t nodes_unreported(const struct context *context);
+
 /* Those whose slot is in use by a frozen incarnation; see nodes_is_frozen(). */
 node_set_t nodes_frozen(const struct context *context);
 
