@@ -4,7 +4,8 @@
 import re
 import signal
 
-from umlcluster.checks import CheckError, check_daemons
+from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.checks import CheckError, check_daemons, expect
 from umlcluster.daemon import daemons_start
 from umlcluster.external.dlm import dlm_start
 from umlcluster.guest import BUILD
@@ -120,3 +121,46 @@ def degraded_after_interrupted_reload(lab):
     if (state := daemon.mirror_status(mirror.name)["state"]) != "degraded":
         raise CheckError(f"the mirror is {state}")
     check_daemons([daemon])
+
+
+@test
+def only_stopped_node_has_data(lab):
+    """A stopped node regains one disk after the running node has lost both. That node must stop, so that --degraded can end."""
+    busy = Busy(lab, node_count=2, leg_mib=16)
+    first, second = busy.nodes
+    mirror = busy.mirror
+    busy.allowed = DISK_BROKEN
+
+    def lose_disks(node):
+        # A write would fail, or request a leg failure. This case needs a mirror without an open proposal.
+        busy.load.stop([node])
+        wait_until("the regions are clean", lambda: not busy.daemons[node].mirror_status(mirror.name)["own_marked_regions"])
+        busy.daemons[node].signal(signal.SIGSTOP)  # so that it loses both disks at once
+        for disk in mirror.first_legs:
+            mirror.disk_break(node, disk)
+        busy.daemons[node].signal(signal.SIGCONT)
+
+    def has_stopped(node):
+        return "I/O is suspended until it can" in busy.daemons[node].log()
+
+    lose_disks(first)
+    mirror.tell(second, "set", mirror.name, "--re-add-after", "1h")  # an epoch that the first node cannot read
+    wait_until("the first node stops", lambda: has_stopped(first))
+    busy.load.progress_wait([second])
+    lose_disks(second)
+    mirror.disk_mend(first, "leg0")
+    mirror.status_wait(busy.daemons[first], "it gives advice", lambda status: "--degraded" in status["help"], PROGRESS_SECONDS)
+    expect("the legs in sync before the command", mirror.good_disks(), ["leg0", "leg1"])
+    expect("the second node has stopped before the command", has_stopped(second), False)
+
+    start_degraded(first, mirror).check(PROGRESS_SECONDS)
+    expect("the legs in sync", mirror.good_disks(), ["leg0"])
+    expect("the second node has stopped", has_stopped(second), True)
+    busy.write(first)
+    mirror.disk_mend(second, "leg0")
+    busy.write(second)
+
+    for node in busy.nodes:
+        mirror.disk_mend(node, "leg1")
+    mirror.tell(first, "re-add", mirror.name, "1")
+    busy.end()
