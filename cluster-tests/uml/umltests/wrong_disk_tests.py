@@ -33,6 +33,7 @@ def expect_refusal(node, reason, *words):
     command = node.start(f"{BUILD}/mirrorlogctl", *words)
     if command.wait(PROGRESS_SECONDS) != 1 or reason not in command.stderr():
         raise checks.CheckError(f"{command}: expected a refusal with '{reason}', got: {command.stderr()}")
+    return command.stderr()
 
 
 def expect_no_device(node):
@@ -202,6 +203,39 @@ def snapshots(lab):
             step(busy)
         except checks.CheckError as error:
             raise checks.CheckError(f"{step.__name__}: {error}") from error
+
+
+def land_late_heartbeat(busy):
+    """The failed disk of leg 0 is left with one superblock, from when it was the only leg in sync. The spare has the data."""
+    node, mirror = busy.nodes[0], busy.mirror
+    mirror.tell(node, "fail", "data", "1")
+    pass_detection_window(busy, "leg0")
+    late_block = take_snapshot(busy.cluster, "leg0")[:BLOCK_BYTES]
+    mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
+    busy.good_wait()
+    mirror.tell(node, "fail", "data", "0")
+    pass_detection_window(busy, "spare")
+
+    # A killed `replace` has erased the metadata, and then the delayed write lands.
+    restore(busy.cluster, "leg0", late_block.ljust(mirror.label.data_offset_bytes, b"\0"))
+
+
+@test
+def late_heartbeat_on_wiped_disk(lab):
+    """A wiped disk gets an old superblock back. The mirror starts without it, `re-add` refuses it, and that advice works."""
+    busy = Busy(lab, node_count=2, leg_mib=16)
+    node, mirror = busy.nodes[0], busy.mirror
+    land_late_heartbeat(busy)
+    refused = take_snapshot(busy.cluster, "leg0")
+    busy.deactivate(*busy.nodes)
+    busy.activate(*busy.nodes)
+    leg_state_wait(busy, 0, "out")
+    refusal = expect_refusal(node, "--wipe", "re-add", "data", "0")
+    checks.expect("the refused disk is unchanged", take_snapshot(busy.cluster, "leg0") == refused, True)
+    busy.load.progress_wait(busy.nodes)
+    node.shell(f"{BUILD}/{refusal[refusal.index('mirrorlogctl replace'):]}")
+    busy.end()
+    checks.expect("the legs in sync", mirror.good_disks(), ["leg0", "spare"])
 
 
 @test
