@@ -89,10 +89,15 @@ node_set_t nodes_unreachable(const struct context *context)
 	return nodes;
 }
 
+/* The other nodes whose slot may have regions to resync. */
+static node_set_t others_with_bitmaps(const struct context *context)
+{
+	return (peers_in_use(context->peers) | peers_released(context->peers)) & nodes_others(context);
+}
+
 node_set_t nodes_unreported(const struct context *context)
 {
-	return (peers_in_use(context->peers) | peers_released(context->peers)) & nodes_others(context) &
-	       ~nodes_using(context);
+	return others_with_bitmaps(context) & ~nodes_using(context);
 }
 
 static bool names_incarnation(const struct record_ended *ended, uint64_t life)
@@ -253,8 +258,7 @@ bool nodes_may_owe_resync(const struct context *context, struct window window)
 {
 	const struct slot *own = context->slot;
 
-	NODE_FOREACH (node, (peers_in_use(context->peers) | peers_released(context->peers)) &
-				nodes_others(context)) {
+	NODE_FOREACH (node, others_with_bitmaps(context)) {
 		const struct slot_header *header = peers_header(context->peers, node);
 
 		if (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node))
