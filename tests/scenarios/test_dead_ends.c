@@ -275,6 +275,45 @@ static void a_deactivation_without_data_stops_for_the_command(void **state)
 	}
 }
 
+/* The running nodes request the failure of the leg that the stopped one regains, and then lose their other disk. */
+static void continue_against_request(node_id_t nodes, node_id_t stopped, unsigned kept)
+{
+	struct small_cluster *cluster = cluster_active_on(nodes);
+	node_id_t running = stopped % nodes + 1;
+
+	leg_fails(cluster, 0, stopped, true);
+	leg_fails(cluster, 1, stopped, true);
+	epoch_ends(cluster, running);
+	pass_ms(cluster, 10000);
+	assert_int_equal(role_of(cluster, stopped), MEMBER_STOPPED);
+	flushes_wait(cluster, true);
+	for (node_id_t node = 1; node <= nodes; node++)
+		leg_fails(cluster, kept, node, true);
+	pass_ms(cluster, 3000);
+	for (node_id_t node = 1; node <= nodes; node++)
+		leg_fails(cluster, 1 - kept, node, true);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	leg_fails(cluster, kept, stopped, false);
+	pass_ms(cluster, 60000);
+	assert_false(label_on_disk(cluster, 1 - kept).proposal.wanted);
+	assert_advises_degraded(cluster, running, false);
+	assert_continues_on(cluster, stopped, kept);
+	leg_fails(cluster, kept, running, false);
+	pass_ms(cluster, 30000);
+	writes(cluster, running, 6);
+	cluster_free(cluster);
+}
+
+static void a_node_without_data_has_requested_the_opposite(void **state)
+{
+	(void)state;
+	for (node_id_t nodes = 2; nodes <= 3; nodes++)
+		for (node_id_t stopped = 1; stopped <= nodes; stopped++)
+			for (unsigned kept = 0; kept < 2; kept++)
+				continue_against_request(nodes, stopped, kept);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -289,6 +328,7 @@ int main(void)
 	    cmocka_unit_test(only_an_activating_node_has_read_the_last_superblock),
 	    cmocka_unit_test(an_active_node_without_data_stops_for_the_command),
 	    cmocka_unit_test(a_deactivation_without_data_stops_for_the_command),
+	    cmocka_unit_test(a_node_without_data_has_requested_the_opposite),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

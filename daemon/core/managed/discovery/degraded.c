@@ -108,8 +108,9 @@ static bool others_are_stuck(const struct context *context)
 
 	if (!disks_can_serve(context) || nodes_are_ahead(context) || nodes_others_can_serve(context))
 		return false;
+	/* A running rival cannot lead, so it stops for the command, and its request then no longer counts. */
 	if (!proposal->wanted && context_phase(context) == PHASE_STOPPED && context_devices_exist(context))
-		return rivals(context) == 0;
+		return (rivals(context) & ~others) == 0;
 	if (!proposal->wanted)
 		return is_unopposed && (others & ~giving_up(context, ~disks_working(context))) == 0;
 	return (context_devices_exist(context) || is_unopposed) && leg_change_is_failure(proposal) &&
