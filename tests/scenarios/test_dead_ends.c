@@ -287,11 +287,9 @@ static void continue_against_request(node_id_t nodes, node_id_t stopped, unsigne
 	pass_ms(cluster, 10000);
 	assert_int_equal(role_of(cluster, stopped), MEMBER_STOPPED);
 	flushes_wait(cluster, true);
-	for (node_id_t node = 1; node <= nodes; node++)
-		leg_fails(cluster, kept, node, true);
+	leg_fails(cluster, kept, NODE_NONE, true);
 	pass_ms(cluster, 3000);
-	for (node_id_t node = 1; node <= nodes; node++)
-		leg_fails(cluster, 1 - kept, node, true);
+	leg_fails(cluster, 1 - kept, NODE_NONE, true);
 	flushes_wait(cluster, false);
 	flushes_end(cluster);
 	leg_fails(cluster, kept, stopped, false);

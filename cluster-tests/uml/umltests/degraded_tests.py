@@ -134,7 +134,7 @@ def only_stopped_node_has_data(lab):
     def lose_disks(node):
         # A write would fail, or request a leg failure. This case needs a mirror without an open proposal.
         busy.load.stop([node])
-        wait_until("the regions are clean", lambda: not busy.daemons[node].mirror_status(mirror.name)["own_marked_regions"])
+        mirror.status_wait(busy.daemons[node], "no mark is left", lambda status: not status["own_marked_regions"], PROGRESS_SECONDS)
         busy.daemons[node].signal(signal.SIGSTOP)  # so that it loses both disks at once
         for disk in mirror.first_legs:
             mirror.disk_break(node, disk)
