@@ -18,6 +18,10 @@ def start_degraded(node, mirror):
     return node.start(f"{BUILD}/mirrorlogctl", "activate", mirror.name, "--degraded")
 
 
+def has_stopped(daemon):
+    return "I/O is suspended until it can" in daemon.log()
+
+
 def write(node, mirror):
     node.run("dd", "if=/dev/zero", f"of=/dev/mapper/{mirror.name}", "bs=4k", "count=1", "oflag=direct")
 
@@ -140,22 +144,19 @@ def only_stopped_node_has_data(lab):
             mirror.disk_break(node, disk)
         busy.daemons[node].signal(signal.SIGCONT)
 
-    def has_stopped(node):
-        return "I/O is suspended until it can" in busy.daemons[node].log()
-
     lose_disks(first)
     mirror.tell(second, "set", mirror.name, "--re-add-after", "1h")  # an epoch that the first node cannot read
-    wait_until("the first node stops", lambda: has_stopped(first))
+    wait_until("the first node stops", lambda: has_stopped(busy.daemons[first]))
     busy.load.progress_wait([second])
     lose_disks(second)
     mirror.disk_mend(first, "leg0")
     mirror.status_wait(busy.daemons[first], "it gives advice", lambda status: "--degraded" in status["help"], PROGRESS_SECONDS)
     expect("the legs in sync before the command", mirror.good_disks(), ["leg0", "leg1"])
-    expect("the second node has stopped before the command", has_stopped(second), False)
+    expect("the second node has stopped before the command", has_stopped(busy.daemons[second]), False)
 
     start_degraded(first, mirror).check(PROGRESS_SECONDS)
     expect("the legs in sync", mirror.good_disks(), ["leg0"])
-    expect("the second node has stopped", has_stopped(second), True)
+    expect("the second node has stopped", has_stopped(busy.daemons[second]), True)
     busy.write(first)
     mirror.disk_mend(second, "leg0")
     busy.write(second)

@@ -14,6 +14,7 @@ from umlcluster.metadata import BLOCK_BYTES
 from umlcluster.mirror import Mirror
 from umlcluster.mixed import Mixed, release_dir
 
+from .degraded_tests import has_stopped
 from .leg_tests import leg_state_wait
 
 STALE = "lacks acknowledged writes"
@@ -188,7 +189,7 @@ def stop_with_rejected_disk(lab):
         restart_until_suspended(busy)
     busy.mirror.tell(first, "activate", "data", "--degraded")
     busy.load.progress_wait(busy.nodes)
-    if "I/O is suspended until it can" not in busy.daemons[second].log():
+    if not has_stopped(busy.daemons[second]):
         raise checks.CheckError(f"{second.name} has not stopped")
     rebuild(busy, other, leg)
 
