@@ -95,6 +95,9 @@ class Daemon:
         """All it has said, over all starts."""
         return "".join(command.stderr() for command in self._logs)
 
+    def has_stopped_io(self) -> bool:
+        return "I/O is suspended until it can" in self.log()
+
     def faults(self):
         """What its log holds that must never be there: sanitizer reports and failed assertions."""
         words = ("Sanitizer", "runtime error", "Assertion", "assertion failed")

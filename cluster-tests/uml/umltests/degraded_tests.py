@@ -18,10 +18,6 @@ def start_degraded(node, mirror):
     return node.start(f"{BUILD}/mirrorlogctl", "activate", mirror.name, "--degraded")
 
 
-def has_stopped(daemon):
-    return "I/O is suspended until it can" in daemon.log()
-
-
 def write(node, mirror):
     node.run("dd", "if=/dev/zero", f"of=/dev/mapper/{mirror.name}", "bs=4k", "count=1", "oflag=direct")
 
@@ -146,17 +142,17 @@ def only_stopped_node_has_data(lab):
 
     lose_disks(first)
     mirror.tell(second, "set", mirror.name, "--re-add-after", "1h")  # an epoch that the first node cannot read
-    wait_until("the first node stops", lambda: has_stopped(busy.daemons[first]))
+    wait_until("the first node stops", busy.daemons[first].has_stopped_io)
     busy.load.progress_wait([second])
     lose_disks(second)
     mirror.disk_mend(first, "leg0")
     mirror.status_wait(busy.daemons[first], "it gives advice", lambda status: "--degraded" in status["help"], PROGRESS_SECONDS)
     expect("the legs in sync before the command", mirror.good_disks(), ["leg0", "leg1"])
-    expect("the second node has stopped before the command", has_stopped(busy.daemons[second]), False)
+    expect("the second node has stopped before the command", busy.daemons[second].has_stopped_io(), False)
 
     start_degraded(first, mirror).check(PROGRESS_SECONDS)
     expect("the legs in sync", mirror.good_disks(), ["leg0"])
-    expect("the second node has stopped", has_stopped(busy.daemons[second]), True)
+    expect("the second node has stopped", busy.daemons[second].has_stopped_io(), True)
     busy.write(first)
     mirror.disk_mend(second, "leg0")
     busy.write(second)

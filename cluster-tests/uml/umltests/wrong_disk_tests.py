@@ -14,7 +14,6 @@ from umlcluster.metadata import BLOCK_BYTES
 from umlcluster.mirror import Mirror
 from umlcluster.mixed import Mixed, release_dir
 
-from .degraded_tests import has_stopped
 from .leg_tests import leg_state_wait
 
 STALE = "lacks acknowledged writes"
@@ -189,7 +188,7 @@ def stop_with_rejected_disk(lab):
         restart_until_suspended(busy)
     busy.mirror.tell(first, "activate", "data", "--degraded")
     busy.load.progress_wait(busy.nodes)
-    if not has_stopped(busy.daemons[second]):
+    if not busy.daemons[second].has_stopped_io():
         raise checks.CheckError(f"{second.name} has not stopped")
     rebuild(busy, other, leg)
 
