@@ -480,12 +480,17 @@ static int next_daemon(int stored)
 {
 	char pid[24], byte = 0;
 
-	(void)snprintf(pid, sizeof(pid), "%d", (int)getpid());
+	(void)snprintf(pid, sizeof(pid), "%d", (int)getppid());
 	(void)setenv("LISTEN_PID", pid, 1);
+	(void)setenv("LISTEN_PIDFDID", "1", 1);
 	(void)setenv("LISTEN_FDS", "2", 1);
 	(void)setenv("LISTEN_FDNAMES", "other:kernel", 1);
 	if (stored != 4 && (dup2(stored, 4) < 0 || dup2(stored, 3) < 0))
 		return 1;
+	service_manager_speak_for(getppid());
+	/* A libsystemd before 259 ignores the variable, and so would not notice. */
+	if (getenv("LISTEN_PIDFDID") != NULL)
+		return 4;
 	if (service_manager_take_fd("kernel") != 4 || read(4, &byte, 1) != 1 || byte != 'k')
 		return 2;
 	return service_manager_take_fd("kernel") == -ENOENT ? 0 : 3;

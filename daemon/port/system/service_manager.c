@@ -95,6 +95,8 @@ void service_manager_speak_for(pid_t main_pid)
 {
 	manager.main_pid = main_pid;
 	take_over_variable("LISTEN_PID");
+	/* From systemd 259 on this identifies the main process too. Without it, sd_listen_fds(3) checks only the PID. */
+	(void)unsetenv("LISTEN_PIDFDID");
 	take_over_variable("WATCHDOG_PID");
 }
 
