@@ -189,6 +189,17 @@ void listener_watch_acknowledge(struct listener_watch *watch)
 
 /* --- the status --- */
 
+static void advise_on_holder(pid_t pid, struct status_trouble *trouble)
+{
+	if (pid == 0)
+		status_help(trouble, "ss -ap -f netlink, to find the program that uses the connector");
+	else if (pid == SERVICE_MANAGER_PID)
+		status_help(trouble, "systemctl show '*' -p Id,Listen,NFileDescriptorStore, to find the unit "
+				     "that owns the socket");
+	else
+		status_help(trouble, "ps -fp %d, and end that process", pid);
+}
+
 void listener_watch_explain(const struct listener_watch *watch, uint64_t now_ns,
 			    struct status_trouble *trouble)
 {
@@ -204,11 +215,7 @@ void listener_watch_explain(const struct listener_watch *watch, uint64_t now_ns,
 			       has_failed ? "and some have failed. Mirrors may lack redundancy until it has "
 					    "ended and they are resynced"
 					  : "and can make them fail");
-		if (watch->reported.pid != 0)
-			status_help(trouble, "ps -fp %d, and end that process", watch->reported.pid);
-		else
-			status_help(trouble,
-				    "ss -ap -f netlink, and end the process that uses the connector");
+		advise_on_holder(watch->reported.pid, trouble);
 	} else if (has_failed) {
 		status_explain(trouble, REASON_LISTENER,
 			       "%s. Mirrors that may have written to one leg need a full resync",

@@ -82,14 +82,15 @@ static void sockets_are(const struct port_test *test, const char *text)
 	assert_int_equal(rename(port_test_path(test, "net/next"), port_test_path(test, "net/netlink")), 0);
 }
 
-/* Process 77 holds the socket 600. */
-static void add_holder(const struct port_test *test, const char *name)
+/* The process holds the socket 600. */
+static void add_holder(const struct port_test *test, const char *pid, const char *name)
 {
-	assert_int_equal(mkdir(port_test_path(test, "77"), 0700), 0);
-	assert_int_equal(mkdir(port_test_path(test, "77/fd"), 0700), 0);
-	port_test_write(test, "77/comm", name, strlen(name));
-	port_test_write(test, "77/fd/socket:[600]", "", 0);
-	assert_int_equal(symlink("socket:[600]", port_test_path(test, "77/fd/3")), 0);
+	assert_int_equal(mkdir(port_test_path(test, "new"), 0700), 0);
+	assert_int_equal(mkdir(port_test_path(test, "new/fd"), 0700), 0);
+	port_test_write(test, "new/comm", name, strlen(name));
+	port_test_write(test, "new/fd/socket:[600]", "", 0);
+	assert_int_equal(symlink("socket:[600]", port_test_path(test, "new/fd/3")), 0);
+	assert_int_equal(rename(port_test_path(test, "new"), port_test_path(test, pid)), 0);
 }
 
 static void poll_until(enum status_reason reason)
@@ -203,7 +204,7 @@ static void listener_is_named_while_it_is_subscribed(void **state)
 	char expected[64];
 
 	sockets_are(*state, USUAL "0000 11 77 00000041 0 0 0 2 4 600\n");
-	add_holder(*state, "a\033b\n");
+	add_holder(*state, "77", "a\033b\n");
 	start(*state, BOOT, true, true);
 	poll_until(REASON_LISTENER);
 	(void)snprintf(expected, sizeof(expected), "process 77 (a\\x1bb) of user %u ", geteuid());
@@ -232,7 +233,7 @@ static void sockets_of_daemons_are_not_listeners(void **state)
 	subscribers_update(test->dir, OWN_INODE, &found);
 	assert_int_equal(found.count, 0);
 	sockets_are(test, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
-	add_holder(test, "mirrorlog-keepe\n");
+	add_holder(test, "77", "mirrorlog-keepe\n");
 	if (geteuid() == 0) {
 		subscribers_update(test->dir, OWN_INODE, &found);
 		assert_int_equal(found.count, 0);
@@ -242,6 +243,37 @@ static void sockets_of_daemons_are_not_listeners(void **state)
 	found = (struct subscribers){0};
 	subscribers_update(test->dir, OWN_INODE, &found);
 	assert_int_equal(found.count, 1);
+}
+
+static void service_manager_is_not_to_be_ended(void **state)
+{
+	sockets_are(*state, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
+	add_holder(*state, "1", "systemd\n");
+	start(*state, BOOT, true, true);
+	poll_until(REASON_LISTENER);
+	assert_non_null(strstr(trouble_at(0).help, "systemctl show"));
+	assert_null(strstr(trouble_at(0).help, " end "));
+
+	add_holder(*state, "77", "service\n");
+	start(*state, BOOT, true, true);
+	poll_until(REASON_LISTENER);
+	assert_string_equal(trouble_at(0).help, "ps -fp 77, and end that process");
+}
+
+/* A kernel thread has no descriptors. */
+static void kernel_thread_with_the_pid_of_a_holder_is_not_named(void **state)
+{
+	const struct port_test *test = *state;
+	struct subscribers found = {0};
+
+	sockets_are(test, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
+	add_holder(test, "77", "parent\n");
+	subscribers_update(test->dir, OWN_INODE, &found);
+	assert_int_equal(found.pid, 77);
+	add_holder(test, "78", "child\n");
+	assert_int_equal(unlink(port_test_path(test, "77/fd/3")), 0);
+	subscribers_update(test->dir, OWN_INODE, &found);
+	assert_int_equal(found.pid, 78);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, port_test_setup, teardown)
@@ -259,6 +291,8 @@ int main(void)
 	    TEST(listener_is_named_while_it_is_subscribed),
 	    TEST(drops_of_a_listener_count_without_the_kernel_log),
 	    TEST(sockets_of_daemons_are_not_listeners),
+	    TEST(service_manager_is_not_to_be_ended),
+	    TEST(kernel_thread_with_the_pid_of_a_holder_is_not_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

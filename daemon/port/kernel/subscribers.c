@@ -68,16 +68,22 @@ static void read_name(const char *proc, pid_t pid, char *ret_name, size_t size_b
 		(void)fclose(file);
 }
 
-/* Returns true, once for each socket, if the descriptor is one of `sockets`. */
-static bool take_socket(struct sockets *sockets, int directory, const char *descriptor)
+/* Returns 0 unless the link is a descriptor of a socket. */
+static uint64_t socket_inode(int directory, const char *link)
 {
 	char target[64] = "";
 	uint64_t inode;
 
-	if (readlinkat(directory, descriptor, target, sizeof(target) - 1) < 0 ||
+	if (readlinkat(directory, link, target, sizeof(target) - 1) < 0 ||
 	    sscanf(target, "socket:[%" SCNu64 "]", &inode) != 1)
-		return false;
-	for (unsigned i = 0; i < sockets->count; i++) {
+		return 0;
+	return inode;
+}
+
+/* Returns true once for each of `sockets`. */
+static bool take_socket(struct sockets *sockets, uint64_t inode)
+{
+	for (unsigned i = 0; i < sockets->count && inode != 0; i++) {
 		if (sockets->inodes[i] == inode) {
 			sockets->inodes[i] = 0;
 			return true;
@@ -100,14 +106,17 @@ static void search_process(const char *proc, pid_t pid, struct sockets *sockets,
 		return;
 	directory = dirfd(descriptors);
 	while (directory >= 0 && (entry = readdir(descriptors)) != NULL) {
-		if (!take_socket(sockets, directory, entry->d_name) ||
-		    fstatat(directory, entry->d_name, &socket, 0) != 0)
+		uint64_t inode = socket_inode(directory, entry->d_name);
+
+		if (!take_socket(sockets, inode) || fstatat(directory, entry->d_name, &socket, 0) != 0)
 			continue;
 		read_name(proc, pid, name, sizeof(name));
 		if (socket.st_uid == 0 && strncmp(name, OWN_NAME, strlen(OWN_NAME)) == 0) {
 			found->stale++;
 		} else if (found->pid == 0) {
 			found->pid = pid;
+			found->fd = (int)strtol(entry->d_name, NULL, 10);
+			found->held_inode = inode;
 			found->uid = socket.st_uid;
 			memcpy(found->name, name, sizeof(name));
 		}
@@ -125,18 +134,21 @@ static void find_holders(const char *proc, struct sockets *sockets, struct subsc
 	while ((entry = readdir(processes)) != NULL) {
 		long pid = strtol(entry->d_name, NULL, 10);
 
-		if (pid > 0)
+		if (pid > SERVICE_MANAGER_PID)
 			search_process(proc, (pid_t)pid, sockets, found);
 	}
 	closedir(processes);
+	/* It holds sockets on behalf of services, so any other holder says more. */
+	search_process(proc, SERVICE_MANAGER_PID, sockets, found);
 }
 
+/* Its PID alone may since have passed to another process, or to a kernel thread. */
 static bool holder_has_gone(const char *proc, const struct subscribers *subscribers)
 {
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof(path), "%s/%d", proc, subscribers->pid);
-	return subscribers->pid != 0 && access(path, F_OK) != 0;
+	(void)snprintf(path, sizeof(path), "%s/%d/fd/%d", proc, subscribers->pid, subscribers->fd);
+	return subscribers->pid != 0 && socket_inode(AT_FDCWD, path) != subscribers->held_inode;
 }
 
 void subscribers_update(const char *proc, uint64_t own_inode, struct subscribers *subscribers)

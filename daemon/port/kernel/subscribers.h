@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define SERVICE_MANAGER_PID 1
+
 struct subscribers {
 	unsigned count;
 	uint64_t drops;	 /* requests that did not fit into their buffers */
@@ -13,6 +15,8 @@ struct subscribers {
 	unsigned stale;	 /* sockets that a previous daemon has left; not part of `count` */
 	/* A process that holds one of them; `pid` is 0 if none was found. `name` may contain any byte. */
 	pid_t pid;
+	int fd;
+	uint64_t held_inode;
 	uid_t uid; /* of the socket's creator */
 	char name[16];
 };
