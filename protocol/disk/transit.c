@@ -52,6 +52,7 @@ void transit_encode(const struct transit *transit, uint8_t ret_block[BLOCK_BYTES
 	bytes_write_u64(&writer, transit->end_bytes);
 	bytes_write_u64(&writer, transit->parked_bytes);
 	write_uuid(&writer, &transit->disk);
+	write_bool(&writer, transit->is_lacking);
 	sector_seal(ret_block);
 }
 
@@ -71,6 +72,7 @@ bool transit_decode(const uint8_t *sector, struct transit *ret_transit)
 	ret_transit->end_bytes = bytes_read_u64(&reader);
 	ret_transit->parked_bytes = bytes_read_u64(&reader);
 	read_uuid(&reader, &ret_transit->disk);
+	ret_transit->is_lacking = read_bool(&reader);
 	if (reader.failed || !is_valid(ret_transit))
 		return false;
 	transit_encode(ret_transit, again);

@@ -32,6 +32,7 @@ struct transit {
 	uint64_t end_bytes;    /* where they will end. What follows is the head's copy or a remnant */
 	uint64_t parked_bytes; /* where the copy of the start has stayed behind, in place of zeroes; or 0 */
 	struct uuid disk;      /* its identity as a leg; zero for an adoption, and from release 0.4 */
+	bool is_lacking;       /* another disk may have data that this one lacks */
 };
 
 /* Zeroes the rest of the block. */

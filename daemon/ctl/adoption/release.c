@@ -6,6 +6,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/adoption/adopt.h"
+#include "daemon/ctl/adoption/donors.h"
 #include "daemon/ctl/adoption/interruption.h"
 #include "daemon/ctl/adoption/relocation.h"
 #include "daemon/ctl/adoption/restoration.h"
@@ -129,9 +130,9 @@ static bool begin(struct guard *guard, const struct restoration *restoration)
 	return good;
 }
 
-static bool finish(const struct restoration *restoration, bool *ret_has_loss)
+static bool finish(const struct restoration *restoration, bool *ret_is_lacking)
 {
-	if (!restoration_finish(restoration, ret_has_loss))
+	if (!restoration_finish(restoration, ret_is_lacking))
 		return false;
 	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,
 	       restoration->arguments->words[0]);
@@ -152,7 +153,7 @@ static void warn_of_sector_size(const struct superblock *mirror, const struct la
 			       shell_word(leg->path, "DISK").text);
 }
 
-static bool move_data(struct guard *guard, const struct found_disks *found, bool *ret_has_loss)
+static bool move_data(struct guard *guard, const struct found_disks *found, struct copy_review *review)
 {
 	struct restoration restoration = {.arguments = guard->arguments,
 					  .found = found,
@@ -161,21 +162,22 @@ static bool move_data(struct guard *guard, const struct found_disks *found, bool
 
 	if (!plan(restoration.disk, copy_superblock(guard->mirror, leg), &restoration.transit))
 		return false;
+	restoration.transit.is_lacking = review->is_lacking;
 	warn_of_sector_size(&guard->mirror->current->label, leg);
 	if (copy_is_current(guard->mirror, leg))
 		restoration.transit.disk = *leg_uuid(leg);
 	if (inventory_has_left(guard->mirror, leg))
 		make_alias(&restoration.transit);
-	return begin(guard, &restoration) && finish(&restoration, ret_has_loss);
+	return begin(guard, &restoration) && finish(&restoration, &review->is_lacking);
 }
 
-/* `destroy` is advised only if it cannot cost a better copy. */
+/* `destroy` is advised only if it cannot cost a better copy. `leg` is NULL if the search found it in transit. */
 static void advise_on_the_rest(const struct arguments *arguments, const struct found_mirror *mirror,
 			       const struct labelled_disk *leg, bool is_lacking)
 {
 	bool is_adopted;
 
-	if (inventory_has_left(mirror, leg)) {
+	if (leg != NULL && inventory_has_left(mirror, leg)) {
 		printf("%s is unchanged. The contents of both have the same UUIDs, so do not select them by "
 		       "UUID or label\n",
 		       mirror->word);
@@ -202,17 +204,17 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	const struct found_mirror *mirror = inventory_mirror_of(found, leg);
 	struct copy_review review;
 	struct guard guard;
-	bool good, has_loss = false;
+	bool good;
 
 	if (mirror == NULL || !is_supported(found, mirror) || !inventory_is_unique(found, leg) ||
 	    !is_releasable(mirror, leg))
 		return false;
 	good = guard_begin_departure(&guard, arguments, mirror, leg) && copy_review(mirror, leg, &review) &&
 	       is_accepted(arguments, &review) && guard_excludes_late_writes(&guard) &&
-	       move_data(&guard, found, &has_loss);
+	       move_data(&guard, found, &review);
 	guard_end(&guard);
 	if (good && mirror->disks.count > 1)
-		advise_on_the_rest(arguments, mirror, leg, review.is_lacking || has_loss);
+		advise_on_the_rest(arguments, mirror, leg, review.is_lacking);
 	return good;
 }
 
@@ -231,7 +233,8 @@ static bool was_interrupted(const struct labelled_disk *leg, struct disk *disk)
 static bool resume(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
 {
 	struct transit transit;
-	bool is_recorded;
+	struct donors rest;
+	bool is_recorded, is_lacking;
 
 	if (!disk_reopen(disk, CLAIM_WRITING) || !relocation_read(disk, &transit, &is_recorded))
 		return false;
@@ -243,8 +246,15 @@ static bool resume(const struct arguments *arguments, const struct found_disks *
 		(void)complain("%s belongs to %s, not to %s", disk->path, transit.name, arguments->words[0]);
 		return false;
 	}
-	return relocation_is_undisturbed(disk, &transit) &&
-	       finish(&(struct restoration){arguments, found, disk, transit}, &(bool){false});
+	if (!relocation_is_undisturbed(disk, &transit) ||
+	    !finish(&(struct restoration){arguments, found, disk, transit}, &is_lacking))
+		return false;
+	/* If no other leg is in sync with this one, the mirror may have continued since the interruption. */
+	donors_init(&rest, found, &transit);
+	if (rest.mirror != NULL)
+		advise_on_the_rest(arguments, rest.mirror, NULL, is_lacking || rest.legs == 0);
+	donors_fini(&rest);
+	return true;
 }
 
 /* A disk in transit has neither a leg number nor a UUID, and the remaining disks may give its number to another. */

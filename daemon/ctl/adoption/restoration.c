@@ -135,6 +135,12 @@ static bool take_step(struct pass *pass)
 							 : get_past_start(pass);
 }
 
+static bool record_step(struct pass *pass)
+{
+	pass->transit.is_lacking |= pass->mover.has_loss;
+	return pass->mover.is_rehearsal || relocation_record(pass->disk, &pass->transit);
+}
+
 static bool clear_parking_place(struct pass *pass)
 {
 	uint8_t *zeroes = disk_buffer(TRANSIT_START_BYTES);
@@ -153,8 +159,7 @@ static bool move_all_but_first_sector(struct pass *pass)
 
 	while (good && (transit->step != TRANSIT_SHIFTING || transit->next_bytes < transit->end_bytes ||
 			transit->copy_bytes == transit->parked_bytes))
-		good = take_step(pass) &&
-		       (pass->mover.is_rehearsal || relocation_record(pass->disk, transit));
+		good = take_step(pass) && record_step(pass);
 	return good && (transit->parked_bytes == 0 || clear_parking_place(pass)) &&
 	       mover_store(&pass->mover, pass->start + first, TRANSIT_START_BYTES - first, first) &&
 	       disk_flush(pass->disk);
@@ -199,7 +204,7 @@ bool restoration_rehearse(const struct restoration *restoration)
 	return good;
 }
 
-bool restoration_finish(const struct restoration *restoration, bool *ret_has_loss)
+bool restoration_finish(const struct restoration *restoration, bool *ret_is_lacking)
 {
 	const struct disk *disk = restoration->disk;
 	struct pass pass;
@@ -208,7 +213,7 @@ bool restoration_finish(const struct restoration *restoration, bool *ret_has_los
 	pass_init(&pass, restoration, false);
 	announce(&pass);
 	good = move_all_but_first_sector(&pass) && relocation_end(disk, pass.start);
-	*ret_has_loss = pass.mover.has_loss;
+	*ret_is_lacking = pass.transit.is_lacking || pass.mover.has_loss;
 	pass.mover.writes_zeroes = false;
 	if (!good)
 		(void)complain("the release is unfinished. %s. If %s is failing, copy it to a sound disk, as "

@@ -21,6 +21,6 @@ struct restoration {
 bool restoration_rehearse(const struct restoration *restoration);
 
 /* Leaves a plain disk, from any step. It can be repeated after a failure or a power cut at any point. */
-bool restoration_finish(const struct restoration *restoration, bool *ret_has_loss);
+bool restoration_finish(const struct restoration *restoration, bool *ret_is_lacking);
 
 #endif
