@@ -148,6 +148,29 @@ static void a_failure_proves_nothing_and_is_retried(void **state)
 	assert_null(fencer_trouble(fencer));
 }
 
+static void a_program_can_extend_its_time_limit(void **state)
+{
+	struct port_test *test = *state;
+
+	begin(test, (struct fencer_config){.program.timeout_ns = NS_PER_S / 2}, 3);
+	install(test, "echo first; echo time-limit=1; " HANGS);
+	lose_node();
+	run_until(test, trouble_has("did not finish in time"));
+	install(test, "echo first; echo time-limit=60; sleep 1");
+	port_test_run(test, 1);
+	assert_int_equal(test->events[0].event.type, EVENT_NODE_DEAD);
+}
+
+static void an_invalid_time_limit_is_ignored(void **state)
+{
+	struct port_test *test = *state;
+
+	begin(test, (struct fencer_config){.program.timeout_ns = NS_PER_S / 2}, 3);
+	install(test, "echo time-limit=9999999999; " HANGS);
+	lose_node();
+	run_until(test, trouble_has("did not finish in time"));
+}
+
 static void a_node_that_returns_ends_the_program_and_its_children(void **state)
 {
 	struct port_test *test = *state;
@@ -222,6 +245,8 @@ int main(void)
 	    TEST(a_lost_node_has_time_to_return),
 	    TEST(the_higher_of_two_nodes_waits),
 	    TEST(a_failure_proves_nothing_and_is_retried),
+	    TEST(a_program_can_extend_its_time_limit),
+	    TEST(an_invalid_time_limit_is_ignored),
 	    TEST(a_node_that_returns_ends_the_program_and_its_children),
 	    TEST(a_node_without_a_name_is_reported),
 	    TEST(only_inherited_mirrors_need_no_check),

@@ -13,8 +13,14 @@
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 
-#define REMARK_BYTES 100
-#define REAP_MS	     100
+#define REMARK_BYTES	  100
+#define REAP_MS		  100
+#define WARNINGS_MAX	  100
+#define TIME_LIMIT_DIGITS 6
+
+/* The beginnings of the lines with which a program addresses the daemon. */
+#define TIME_LIMIT_PREFIX "time-limit="
+#define WARNING_PREFIX	  "warning: "
 
 struct fence_call {
 	qb_loop_t *loop;
@@ -51,10 +57,36 @@ static const char *describe(struct fence_call *call, const char *outcome)
 	return call->trouble;
 }
 
-static void retry_later(struct fence_call *call, const char *outcome)
+/* Returns what follows the prefix in the first line that begins with it, or NULL. */
+static const char *find_line(const char *text, const char *prefix)
 {
-	if (strcmp(call->outcome, outcome) != 0)
+	while (strncmp(text, prefix, strlen(prefix)) != 0) {
+		text = strchr(text, '\n');
+		if (text == NULL)
+			return NULL;
+		text++;
+	}
+	return text + strlen(prefix);
+}
+
+static void log_warnings(const char *output)
+{
+	const char *text = find_line(output, WARNING_PREFIX);
+
+	for (unsigned count = 0; text != NULL && count < WARNINGS_MAX; count++) {
+		size_t length = strcspn(text, "\n");
+
+		log_write(LOG_WARNING, "the fence program warns: %.*s", (int)length, text);
+		text = find_line(text + length, WARNING_PREFIX);
+	}
+}
+
+static void retry_later(struct fence_call *call, const char *outcome, const char *output)
+{
+	if (strcmp(call->outcome, outcome) != 0) {
+		log_warnings(output);
 		log_write(LOG_ERR, "%s", describe(call, outcome));
+	}
 	(void)snprintf(call->outcome, sizeof(call->outcome), "%s", outcome);
 	set_timer(call, call->program.retry_ns);
 }
@@ -86,7 +118,7 @@ static void note_failure(struct fence_call *call, int status, int number, const 
 		(void)snprintf(outcome, sizeof(outcome), "has failed with status %d%s%s",
 			       status == CHILD_NOT_RUN ? CHILD_EXEC_FAILED + number : status,
 			       *remark != '\0' ? ": " : "", remark);
-	retry_later(call, outcome);
+	retry_later(call, outcome, output);
 }
 
 static void on_ended(void *context, int status, int number, const char *output)
@@ -95,10 +127,12 @@ static void on_ended(void *context, int status, int number, const char *output)
 
 	call->attempt = NULL;
 	stop_timer(call);
-	if (status == 0)
-		call->request.succeeded_fn(call->request.context);
-	else
+	if (status != 0) {
 		note_failure(call, status, number, output);
+		return;
+	}
+	log_warnings(output);
+	call->request.succeeded_fn(call->request.context);
 }
 
 static void begin_attempt(struct fence_call *call)
@@ -126,17 +160,40 @@ static void abandon_attempt(struct fence_call *call)
 	call->attempt = NULL;
 }
 
+/* 0 unless the program has stated a valid one. */
+static uint64_t requested_limit_ns(const char *output)
+{
+	const char *text = find_line(output, TIME_LIMIT_PREFIX);
+	size_t digits = text != NULL ? strspn(text, "0123456789") : 0;
+
+	if (digits == 0 || digits > TIME_LIMIT_DIGITS || text[digits] != '\n')
+		return 0;
+	return strtoull(text, NULL, 10) * NS_PER_S;
+}
+
+static void enforce_time_limit(struct fence_call *call)
+{
+	char *output = child_output(call->attempt);
+	uint64_t end_ns = call->begun_ns + requested_limit_ns(output), now_ns = clock_ns(CLOCK_MONOTONIC);
+
+	if (now_ns < end_ns) {
+		set_timer(call, end_ns - now_ns);
+	} else {
+		abandon_attempt(call);
+		retry_later(call, "did not finish in time, and was killed", output);
+	}
+	free(output);
+}
+
 static void on_timer(void *context)
 {
 	struct fence_call *call = context;
 
 	call->timer = 0;
-	if (call->attempt == NULL) {
+	if (call->attempt == NULL)
 		begin_attempt(call);
-		return;
-	}
-	abandon_attempt(call);
-	retry_later(call, "did not finish in time, and was killed");
+	else
+		enforce_time_limit(call);
 }
 
 struct fence_call *fence_call_start(qb_loop_t *loop, const struct fence_program *program,

@@ -6,8 +6,8 @@
 #include "daemon/port/port.h"
 
 struct fence_program {
-	const char *path; /* borrowed */
-	uint64_t timeout_ns;
+	const char *path;    /* borrowed */
+	uint64_t timeout_ns; /* unless the program asks for more */
 	uint64_t retry_ns;
 };
 

@@ -131,15 +131,14 @@ static void child_free(struct child *child)
 	free(child);
 }
 
-/* The caller frees it. */
-static char *output_read(int fd)
+char *child_output(const struct child *child)
 {
 	struct stat status = {0};
 	char *text;
 
-	(void)fstat(fd, &status);
+	(void)fstat(child->output_fd, &status);
 	text = port_alloc((size_t)status.st_size + 1);
-	if (pread(fd, text, (size_t)status.st_size, 0) != status.st_size)
+	if (pread(child->output_fd, text, (size_t)status.st_size, 0) != status.st_size)
 		*text = 0;
 	return text;
 }
@@ -174,7 +173,7 @@ static int32_t process_ended(int32_t fd, int32_t revents, void *context)
 {
 	struct child *child = context;
 	int number, status = child->is_delegated ? read_result(fd, &number) : reap(fd, &number);
-	char *output = output_read(child->output_fd);
+	char *output = child_output(child);
 
 	(void)revents;
 	qb_loop_poll_del(child->loop, fd);

@@ -44,6 +44,9 @@ struct child_request {
 /* All that `request` points to is copied, but for the context. */
 struct child *child_run(qb_loop_t *loop, const struct child_request *request);
 
+/* What it has printed so far. The caller frees it. */
+char *child_output(const struct child *child);
+
 /* `ended_fn` follows when the process has ended, which pending disk I/O can delay. Not for a delegated child. */
 void child_kill(const struct child *child);
 
