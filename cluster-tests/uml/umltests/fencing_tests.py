@@ -39,7 +39,8 @@ def program_install(busy, node):
     shutil.copy2(AGENT, node.share)
     shutil.copy2(f"{recipe.ROOT}/contrib/fence/fence-agent", node.share)
     node.file_put("fence-program", '#!/bin/sh\nMIRRORLOGD_FENCE_DIR=/run/fence exec /run/share/fence-agent "$@"\n')
-    files = (f"printf 'agent=/run/share/fence_switch\\nport={each.name}\\n' >/run/fence/{each.name}" for each in busy.nodes)
+    files = (f"printf 'agent=/run/share/fence_switch\\nport={each.name}\\ntypo=1\\n' >/run/fence/{each.name}"
+             for each in busy.nodes)
     node.shell("\n".join([f"chmod +x {PROGRAM}; mkdir /run/fence", *files]))
 
 
@@ -136,6 +137,8 @@ def fence_program_spares(lab):
 def fence_program(lab):
     """With --fencing=program and a plain fence agent, a node and a disk are lost together."""
     busy = WithProgram(lab)
+    warning = "the fence program warns: /run/fence/node2:3: the agent has no parameter typo"
+    checks.expect("the check's warning is logged", warning in busy.daemons[busy.nodes[0]].log(), True)
     survivors_serve(busy, busy.nodes[0], lose_node_and_disk(busy, busy.nodes[0]))
 
 
