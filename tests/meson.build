@@ -28,7 +28,9 @@ if build_tests
   test('forks', find_program('forks'), suite: ['unit', 'source'])
   test('completion', find_program('cli/completion'), suite: ['unit', 'source'])
   test('architectures', find_program('cli/architectures'), suite: ['unit', 'source'], timeout: 120)
-  test('fence-programs', find_program('cli/fence-programs'), suite: ['unit', 'source'])
+  foreach name : ['fence-agent', 'fence-pacemaker']
+    test(name, find_program('cli' / name), suite: ['unit', 'slow', 'source'], timeout: 300)
+  endforeach
   test('keep-key', find_program('cli/keep-key'), suite: ['unit', 'source'])
   test('alerts', find_program('cli/alerts'), suite: ['unit', 'slow', 'source'], timeout: 120)
   test('recipes', find_program('cli/recipes'), suite: ['unit', 'slow', 'source'], timeout: 300)
