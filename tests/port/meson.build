@@ -37,12 +37,12 @@ test('listeners', executable('test_port_listeners', 'test_listeners.c', dependen
 test('platform', executable('test_port_platform', 'test_platform.c', dependencies: [status_dep, port_test_dep]),
   suite: 'unit', protocol: 'exitcode', timeout: 120)
 if have_dlm
-  test('dlm', executable('test_port_dlm', 'test_dlm.c', dependencies: [port_test_dep, dlm_dep, dlmcontrol_dep]),
+  test('dlm', executable('test_port_dlm', 'test_dlm.c', '../fakes/dlm.c', dependencies: [port_test_dep, dlm_dep, dlmcontrol_dep]),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endif
 if have_corosync
   test('totem', executable('test_port_totem', 'test_totem.c', dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
-  test('cpg', executable('test_port_cpg', 'test_cpg.c', dependencies: port_test_dep), suite: 'unit',
+  test('cpg', executable('test_port_cpg', 'test_cpg.c', '../fakes/corosync.c', dependencies: port_test_dep), suite: 'unit',
     protocol: 'exitcode', timeout: 120)
   test('group', find_program('group'), args: executable('group_member', 'group_member.c', dependencies: port_dep),
     suite: ['unit', 'slow'], is_parallel: false, timeout: 120)

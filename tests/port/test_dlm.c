@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Fencing over a stand-in for DLM: the functions below take the place of libdlm and libdlmcontrol. The real
+ * Fencing over a stand-in for DLM: tests/fakes/dlm.c takes the place of libdlm and libdlmcontrol. The real
  * DLM is met by the clusters of real kernels.
  */
 #include "tests/port/port_test.h"
@@ -13,247 +13,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/mount.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <libdlm.h>
-#include <libdlmcontrol.h>
 
 #include "daemon/port/cluster/dlm.h"
 #include "daemon/port/cluster/dlm_lockspace.h"
 #include "daemon/port/system/clock.h"
+#include "tests/fakes/dlm.h"
 
 #define NODE	   2 /* own node id */
 #define BOOT	   77
 #define TOKEN	   5
-#define LOCKS_MAX  16
 #define NOBODY_UID 65534
 #define POLL_MS	   1
 #define POLLS_MAX  10000
-
-#define FENCING	   "post_join_delay=1\nenable_fencing=1\n"
-#define NO_FENCING "post_join_delay=1\nenable_fencing=0\n"
-
-#define NO_STARTUP_FENCING	     FENCING "enable_startup_fencing=0 (dlm.conf)\n"
-#define STARTUP_FENCING_BY_PACEMAKER FENCING "enable_startup_fencing=0 (cli option)\n"
-
-struct lock {
-	void (*ast_fn)(void *argument);
-	void *argument;
-	struct dlm_lksb *lksb;
-	bool unlocks, ast_due, refused;
-	char name[32];
-	uint32_t mode, flags;
-};
-
-/* The stand-in: what it is to answer, and what it was asked. */
-static struct {
-	pthread_mutex_t mutex;	       /* guards the locks */
-	_Atomic(const char *) options; /* of dlm_controld; NULL: it does not run */
-	atomic_int controld_fd;	       /* connections are copies of it */
-	int controld_end;	       /* closed when dlm_controld ends */
-	atomic_bool controld_hangs;    /* connecting to it takes until this is false */
-	atomic_bool lockspace_exists, join_hangs;
-	atomic_uint joins_started;
-	bool orphan, external_orphan;
-	atomic_int collisions;	  /* so many more LKF_NOQUEUE requests are refused */
-	atomic_int joins_refused; /* how many more */
-	unsigned leaving_ms;	  /* other nodes join or leave, too */
-	int ast_fd;		  /* of the port's thread */
-	struct lock locks[LOCKS_MAX];
-	atomic_uint lock_count;
-	atomic_uint created, released, closed, adopted;
-} dlm = {.mutex = PTHREAD_MUTEX_INITIALIZER};
-
-/* --- libdlmcontrol --- */
-
-/* As in dlm 4.3, whichever header is installed: it writes through a second argument. */
-int fake_dump_config(char *buf, int *data) __asm__("dlmc_dump_config");
-
-int fake_dump_config(char *buf, int *data)
-{
-	const char *options = dlm.options;
-
-	*data = 0;
-	if (options == NULL)
-		return -1;
-	(void)snprintf(buf, DLMC_DUMP_SIZE, "%s", options);
-	return 0;
-}
-
-int dlmc_fs_connect(void)
-{
-	const struct timespec pause = {.tv_nsec = 1000000};
-
-	while (dlm.controld_hangs)
-		(void)nanosleep(&pause, NULL);
-	return dlm.options == NULL ? -1 : dup(dlm.controld_fd);
-}
-
-void dlmc_fs_disconnect(int fd)
-{
-	close(fd);
-}
-
-/* --- libdlm --- */
-
-static dlm_lshandle_t lockspace_opened(void)
-{
-	dlm.ast_fd = eventfd(0, EFD_CLOEXEC);
-	return &dlm;
-}
-
-dlm_lshandle_t dlm_open_lockspace(const char *name)
-{
-	(void)name;
-	errno = ENOENT;
-	return dlm.lockspace_exists ? lockspace_opened() : NULL;
-}
-
-dlm_lshandle_t dlm_new_lockspace(const char *name, mode_t mode, uint32_t flags)
-{
-	const struct timespec pause = {.tv_nsec = 1000000};
-
-	(void)name, (void)mode, (void)flags;
-	dlm.joins_started++;
-	while (dlm.join_hangs)
-		(void)nanosleep(&pause, NULL);
-	errno = ENOTCONN;
-	if (dlm.joins_refused > 0) {
-		dlm.joins_refused--;
-		return NULL;
-	}
-	dlm.created++;
-	return lockspace_opened();
-}
-
-int dlm_release_lockspace(const char *name, dlm_lshandle_t lockspace, int force)
-{
-	const struct timespec pause = {.tv_sec = dlm.leaving_ms / 1000,
-				       .tv_nsec = dlm.leaving_ms % 1000 * 1000000L};
-
-	(void)name, (void)lockspace, (void)force;
-	(void)nanosleep(&pause, NULL);
-	dlm.released++;
-	return close(dlm.ast_fd);
-}
-
-int dlm_close_lockspace(dlm_lshandle_t lockspace)
-{
-	(void)lockspace;
-	dlm.closed++;
-	return close(dlm.ast_fd);
-}
-
-int dlm_ls_get_fd(dlm_lshandle_t lockspace)
-{
-	(void)lockspace;
-	return dlm.ast_fd;
-}
-
-static int ast_announce(void)
-{
-	uint64_t one = 1;
-
-	return write(dlm.ast_fd, &one, sizeof(one)) == (ssize_t)sizeof(one) ? 0 : -1;
-}
-
-int dlm_ls_lock(dlm_lshandle_t lockspace, uint32_t mode, struct dlm_lksb *lksb, uint32_t flags,
-		const void *name, unsigned namelen, uint32_t parent, void (*ast_fn)(void *), void *argument,
-		void (*bast_fn)(void *), void *range)
-{
-	bool external = strncmp(name, "external.", 9) == 0;
-	bool *orphan = external ? &dlm.external_orphan : &dlm.orphan;
-	struct lock lock = {.ast_fn = ast_fn,
-			    .argument = argument,
-			    .lksb = lksb,
-			    .ast_due = (flags & LKF_ORPHAN) == 0,
-			    .refused = (flags & LKF_NOQUEUE) != 0 && dlm.collisions-- > 0,
-			    .mode = mode,
-			    .flags = flags};
-
-	(void)lockspace, (void)parent, (void)bast_fn, (void)range;
-	assert_int_equal(mode, external && (flags & LKF_PERSISTENT) == 0 ? LKM_PRMODE : LKM_EXMODE);
-	memcpy(lock.name, name, namelen);
-	errno = ENOENT;
-	if ((flags & LKF_ORPHAN) != 0 && !*orphan)
-		return -1;
-	pthread_mutex_lock(&dlm.mutex);
-	assert_true(dlm.lock_count < LOCKS_MAX);
-	dlm.locks[dlm.lock_count++] = lock;
-	lksb->sb_lkid = dlm.lock_count;
-	pthread_mutex_unlock(&dlm.mutex);
-	if ((flags & LKF_ORPHAN) == 0)
-		return ast_announce();
-	*orphan = false;
-	dlm.adopted++;
-	return 0;
-}
-
-int dlm_ls_unlock(dlm_lshandle_t lockspace, uint32_t lkid, uint32_t flags, struct dlm_lksb *lksb,
-		  void *argument)
-{
-	struct lock *lock = &dlm.locks[lkid - 1];
-
-	(void)lockspace, (void)flags;
-	pthread_mutex_lock(&dlm.mutex);
-	assert_ptr_equal(lock->lksb, lksb);
-	lock->argument = argument;
-	lock->unlocks = lock->ast_due = true;
-	pthread_mutex_unlock(&dlm.mutex);
-	return ast_announce();
-}
-
-/* Everything is granted, everything is released. */
-int dlm_dispatch(int fd)
-{
-	uint64_t times;
-
-	assert_int_equal(read(fd, &times, sizeof(times)), sizeof(times));
-	for (unsigned i = 0; i < dlm.lock_count; i++) {
-		struct lock *lock = &dlm.locks[i];
-
-		if (!lock->ast_due)
-			continue;
-		lock->ast_due = false;
-		lock->lksb->sb_status = lock->unlocks ? EUNLOCK : lock->refused ? EAGAIN : 0;
-		lock->ast_fn(lock->argument);
-	}
-	return 0;
-}
-
-/* --- dlm_controld --- */
-
-/* `uid` owns its socket. */
-static void controld_start_as(uid_t uid, const char *options)
-{
-	int fds[2];
-
-	assert_int_equal(seteuid(uid), 0);
-	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-	assert_int_equal(seteuid(0), 0);
-	dlm.controld_fd = fds[0];
-	dlm.controld_end = fds[1];
-	dlm.options = options;
-}
-
-static void controld_start(const char *options)
-{
-	controld_start_as(0, options);
-}
-
-static void controld_end(void)
-{
-	if (dlm.options == NULL)
-		return;
-	dlm.options = NULL;
-	close(dlm.controld_end);
-	close(dlm.controld_fd);
-}
 
 /* --- the port --- */
 

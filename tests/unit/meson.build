@@ -55,7 +55,7 @@ if build_daemon
   endforeach
   test('metadata', executable('test_metadata', 'test_metadata.c', metadata_sources, say_sources,
     dependencies: [disk_scan_dep, blkid_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  test('scsi_fencing', executable('test_scsi_fencing', 'test_scsi_fencing.c', scsi_fencing_sources,
+  test('scsi_fencing', executable('test_scsi_fencing', 'test_scsi_fencing.c', '../fakes/sgutils.c', scsi_fencing_sources,
     dependencies: [protocol_dep, sgutils_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   test('control_port', executable('test_control_port', 'test_control_port.c', dependencies: [status_dep, cmocka_dep]),
     suite: 'unit', protocol: 'exitcode')

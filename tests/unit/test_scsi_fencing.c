@@ -1,31 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which disks may join a mirror whose source is under SCSI reservations. The answers of the disks are made up here. */
+/* Which disks may join a mirror whose source is under SCSI reservations. */
 #include "tests/unit/unit.h"
 
 #include <errno.h>
 #include <scsi/sg_lib.h>
-#include <scsi/sg_unaligned.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "daemon/ctl/say.h"
 #include "daemon/ctl/disks/scsi_fencing.h"
-
-#define SOURCE		    "/dev/null"
-#define JOINING		    "/dev/zero"
-#define READ_RESERVATION    1
-#define REPORT_CAPABILITIES 2
-
-struct lun {
-	int error, capabilities_error, unit_attentions;
-	bool is_reserved, is_persistent;
-	uint32_t claimed_length; /* of the list of keys; 0: the true one */
-	uint64_t keys[6];	 /* ends with 0 */
-};
+#include "tests/fakes/sgutils.h"
 
 static const struct lun reserved = {.is_reserved = true, .keys = {0xa, 0xb, 0xc}};
-static struct lun source, joining;
 static char said[1024];
 
 enum exit_status complain(const char *format, ...)
@@ -36,37 +22,6 @@ enum exit_status complain(const char *format, ...)
 	(void)vsnprintf(said, sizeof(said), format, arguments);
 	va_end(arguments);
 	return STATUS_FAILED;
-}
-
-/* Takes the place of the function in libsgutils. */
-int sg_ll_persistent_reserve_in(int fd, int action, void *answer, int size, bool noisy, int verbose);
-
-int sg_ll_persistent_reserve_in(int fd, int action, void *answer, int size, bool noisy, int verbose)
-{
-	struct stat opened, of_source;
-	uint8_t *bytes = answer;
-	uint32_t length = 0;
-	struct lun *lun;
-
-	(void)size, (void)noisy, (void)verbose;
-	assert_int_equal(fstat(fd, &opened), 0);
-	assert_int_equal(stat(SOURCE, &of_source), 0);
-	lun = opened.st_rdev == of_source.st_rdev ? &source : &joining;
-	if (lun->unit_attentions-- > 0)
-		return SG_LIB_CAT_UNIT_ATTENTION;
-	if (action == REPORT_CAPABILITIES) {
-		/* PTPL_C is always set. The mask of types stands where the other answers have their length. */
-		memcpy(bytes, (uint8_t[]){0, 8, 0x1d, lun->is_persistent ? 0x91 : 0x90, 0xea, 0x01, 0, 0}, 8);
-		return lun->capabilities_error;
-	}
-	if (action == READ_RESERVATION) {
-		sg_put_unaligned_be32(lun->is_reserved ? 16 : 0, bytes + 4);
-		return lun->error;
-	}
-	for (const uint64_t *key = lun->keys; *key != 0; key++, length += 8)
-		sg_put_unaligned_be64(*key, bytes + 8 + length);
-	sg_put_unaligned_be32(lun->claimed_length != 0 ? lun->claimed_length : length, bytes + 4);
-	return lun->error;
 }
 
 /* `words` are a part of the complaint; NULL if there must be none. */

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Replaces libdlm, libdlmcontrol and dlm_controld. */
+#ifndef TESTS_FAKES_DLM_H
+#define TESTS_FAKES_DLM_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include <libdlm.h>
+
+#define LOCKS_MAX 16
+
+#define FENCING	   "post_join_delay=1\nenable_fencing=1\n"
+#define NO_FENCING "post_join_delay=1\nenable_fencing=0\n"
+
+#define NO_STARTUP_FENCING	     FENCING "enable_startup_fencing=0 (dlm.conf)\n"
+#define STARTUP_FENCING_BY_PACEMAKER FENCING "enable_startup_fencing=0 (cli option)\n"
+
+struct lock {
+	void (*ast_fn)(void *argument);
+	void *argument;
+	struct dlm_lksb *lksb;
+	bool unlocks, ast_due, refused;
+	char name[32];
+	uint32_t mode, flags;
+};
+
+/* The stand-in: what it is to answer, and what it was asked. */
+struct fake_dlm {
+	pthread_mutex_t mutex;	       /* guards the locks */
+	_Atomic(const char *) options; /* of dlm_controld; NULL: it does not run */
+	atomic_int controld_fd;	       /* connections are copies of it */
+	int controld_end;	       /* closed when dlm_controld ends */
+	atomic_bool controld_hangs;    /* connecting to it takes until this is false */
+	atomic_bool lockspace_exists, join_hangs;
+	atomic_uint joins_started;
+	bool orphan, external_orphan;
+	atomic_int collisions;	  /* so many more LKF_NOQUEUE requests are refused */
+	atomic_int joins_refused; /* how many more */
+	unsigned leaving_ms;	  /* other nodes join or leave, too */
+	int ast_fd;		  /* of the port's thread */
+	struct lock locks[LOCKS_MAX];
+	atomic_uint lock_count;
+	atomic_uint created, released, closed, adopted;
+};
+
+extern struct fake_dlm dlm;
+
+/* `uid` owns its socket. */
+void controld_start_as(uid_t uid, const char *options);
+void controld_start(const char *options);
+void controld_end(void);
+
+#endif
