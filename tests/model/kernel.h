@@ -182,7 +182,7 @@ struct kernel_output {
 		} leg;
 		struct {
 			uint64_t id;  /* as in kernel_submit() */
-			int error;    /* 0 or -EIO */
+			int error;    /* 0 or -EIO; -EOPNOTSUPP if a leg of a mirror has failed a discard */
 			uint64_t tag; /* reads */
 		} bio;
 		struct {
@@ -221,7 +221,7 @@ enum kernel_command_type {
 	KERNEL_SUSPEND_NOFLUSH,
 	/* with an inactive table: suspend if not suspended, swap, RESUME(new), DTR(old) */
 	KERNEL_RESUME,
-	/* suspends, drops both tables and the device. Only without I/O in flight (open count 0) */
+	/* drops the inactive table, suspends, and drops the rest. Only without I/O in flight (open count 0) */
 	KERNEL_REMOVE,
 	KERNEL_STATUS, /* GET_SYNC_COUNT, STATUS_INFO; may run beside any other command */
 	/* as KERNEL_RESUME, and held writes go to the next table */

@@ -385,7 +385,7 @@ static enum step step_suspended(struct kernel *kernel, struct device *device)
 	switch (device->command.type) {
 	case KERNEL_RESUME:
 	case KERNEL_RESUME_NOFLUSH: return STEP_SWAP;
-	case KERNEL_REMOVE: return STEP_DESTROYED; /* picks the first table to destroy */
+	case KERNEL_REMOVE: return STEP_DESTROYED;
 	default: return STEP_DONE;
 	}
 }
@@ -468,7 +468,7 @@ static enum step step_dtr(struct kernel *kernel, struct device *device)
 	return STEP_DESTROYED;
 }
 
-/* A table is gone; removal of a device destroys the inactive one first, then the live one. */
+/* A table is gone; removal of a device destroys the inactive one first, then suspends and destroys the live one. */
 static enum step step_destroyed(struct kernel *kernel, struct device *device)
 {
 	struct command *command = &device->command;
@@ -480,6 +480,8 @@ static enum step step_destroyed(struct kernel *kernel, struct device *device)
 		device->inactive = NULL;
 		return STEP_DESTROY;
 	}
+	if (device->live && !device->suspended)
+		return STEP_STOP_RECOVERY;
 	if (device->live) {
 		command->destroying = device->live;
 		device->live = NULL;
@@ -664,7 +666,7 @@ static int command_first_step(struct kernel *kernel, unsigned number, enum kerne
 	case KERNEL_REMOVE:
 		if (device->bios_mapped || device->bios_kept || route_has_open(kernel, number))
 			return -EBUSY;
-		command->step = device->live && !device->suspended ? STEP_STOP_RECOVERY : STEP_DESTROYED;
+		command->step = STEP_DESTROYED;
 		return 0;
 	case KERNEL_STATUS:
 	case KERNEL_STATUS_INACTIVE: break;

@@ -143,7 +143,7 @@ static void write_done(struct table *table, struct bio *bio)
 		return;
 	}
 	if (bio->one_leg || bio->user.type == KERNEL_DISCARD) {
-		device_end_bio(table, bio, -EIO, 0, false);
+		device_end_bio(table, bio, bio->one_leg ? -EIO : -EOPNOTSUPP, 0, false);
 		return;
 	}
 	for (unsigned leg = 0; leg < table->leg_count; leg++)
