@@ -50,6 +50,9 @@ if build_tests
     subdir('port')
   endif
   subdir('model')
+  if build_daemon
+    subdir('contracts')
+  endif
   subdir('sim')
   subdir('counts')
 endif

@@ -8,6 +8,7 @@
 #include "tests/unit/unit.h"
 
 struct fake_corosync corosync;
+static uint32_t unlisted_pid; /* what the current iteration has yet to return */
 
 /* Stands for a change of a library's table of handles. */
 static void change_handles(atomic_uint *calls)
@@ -103,15 +104,18 @@ cs_error_t cpg_iteration_initialize(cpg_handle_t handle, cpg_iteration_type_t ty
 {
 	(void)handle, (void)type, (void)group;
 	change_handles(&corosync.cpg_handle_calls);
-	*ret_iteration = corosync.member_pid;
+	*ret_iteration = 1;
+	unlisted_pid = corosync.member_pid;
 	return CS_OK;
 }
 
 cs_error_t cpg_iteration_next(cpg_iteration_handle_t iteration,
 			      struct cpg_iteration_description_t *ret_member)
 {
-	*ret_member = (struct cpg_iteration_description_t){.nodeid = NODE, .pid = (uint32_t)iteration};
-	return iteration == 0 ? CS_ERR_NO_SECTIONS : CS_OK;
+	(void)iteration;
+	*ret_member = (struct cpg_iteration_description_t){.nodeid = NODE, .pid = unlisted_pid};
+	unlisted_pid = 0;
+	return ret_member->pid == 0 ? CS_ERR_NO_SECTIONS : CS_OK;
 }
 
 cs_error_t cpg_iteration_finalize(cpg_iteration_handle_t iteration)

@@ -27,7 +27,7 @@ int fake_dump_config(char *buf, int *data)
 	*data = 0;
 	if (options == NULL)
 		return -1;
-	(void)snprintf(buf, DLMC_DUMP_SIZE, "%s", options);
+	(void)snprintf(buf, DLMC_DUMP_SIZE, "post_join_delay=30\n%s", options);
 	return 0;
 }
 
@@ -73,6 +73,7 @@ dlm_lshandle_t dlm_new_lockspace(const char *name, mode_t mode, uint32_t flags)
 		dlm.joins_refused--;
 		return NULL;
 	}
+	dlm.lockspace_exists = true;
 	dlm.created++;
 	return lockspace_opened();
 }
@@ -84,6 +85,7 @@ int dlm_release_lockspace(const char *name, dlm_lshandle_t lockspace, int force)
 
 	(void)name, (void)lockspace, (void)force;
 	(void)nanosleep(&pause, NULL);
+	dlm.lockspace_exists = false;
 	dlm.released++;
 	return close(dlm.ast_fd);
 }

@@ -13,11 +13,10 @@
 
 #define LOCKS_MAX 16
 
-#define FENCING	   "post_join_delay=1\nenable_fencing=1\n"
-#define NO_FENCING "post_join_delay=1\nenable_fencing=0\n"
-
-#define NO_STARTUP_FENCING	     FENCING "enable_startup_fencing=0 (dlm.conf)\n"
-#define STARTUP_FENCING_BY_PACEMAKER FENCING "enable_startup_fencing=0 (cli option)\n"
+#define FENCING			     "enable_fencing=1\nenable_startup_fencing=1\n"
+#define NO_FENCING		     "enable_fencing=0 (dlm.conf)\nenable_startup_fencing=1\n"
+#define NO_STARTUP_FENCING	     "enable_fencing=1\nenable_startup_fencing=0 (dlm.conf)\n"
+#define STARTUP_FENCING_BY_PACEMAKER "enable_fencing=1\nenable_startup_fencing=0 (cli option)\n"
 
 struct lock {
 	void (*ast_fn)(void *argument);

@@ -9,9 +9,6 @@
 
 #include "tests/unit/unit.h"
 
-#define READ_RESERVATION    1
-#define REPORT_CAPABILITIES 2
-
 struct lun source, joining;
 
 int sg_ll_persistent_reserve_in(int fd, int action, void *answer, int size, bool noisy, int verbose)
@@ -27,6 +24,8 @@ int sg_ll_persistent_reserve_in(int fd, int action, void *answer, int size, bool
 	lun = opened.st_rdev == of_source.st_rdev ? &source : &joining;
 	if (lun->unit_attentions-- > 0)
 		return SG_LIB_CAT_UNIT_ATTENTION;
+	if (lun->error != 0)
+		return lun->error;
 	if (action == REPORT_CAPABILITIES) {
 		/* PTPL_C is always set. The mask of types stands where the other answers have their length. */
 		memcpy(bytes, (uint8_t[]){0, 8, 0x1d, lun->is_persistent ? 0x91 : 0x90, 0xea, 0x01, 0, 0}, 8);
@@ -34,10 +33,10 @@ int sg_ll_persistent_reserve_in(int fd, int action, void *answer, int size, bool
 	}
 	if (action == READ_RESERVATION) {
 		sg_put_unaligned_be32(lun->is_reserved ? 16 : 0, bytes + 4);
-		return lun->error;
+		return 0;
 	}
 	for (const uint64_t *key = lun->keys; *key != 0; key++, length += 8)
 		sg_put_unaligned_be64(*key, bytes + 8 + length);
 	sg_put_unaligned_be32(lun->claimed_length != 0 ? lun->claimed_length : length, bytes + 4);
-	return lun->error;
+	return 0;
 }

@@ -9,6 +9,8 @@
 #define SOURCE	"/dev/null"
 #define JOINING "/dev/zero"
 
+enum { READ_KEYS, READ_RESERVATION, REPORT_CAPABILITIES };
+
 struct lun {
 	int error, capabilities_error, unit_attentions;
 	bool is_reserved, is_persistent;

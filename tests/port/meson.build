@@ -41,7 +41,6 @@ if have_dlm
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endif
 if have_corosync
-  test('totem', executable('test_port_totem', 'test_totem.c', dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
   test('cpg', executable('test_port_cpg', 'test_cpg.c', '../fakes/corosync.c', dependencies: port_test_dep), suite: 'unit',
     protocol: 'exitcode', timeout: 120)
   test('group', find_program('group'), args: executable('group_member', 'group_member.c', dependencies: port_dep),

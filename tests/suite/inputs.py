@@ -24,6 +24,10 @@ def programs(build: str) -> list[str]:
     return [f"{build}/daemon/mirrorlogd", f"{build}/daemon/ctl/mirrorlogctl"]
 
 
+def contracts(build: str) -> list[str]:
+    return [f"{build}/tests/contracts/{name}" for name in ("kernel", "disk_facts", "*_real", "*_fake")]
+
+
 def netns(build: str) -> list[str]:
     return [*programs(build), f"{build}/cluster-tests/netns/kernel_stand_in", *NETNS_HARNESS]
 
@@ -77,4 +81,5 @@ def uml_test(name: str, build: str) -> list[str]:
     scripts = [path for path in Path(UML_LIBRARY).iterdir() if path.is_file() and os.access(path, os.X_OK)]
     return [*programs(build), f"{build}/contrib", *INSTALLED, *UML_SUPPORT, "cluster-tests/uml/run", f"{UML_LIBRARY}/debian.py",
             "cluster-tests/shortcut-hazards", "cluster-tests/buffered-writers",
-            *map(str, [*modules, *scripts, *manuals]), *([PACKAGE] if "options.package" in text else [])]
+            *map(str, [*modules, *scripts, *manuals]), *([PACKAGE] if "options.package" in text else []),
+            *(contracts(build) if "tests/contracts" in text else [])]
