@@ -51,11 +51,16 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     for program in [*programs, packages.program("mdadm"), packages.program("busybox")]:
         shutil.copy(program, root / "bin")
     programs_copy(build, root / "bin")
+    modules = MODULES
+    if group == "contracts":
+        modules = [*MODULES, "nvme-loop"]
+        for name in "kernel", "disk_facts":
+            shutil.copy(build / "tests/contracts" / name, root / "bin")
     for source in GUEST.glob("*.c"):
         command_run("cc", "-O2", "-o", str(root / "bin" / source.stem), str(source))
     _copy_libraries(root)
     (root / "bin/sh").symlink_to("busybox")
-    for number, module in enumerate(packages.modules(MODULES)):
+    for number, module in enumerate(packages.modules(modules)):
         data = module.read_bytes()
         (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
     for script in [GUEST / "init", *GUEST.glob("*.sh")]:

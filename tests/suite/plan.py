@@ -167,6 +167,8 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("rest", "uml", single("demo", FOREGROUND, gcc, f"contrib/demo --no-install --build={GCC}",
                                [*UML_INPUTS, "contrib/demo*"])),
         ("rest", "qemu", Group("qemu-rest", FOREGROUND, image, lambda: qemu_tests(other_tests("qemu", QEMU_TESTS)))),
+        ("rest", "qemu", single("contracts", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} contracts",
+                                [*UML_INPUTS, "cluster-tests/bench*", *inputs.contracts(GCC)])),
         ("rest", "qemu", single("bench", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} gfs2 hazards",
                                 [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/shortcut-hazards"])),
         ("rest", "qemu", single("buffered-writers", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} buffered_writers",
