@@ -144,7 +144,7 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 
 static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
 {
-	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
+	return !sim->fencing && (unsigned)__builtin_popcountll(sim->nodes[node].group) < sim->node_count;
 }
 
 static bool names_command(const struct status_mirror *status)
@@ -258,7 +258,7 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 		   : "does not serve";
 }
 
-void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror)
+void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		if (!(nodes >> node & 1))
@@ -271,7 +271,7 @@ void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror)
 	}
 }
 
-void availability_expect_active(struct sim *sim, uint32_t nodes, unsigned mirror)
+void availability_expect_active(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (nodes >> node & 1 && !status_of(sim, node, mirror).active)
@@ -279,7 +279,7 @@ void availability_expect_active(struct sim *sim, uint32_t nodes, unsigned mirror
 				 status_of(sim, node, mirror).trouble.text);
 }
 
-void availability_expect_stopped(struct sim *sim, uint32_t nodes, unsigned mirror)
+void availability_expect_stopped(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		struct status_mirror status;

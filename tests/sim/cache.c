@@ -53,7 +53,7 @@ void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node)
 		const struct expected *expected = &sim->mirrors[disk->mirror]
 						       .expected[i / SIM_BLOCKS][i % SIM_BLOCKS];
 
-		block->skipped_by_vote |= block->cached != UINT32_MAX && block->cached >> node & 1 &&
+		block->skipped_by_vote |= block->cached != EVERY_NODE && block->cached >> node & 1 &&
 					  expected->writer == node &&
 					  block->value == expected->acknowledged &&
 					  (suspended_ns == 0 || expected->written_ns <= suspended_ns);

@@ -245,7 +245,7 @@ static void block_write(struct sim *sim, struct sim_disk *disk, struct block *bl
 {
 	block->value = value;
 	block->unreadable = block->skipped_by_vote = false;
-	block->cached = disk->cache && !durable ? block->cached | UINT32_C(1) << node : 0;
+	block->cached = disk->cache && !durable ? block->cached | mask_of(node) : 0;
 	if (!block->cached) {
 		block->durable = value;
 		block->lost = false;
@@ -267,12 +267,12 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node, uin
 	bool loses = disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1;
 
 	fails |= disk->flush_fails_once >> node & 1;
-	disk->flush_fails_once &= ~(UINT32_C(1) << node);
+	disk->flush_fails_once &= ~mask_of(node);
 	if (fails)
 		disk->flush_error_ns = sim->now_ns;
 	sim->mirrors[disk->mirror].alarm.has_cause |= fails && !disk_is_broken(disk, node);
 	if (loses) {
-		disk->unflushable &= ~(UINT32_C(1) << node);
+		disk->unflushable &= ~mask_of(node);
 		cache_lost(sim, disk, node, daemon);
 	}
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
@@ -435,9 +435,9 @@ void disk_fail_queued(struct sim *sim, unsigned node, const struct effect *effec
 	if (disk->failed_hang_ns[node] != disk->hung_until_ns)
 		request_rate_note_change(sim, node);
 	disk->failed_hang_ns[node] = disk->hung_until_ns;
-	disk->unqueued |= UINT32_C(1) << node;
+	disk->unqueued |= mask_of(node);
 	disk->troubled = true;
-	disk_cache_left(disk, UINT32_C(1) << node);
+	disk_cache_left(disk, mask_of(node));
 	sim_plan(sim, SIM_DISK_QUEUES, node, SECOND)->a = number;
 }
 
@@ -817,7 +817,7 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 		return;
 	trace_records(sim, io, which, all ? "lands on" : "lands in part on");
 	disk->label_known = false;
-	disk->unread_by = UINT32_MAX;
+	disk->unread_by = EVERY_NODE;
 	request_rate_note_change(sim, 0);
 	if (!is_repeated && memcmp(block, disk->metadata + offset_bytes, SECTOR_BYTES) == 0)
 		truth_write_lands(sim, io->node, io->mirror, block);
@@ -1260,14 +1260,14 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	host_post(sim, event->node, input, NULL, hangs ? search_patience_ns(&input->event) : delay_ns);
 }
 
-void disk_cache_left(struct sim_disk *disk, uint32_t nodes)
+void disk_cache_left(struct sim_disk *disk, node_mask_t nodes)
 {
 	disk->loss.is_interrupted |= nodes >> disk->loss.witness & 1;
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
 		struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
 
 		if (block->cached & nodes)
-			block->cached = UINT32_MAX;
+			block->cached = EVERY_NODE;
 	}
 }
 
@@ -1299,7 +1299,7 @@ void disk_node_dies(struct sim *sim, unsigned node)
 		io_free(sim, io);
 	}
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
-		disk_cache_left(&sim->disks[i], UINT32_C(1) << node);
+		disk_cache_left(&sim->disks[i], mask_of(node));
 }
 
 /* After all nodes have died. */

@@ -120,7 +120,7 @@ static void node_kill(struct sim *sim, unsigned node)
 		sim_plan(sim, SIM_NODE_BOOT, node, sim_between(sim, 200 * MS, 30 * SECOND));
 }
 
-void fault_split(struct sim *sim, uint32_t nodes)
+void fault_split(struct sim *sim, node_mask_t nodes)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		sim->nodes[node].component = nodes >> node & 1;
@@ -149,7 +149,7 @@ void fault_power_cut(struct sim *sim)
 
 /* --- disks --- */
 
-void fault_disk(struct sim *sim, unsigned number, uint32_t nodes)
+void fault_disk(struct sim *sim, unsigned number, node_mask_t nodes)
 {
 	struct sim_disk *disk = &sim->disks[number];
 
@@ -160,15 +160,16 @@ void fault_disk(struct sim *sim, unsigned number, uint32_t nodes)
 	disk_cache_left(disk, nodes);
 	if (!nodes)
 		disk->unflushable = disk->flush_fails_once = 0;
-	sim_trace(sim, 0, nodes ? "disk %u fails (nodes %x)" : "disk %u is well again", number, nodes >> 1);
+	sim_trace(sim, 0, nodes ? "disk %u fails (nodes %x)" : "disk %u is well again", number,
+		  (unsigned)(nodes >> 1));
 }
 
-void fault_hang(struct sim *sim, unsigned number, uint32_t nodes)
+void fault_hang(struct sim *sim, unsigned number, node_mask_t nodes)
 {
 	sim->disks[number].hung = nodes;
 	sim->disks[number].hung_until_ns = NEVER;
 	sim->disks[number].no_multipath = false;
-	sim_trace(sim, 0, "disk %u hangs (nodes %x)", number, nodes >> 1);
+	sim_trace(sim, 0, "disk %u hangs (nodes %x)", number, (unsigned)(nodes >> 1));
 }
 
 /* Nothing is promised once a wrong disk is the only one left. */
@@ -179,11 +180,11 @@ bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk)
 	return other != NULL && other != disk && other->mirror == disk->mirror && other->wrong;
 }
 
-static uint32_t choose_nodes(struct sim *sim, unsigned node)
+static node_mask_t choose_nodes(struct sim *sim, unsigned node)
 {
-	uint32_t nodes = sim_chance(sim, 40) ? UINT32_MAX : UINT32_C(1) << node;
+	node_mask_t nodes = sim_chance(sim, 40) ? EVERY_NODE : mask_of(node);
 
-	return sim_chance(sim, 30) ? nodes | (uint32_t)sim_random(sim) : nodes; /* a site */
+	return sim_chance(sim, 30) ? nodes | sim_random(sim) : nodes; /* a site */
 }
 
 static void mend_later(struct sim *sim, const struct sim_disk *disk)
@@ -194,18 +195,18 @@ static void mend_later(struct sim *sim, const struct sim_disk *disk)
 	    ->a = disk->number;
 }
 
-static void flushes_break(struct sim *sim, struct sim_disk *disk, uint32_t nodes, bool loses_cache)
+static void flushes_break(struct sim *sim, struct sim_disk *disk, node_mask_t nodes, bool loses_cache)
 {
 	disk->unflushable = nodes;
 	disk->troubled = true;
 	disk->forgetful = loses_cache;
 	sim_trace(sim, 0, "disk %u %s (nodes %x)", disk->number,
-		  loses_cache ? "will lose its cache" : "cannot be flushed", nodes >> 1);
+		  loses_cache ? "will lose its cache" : "cannot be flushed", (unsigned)(nodes >> 1));
 }
 
 static void disk_break(struct sim *sim, unsigned node, struct sim_disk *disk, bool loses_cache)
 {
-	uint32_t nodes = choose_nodes(sim, node);
+	node_mask_t nodes = choose_nodes(sim, node);
 
 	if (fault_must_stay(sim, disk))
 		return;
@@ -214,7 +215,8 @@ static void disk_break(struct sim *sim, unsigned node, struct sim_disk *disk, bo
 	} else if (sim_chance(sim, 10)) {
 		disk->flush_fails_once = nodes;
 		disk->troubled = true;
-		sim_trace(sim, 0, "the next flush of disk %u fails (nodes %x)", disk->number, nodes >> 1);
+		sim_trace(sim, 0, "the next flush of disk %u fails (nodes %x)", disk->number,
+			  (unsigned)(nodes >> 1));
 	} else {
 		fault_disk(sim, disk->number, nodes);
 	}
@@ -232,7 +234,7 @@ static void disk_hang(struct sim *sim, unsigned node, struct sim_disk *disk)
 	disk->hung_until_ns = sim->now_ns + duration_ns;
 	disk->no_multipath = sim_chance(sim, 40);
 	sim_trace(sim, 0, "disk %u hangs for %.3f s (nodes %x)%s", disk->number, (double)duration_ns / 1e9,
-		  disk->hung >> 1, disk->no_multipath ? ", without multipath" : "");
+		  (unsigned)(disk->hung >> 1), disk->no_multipath ? ", without multipath" : "");
 }
 
 static uint64_t slow_ns(struct sim *sim)
@@ -242,7 +244,7 @@ static uint64_t slow_ns(struct sim *sim)
 
 static void writes_slow_down(struct sim *sim, unsigned node)
 {
-	uint32_t nodes = choose_nodes(sim, node);
+	node_mask_t nodes = choose_nodes(sim, node);
 
 	for (struct sim_node *slow = &sim->nodes[1]; slow <= &sim->nodes[sim->node_count]; slow++)
 		if (nodes >> slow->id & 1)
@@ -316,14 +318,14 @@ static enum fault_kind choose_kind(struct sim *sim, uint32_t kinds)
 	return (enum fault_kind)kind;
 }
 
-static void partition(struct sim *sim, uint32_t nodes)
+static void partition(struct sim *sim, node_mask_t nodes)
 {
 	fault_split(sim, nodes);
 	sim_plan(sim, SIM_HEAL, 0, sim_between(sim, 100 * MS, 40 * SECOND));
 }
 
 /* These nodes lose every second leg, and all others the rest. */
-static void storage_split(struct sim *sim, uint32_t nodes, unsigned mirror)
+static void storage_split(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	const struct superblock *label = truth_label(sim, mirror);
 	unsigned count = leg_set_count(label->listed);
@@ -340,7 +342,7 @@ static void storage_split(struct sim *sim, uint32_t nodes, unsigned mirror)
 }
 
 /* With --legs, the storage link between two sites may be cut together with the network. */
-static void sites_split(struct sim *sim, uint32_t nodes, unsigned mirror)
+static void sites_split(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	partition(sim, nodes);
 	if (sim->options.legs && is_enabled(sim, FAULT_DISK) && sim_chance(sim, 25))
@@ -379,7 +381,7 @@ static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct 
 		else
 			node_kill(sim, node);
 		break;
-	case FAULT_PARTITION: sites_split(sim, (uint32_t)sim_random(sim), disk->mirror); break;
+	case FAULT_PARTITION: sites_split(sim, sim_random(sim), disk->mirror); break;
 	case FAULT_COROSYNC: corosync_restart(sim, node); break;
 	case FAULT_POWER:
 		if (sim_chance(sim, 30))
@@ -460,13 +462,11 @@ static void strike_aimed(struct sim *sim, enum fault_kind kind, unsigned node, s
 	else if (kind == FAULT_POWER)
 		fault_power_cut(sim);
 	else if (kind == FAULT_PARTITION)
-		partition(sim, UINT32_C(1) << node);
+		partition(sim, mask_of(node));
 	else if (kind == FAULT_LIFE)
 		give_command(sim, node, disk->mirror);
 	else if (kind == FAULT_DISK && sim_chance(sim, 30))
-		storage_split(sim,
-			      UINT32_C(1) << node | (sim_chance(sim, 50) ? (uint32_t)sim_random(sim) : 0),
-			      disk->mirror);
+		storage_split(sim, mask_of(node) | (sim_chance(sim, 50) ? sim_random(sim) : 0), disk->mirror);
 	else
 		strike(sim, kind, node, leg != NULL && sim_chance(sim, 50) ? leg : disk);
 	aim_again(sim, node, disk);
@@ -549,13 +549,13 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 	case SIM_AIMED_FAULT:
 		strike_aimed(sim, (enum fault_kind)event->a, event->node, &sim->disks[event->b]);
 		break;
-	case SIM_DISK_QUEUES: sim->disks[event->a].unqueued &= ~(UINT32_C(1) << event->node); break;
+	case SIM_DISK_QUEUES: sim->disks[event->a].unqueued &= ~mask_of(event->node); break;
 	case SIM_DISK_MEND: fault_disk(sim, (unsigned)event->a, 0); break;
 	default: break;
 	}
 }
 
-static void disk_lose(struct sim *sim, const struct sim_disk *disk, uint32_t nodes)
+static void disk_lose(struct sim *sim, const struct sim_disk *disk, node_mask_t nodes)
 {
 	if (disk == NULL || fault_must_stay(sim, disk))
 		return;
@@ -571,7 +571,7 @@ static void array_dies_with_power(struct sim *sim)
 	fault_power_cut(sim);
 	if (disk == NULL || fault_must_stay(sim, disk))
 		return;
-	fault_disk(sim, disk->number, UINT32_MAX);
+	fault_disk(sim, disk->number, EVERY_NODE);
 	sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 30 * SECOND, 70 * SECOND))->a = disk->number;
 }
 
@@ -581,7 +581,7 @@ static void all_but_one_lose(struct sim *sim)
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg != kept)
-			disk_lose(sim, truth_disk(sim, mirror, leg), UINT32_MAX);
+			disk_lose(sim, truth_disk(sim, mirror, leg), EVERY_NODE);
 }
 
 /* One node cannot reach one leg, and another node, if there is one, not the other leg. Nothing else is wrong: who can go on
@@ -594,7 +594,7 @@ static void paths_lose(struct sim *sim)
 	for (unsigned number = 0; number < truth_leg_count(sim, mirror) && number < sim->node_count;
 	     number++) {
 		disk_lose(sim, truth_disk(sim, mirror, superblock_leg_of(truth_label(sim, mirror), number)),
-			  UINT32_C(1) << node);
+			  mask_of(node));
 		node = node % sim->node_count + 1;
 	}
 }
@@ -613,7 +613,7 @@ void fault_begin_hold(struct sim *sim)
 
 			if (disk && !fault_must_stay(sim, disk) && sim_chance(sim, 60))
 				fault_disk(sim, disk->number,
-					   sim_chance(sim, 30) ? UINT32_MAX : (uint32_t)sim_random(sim));
+					   sim_chance(sim, 30) ? EVERY_NODE : sim_random(sim));
 		}
 }
 

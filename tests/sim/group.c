@@ -15,22 +15,17 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static uint32_t bit(unsigned node)
-{
-	return UINT32_C(1) << node;
-}
-
 /* --- to the daemon --- */
 
 static bool daemon_listens(const struct sim *sim, unsigned node)
 {
 	const struct sim_node *self = &sim->nodes[node];
 
-	return self->core && self->connected && (self->group & bit(node));
+	return self->core && self->connected && (self->group & mask_of(node));
 }
 
 /* A view that has the members of the one before only tells of quorum. */
-static void post_view(struct sim *sim, unsigned node, uint64_t view, uint32_t members, bool quorate)
+static void post_view(struct sim *sim, unsigned node, uint64_t view, node_mask_t members, bool quorate)
 {
 	struct input *input = host_input(EVENT_VIEW, 0, SIM_NODES * sizeof(node_id_t));
 	node_id_t *list = (node_id_t *)input->more;
@@ -39,7 +34,7 @@ static void post_view(struct sim *sim, unsigned node, uint64_t view, uint32_t me
 	input->event.view.members = list;
 	input->event.view.quorate = quorate;
 	for (unsigned member = 1; member <= sim->node_count; member++)
-		if (members & bit(member))
+		if (members & mask_of(member))
 			list[input->event.view.count++] = member;
 	host_post(sim, node, input, &sim->nodes[node].cpg_channel_ns, sim_latency(sim, 20 * US));
 }
@@ -139,7 +134,7 @@ void group_order(struct sim *sim, struct sim_event *event)
 	ring->items[ring->count++] = event->data;
 	event->data = NULL;
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (ring->nodes & bit(node))
+		if (ring->nodes & mask_of(node))
 			plan_item(sim, ring, node, ring->count - 1);
 }
 
@@ -167,13 +162,13 @@ static void deliver(struct sim *sim, struct ring *ring, unsigned node, uint64_t 
 	switch (item->kind) {
 	case ITEM_MESSAGE: deliver_message(sim, node, item); break;
 	case ITEM_JOIN:
-		self->group |= bit(item->sender);
+		self->group |= mask_of(item->sender);
 		if (item->sender == node && item->daemon == self->daemon && self->core)
 			self->connected = true, self->joining = false;
 		post_group(sim, node);
 		break;
 	case ITEM_LEAVE:
-		self->group &= ~bit(item->sender);
+		self->group &= ~mask_of(item->sender);
 		post_group(sim, node);
 		break;
 	}
@@ -193,20 +188,20 @@ void group_item(struct sim *sim, const struct sim_event *event)
 
 /* --- rings --- */
 
-static uint32_t component_nodes(const struct sim *sim, unsigned component)
+static node_mask_t component_nodes(const struct sim *sim, unsigned component)
 {
-	uint32_t nodes = 0;
+	node_mask_t nodes = 0;
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (sim->nodes[node].corosync_up && sim->nodes[node].component == component)
-			nodes |= bit(node);
+			nodes |= mask_of(node);
 	return nodes;
 }
 
 static bool ring_fits(const struct sim *sim, const struct ring *ring)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if ((ring->nodes & bit(node)) &&
+		if ((ring->nodes & mask_of(node)) &&
 		    component_nodes(sim, sim->nodes[node].component) != ring->nodes)
 			return false;
 	return true;
@@ -231,20 +226,20 @@ void group_reform_soon(struct sim *sim, uint64_t delay_ns)
 }
 
 /* The messages of the old ring that those who stay together still deliver. */
-static void ring_flush(struct sim *sim, struct ring *ring, uint32_t together)
+static void ring_flush(struct sim *sim, struct ring *ring, node_mask_t together)
 {
 	uint64_t most = 0;
 	bool *lost = sim_alloc(ring->count + 1), reached = true;
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if ((together & bit(node)) && ring->delivered[node] > most)
+		if ((together & mask_of(node)) && ring->delivered[node] > most)
 			most = ring->delivered[node];
 	for (uint64_t i = most; i < ring->count; i++) {
 		reached = reached && !sim_chance(sim, 40);
-		lost[i] = !reached && !(together & bit(ring->items[i]->sender));
+		lost[i] = !reached && !(together & mask_of(ring->items[i]->sender));
 	}
 	for (unsigned node = 1; node <= sim->node_count; node++) {
-		if (!(together & bit(node)))
+		if (!(together & mask_of(node)))
 			continue;
 		for (uint64_t i = ring->delivered[node]; i < ring->count; i++)
 			if (!lost[i])
@@ -254,16 +249,16 @@ static void ring_flush(struct sim *sim, struct ring *ring, uint32_t together)
 	free(lost);
 }
 
-static struct ring *ring_new(struct sim *sim, uint32_t nodes)
+static struct ring *ring_new(struct sim *sim, node_mask_t nodes)
 {
 	struct ring *ring = sim_alloc(sizeof(*ring));
-	unsigned votes = (unsigned)__builtin_popcount(nodes);
+	unsigned votes = (unsigned)__builtin_popcountll(nodes);
 	bool seen_all = false;
 
 	ring->seq = ++sim->ring_seq;
 	ring->nodes = nodes;
 	for (unsigned node = 1; node <= sim->node_count; node++) {
-		if (!(nodes & bit(node)))
+		if (!(nodes & mask_of(node)))
 			continue;
 		sim->nodes[node].seen_all |= votes == sim->node_count;
 		seen_all |= sim->nodes[node].seen_all;
@@ -287,35 +282,35 @@ static uint64_t plan_fence(struct sim *sim, unsigned node, unsigned judge)
 }
 
 /* A quorate part fences those that it has lost, and those that were lost while no part had quorum (startup fencing). */
-static void fence_lost(struct sim *sim, const struct ring *ring, uint32_t lost)
+static void fence_lost(struct sim *sim, const struct ring *ring, node_mask_t lost)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		bool is_unclean = sim->nodes[node].fenced_boot < sim->nodes[node].quorate_boot;
 		bool uses_dlm = sim->fencing ||
 				(sim->mixes_fencing && sim->nodes[node].fencing == FENCING_DLM);
 
-		if (uses_dlm && ((lost & bit(node)) || (is_unclean && !(ring->nodes & bit(node)))))
-			(void)plan_fence(sim, node, (unsigned)__builtin_ctz(ring->nodes));
+		if (uses_dlm && ((lost & mask_of(node)) || (is_unclean && !(ring->nodes & mask_of(node)))))
+			(void)plan_fence(sim, node, (unsigned)__builtin_ctzll(ring->nodes));
 	}
 }
 
 /* Those who come from the same ring. One whose corosync has restarted has none. */
-static uint32_t together_with(const struct sim *sim, unsigned node, uint32_t nodes)
+static node_mask_t together_with(const struct sim *sim, unsigned node, node_mask_t nodes)
 {
-	uint32_t together = bit(node);
+	node_mask_t together = mask_of(node);
 
 	for (unsigned other = 1; other <= sim->node_count; other++)
-		if ((nodes & bit(other)) && sim->nodes[other].ring &&
+		if ((nodes & mask_of(other)) && sim->nodes[other].ring &&
 		    sim->nodes[other].ring == sim->nodes[node].ring)
-			together |= bit(other);
+			together |= mask_of(other);
 	return together;
 }
 
 /* The core first sees a view without those that were away, though they are back: they have missed messages. */
-static void group_becomes(struct sim *sim, unsigned node, uint32_t daemons, uint32_t together)
+static void group_becomes(struct sim *sim, unsigned node, node_mask_t daemons, node_mask_t together)
 {
 	struct sim_node *self = &sim->nodes[node];
-	uint32_t stayed = self->group & together;
+	node_mask_t stayed = self->group & together;
 
 	if (stayed != self->group && daemon_listens(sim, node) && stayed != daemons)
 		post_view(sim, node, self->ring->seq << 32 | UINT32_C(1) << 31 | node, stayed,
@@ -326,32 +321,32 @@ static void group_becomes(struct sim *sim, unsigned node, uint32_t daemons, uint
 	post_group(sim, node);
 }
 
-static void ring_form(struct sim *sim, uint32_t nodes)
+static void ring_form(struct sim *sim, node_mask_t nodes)
 {
-	uint32_t together[SIM_NODES + 1] = {0}, before = 0, flushed = 0, daemons = 0;
+	node_mask_t together[SIM_NODES + 1] = {0}, before = 0, flushed = 0, daemons = 0;
 	struct ring *ring;
 
 	for (unsigned node = 1; node <= sim->node_count; node++) {
-		if (!(nodes & bit(node)))
+		if (!(nodes & mask_of(node)))
 			continue;
 		together[node] = together_with(sim, node, nodes);
-		if (sim->nodes[node].ring && !(flushed & bit(node))) {
+		if (sim->nodes[node].ring && !(flushed & mask_of(node))) {
 			before |= sim->nodes[node].ring->nodes;
 			flushed |= together[node];
 			ring_flush(sim, sim->nodes[node].ring, together[node]);
 		}
 	}
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (nodes & bit(node))
-			daemons |= sim->nodes[node].group & bit(node);
+		if (nodes & mask_of(node))
+			daemons |= sim->nodes[node].group & mask_of(node);
 	ring = ring_new(sim, nodes);
-	sim_trace(sim, 0, "ring: nodes %x, daemons %x, %s", nodes >> 1, daemons >> 1,
+	sim_trace(sim, 0, "ring: nodes %x, daemons %x, %s", (unsigned)(nodes >> 1), (unsigned)(daemons >> 1),
 		  ring->quorate ? "quorate" : "no quorum");
 	story_ring(sim, nodes);
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		struct sim_node *self = &sim->nodes[node];
 
-		if (!(nodes & bit(node)))
+		if (!(nodes & mask_of(node)))
 			continue;
 		self->ring = ring;
 		self->item_channel_ns = 0;
@@ -392,14 +387,14 @@ static void free_unused_rings(struct sim *sim)
 void group_reform(struct sim *sim)
 {
 	struct sim_event *event;
-	uint32_t done = 0;
+	node_mask_t done = 0;
 
 	sim->reform_planned = false;
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		const struct sim_node *self = &sim->nodes[node];
-		uint32_t nodes = component_nodes(sim, self->component);
+		node_mask_t nodes = component_nodes(sim, self->component);
 
-		if (!self->corosync_up || (done & bit(node)))
+		if (!self->corosync_up || (done & mask_of(node)))
 			continue;
 		done |= nodes;
 		if (!self->ring || self->ring->nodes != nodes || self->ring->frozen)
@@ -502,7 +497,7 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 	/* The switch does not know of a reboot. The request ends if the node has rejoined, was fenced, or quorum is lost. */
 	if (target->fenced_boot < event->b && judge->corosync_up && judge->ring && judge->ring->quorate &&
 	    !lasting_loses_fence_race(sim, judge->id)) {
-		if (target->up && !(judge->ring->nodes & bit(node))) {
+		if (target->up && !(judge->ring->nodes & mask_of(node))) {
 			sim_trace(sim, node, "is fenced");
 			story(sim, node, "is fenced");
 			host_die(sim, node);
@@ -522,7 +517,7 @@ static bool keeps_quorum_without(const struct sim *sim, unsigned node, unsigned 
 	const struct ring *ring = sim->nodes[node].ring;
 
 	return ring && ring->quorate &&
-	       (2 * ((unsigned)__builtin_popcount(ring->nodes) - count) > sim->node_count || sim->two_node);
+	       (2 * ((unsigned)__builtin_popcountll(ring->nodes) - count) > sim->node_count || sim->two_node);
 }
 
 /* Whichever nodes these are. */
@@ -537,7 +532,7 @@ bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
 /* As daemon/port/cluster/expel.c, which goes by the last ring. Corosync ends on the target, which is fenced like any lost node. */
 void group_expel(struct sim *sim, unsigned node, unsigned target)
 {
-	if (!keeps_quorum_without(sim, node, 1) || !(sim->nodes[node].ring->nodes & bit(target)) ||
+	if (!keeps_quorum_without(sim, node, 1) || !(sim->nodes[node].ring->nodes & mask_of(target)) ||
 	    !sim->nodes[target].corosync_up)
 		return;
 	if (!disturbance_of_node(sim, target, sim_before(sim->now_ns, EXPULSION_NS)) && !excuse_mistake(sim))
@@ -585,10 +580,10 @@ static bool lock_is_granted(const struct sim *sim, const struct sim_node *self, 
 	if (boot > target->boot)
 		boot = target->boot;
 	if (target->boot != boot)
-		return target->fenced_boot >= boot || (self->ring->nodes & bit(node));
+		return target->fenced_boot >= boot || (self->ring->nodes & mask_of(node));
 	if (!target->up)
 		return target->fenced_boot == boot;
-	return (self->ring->nodes & bit(node)) && target->lock_boot != boot;
+	return (self->ring->nodes & mask_of(node)) && target->lock_boot != boot;
 }
 
 static bool lockspace_runs(const struct sim_node *self)
@@ -664,7 +659,7 @@ void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t seria
 
 static bool program_has_fenced(struct sim *sim, struct sim_node *self, unsigned target, uint64_t boot)
 {
-	if (self->ring->nodes & bit(target))
+	if (self->ring->nodes & mask_of(target))
 		return false;
 	if (sim->nodes[target].fenced_boot >= boot ||
 	    sim->nodes[target].fenced_boot == sim->nodes[target].boot)

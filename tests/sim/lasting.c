@@ -27,7 +27,7 @@ struct lasting_kind {
 	void (*expect_far_leg)(struct sim *sim, unsigned mirror);
 };
 
-static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned side, uint32_t nodes)
+static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned side, node_mask_t nodes)
 {
 	struct sim_event *event = sim_plan(sim, SIM_LASTING, 0, delay_ns);
 
@@ -64,7 +64,7 @@ static void site(struct sim *sim)
 	site_queue(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		plan(sim, sim_below(sim, 25 * SECOND), FAILS, sim->lasting.near >> node & 1 ? FAR : NEAR,
-		     UINT32_C(1) << node);
+		     mask_of(node));
 }
 
 static void site_skew(struct sim *sim)
@@ -93,7 +93,7 @@ static void storage(struct sim *sim)
 
 static void array_queue(struct sim *sim)
 {
-	plan(sim, 0, HANGS, FAR, UINT32_MAX);
+	plan(sim, 0, HANGS, FAR, EVERY_NODE);
 }
 
 static void queue_restart(struct sim *sim)
@@ -105,15 +105,15 @@ static void queue_restart(struct sim *sim)
 
 static void blink(struct sim *sim)
 {
-	plan(sim, 0, FAILS, FAR, UINT32_MAX);
-	plan(sim, sim_below(sim, 100 * MS), FAILS, NEAR, UINT32_MAX);
+	plan(sim, 0, FAILS, FAR, EVERY_NODE);
+	plan(sim, sim_below(sim, 100 * MS), FAILS, NEAR, EVERY_NODE);
 	plan(sim, sim_between(sim, 6 * SECOND, 30 * SECOND), RETURNS, NEAR, 0);
 }
 
 static void stuck(struct sim *sim)
 {
 	plan(sim, 0, STICKS, NEAR, sim->lasting.far);
-	plan(sim, 0, FAILS, FAR, UINT32_MAX);
+	plan(sim, 0, FAILS, FAR, EVERY_NODE);
 }
 
 static void survivor_lost(struct sim *sim)
@@ -125,7 +125,7 @@ static void survivor_lost(struct sim *sim)
 			     superblock_number_of(truth_label(sim, mirror),
 						  leg_set_first(legs_of(sim, mirror, NEAR))),
 			     LEG_OUT);
-	plan(sim, delay_ns, FAILS, FAR, UINT32_MAX);
+	plan(sim, delay_ns, FAILS, FAR, EVERY_NODE);
 	plan(sim, delay_ns, DIES, 0, sim->lasting.far);
 }
 
@@ -136,7 +136,7 @@ static void legs_lost(struct sim *sim)
 	uint64_t spread_ns = spreads_ns[sim_below(sim, sizeof(spreads_ns) / sizeof(*spreads_ns))];
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		plan(sim, sim_below(sim, spread_ns), FAILS, EACH_FAR + leg, UINT32_MAX);
+		plan(sim, sim_below(sim, spread_ns), FAILS, EACH_FAR + leg, EVERY_NODE);
 }
 
 static void near_nodes_have_stopped(struct sim *sim, unsigned mirror)
@@ -221,7 +221,7 @@ void lasting_bio_done(struct sim *sim, unsigned node, const struct user_bio *bio
 	if (sim->lasting.stage != LASTING_NOW || !(sim->lasting.near >> node & 1))
 		return;
 	if (waited_ns >
-	    (kind->pause_s + kind->blocker_s * (unsigned)__builtin_popcount(sim->lasting.far)) * SECOND)
+	    (kind->pause_s + kind->blocker_s * (unsigned)__builtin_popcountll(sim->lasting.far)) * SECOND)
 		sim_fail(sim, 9, "node %u: request %llu has waited for %llu s", node,
 			 (unsigned long long)bio->id, (unsigned long long)(waited_ns / SECOND));
 	if (error && bio->type != KERNEL_DISCARD && !kind->gives_errors)
@@ -268,9 +268,9 @@ void lasting_begin(struct sim *sim)
 	lasting->stage = LASTING_NOW;
 	lasting->begun_ns = sim->now_ns + delay_ns;
 	choose_near_legs(sim);
-	while (lasting->far == 0 || (unsigned)__builtin_popcount(lasting->far) < (sim->node_count - 1) / 2)
-		lasting->far |= UINT32_C(1) << sim_between(sim, 1, sim->node_count);
-	lasting->near = ((UINT32_C(2) << sim->node_count) - 2) & ~lasting->far;
+	while (lasting->far == 0 || (unsigned)__builtin_popcountll(lasting->far) < (sim->node_count - 1) / 2)
+		lasting->far |= mask_of((unsigned)sim_between(sim, 1, sim->node_count));
+	lasting->near = (mask_of(sim->node_count + 1) - 2) & ~lasting->far;
 	sim->token_ns = sim_between(sim, SECOND, 8 * SECOND);
 	sim->users_until_ns = lasting->begun_ns + LASTS_NS;
 	for (unsigned node = 1; node <= sim->node_count; node++) {
@@ -281,7 +281,7 @@ void lasting_begin(struct sim *sim)
 	plan(sim, delay_ns + LASTS_NS, ENDS, 0, 0);
 }
 
-static void change_disks(struct sim *sim, enum step step, unsigned side, uint32_t nodes)
+static void change_disks(struct sim *sim, enum step step, unsigned side, node_mask_t nodes)
 {
 	for (unsigned i = 0; i < sim->mirror_count * LEGS; i++) {
 		unsigned mirror = i / LEGS, leg = i % LEGS;
@@ -317,7 +317,7 @@ static void strike_node(struct sim *sim, enum step step, unsigned node)
 		host_daemon_kill(sim, node);
 		sim_plan(sim, SIM_DAEMON_START, node, LASTS_NS);
 	} else {
-		change_disks(sim, FAILS, NEAR, UINT32_C(1) << node);
+		change_disks(sim, FAILS, NEAR, mask_of(node));
 		restart_daemon(sim, node);
 	}
 }
@@ -350,8 +350,8 @@ void lasting_event(struct sim *sim, const struct sim_event *event)
 		break;
 	case FAILS:
 	case HANGS:
-	case RETURNS: change_disks(sim, step, (unsigned)event->b, (uint32_t)event->c); break;
-	case SPLITS: fault_split(sim, (uint32_t)event->c); break;
+	case RETURNS: change_disks(sim, step, (unsigned)event->b, event->c); break;
+	case SPLITS: fault_split(sim, event->c); break;
 	case STICKS:
 	case RESTARTS:
 	case DIES:

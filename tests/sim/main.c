@@ -18,7 +18,7 @@ static const char usage[] =
     "\n"
     "Each seed draws its own nodes, steps, features and faults, unless an option sets any of them.\n"
     "\n"
-    "  --nodes=A..B   how many nodes: the seed says which of these (1..5; 16 at most)\n"
+    "  --nodes=A..B   how many nodes: the seed says which of these (1..5; 32 at most)\n"
     "  --steps=K      events before the faults stop (20000); more if writes are routed late\n"
     "  --faults=LIST  none, all, or of kill pause node partition corosync power disk sector metadata hang\n"
     "                 slow clock cache ballot table socket life mistake rollback clone overwrite, separated\n"

@@ -41,7 +41,7 @@ void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *d
 /* A writer that stands still does not announce its superblock, so a node may find it much later. */
 void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *disk)
 {
-	uint32_t bit = UINT32_C(1) << node;
+	node_mask_t bit = mask_of(node);
 
 	if (disk->unread_by & bit)
 		request_rate_note_change(sim, node);

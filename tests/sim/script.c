@@ -96,9 +96,9 @@ void story_reply(struct sim *sim, unsigned node, const struct ulog_request *requ
 		      effect->reply.error ? ": an error" : "");
 }
 
-void story_ring(struct sim *sim, uint32_t nodes)
+void story_ring(struct sim *sim, node_mask_t nodes)
 {
-	char text[64] = "";
+	char text[3 * SIM_NODES + 1] = "";
 	size_t used = 0;
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
@@ -345,12 +345,12 @@ void script_setup(struct sim *sim)
 }
 
 /* 23: nodes 2 and 3. */
-static uint32_t nodes_of(unsigned digits)
+static node_mask_t nodes_of(unsigned digits)
 {
-	uint32_t nodes = 0;
+	node_mask_t nodes = 0;
 
 	for (; digits; digits /= 10)
-		nodes |= UINT32_C(1) << digits % 10;
+		nodes |= mask_of(digits % 10);
 	return nodes;
 }
 
@@ -360,7 +360,7 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 	struct sim_disk *disk = &sim->disks[number <= SIM_DISKS ? number : 0];
 
 	if (!strcmp(verb, "disk-fails")) {
-		fault_disk(sim, number, argument ? nodes_of(argument) : UINT32_MAX);
+		fault_disk(sim, number, argument ? nodes_of(argument) : EVERY_NODE);
 	} else if (!strcmp(verb, "disk-returns")) {
 		disk->hung = 0;
 		fault_disk(sim, number, 0);

@@ -11,6 +11,7 @@
 
 #include "daemon/core/core.h"
 #include "protocol/cluster/frame.h"
+#include "tests/sim/node_mask.h"
 
 #define SCRIPT_LINES 64
 
@@ -47,7 +48,7 @@ void story(struct sim *sim, unsigned node, const char *format, ...) __attribute_
 void story_request(struct sim *sim, unsigned node, const struct ulog_request *request);
 void story_reply(struct sim *sim, unsigned node, const struct ulog_request *request,
 		 const struct effect *effect);
-void story_ring(struct sim *sim, uint32_t nodes);
+void story_ring(struct sim *sim, node_mask_t nodes);
 void story_record(struct sim *sim, unsigned node, const struct record *record);
 void story_tables(struct sim *sim, unsigned node, const struct table_plan *plan);
 void story_io(struct sim *sim, const struct disk_io *io);

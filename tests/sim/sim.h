@@ -23,9 +23,10 @@
 #include "tests/model/kernel.h"
 #include "tests/sim/excuse.h"
 #include "tests/sim/io_sampling.h"
+#include "tests/sim/node_mask.h"
 #include "tests/sim/random.h"
 
-#define SIM_NODES	 16
+#define SIM_NODES	 SLOTS_MAX
 #define SIM_MIRRORS	 2
 #define SIM_MIRROR_DISKS (LEGS + 1) /* at most: the legs and a spare */
 #define SIM_DISKS	 (SIM_MIRRORS * SIM_MIRROR_DISKS)
@@ -101,9 +102,9 @@ struct input {
 /* --- disks --- */
 
 struct block {
-	uint64_t value;	  /* what a read brings */
-	uint64_t durable; /* what is left when power fails */
-	uint32_t cached;  /* nodes (by bit) whose flush makes `value` durable (hazard B7); 0: it is */
+	uint64_t value;	    /* what a read brings */
+	uint64_t durable;   /* what is left when power fails */
+	node_mask_t cached; /* nodes whose flush makes `value` durable (hazard B7); 0: it is */
 	bool unreadable;
 	bool skipped_by_vote; /* its writer has voted to keep only this leg, without flushing it */
 	bool lost;	      /* a write that the leg lacks since a flush failed */
@@ -135,11 +136,11 @@ struct sim_disk {
 	size_t metadata_bytes;
 	size_t owned_bytes; /* the superblock blocks of the nodes that have a slot */
 	struct block blocks[SIM_WATCHED][SIM_BLOCKS];
-	uint32_t broken, unflushable;		/* nodes (by bit) whose I/O, whose flushes fail */
+	node_mask_t broken, unflushable;	/* nodes whose I/O, whose flushes fail */
 	enum sighting sightings[SIM_NODES + 1]; /* by each node's last search */
-	uint32_t unread_by; /* nodes (by bit) that have not read its superblocks since they changed */
-	bool troubled;	    /* has failed in any way */
-	bool forgetful;	    /* says so once, and has lost what was in its cache */
+	node_mask_t unread_by; /* nodes that have not read its superblocks since they changed */
+	bool troubled;	       /* has failed in any way */
+	bool forgetful;	       /* says so once, and has lost what was in its cache */
 	bool cache;
 	struct cache_loss loss;
 	uint64_t out_ns;		  /* when alarm.c last saw its leg failed */
@@ -153,15 +154,15 @@ struct sim_disk {
 	uint64_t write_error_ns[SIM_NODES + 1]; /* when a write of its daemon last failed */
 	uint64_t flush_error_ns;		/* when a flush of any node last failed */
 	bool no_multipath;			/* nothing makes its hanging I/O fail */
-	uint32_t hung;				/* nodes (by bit) whose I/O waits ... */
+	node_mask_t hung;			/* nodes whose I/O waits ... */
 	uint64_t hung_until_ns;			/* ... until then */
-	uint32_t unqueued;			/* nodes (by bit) whose multipath map fails what would wait */
-	uint32_t flush_fails_once;		/* nodes (by bit) */
-	uint64_t broken_ns;			/* when it was last broken for some node */
-	uint64_t dismissed_ns;			/* when a command last asked to fail or remove it */
-	uint64_t behind_ns;   /* when it was last not in sync, or only the source was reliable */
-	uint64_t salvaged_ns; /* when a read of a daemon last met an unreadable metadata block */
-	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
+	node_mask_t unqueued;			/* nodes whose multipath map fails what would wait */
+	node_mask_t flush_fails_once;
+	uint64_t broken_ns;    /* when it was last broken for some node */
+	uint64_t dismissed_ns; /* when a command last asked to fail or remove it */
+	uint64_t behind_ns;    /* when it was last not in sync, or only the source was reliable */
+	uint64_t salvaged_ns;  /* when a read of a daemon last met an unreadable metadata block */
+	bool has_bad_block;    /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
@@ -338,7 +339,8 @@ struct tool {
 	enum control_request_type asked;
 	uint64_t command, daemon; /* whose answer it waits for; 0: none */
 	leg_set_t undrained;	  /* by number */
-	uint32_t unseen; /* bit (node): nothing could show its activation when the reservation was granted */
+	node_mask_t
+	    unseen; /* bit (node): nothing could show its activation when the reservation was granted */
 	struct sim_disk *target; /* that the reservation names; NULL: none */
 	struct sim_disk *disk;
 	struct superblock label; /* for that disk */
@@ -462,7 +464,7 @@ struct sim_node {
 	bool corosync_up, connected, joining, seen_all;
 	unsigned component;
 	struct ring *ring;
-	uint32_t group;	    /* nodes (by bit) whose daemons are in it, as this node has seen the order */
+	node_mask_t group;  /* nodes whose daemons are in it, as this node has seen the order */
 	uint64_t view;	    /* changes with the group, in the same place of the order everywhere */
 	uint64_t core_view; /* the one that the core knows */
 	uint64_t order_channel_ns, item_channel_ns;
@@ -500,7 +502,7 @@ struct item {
 struct ring {
 	TAILQ_ENTRY(ring) link;
 	uint64_t seq;
-	uint32_t nodes;
+	node_mask_t nodes;
 	bool frozen, quorate;
 	struct item **items;
 	uint64_t count, room;
@@ -542,7 +544,7 @@ enum fault_kind {
 
 enum incident_moment { MOMENT_ANY, MOMENT_HEARTBEAT, MOMENT_INACTIVE, MOMENT_POWER_CUT, MOMENTS_END };
 
-/* One of those faults, from its plan until the wrong disk is gone. Sets of nodes are by bit. */
+/* One of those faults, from its plan until the wrong disk is gone. */
 struct incident {
 	enum { INCIDENT_NONE, INCIDENT_PLANNED, INCIDENT_READY, INCIDENT_STRUCK, INCIDENT_CLONE_SHOWN } stage;
 	enum fault_kind kind;
@@ -554,10 +556,11 @@ struct incident {
 	uint64_t elapsed_ns[SIM_NODES + 1], counted_ns; /* of each node's detection window, up to that time */
 	bool snapshot_inactive; /* the snapshot is taken while no node has the mirror active */
 	bool steady, written, outside_window;
-	uint32_t old_nodes; /* have had the mirror in use since the snapshot, later since the fault struck */
-	uint32_t writers;   /* have written data since the snapshot */
+	node_mask_t
+	    old_nodes;	     /* have had the mirror in use since the snapshot, later since the fault struck */
+	node_mask_t writers; /* have written data since the snapshot */
 	uint64_t rejected_by[SIM_NODES + 1]; /* the daemon that has rejected the disk */
-	uint32_t informed;		     /* have rejected or refused the disk, under any daemon */
+	node_mask_t informed;		     /* have rejected or refused the disk, under any daemon */
 	unsigned joiner, peer;		     /* the node that sees the clone, and an active one */
 	uint64_t view;
 	bool unanswered; /* the peer may have been unable to answer the challenge */
@@ -566,7 +569,7 @@ struct incident {
 /* lasting.c */
 struct lasting {
 	enum { LASTING_AWAITED, LASTING_NOW, LASTING_OVER } stage;
-	uint32_t near, far; /* nodes (by bit) that must be served, and the others */
+	node_mask_t near, far; /* nodes that must be served, and the others */
 	leg_set_t near_legs[SIM_MIRRORS];
 	uint64_t begun_ns;
 	bool accepts_leg; /* an administrator may continue with the near legs */
@@ -738,7 +741,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event);
 void disk_close(struct sim *sim, unsigned node, uint32_t handle);
 
 /* These nodes cannot flush any more what they have written: anybody's flush does. */
-void disk_cache_left(struct sim_disk *disk, uint32_t nodes);
+void disk_cache_left(struct sim_disk *disk, node_mask_t nodes);
 void disk_node_dies(struct sim *sim, unsigned node);
 void disk_power_cut(struct sim *sim);
 
@@ -830,10 +833,10 @@ void fault_begin_hold(struct sim *sim); /* some legs fail for some nodes, and a 
 void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);
-void fault_split(struct sim *sim, uint32_t nodes);
+void fault_split(struct sim *sim, node_mask_t nodes);
 void fault_power_cut(struct sim *sim);
-void fault_disk(struct sim *sim, unsigned disk, uint32_t nodes);
-void fault_hang(struct sim *sim, unsigned disk, uint32_t nodes); /* without an end */
+void fault_disk(struct sim *sim, unsigned disk, node_mask_t nodes);
+void fault_hang(struct sim *sim, unsigned disk, node_mask_t nodes); /* without an end */
 bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
 
 /* lasting.c */
@@ -848,9 +851,9 @@ bool lasting_needs_admin(const struct sim *sim);
 
 /* availability.c */
 void availability_look(struct sim *sim, unsigned mirror);
-void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror);	   /* these are served now */
-void availability_expect_active(struct sim *sim, uint32_t nodes, unsigned mirror); /* I/O may wait */
-void availability_expect_stopped(struct sim *sim, uint32_t nodes,
+void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror); /* these are served now */
+void availability_expect_active(struct sim *sim, node_mask_t nodes, unsigned mirror); /* I/O may wait */
+void availability_expect_stopped(struct sim *sim, node_mask_t nodes,
 				 unsigned mirror); /* and their status has advice */
 
 /* advice.c */

@@ -7,7 +7,7 @@
 
 bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const struct status_mirror *known)
 {
-	uint32_t all = (UINT32_C(1) << sim->node_count) - 1, first;
+	uint32_t all = node_set_up_to(sim->node_count), first;
 	struct control_request set = {.type = CONTROL_SET};
 
 	if (!sim->options.sites || (known->upkeep.settings.values[SETTING_LOCAL_READS] != 0 &&

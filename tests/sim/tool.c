@@ -388,7 +388,7 @@ static void request_change(struct sim *sim, struct tool *tool)
 	/* Others see a new disk later. */
 	if (tool->job != TOOL_RE_ADD && sim->options.faults >> FAULT_DISK & 1 && !is_calm(sim) &&
 	    sim_chance(sim, 40)) {
-		fault_disk(sim, tool->disk->number, (uint32_t)sim_random(sim) & ~(UINT32_C(1) << tool->node));
+		fault_disk(sim, tool->disk->number, sim_random(sim) & ~mask_of(tool->node));
 		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = tool->disk
 												 ->number;
 	}
@@ -458,10 +458,10 @@ void tool_kill(struct sim *sim, unsigned node, unsigned mirror)
 }
 
 /* Without DLM, a node outside the group looks like one that is off, until its slot header is on every leg in sync. */
-static uint32_t unseen_nodes(struct sim *sim, const struct tool *tool)
+static node_mask_t unseen_nodes(struct sim *sim, const struct tool *tool)
 {
 	const struct superblock *label = truth_label(sim, tool->mirror);
-	uint32_t nodes = 0;
+	node_mask_t nodes = 0;
 
 	for (unsigned leg = 0; leg < LEGS && !sim->fencing; leg++) {
 		struct sim_disk *disk = truth_disk(sim, tool->mirror, leg);
@@ -470,7 +470,7 @@ static uint32_t unseen_nodes(struct sim *sim, const struct tool *tool)
 		     node <= sim->node_count && disk != NULL && label->legs[leg].state == LEG_GOOD; node++)
 			if (disk_header(disk, node)->state != SLOT_IN_USE ||
 			    disk_header(disk, node)->boot != sim->nodes[node].boot)
-				nodes |= UINT32_C(1) << node;
+				nodes |= mask_of(node);
 	}
 	return nodes & ~sim->nodes[tool->node].group;
 }

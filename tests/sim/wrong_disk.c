@@ -33,13 +33,13 @@ static void take_snapshot(struct sim *sim, struct sim_disk *disk)
 	sim_trace(sim, 0, "snapshot of disk %u", disk->number);
 }
 
-static uint32_t nodes_in_use(const struct sim *sim)
+static node_mask_t nodes_in_use(const struct sim *sim)
 {
-	uint32_t nodes = 0;
+	node_mask_t nodes = 0;
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (sim->nodes[node].up && sim->nodes[node].devices[0].remembered)
-			nodes |= UINT32_C(1) << node;
+			nodes |= mask_of(node);
 	return nodes;
 }
 
@@ -168,12 +168,12 @@ bool wrong_disk_is_hidden(struct sim *sim)
 static void track_window(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
-	uint32_t in_use = nodes_in_use(sim);
+	node_mask_t in_use = nodes_in_use(sim);
 
 	incident->steady &= is_steady(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (!sim->nodes[node].up)
-			incident->writers &= ~(UINT32_C(1) << node);
+			incident->writers &= ~mask_of(node);
 	if (incident->steady && (incident->writers & ~(incident->old_nodes & in_use)) != 0)
 		incident->outside_window = true;
 	incident->old_nodes &= in_use;

@@ -94,14 +94,14 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
 	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner))
 		sim_fail(sim, 7, "node %u rejects a healthy disk: %s", node, text);
-	incident->informed |= UINT32_C(1) << node;
+	incident->informed |= mask_of(node);
 	if (strstr(text, "is no longer used") != NULL)
 		incident->rejected_by[node] = sim->nodes[node].daemon;
 }
 
 void wrong_disk_record_is_lost(struct sim *sim, unsigned node)
 {
-	sim->incident.informed &= ~(UINT32_C(1) << node);
+	sim->incident.informed &= ~mask_of(node);
 }
 
 void wrong_disk_io_delayed(struct sim *sim, unsigned number, uint64_t delay_ns)
@@ -198,6 +198,6 @@ void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_di
 {
 	if (sim->incident.stage != INCIDENT_READY || disk != sim->incident.disk)
 		return;
-	sim->incident.writers |= UINT32_C(1) << node;
+	sim->incident.writers |= mask_of(node);
 	sim->incident.written = true;
 }
