@@ -113,7 +113,7 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 	if (sim_chance(sim, 3))
 		mirror->regions = sim_between(sim, REGIONS_IN_BLOCK + 2, 2 * REGIONS_IN_BLOCK);
 	if (sim->options.small || sim->options.script)
-		mirror->regions = sim->options.small ? 2 : 4;
+		mirror->regions = sim->options.small ? 2 : sim->options.script->regions;
 	snprintf(mirror->name, sizeof(mirror->name), "mirror%u", number);
 	*label = (struct superblock){.generation = 1, .region_bytes = REGION_BYTES, .slots = sim->node_count};
 	snprintf(label->name, sizeof(label->name), "%s", mirror->name);
@@ -301,7 +301,7 @@ struct kernel_io {
 	enum kernel_output_type type;
 	struct kernel_leg leg;
 	unsigned mirror;
-	int watched; /* -1: a flush */
+	int watched; /* -1: a flush, or a region without content */
 	bool done;
 };
 
@@ -328,6 +328,8 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 		return;
 	if (sim->nodes[node].devices[mirror].is_held)
 		sim_fail(sim, 2, "node %u writes region %u, although it has stopped", node, out->leg.region);
+	if (io->watched < 0)
+		return;
 	check_write(sim, node, io->mirror, (unsigned)io->watched);
 	sim->mirrors[mirror].writes[io->watched]++;
 	if (sim->nodes[node].die_at_write)
@@ -349,6 +351,8 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 		cache_lost_in_kernel_flush(sim, disk, node);
 		return error;
 	}
+	if (io->watched < 0)
+		return note_error(sim, disk, node, disk_is_broken(disk, node) ? -EIO : 0);
 	block = &disk->blocks[io->watched][io->leg.block];
 	if (disk_is_broken(disk, node) || (io->type == KERNEL_LEG_READ && block->unreadable))
 		return note_error(sim, disk, node, -EIO);
@@ -375,7 +379,7 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 
 static void kernel_io_end(struct sim *sim, const struct kernel_io *io)
 {
-	if (io->type == KERNEL_LEG_WRITE && io->leg.disk)
+	if (io->type == KERNEL_LEG_WRITE && io->leg.disk && io->watched >= 0)
 		sim->mirrors[io->mirror].writes[io->watched]--;
 }
 
@@ -695,6 +699,20 @@ static void trace_io(struct sim *sim, const struct disk_io *io)
 		  io->extent_count ? (long long)io->extents[0].offset_bytes : -1, disks);
 }
 
+static void count_requests(struct sim *sim, unsigned node, size_t count, size_t size_bytes)
+{
+	sim->nodes[node].costs[COST_REQUESTS] += count;
+	sim->nodes[node].costs[COST_BYTES] += size_bytes;
+}
+
+static uint64_t transfer_ns(const struct sim *sim, const struct disk_io *copy)
+{
+	const struct script *script = sim->options.script;
+
+	return script == NULL ? 0
+			      : (copy->end_byte - copy->first_byte) / REGION_BYTES * script->region_copy_ns;
+}
+
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 {
 	struct disk_io *io = sim_alloc(sizeof(*io));
@@ -717,7 +735,8 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	if (io->type == EFFECT_COPY) {
 		copy_begin(sim, io, effect);
 		copy_count(sim, io, 1);
-		io_plan(sim, io, 0, io_latency(sim), true);
+		count_requests(sim, node, 1, 0);
+		io_plan(sim, io, 0, io_latency(sim) + transfer_ns(sim, io), true);
 		return;
 	}
 	if (io->type == EFFECT_READ || io->type == EFFECT_WRITE) {
@@ -750,6 +769,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		if (io->type == EFFECT_WRITE)
 			delay_ns = write_begin(sim, io, i, delay_ns);
 		io->waiting++;
+		count_requests(sim, node, io->type == EFFECT_FLUSH ? 1 : io->extent_count, io->size);
 		if (io->type != EFFECT_FLUSH && sim_chance(sim, 20))
 			io_plan(sim, io, i, sim_below(sim, delay_ns), false);
 		io_plan(sim, io, i, delay_ns, true);
@@ -782,9 +802,10 @@ static void heads_read(uint8_t *to, const uint8_t *from)
 	memcpy(to + HEARTBEAT_OFFSET, from + HEARTBEAT_OFFSET, SECTOR_BYTES);
 }
 
-static bool is_heartbeat_read(const struct extent *extent)
+/* With 32 slots, it may also be a read of the superblocks. */
+static bool is_heartbeat_read(const struct sim_disk *disk, const struct extent *extent)
 {
-	return extent->offset_bytes < SUPERBLOCK_AREA_BYTES && extent->size_bytes < SUPERBLOCK_AREA_BYTES;
+	return extent->offset_bytes < SUPERBLOCK_AREA_BYTES && extent->size_bytes <= disk->owned_bytes;
 }
 
 /* Move the sectors of one block between the disk and the memory of the daemon, each by chance. */
@@ -841,14 +862,14 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 				block_tear(sim, is_unowned(disk, extent->offset_bytes + at) ? NULL : bytes,
 					   block);
 			else if (extent->offset_bytes <= superblock_header_offset(1) &&
-				 !is_heartbeat_read(extent))
+				 !is_heartbeat_read(disk, extent))
 				heads_read(bytes, block);
 			else
 				memcpy(bytes, block, BLOCK_BYTES);
 		}
 	if (io->type == EFFECT_WRITE)
 		check_written(sim, disk, io);
-	else if (all && io->extents[0].offset_bytes == 0 && !is_heartbeat_read(io->extents))
+	else if (all && io->extents[0].offset_bytes == 0 && io->extents[0].size_bytes >= SUPERBLOCK_AREA_BYTES)
 		request_rate_note_read(sim, io->node, disk);
 }
 
@@ -877,6 +898,7 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 	io->input = host_input(EVENT_IO, io->token, io->size);
 	io->bytes = (uint8_t *)io->input->more;
 	io->waiting = 1;
+	count_requests(sim, io->node, 1, io->size);
 	io_plan(sim, io, 0, io_latency(sim), true);
 }
 
@@ -1227,6 +1249,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		enum superblock_verdict verdict;
 		struct superblock label;
 
+		count_requests(sim, event->node, 1, SUPERBLOCK_AREA_BYTES);
 		request_rate_note_search(sim, event->node, disk);
 		(void)note_error(sim, disk, event->node,
 				 disk->sightings[event->node] != SEEN_WHOLE ? -EIO : 0);

@@ -144,6 +144,8 @@ static void deliver_message(struct sim *sim, unsigned node, const struct item *i
 
 	if (!daemon_listens(sim, node) || item->view != sim->nodes[node].view)
 		return;
+	sim->nodes[node].costs[COST_FRAMES_DELIVERED]++;
+	sim->nodes[node].costs[COST_FRAME_BYTES] += item->size;
 	input = host_input(EVENT_DELIVER, 0, item->size);
 	input->event.deliver.node = item->sender;
 	input->event.deliver.bytes = memcpy(input->more, item->bytes, item->size);

@@ -368,6 +368,7 @@ static void perform_send(struct sim *sim, struct sim_node *node, const struct ef
 	if (node->sending)
 		sim_fail(sim, 0, "node %u sends a second frame before the first was delivered", node->id);
 	node->sending = true;
+	node->costs[COST_FRAMES_SENT]++;
 	check_frame(sim, node->id, effect->send.bytes, effect->send.size);
 	group_send(sim, node->id, effect->send.bytes, effect->send.size);
 }
@@ -553,7 +554,8 @@ void host_boot(struct sim *sim, unsigned number)
 	node_records_boot(sim, node);
 	group_start(sim, number);
 	sim_plan(sim, SIM_DAEMON_START, number, sim_below(sim, 2 * SECOND));
-	sim_plan(sim, SIM_USER, number, sim_below(sim, SECOND));
+	if (sim->options.script == NULL || sim->options.script->drive == NULL)
+		sim_plan(sim, SIM_USER, number, sim_below(sim, SECOND));
 	sim_plan(sim, SIM_ADMIN, number, sim_between(sim, SECOND, 3 * SECOND));
 }
 

@@ -15,6 +15,7 @@ static const char usage[] =
     "       simulate --seeds=A..B [--jobs=J] [--nodes=N|A..B] [--steps=K] [--faults=LIST]\n"
     "       simulate --shrink --seed=S [--faults=LIST]\n"
     "       simulate --script=FILE [--trace]\n"
+    "       simulate --scale [--seed=S] [--trace]\n"
     "\n"
     "Each seed draws its own nodes, steps, features and faults, unless an option sets any of them.\n"
     "\n"
@@ -28,6 +29,7 @@ static const char usage[] =
     "                 array-queue queue-restart blink stuck survivor-lost legs-lost.\n"
     "                 Needs two nodes. The defaults become --nodes=2..5 --steps=3000 --faults=none\n"
     "  --script=FILE  tell the story of a scenario (golden/)\n"
+    "  --scale        measure the costs of 3, 16 and 32 nodes, and check their growth\n"
     "  --trace        one line for each event\n"
     "  --small        one mirror of two regions\n"
     "  --one-leg      mirrors are created with a missing leg\n"
@@ -211,7 +213,7 @@ struct command {
 	struct sim_options options;
 	struct seeds seeds;
 	const char *script;
-	bool shrinks, wants_help;
+	bool shrinks, scales, wants_help;
 };
 
 static bool parse_nodes(const char *text, struct sim_options *options)
@@ -248,6 +250,7 @@ static bool parse_option(int letter, const char *value, struct command *command)
 	case 'j': command->seeds.jobs = (unsigned)strtoul(value, NULL, 10); break;
 	case 'q': command->seeds.fail_fast = true; break;
 	case 'x': command->shrinks = true; break;
+	case 'c': command->scales = true; break;
 	case 'p': command->script = value; break;
 	case 'h': command->wants_help = true; break;
 	default: return false;
@@ -257,18 +260,29 @@ static bool parse_option(int letter, const char *value, struct command *command)
 
 static bool parse_command(int argc, char **argv, struct command *command)
 {
-	static const struct option longs[] =
-	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
-	     {"nodes", required_argument, NULL, 'n'},	{"steps", required_argument, NULL, 'k'},
-	     {"faults", required_argument, NULL, 'f'},	{"trace", no_argument, NULL, 't'},
-	     {"jobs", required_argument, NULL, 'j'},	{"shrink", no_argument, NULL, 'x'},
-	     {"small", no_argument, NULL, '1'},		{"script", required_argument, NULL, 'p'},
-	     {"lasting", required_argument, NULL, 'l'}, {"fail-fast", no_argument, NULL, 'q'},
-	     {"help", no_argument, NULL, 'h'},		{"one-leg", no_argument, NULL, 'o'},
-	     {"legs", no_argument, NULL, 'g'},		{"no-loop", no_argument, NULL, 'L'},
-	     {"reserve", no_argument, NULL, 'R'},	{"hold", no_argument, NULL, 'H'},
-	     {"sites", no_argument, NULL, 'S'},		{"forbid", required_argument, NULL, 'F'},
-	     {"heal", no_argument, NULL, 'E'},		{NULL, 0, NULL, 0}};
+	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
+					      {"seeds", required_argument, NULL, 's'},
+					      {"nodes", required_argument, NULL, 'n'},
+					      {"steps", required_argument, NULL, 'k'},
+					      {"faults", required_argument, NULL, 'f'},
+					      {"trace", no_argument, NULL, 't'},
+					      {"jobs", required_argument, NULL, 'j'},
+					      {"shrink", no_argument, NULL, 'x'},
+					      {"small", no_argument, NULL, '1'},
+					      {"script", required_argument, NULL, 'p'},
+					      {"lasting", required_argument, NULL, 'l'},
+					      {"fail-fast", no_argument, NULL, 'q'},
+					      {"help", no_argument, NULL, 'h'},
+					      {"one-leg", no_argument, NULL, 'o'},
+					      {"legs", no_argument, NULL, 'g'},
+					      {"no-loop", no_argument, NULL, 'L'},
+					      {"reserve", no_argument, NULL, 'R'},
+					      {"hold", no_argument, NULL, 'H'},
+					      {"sites", no_argument, NULL, 'S'},
+					      {"forbid", required_argument, NULL, 'F'},
+					      {"heal", no_argument, NULL, 'E'},
+					      {"scale", no_argument, NULL, 'c'},
+					      {NULL, 0, NULL, 0}};
 	struct sim_options *options = &command->options;
 	int letter;
 
@@ -304,6 +318,8 @@ int main(int argc, char **argv)
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	if (command.script != NULL)
 		return run_script(command.script, command.options.trace);
+	if (command.scales)
+		return scale_run(command.options.seed, command.options.trace);
 	if (command.shrinks)
 		return run_shrink(&command.options);
 	return command.seeds.first == command.seeds.last ? run_one(&command.options)

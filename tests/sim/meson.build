@@ -4,7 +4,7 @@ sim_shared_lib = static_library('sim_shared', 'io_sampling.c', 'random.c', 'seed
 simulate = executable('simulate',
   'admin.c', 'advice.c', 'availability.c', 'lasting.c', 'check.c', 'disk.c', 'fault.c', 'group.c', 'healer.c', 'host.c', 'main.c', 'script.c', 'shortcut.c', 'sim.c', 'tables.c', 'tool.c', 'users.c',
   'alarm.c', 'cache.c', 'disturbance.c', 'excuse.c', 'history.c', 'inherited.c', 'mix.c', 'node_records.c', 'replacement.c', 'sites.c', 'superblocks.c', 'truth.c',
-  'monitoring.c', 'request_rate.c', 'wrong_disk.c', 'wrong_disk_check.c',
+  'monitoring.c', 'request_rate.c', 'scale.c', 'wrong_disk.c', 'wrong_disk_check.c',
   link_with: sim_shared_lib, dependencies: [core_dep, kernel_model_dep], include_directories: root_include)
 # Name, number of seeds, options. These add depth to single features and faults, in the suite sim-rest.
 seed_runs = [
@@ -39,6 +39,7 @@ foreach batch : [0, 1, 2, 3, 4, 5, 6, 7]
   range = '@0@..@1@'.format(250 * batch + 1, 250 * batch + 250)
   test('simulate mixed seeds ' + range, simulate, args: ['--seeds=' + range, '--jobs=2'], suite: 'sim', timeout: 600)
 endforeach
+test('cluster sizes', simulate, args: ['--scale'], suite: 'sim', timeout: 120)
 test('stories', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)

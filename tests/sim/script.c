@@ -321,7 +321,7 @@ int script_read(struct script *script, const char *path)
 	char line[256];
 	int error = 0;
 
-	*script = (struct script){.nodes = 1, .until_ns = UINT64_MAX};
+	*script = (struct script){.nodes = 1, .until_ns = UINT64_MAX, .regions = 4};
 	if (!file)
 		return -errno;
 	while (!error && fgets(line, sizeof(line), file) && (line[0] == '#' || line[0] == '>')) {

@@ -28,6 +28,11 @@ struct script {
 		char words[80];
 	} lines[SCRIPT_LINES];
 	unsigned count;
+	/* For measurements. */
+	void (*drive)(struct sim *sim); /* takes the place of the lines */
+	uint64_t regions;
+	uint64_t region_copy_ns;
+	bool has_jitter; /* latencies vary by half, so that the nodes do not act in lockstep */
 };
 
 /* Read a scenario: lines that begin with "> ". Copies the lines before the trace to stdout. Returns 0 or a negative

@@ -58,7 +58,7 @@ uint64_t sim_latency(struct sim *sim, uint64_t typical_ns)
 	uint64_t ns = typical_ns / 2 + sim_below(sim, typical_ns);
 
 	if (sim->options.script)
-		return typical_ns;
+		return sim->options.script->has_jitter ? ns + sim_random(sim) % typical_ns : typical_ns;
 	return sim_below(sim, 50) ? ns : ns * (2 + sim_below(sim, 30));
 }
 
@@ -237,6 +237,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_TOOL: tool_event(sim, event); break;
 	case SIM_CYCLE: shortcut_cycle(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
+	case SIM_TICK: break;
 	case SIM_EVENT_TYPES: abort();
 	}
 }
@@ -442,6 +443,8 @@ bool sim_run(const struct sim_options *options, struct sim *sim)
 	sim->failure = &failure;
 	if (setjmp(failure) == 0) {
 		setup(sim);
+		if (options->script != NULL && options->script->drive != NULL)
+			options->script->drive(sim);
 		while (!sim->finished && !(options->limit && sim->steps > options->limit)) {
 			sim_step(sim);
 			if (!sim->settling && has_used_its_steps(sim))

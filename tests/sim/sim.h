@@ -78,6 +78,7 @@ enum sim_event_type {
 	SIM_LASTING,
 	SIM_HEALER, /* the mirrorlogctl of a daemon starts */
 	SIM_TOOL,   /* a mirrorlogctl takes its next step */
+	SIM_TICK,   /* only makes time pass */
 	SIM_EVENT_TYPES
 };
 
@@ -299,6 +300,7 @@ struct user_bio {
 	enum kernel_bio_type type;
 	unsigned mirror, watched, block;
 	bool fua;
+	bool is_unwatched;	      /* a write to a region without content */
 	uint64_t visible_ns;	      /* from when the status must count its wait */
 	uint64_t earliest_ns;	      /* from when the status may count it */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
@@ -414,6 +416,9 @@ struct open_disk {
 	struct sim_disk *disk;
 };
 
+/* The work of a daemon. Each extent on each disk is a request; a copy is one, without bytes. */
+enum cost { COST_REQUESTS, COST_BYTES, COST_FRAMES_SENT, COST_FRAMES_DELIVERED, COST_FRAME_BYTES, COSTS };
+
 struct sim_node {
 	unsigned id;
 	bool up;
@@ -437,6 +442,7 @@ struct sim_node {
 		uint8_t cached[SECTOR_BYTES], durable[SECTOR_BYTES];
 		uint64_t token; /* of the last store */
 	} records[SIM_MIRRORS];
+	uint64_t costs[COSTS], longest_write_ns; /* scale.c reads and resets them */
 	uint64_t pace_ns;
 	uint64_t changed_ns; /* request_rate.c */
 	/* daemon */
@@ -770,6 +776,7 @@ void shortcut_cycle(struct sim *sim, const struct sim_event *event);
 /* users.c */
 void users_event(struct sim *sim, unsigned node);
 bool users_io(struct sim *sim, unsigned node, unsigned mirror, unsigned watched, enum kernel_bio_type type);
+bool users_write(struct sim *sim, unsigned node, unsigned mirror, region_t region); /* watched or not */
 void users_bio_done(struct sim *sim, unsigned node, const struct kernel_output *out);
 void users_node_dies(struct sim *sim, unsigned node);
 void users_power_cut(struct sim *sim);
@@ -911,6 +918,9 @@ void cache_note_input(struct sim *sim, unsigned node, const struct event *event)
 void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, const struct disk_io *copy);
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_judge(struct sim *sim, unsigned mirror);
+
+/* scale.c */
+int scale_run(uint64_t seed, bool trace); /* returns the exit status */
 
 /* mix.c */
 void mix_draw(struct sim_options *options); /* from its seed */

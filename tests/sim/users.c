@@ -34,6 +34,11 @@ static bool changes(enum kernel_bio_type type)
 	return type == KERNEL_WRITE || type == KERNEL_DISCARD;
 }
 
+static bool has_content(const struct user_bio *bio)
+{
+	return bio->type != KERNEL_FLUSH && !bio->is_unwatched;
+}
+
 /* --- requests --- */
 
 static void expect_begin(struct expected *expected, const struct user_bio *bio)
@@ -50,20 +55,22 @@ static void expect_begin(struct expected *expected, const struct user_bio *bio)
 		expected->last = bio->id;
 }
 
-bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watched, enum kernel_bio_type type)
+static bool begin_io(struct sim *sim, unsigned number, unsigned mirror, region_t region,
+		     enum kernel_bio_type type)
 {
 	static const char *const names[] = {"read", "write", "flush", "discard"};
 	struct sim_node *node = &sim->nodes[number];
 	struct sim_device *device = &node->devices[mirror];
 	struct user_bio *bio = bio_find(node, 0);
+	int found = disk_watched(&sim->mirrors[mirror], region);
+	unsigned watched = found < 0 ? 0 : (unsigned)found;
 	unsigned block = sim->options.script ? node->script_block : (unsigned)sim_below(sim, SIM_BLOCKS);
 	struct expected *expected = &sim->mirrors[mirror].expected[watched][block];
-	struct kernel_bio submit = {.region = sim->mirrors[mirror].watched[watched],
-				    .block = block,
-				    .type = type};
+	struct kernel_bio submit = {.region = region, .block = block, .type = type};
 
 	if (!bio || device->number < 0 || !tables_have_region(sim, number, mirror, submit.region) ||
-	    (type != KERNEL_FLUSH && (expected->locked || (changes(type) && expected->readers))))
+	    (type != KERNEL_FLUSH && found >= 0 &&
+	     (expected->locked || (changes(type) && expected->readers))))
 		return false;
 	submit.id = submit.tag = users_value(watched, block, sim_number(sim));
 	submit.fua = type == KERNEL_WRITE && sim_chance(sim, 10);
@@ -77,16 +84,27 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 				 .watched = watched,
 				 .block = block,
 				 .fua = submit.fua,
+				 .is_unwatched = found < 0,
 				 .visible_ns = sim->now_ns,
 				 .earliest_ns = sim->now_ns,
 				 .served_ns = device->served_ns,
 				 .begun_ns = sim->now_ns};
-	if (type != KERNEL_FLUSH)
+	if (has_content(bio))
 		expect_begin(expected, bio);
 	sim_trace(sim, number, "user: %s %llu of %s region %u block %u", names[type],
 		  (unsigned long long)submit.id, sim->mirrors[mirror].name, submit.region, block);
 	host_kernel_soon(sim, number);
 	return true;
+}
+
+bool users_io(struct sim *sim, unsigned node, unsigned mirror, unsigned watched, enum kernel_bio_type type)
+{
+	return begin_io(sim, node, mirror, sim->mirrors[mirror].watched[watched], type);
+}
+
+bool users_write(struct sim *sim, unsigned node, unsigned mirror, region_t region)
+{
+	return begin_io(sim, node, mirror, region, KERNEL_WRITE);
 }
 
 static enum kernel_bio_type choose_type(struct sim *sim)
@@ -145,8 +163,12 @@ static void written(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
 	struct expected *expected = bio_expected(sim, bio);
 
-	expected->acknowledged = expected->seen = bio->id;
 	sim->nodes[node].devices[bio->mirror].served_ns = sim->now_ns;
+	if (sim->now_ns - bio->begun_ns > sim->nodes[node].longest_write_ns)
+		sim->nodes[node].longest_write_ns = sim->now_ns - bio->begun_ns;
+	if (bio->is_unwatched)
+		return;
+	expected->acknowledged = expected->seen = bio->id;
 	expected->writer = node;
 	expected->written_ns = sim->now_ns;
 	expected->discarded = expected->forfeit;
@@ -301,7 +323,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	sim_trace(sim, number, "user: %llu is done: %d", (unsigned long long)ended.id, out->bio.error);
 	story(sim, number, "the %s%s", ended.type == KERNEL_READ ? "read" : "write",
 	      out->bio.error ? " fails" : " is done");
-	if (ended.type != KERNEL_FLUSH)
+	if (has_content(&ended))
 		bio_unlock(sim, &ended);
 	monitoring_bio_done(sim, node, &ended, out);
 	lasting_bio_done(sim, number, &ended, out->bio.error);
@@ -329,7 +351,7 @@ void users_node_dies(struct sim *sim, unsigned number)
 	for (size_t i = 0; i < SIM_BIOS; i++) {
 		struct user_bio *bio = &sim->nodes[number].bios[i];
 
-		if (bio->id && bio->type != KERNEL_FLUSH)
+		if (bio->id && has_content(bio))
 			bio_unlock(sim, bio);
 		bio->id = 0;
 	}
