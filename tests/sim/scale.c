@@ -13,7 +13,7 @@
 #define PHASE_MAX_NS   (120 * SECOND)
 
 #define PAUSE_GROWTH_MAX 3
-#define TOLERANCE	 1.25
+#define TOLERANCE	 1.25 /* the load and the latencies are random */
 
 enum phase { ACTIVATION, IDLENESS, FIRST_WRITE, LOAD, LEG_FAILURE, REBUILD, DEATH, PHASES };
 
@@ -118,7 +118,7 @@ static void write_once(struct run *run)
 static void begin_load(struct run *run)
 {
 	run->has_load = true;
-	pass(run, 2 * SECOND);
+	pass(run, 4 * SECOND);
 }
 
 static void fail_source(struct run *run)
@@ -185,16 +185,19 @@ static void drive(struct sim *sim)
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		host_boot(sim, node);
-	pass(run, SECOND);
-	(void)take_figures(sim);
 	for (unsigned phase = 0; phase < PHASES; phase++) {
-		uint64_t begun_ns = sim->now_ns, ended_ns;
+		uint64_t begun_ns, ended_ns;
 
+		run->has_load = phase > LOAD;
+		pass(run, SECOND);
+		(void)take_figures(sim);
+		begun_ns = sim->now_ns;
 		sim_trace(sim, 0, "---- %s with %u nodes", PHASE_TABLE[phase].name, sim->node_count);
 		PHASE_TABLE[phase].perform(run);
 		await_writes(run);
 		ended_ns = sim->now_ns;
-		pass(run, 2 * SECOND);
+		run->has_load = false;
+		pass(run, 2 * SECOND); /* for work that the daemons have deferred */
 		run->figures[phase] = take_figures(sim);
 		run->figures[phase].ms = (double)(ended_ns - begun_ns) / MS;
 	}
@@ -249,9 +252,10 @@ static void print_table(struct figures figures[SIZES][PHASES])
 	putchar('\n');
 }
 
+/* With the number of a node's peers. */
 static bool grows_linearly(struct figures figures[SIZES][PHASES], unsigned from, unsigned to)
 {
-	double allowed = TOLERANCE * NODE_COUNTS[to] / NODE_COUNTS[from];
+	double allowed = TOLERANCE * (NODE_COUNTS[to] - 1) / (NODE_COUNTS[from] - 1);
 	bool good = true;
 
 	for (unsigned i = 0; i < PHASES * COSTS; i++) {
