@@ -129,6 +129,60 @@ static void simultaneous_joiners_are_admitted_in_order(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 3 waits behind node 2, whose check is slow. Returns how many heartbeats node 1 writes once node 2 is admitted. */
+static uint64_t heartbeats_for_second_joiner(uint64_t features_of_joiner)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t count;
+
+	node_announces(cluster, 3, features_of_joiner);
+	heartbeats_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	command_begins(cluster, 3, &ACTIVATION);
+	assert_nothing_written(cluster, 3);
+	count = heartbeats_on_disk(cluster, 0).nodes[0].newest.count;
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, MOMENT_MS);
+	assert_int_not_equal(table_of(cluster, 3), 0);
+	count = heartbeats_on_disk(cluster, 0).nodes[0].newest.count - count;
+	cluster_free(cluster);
+	return count;
+}
+
+static void one_answer_serves_all_joiners(void **state)
+{
+	(void)state;
+	assert_int_equal(heartbeats_for_second_joiner(FEATURES_COMPATIBLE), 0);
+}
+
+static void older_joiner_gets_an_answer_of_its_own(void **state)
+{
+	(void)state;
+	assert_int_equal(heartbeats_for_second_joiner(FEATURES_COMPATIBLE & ~FEATURE_ONE_ANSWER), 1);
+}
+
+/* The clones have the heartbeat with which node 1 has answered node 2, which is still joining. */
+static void later_joiner_gets_a_new_heartbeat(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t count;
+
+	(void)state;
+	heartbeats_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	count = heartbeats_on_disk(cluster, 0).nodes[0].newest.count;
+	show_fresh_clone(cluster, 0, 3);
+	show_fresh_clone(cluster, 1, 3);
+	command_begins(cluster, 3, &ACTIVATION);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.count, count + 1);
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_contains(last_answer_of(cluster, 3), disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
 static void restarted_daemon_neither_challenges_nor_watches(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
@@ -310,6 +364,9 @@ int main(void)
 	    cmocka_unit_test(joiner_waits_while_no_active_node_answers),
 	    cmocka_unit_test(one_answer_is_enough_after_an_interval),
 	    cmocka_unit_test(simultaneous_joiners_are_admitted_in_order),
+	    cmocka_unit_test(one_answer_serves_all_joiners),
+	    cmocka_unit_test(older_joiner_gets_an_answer_of_its_own),
+	    cmocka_unit_test(later_joiner_gets_a_new_heartbeat),
 	    cmocka_unit_test(restarted_daemon_neither_challenges_nor_watches),
 	    cmocka_unit_test(receipt_for_a_failed_disk_does_not_admit_it),
 	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),

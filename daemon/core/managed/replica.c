@@ -176,6 +176,15 @@ static void apply_regions(struct replica *replica, node_id_t sender, const struc
 	region_set_truncate(set, mirror->record.regions);
 }
 
+uint64_t replica_challenges(const struct mirror_reports *all)
+{
+	uint64_t sum = 0;
+
+	NODE_FOREACH (node, all->joining)
+		sum ^= all->heartbeats[node - 1].record.challenge;
+	return sum;
+}
+
 static void apply_heartbeat(struct replica *replica, node_id_t sender, const struct record_heartbeat *report)
 {
 	struct node_report *node = replica_node(replica, sender);
@@ -195,6 +204,7 @@ static void apply_heartbeat(struct replica *replica, node_id_t sender, const str
 								.arrival = ++all->arrivals};
 	node_set_put(&all->joining, sender, report->role == HEARTBEAT_JOINING);
 	node_set_put(&all->admitted, sender, report->role == HEARTBEAT_ADMITTED);
+	all->heartbeats[sender - 1].challenges = replica_challenges(all);
 }
 
 static void apply_visibility(struct replica *replica, node_id_t sender,

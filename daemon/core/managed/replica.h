@@ -32,7 +32,8 @@ struct report {
 
 struct heartbeat_report {
 	struct record_heartbeat record;
-	uint64_t arrival; /* orders the challenges */
+	uint64_t arrival;    /* orders the challenges */
+	uint64_t challenges; /* replica_challenges() just after that arrival */
 };
 
 /* The reports of all members about one mirror. The arrays go by node ID - 1. metadata/nodes.h gives the sets their meaning. */
@@ -119,6 +120,9 @@ static inline node_set_t replica_announced(const struct mirror_reports *all)
 {
 	return all->users | all->joining | all->admitted;
 }
+
+/* The XOR of the challenges of all joining nodes. */
+uint64_t replica_challenges(const struct mirror_reports *all);
 
 bool replica_is_member(const struct replica *replica, node_id_t node);
 

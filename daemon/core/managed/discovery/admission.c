@@ -53,14 +53,24 @@ struct record_heartbeat admission_record(const struct context *context)
 
 /* --- the challenge --- */
 
-/* One number for the challenges of all joining nodes; 0 if there is none. */
+/*
+ * One number that covers the challenges of all joining nodes; 0 if there is none. That of the last joiner stays the same while those
+ * before it are admitted, so they need no further answers.
+ */
 static uint64_t open_challenges(const struct context *context)
 {
-	uint64_t sum = 0;
+	const struct mirror_reports *all = context->reports;
+	const struct heartbeat_report *last = NULL;
 
-	NODE_FOREACH (node, context->reports->joining)
-		sum ^= context->reports->heartbeats[node - 1].record.challenge;
-	return sum;
+	NODE_FOREACH (node, all->joining)
+		if (last == NULL || all->heartbeats[node - 1].arrival > last->arrival)
+			last = &all->heartbeats[node - 1];
+	if (last == NULL)
+		return 0;
+	if ((nodes_announced(context) & ~replica_supporting(&context->host->replica, FEATURE_ONE_ANSWER)) !=
+	    0)
+		return replica_challenges(all);
+	return last->challenges;
 }
 
 /* No heartbeat is written under an outdated superblock, so an answer would prove nothing yet. */
