@@ -233,6 +233,18 @@ static bool next_region(const struct schedule *schedule, const struct region_set
 	return false;
 }
 
+/*
+ * A small gap between marks costs a read of every node's bitmap, and splits the next yield request into more windows. So it is left
+ * to that request, if only the pause delays it.
+ */
+static bool is_left_to_yield(const struct schedule *schedule, const struct region_set *work, uint64_t first,
+			     uint64_t end)
+{
+	return schedule->yield.count == 0 && now_ns(schedule) < schedule->rest_until_ns &&
+	       end - first < context_window_regions(schedule->context) && first > 0 &&
+	       region_set_contains(work, (region_t)(first - 1)) && region_set_contains(work, (region_t)end);
+}
+
 /* The first run of `work` from `first` to `end` - 1 without write-intent bits, of all nodes or of this one alone. */
 static struct window free_run(const struct schedule *schedule, const struct region_set *work, uint64_t first,
 			      uint64_t end, bool own_only)
@@ -240,7 +252,7 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 	const struct context *context = schedule->context;
 	struct region_set regions = REGION_SET_EMPTY;
 	struct window window = {0};
-	uint64_t run_first, run_end;
+	uint64_t run_first, run_end = 0;
 
 	region_set_copy_range(&regions, work, first, end);
 	region_set_subtract(&regions, slot_copied(context->slot));
@@ -250,9 +262,10 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 		if (marks != NULL && (!own_only || node == context->node))
 			region_set_subtract(&regions, marks);
 	}
-	if (region_set_next_run(&regions, 0, &run_first, &run_end))
-		window = (struct window){.first = (region_t)run_first,
-					 .count = (uint32_t)(run_end - run_first)};
+	while (window.count == 0 && region_set_next_run(&regions, run_end, &run_first, &run_end))
+		if (!is_left_to_yield(schedule, work, run_first, run_end))
+			window = (struct window){.first = (region_t)run_first,
+						 .count = (uint32_t)(run_end - run_first)};
 	region_set_fini(&regions);
 	return window;
 }
