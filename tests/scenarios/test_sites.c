@@ -240,6 +240,32 @@ static void reads_return_when_the_group_is_silent(void **state)
 	cluster_free(cluster);
 }
 
+/* Many nodes broadcast their marks less often than twice a second. */
+static void probes_keep_their_pace_among_many_nodes(void **state)
+{
+	const struct cluster_shape shape = {.nodes = SLOTS_MAX - 1,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+	uint64_t frames;
+
+	(void)state;
+	for (node_id_t node = 1; node <= shape.nodes; node++)
+		activate(cluster, node);
+	settings_change_set(&set.settings, SETTING_LEG0_NODES, 1);
+	settings_change_set(&set.settings, SETTING_LEG1_NODES, 2);
+	settings_change_set(&set.settings, SETTING_LOCAL_READS, true);
+	assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	pass_ms(cluster, CALM_MS);
+	frames = work_of(cluster).effects[EFFECT_SEND];
+	pass_ms(cluster, 5000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_SEND] - frames, 10);
+	assert_true(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
 static void reads_return_when_another_node_has_regions_to_resync(void **state)
 {
 	struct small_cluster *cluster = cluster_with_local_reads();
@@ -383,6 +409,7 @@ int main(void)
 	    cmocka_unit_test(each_node_reads_at_its_site_only_if_told),
 	    cmocka_unit_test(reads_stay_on_the_source_until_a_dead_nodes_regions_are_resynced),
 	    cmocka_unit_test(reads_return_when_the_group_is_silent),
+	    cmocka_unit_test(probes_keep_their_pace_among_many_nodes),
 	    cmocka_unit_test(reads_return_when_another_node_has_regions_to_resync),
 	    cmocka_unit_test(reads_return_before_a_leg_is_suspended),
 	    cmocka_unit_test(reads_return_before_an_orderly_exit),

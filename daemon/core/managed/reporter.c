@@ -13,6 +13,7 @@
 
 /* Marks alone are told so often at most: nobody waits for them ... */
 #define MARKS_PAUSE_NS (100 * NS_PER_MS)
+#define MARKS_SHARE_NS (20 * NS_PER_MS) /* see marks_pause_ns() */
 
 #define RUN_BYTES_MAX 10 /* of a run of regions in a frame */
 
@@ -21,8 +22,8 @@ struct frame {
 	struct bytes_writer *writer;
 	bool urgent;	     /* more than marks and resync bits */
 	bool full;	     /* the rest goes into the next frame */
-	bool has_rest;	     /* marks and resync bits that can wait ... */
-	uint64_t regions_ns; /* ... until then */
+	uint64_t sent_ns;    /* of the previous frame */
+	uint64_t regions_ns; /* when the marks that were left out are due; NEVER_NS: there are none */
 	unsigned records;
 };
 
@@ -293,17 +294,39 @@ static bool has_left_wanted(const struct mirror *mirror, const struct report *ow
 	return has_left;
 }
 
+/*
+ * Every member receives every frame, so many users share one rate. That is only for reports that nobody needs soon: nodes_check_view()
+ * waits for the stamp, and a node that copies chooses its windows by the marks.
+ */
+static uint64_t marks_pause_ns(const struct context *context, const struct report *own)
+{
+	uint64_t shared_ns = node_set_count(nodes_using(context)) * MARKS_SHARE_NS;
+
+	if (shared_ns <= MARKS_PAUSE_NS || own->record.stamp < slot_awaited_version(context->slot))
+		return MARKS_PAUSE_NS;
+	NODE_FOREACH (node, nodes_using(context)) {
+		const struct record_mirror *record = &context_report(context, node)->record;
+
+		if (record->lock.count > 0 || record->wanted.count > 0)
+			return MARKS_PAUSE_NS;
+	}
+	return shared_ns;
+}
+
 static void put_bitmaps(struct frame *frame, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct report *report = context_report(context, frame->host->config.node);
 	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
+	uint64_t due_ns;
 
 	if (report == NULL || regions_are_reported(mirror, report))
 		return;
-	if (!frame->urgent && frame->host->now_ns < frame->regions_ns && resync_is_reported(mirror, report) &&
+	due_ns = frame->sent_ns + marks_pause_ns(context, report);
+	if (!frame->urgent && frame->host->now_ns < due_ns && resync_is_reported(mirror, report) &&
 	    !has_left_wanted(mirror, report)) {
-		frame->has_rest = true;
+		if (due_ns < frame->regions_ns)
+			frame->regions_ns = due_ns;
 		return;
 	}
 	if (put_regions(frame, RECORD_MARKS, mirror, slot_marks(context->slot), &report->marks) &&
@@ -524,7 +547,7 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
-	uint64_t regions_ns = reporter->sent_ns + MARKS_PAUSE_NS;
+	uint64_t regions_ns;
 	/* The id of a node that cannot use the mirror may be any number. */
 	const struct report *report = context_is_in_use(context) ? context_report(context, host->config.node)
 								 : NULL;
@@ -533,6 +556,7 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 		reporter->due_ns = 0;
 		return;
 	}
+	regions_ns = reporter->sent_ns + marks_pause_ns(context, report);
 	if (any_is_due(mirror) || !resync_is_reported(mirror, report) || has_left_wanted(mirror, report) ||
 	    !heartbeat_is_reported(mirror))
 		reporter->due_ns = 0;
@@ -545,7 +569,8 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 {
 	struct frame frame = {.host = host,
 			      .writer = &reporter->frame,
-			      .regions_ns = reporter->sent_ns + MARKS_PAUSE_NS};
+			      .sent_ns = reporter->sent_ns,
+			      .regions_ns = NEVER_NS};
 	struct effect *effect;
 	uint8_t *bytes;
 	size_t size;
@@ -559,7 +584,7 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
-	reporter->due_ns = frame.has_rest ? frame.regions_ns : NEVER_NS;
+	reporter->due_ns = frame.regions_ns;
 	if (frame.records == 0)
 		return reporter->due_ns;
 	size = bytes_writer_size(&reporter->frame);

@@ -273,7 +273,7 @@ void slot_drop_resync(struct slot *slot, const struct region_set *regions)
 
 uint64_t slot_new_version(struct slot *slot)
 {
-	slot->version++;
+	slot->awaited_version = ++slot->version;
 	return slot_hurry(slot);
 }
 

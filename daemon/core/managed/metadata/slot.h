@@ -27,15 +27,16 @@ struct slot {
 	struct region_set rebuild_only; /* dirty regions that the legs in sync do not need */
 	struct region_set copied; /* dirty regions that were copied since the last flush of all members */
 
-	uint64_t version;	 /* grows with each change */
-	uint64_t durable;	 /* all changes up to this version are on every leg that is not out */
-	uint64_t reached;	 /* ... and up to this one on a leg in sync */
-	uint64_t resync_version; /* of the last addition to the resync bits */
-	uint64_t growth_version; /* of the last addition of regions that a grow brings in */
-	leg_set_t lagging;	 /* they have missed a round, and have not got its blocks since */
-	bool dirty_again;	 /* resync bits were added in the locked window */
-	bool wants_headers;	 /* a write waits for the next round, and then for the headers of all nodes */
-	bool urgent;		 /* somebody waits for a change; others go along with the next round */
+	uint64_t version;	  /* grows with each change */
+	uint64_t durable;	  /* all changes up to this version are on every leg that is not out */
+	uint64_t reached;	  /* ... and up to this one on a leg in sync */
+	uint64_t resync_version;  /* of the last addition to the resync bits */
+	uint64_t awaited_version; /* of the last change of the header, or slot_new_version() */
+	uint64_t growth_version;  /* of the last addition of regions that a grow brings in */
+	leg_set_t lagging;	  /* they have missed a round, and have not got its blocks since */
+	bool dirty_again;	  /* resync bits were added in the locked window */
+	bool wants_headers; /* a write waits for the next round, and then for the headers of all nodes */
+	bool urgent;	    /* somebody waits for a change; others go along with the next round */
 	struct slot_blocks changed; /* on no good leg yet */
 	struct slot_blocks
 	    missed; /* on a good leg, but not on all: written again when nothing else is left */
@@ -168,6 +169,11 @@ static inline uint64_t slot_version(const struct slot *slot)
 static inline uint64_t slot_resync_version(const struct slot *slot)
 {
 	return slot->resync_version;
+}
+
+static inline uint64_t slot_awaited_version(const struct slot *slot)
+{
+	return slot->awaited_version;
 }
 
 /* Store all changes now. Returns the version to wait for. */
