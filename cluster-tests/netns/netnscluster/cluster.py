@@ -18,9 +18,11 @@ from umlcluster.sandbox import SetupError, command_run
 
 MNT_DETACH = 2
 NETWORK = "10.77.0."
-# Corosync gives up a node after both times, and then forms a new ring.
-TOKEN_MS = 1000
-CONSENSUS_MS = 1200
+# In milliseconds. Corosync gives up a node after `token` and `consensus`, and then forms a new ring.
+SHORT_TIMEOUTS = {"token": 1000, "consensus": 1200, "join": 50, "send_join": 0}
+# For many nodes, which wait for the host's processors.
+LONG_TIMEOUTS = {"token": 5000, "consensus": 6000, "join": 500, "send_join": 80}
+MANY_NODES = 16
 # A killed process ends at once, but the machine may be busy.
 END_SECONDS = 60
 # Sets up a node's mounts, then holds its namespaces until standard input is closed.
@@ -241,10 +243,11 @@ class Cluster:
     def corosync_conf(self):
         nodes = "".join(f"  node {{\n    ring0_addr: {NETWORK}{i}\n    name: n{i}\n    nodeid: {i}\n  }}\n"
                         for i in range(1, self.count + 1))
+        timeouts = SHORT_TIMEOUTS if self.count < MANY_NODES else LONG_TIMEOUTS
+        totem = "".join(f"  {name}: {ms}\n" for name, ms in timeouts.items())
         return ("totem {\n  version: 2\n  cluster_name: netns\n  transport: udpu\n"
                 "  crypto_cipher: none\n  crypto_hash: none\n"
-                f"  token: {TOKEN_MS}\n  token_coefficient: 0\n  consensus: {CONSENSUS_MS}\n"
-                "  join: 50\n  send_join: 0\n}\n"
+                f"  token_coefficient: 0\n{totem}}}\n"
                 "logging {\n  to_stderr: yes\n  to_syslog: no\n  to_logfile: no\n  timestamp: hires\n}\n"
                 "quorum {\n  provider: corosync_votequorum\n}\n"
                 f"nodelist {{\n{nodes}}}\n")

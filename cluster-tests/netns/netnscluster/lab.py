@@ -117,11 +117,11 @@ class Lab:
 
     def activate(self, *node_ids):
         """On all of them at the same time."""
-        with ThreadPoolExecutor() as pool:
+        with ThreadPoolExecutor(self.node_count) as pool:
             list(pool.map(lambda node_id: self.ctl(node_id, "activate", MIRROR), node_ids or self.alive()))
 
     def deactivate(self, *node_ids):
-        with ThreadPoolExecutor() as pool:
+        with ThreadPoolExecutor(self.node_count) as pool:
             list(pool.map(lambda node_id: self.ctl(node_id, "deactivate", MIRROR), node_ids or self.alive()))
 
     def state_wait(self, state, node_ids=None, seconds=2 * SECONDS):

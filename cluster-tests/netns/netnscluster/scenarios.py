@@ -5,7 +5,7 @@ import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from netnscluster.cluster import poll
+from netnscluster.cluster import MANY_NODES, poll
 from netnscluster.lab import MIRROR, SECONDS, check
 
 TESTS = []
@@ -269,4 +269,33 @@ def deactivation(context):
     activation_outlives_daemon(lab, 2)
     lab.load_start(2)
     lab.progress_wait()
+    lab.end_check()
+
+
+@test
+def many_nodes(context):
+    """Sixteen nodes write while a leg fails and is replaced, and while a node dies and returns. This needs two processors."""
+    lab = context.lab(node_count=MANY_NODES, disk_mib=65)
+    load = {"rate": 600 // MANY_NODES, "depth": 4}
+
+    def all_write_when(state: str) -> None:
+        lab.state_wait(state, seconds=COPY_SECONDS)
+        lab.progress_wait(count=3)
+
+    lab.activate()
+    lab.state_wait("good")
+    lab.load_start(**load)
+    all_write_when("good")
+    lab.disk_fail("leg0", True)
+    all_write_when("degraded")
+    lab.ctl(1, "replace", MIRROR, lab.disk("leg0"), lab.disk("spare"), "--wipe")
+    all_write_when("good")
+    lab.node_kill(1)
+    lab.confirm_dead(2, 1)
+    all_write_when("good")
+    lab.node_boot(1)
+    lab.load_start(1, **load)
+    all_write_when("good")
+    active = lab.mirror(1)["active_nodes"]
+    check(active == lab.alive(), f"active nodes: {active}")
     lab.end_check()
