@@ -20,6 +20,8 @@ QEMU_TESTS = ["path_and_leg_fail"]
 UML_TESTS = """external_sync shortcut_hazards site_lost three_legs site_with_data_wins devices_are_changed unrelated_device_hangs
     disks_that_do_not_fit lone_node foreign_listener foreign_mirror_of_one_name reload_beside_discarded_disk findings_and_restart
     mixed_fencing fence_program metadata_sectors conversion adopted_offsets""".split()
+# The tests of --rest that need all processors. They run without sanitizers, and beside no other cluster.
+NETNS_REST_HEAVY = ["many_nodes"]
 # The tests of --rest that have one node and mostly wait, so that two can share a processor.
 UML_REST_LIGHT = """release_disks release_0_3_disks release_0_4_disks release_commands release_0_4_commands external_faults
     external_reload external_lvm snapshots conversion_keeps_releases_out external_alone external_release release_snapshot
@@ -81,10 +83,9 @@ def meson_tests(build: str, suite: str, at_a_time: int, without: Sequence[str] =
                    seconds=TIMEOUT_FACTOR * test["timeout"] if has_deadlines else None)
 
 
-def netns_tests(names: list[str]) -> Iterator[Step]:
+def netns_tests(names: list[str], build: str = SANITIZE, clusters: int = CLUSTERS) -> Iterator[Step]:
     for name in names:
-        yield Step(["cluster-tests/netns/run", f"--build={SANITIZE}", name], [Test(name, inputs.netns(SANITIZE))],
-                   at_a_time=CLUSTERS)
+        yield Step(["cluster-tests/netns/run", f"--build={build}", name], [Test(name, inputs.netns(build))], at_a_time=clusters)
 
 
 def qemu_tests(names: list[str]) -> Iterator[Step]:
@@ -159,7 +160,9 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         # A fuzzer runs for a fixed time, and would do next to nothing in the background.
         ("default", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
         ("rest", "unit", Group("unit-rest", FOREGROUND, sanitize, lambda: meson_tests(SANITIZE, "slow", waiting, ["source"]))),
-        ("rest", "netns", Group("netns-rest", FOREGROUND, sanitize, lambda: netns_tests(other_tests("netns", NETNS_TESTS)))),
+        ("rest", "netns", Group("netns-rest", FOREGROUND, sanitize,
+                                lambda: netns_tests(other_tests("netns", NETNS_TESTS + NETNS_REST_HEAVY)))),
+        ("rest", "netns", Group("netns-heavy", FOREGROUND, gcc, lambda: netns_tests(NETNS_REST_HEAVY, GCC, clusters=1))),
         ("rest", "uml", Group("uml-light", FOREGROUND, gcc, lambda: uml_tests(UML_REST_LIGHT, clusters=LIGHT_CLUSTERS))),
         ("rest", "uml", Group("uml-rest", FOREGROUND, gcc + package, lambda: uml_tests(
             UML_REST_FIRST + other_tests("uml", UML_TESTS + UML_REST_LIGHT + UML_REST_FIRST), f"--package={inputs.PACKAGE}"))),
