@@ -7,6 +7,7 @@
  * few sectors of NAME:anchor, which maps a loop device that is backed by memory and has the flag. NAME does not map them.
  *
  * A table also has the largest logical sector size of its devices, so the loop device gets the mirror's fixed one (hazard K23).
+ * The request for stable pages is inherited in the same way (hazard K27).
  */
 #ifndef DAEMON_CACHE_ANCHOR_H
 #define DAEMON_CACHE_ANCHOR_H

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 
+#include "daemon/port/system/sysfs.h"
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
 #include "daemon/tables/shortcut.h"
@@ -158,6 +160,19 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	return error;
 }
 
+/*
+ * Tables that are loaded on top of the device inherit the flag (hazard K27, stable pages). Writing it pauses the device's I/O, so
+ * it is read first.
+ */
+static void request_stable_pages(struct device_number number)
+{
+	dev_t device = makedev(number.major, number.minor);
+	uint64_t flag;
+
+	if (sysfs_read_number(device, "queue/stable_writes", &flag) && flag == 0)
+		(void)sysfs_write_number(device, "queue/stable_writes", 1);
+}
+
 /* On a host without loop devices the mirror runs without an anchor. */
 static int reload_with_anchor(const struct table_plan *plan, const struct device_number legs[LEGS],
 			      struct stack *stack)
@@ -167,6 +182,7 @@ static int reload_with_anchor(const struct table_plan *plan, const struct device
 
 	if (!cache_anchor_expose(plan, &anchor))
 		return reload_mirrors(plan, legs, stack);
+	request_stable_pages(anchor.number);
 	stack->logged.spec.tail[0] = anchor.line;
 	stack->logged.spec.tail_count = 1;
 	error = reload_mirrors(plan, legs, stack);
@@ -201,6 +217,9 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 		top->spec.patience_ms = plan->restack_s * 1000;
 		top->spec.awaits_drain = true;
 	}
+	/* Without an anchor, NAME:logged loses the flag with each reload. */
+	if (!is_kept)
+		request_stable_pages(stack->logged.device.number);
 	if (error == 0)
 		error = spec_apply(&top->spec, &top->device);
 	if (error == 0 && !is_kept && !plan->shortcut)
