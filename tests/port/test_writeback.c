@@ -6,7 +6,9 @@
 #include <sched.h>
 #include <stdio.h>
 #include <sys/mount.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "daemon/core/writeback_size.h"
@@ -24,6 +26,7 @@ enum { DISK = 1, MIRROR, VOLUME, NESTED }; /* minor numbers, each on top of the 
 
 static struct writeback_limits limits;
 static dev_t mirror;
+static uint64_t threshold_mib;
 
 static const char *path_of(unsigned device, const char *name)
 {
@@ -45,27 +48,27 @@ static void put_text(unsigned device, const char *name, const char *text)
 static void put(unsigned device, const char *name, uint64_t number)
 {
 	put_text(device, name, "");
-	assert_int_equal(sysfs_write_number(device, name, number), 0);
+	assert_int_equal(sysfs_write_number(makedev(0, device), name, number), 0);
 }
 
 static uint64_t get(unsigned device, const char *name)
 {
 	uint64_t number;
 
-	assert_true(sysfs_read_number(device, name, &number));
+	assert_true(sysfs_read_number(makedev(0, device), name, &number));
 	return number;
 }
 
 /* Also derives max_bytes from the ratio, as the kernel does. */
 static uint64_t limit_mib(unsigned device)
 {
-	put(device, "bdi/max_bytes", get(device, "bdi/max_ratio_fine") * THRESHOLD_MIB * MIB / UNLIMITED);
+	put(device, "bdi/max_bytes", get(device, "bdi/max_ratio_fine") * threshold_mib * MIB / UNLIMITED);
 	return get(device, "bdi/max_bytes") / MIB;
 }
 
 static void set_limit(unsigned device, uint64_t mib, bool is_strict)
 {
-	put(device, "bdi/max_ratio_fine", mib * UNLIMITED / THRESHOLD_MIB);
+	put(device, "bdi/max_ratio_fine", mib * UNLIMITED / threshold_mib);
 	put(device, "bdi/max_bytes", mib * MIB);
 	put(device, "bdi/strict_limit", is_strict);
 }
@@ -97,7 +100,7 @@ static void device_appears(unsigned device)
 	put(device, "bdi/max_ratio", 100);
 	put(device, "bdi/min_ratio_fine", 0);
 	put_text(device, "stat", "0 0 0 0 0 0 0 0 0 0 0 0 0 0 0");
-	set_limit(device, THRESHOLD_MIB, false);
+	set_limit(device, threshold_mib, false);
 	if (device == DISK)
 		return;
 	put_number_of(device - 1, device, "slaves/one/dev");
@@ -132,6 +135,7 @@ static int setup(void **state)
 	if (mount("none", BLOCK, "tmpfs", 0, NULL) != 0)
 		return -1;
 	mirror = MIRROR;
+	threshold_mib = THRESHOLD_MIB;
 	for (unsigned device = DISK; device <= VOLUME; device++)
 		device_appears(device);
 	return 0;
@@ -202,6 +206,99 @@ static void kernel_without_strict_limits_is_left_alone(void **state)
 	daemon_starts();
 	assert_int_equal(limits.error, -EOPNOTSUPP);
 	assert_int_equal(get(MIRROR, "bdi/max_ratio"), 100);
+}
+
+/* What Linux 6.12 grants the host's only writer: its share is capped in 1024ths. */
+static uint64_t granted_mib(unsigned device)
+{
+	uint64_t maximum = get(device, "bdi/max_ratio_fine"), minimum = get(device, "bdi/min_ratio_fine");
+	uint64_t share = maximum * 1024 / UNLIMITED * UNLIMITED / 1024;
+
+	assert_true(minimum <= maximum);
+	return MIN(minimum + share, maximum) * threshold_mib / UNLIMITED;
+}
+
+static void stays_idle(unsigned last_device)
+{
+	for (unsigned second = 0; second < 16; second++) {
+		for (unsigned device = MIRROR; device <= last_device; device++)
+			(void)limit_mib(device);
+		writeback_limits_adapt(&limits, 1000);
+	}
+}
+
+static void whole_limit_is_granted_on_any_host(void **state)
+{
+	(void)state;
+	for (threshold_mib = 512; threshold_mib <= 1 << 20; threshold_mib *= 2) {
+		device_appears(MIRROR);
+		device_appears(VOLUME);
+		daemon_starts();
+		assert_int_equal(granted_mib(MIRROR), INITIAL_MIB);
+		assert_int_equal(granted_mib(VOLUME), INITIAL_MIB);
+		writes_200_mib_in_a_second(VOLUME);
+		assert_in_range(granted_mib(VOLUME), 280, 281);
+	}
+}
+
+static void idle_limit_follows_the_dirty_threshold(void **state)
+{
+	(void)state;
+	daemon_starts();
+	threshold_mib = 1 << 20;
+	stays_idle(VOLUME);
+	assert_int_equal(granted_mib(VOLUME), INITIAL_MIB);
+	threshold_mib = THRESHOLD_MIB;
+	stays_idle(VOLUME);
+	assert_int_equal(granted_mib(VOLUME), INITIAL_MIB);
+}
+
+static void minimums_of_many_volumes_leave_room_for_other_disks(void **state)
+{
+	const unsigned last = 400;
+	uint64_t sum = 0;
+
+	(void)state;
+	daemon_starts();
+	for (unsigned device = NESTED; device <= last; device++) {
+		device_appears(device);
+		writeback_limits_examine(&limits, makedev(0, device));
+	}
+	stays_idle(last);
+	for (unsigned device = MIRROR; device <= last; device++) {
+		assert_int_not_equal(get(device, "bdi/min_ratio_fine"), 0);
+		sum += get(device, "bdi/min_ratio_fine");
+	}
+	assert_true(sum <= UNLIMITED / 4);
+}
+
+static void only_the_minimum_of_the_daemon_is_cleared(void **state)
+{
+	(void)state;
+	put(MIRROR, "bdi/min_ratio_fine", 500);
+	daemon_starts();
+	assert_limit(MIRROR, INITIAL_MIB, true);
+	assert_int_not_equal(get(VOLUME, "bdi/min_ratio_fine"), 0);
+	mirror = 0;
+	daemon_starts();
+	assert_int_equal(get(MIRROR, "bdi/min_ratio_fine"), 500);
+	assert_int_equal(get(VOLUME, "bdi/min_ratio_fine"), 0);
+}
+
+static void limit_of_release_0_5_is_taken_over(void **state)
+{
+	const uint64_t note[] = {get(MIRROR, "diskseq"), 240, 1, 240, 1};
+	FILE *file = fopen(BLOCK "/writeback.0:2", "we");
+
+	(void)state;
+	assert_non_null(file);
+	assert_int_equal(fwrite(note, sizeof(note), 1, file), 1);
+	assert_int_equal(fclose(file), 0);
+	threshold_mib = 25000;
+	set_limit(MIRROR, INITIAL_MIB, true);
+	assert_int_equal(granted_mib(MIRROR), 0);
+	daemon_starts();
+	assert_int_equal(granted_mib(MIRROR), INITIAL_MIB);
 }
 
 static void suspend_is_interrupted_only_when_the_queue_stops_shrinking(void **state)
@@ -276,6 +373,11 @@ int main(void)
 	    TEST(settings_of_the_administrator_stay),
 	    TEST(new_device_with_an_old_number_is_limited),
 	    TEST(kernel_without_strict_limits_is_left_alone),
+	    TEST(whole_limit_is_granted_on_any_host),
+	    TEST(idle_limit_follows_the_dirty_threshold),
+	    TEST(minimums_of_many_volumes_leave_room_for_other_disks),
+	    TEST(only_the_minimum_of_the_daemon_is_cleared),
+	    TEST(limit_of_release_0_5_is_taken_over),
 	    TEST(suspend_is_interrupted_only_when_the_queue_stops_shrinking),
 	    TEST(small_cgroup_raises_the_limit_of_its_device),
 	    TEST(limit_follows_the_speed_of_the_disks),

@@ -10,6 +10,8 @@
 #include "daemon/port/disk/small_cgroups.h"
 #include "daemon/port/system/sysfs.h"
 
+#define REFRESH_PERIODS 16 /* for the limit of an idle device */
+
 struct limited_device {
 	LIST_ENTRY(limited_device) entry;
 	dev_t number;
@@ -28,9 +30,10 @@ static struct limited_device *find(const struct writeback_limits *limits, dev_t 
 	return device;
 }
 
-static void forget(struct limited_device *device)
+static void forget(struct writeback_limits *limits, struct limited_device *device)
 {
 	LIST_REMOVE(device, entry);
+	limits->device_count--;
 	free(device);
 }
 
@@ -39,13 +42,13 @@ void writeback_limits_fini(struct writeback_limits *limits)
 	for (struct limited_device *device = LIST_FIRST(&limits->devices), *next; device != NULL;
 	     device = next) {
 		next = LIST_NEXT(device, entry);
-		forget(device);
+		forget(limits, device);
 	}
 }
 
 static void set_limit(struct writeback_limits *limits, struct limited_device *device, uint64_t bytes)
 {
-	int error = bdi_limit_set(limits->run_dir, device->number, bytes);
+	int error = bdi_limit_set(limits->run_dir, device->number, bytes, limits->device_count);
 
 	device->limit_bytes = bytes;
 	if (error != 0 && error != -EEXIST && error != -ENODEV && error != -ENOENT)
@@ -88,6 +91,7 @@ static bool start_limiting(struct writeback_limits *limits, dev_t number)
 	if (device == NULL) {
 		device = memory_new(sizeof(*device));
 		LIST_INSERT_HEAD(&limits->devices, device, entry);
+		limits->device_count++;
 	}
 	device->number = number;
 	device->diskseq = diskseq;
@@ -104,7 +108,7 @@ static bool stop_limiting(struct writeback_limits *limits, dev_t number)
 	bdi_limit_clear(limits->run_dir, number);
 	if (device == NULL)
 		return false;
-	forget(device);
+	forget(limits, device);
 	return true;
 }
 
@@ -178,6 +182,7 @@ static uint64_t allow_for_cgroups(struct small_cgroups *groups, dev_t device, ui
 void writeback_limits_adapt(struct writeback_limits *limits, uint64_t period_ms)
 {
 	struct small_cgroups groups = {.root = limits->cgroup_dir};
+	bool is_refresh_due = ++limits->periods % REFRESH_PERIODS == 0;
 	struct limited_device *device;
 
 	recheck_changed(limits);
@@ -190,8 +195,9 @@ void writeback_limits_adapt(struct writeback_limits *limits, uint64_t period_ms)
 		bytes = writeback_next_bytes(device->limit_bytes, before, device->totals, period_ms);
 		bytes = allow_for_cgroups(&groups, device->number, bytes,
 					  writeback_quick_bytes(before, device->totals, period_ms));
-		/* The same ratio means another size when the host's free memory has changed. */
-		if (bytes != device->limit_bytes || before.sectors != device->totals.sectors)
+		/* The same ratio means another size when the host's dirty threshold has changed. */
+		if (is_refresh_due || bytes != device->limit_bytes ||
+		    before.sectors != device->totals.sectors)
 			set_limit(limits, device, bytes);
 	}
 	small_cgroups_forget(&groups);

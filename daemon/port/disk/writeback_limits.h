@@ -18,7 +18,7 @@ struct writeback_limits {
 	void *context;
 	int error; /* of the last limit that could not be set; see bdi_limit_set() */
 	LIST_HEAD(, limited_device) devices;
-	unsigned depth;
+	unsigned device_count, periods, depth;
 };
 
 /* The limits stay in the kernel. */
