@@ -278,7 +278,7 @@ static void only_the_minimum_of_the_daemon_is_cleared(void **state)
 	put(MIRROR, "bdi/min_ratio_fine", 500);
 	daemon_starts();
 	assert_limit(MIRROR, INITIAL_MIB, true);
-	assert_int_not_equal(get(VOLUME, "bdi/min_ratio_fine"), 0);
+	assert_int_equal(get(VOLUME, "bdi/min_ratio_fine"), get(VOLUME, "bdi/max_ratio_fine"));
 	mirror = 0;
 	daemon_starts();
 	assert_int_equal(get(MIRROR, "bdi/min_ratio_fine"), 500);

@@ -10,15 +10,19 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/core/writeback_size.h"
 #include "daemon/port/system/sysfs.h"
 
 #define UNLIMITED 1000000 /* ratios are in millionths of the host's dirty threshold */
 
 /*
  * A device gets its minimum plus its share of the host's recent writeback, up to its maximum. The kernel caps that share at the
- * maximum, rounded down to 1024ths, which is 0 on a large host. A minimum of up to one such step makes up for the rounding.
+ * maximum, rounded down to 1024ths, which is 0 on a large host. A minimum of one such step makes up for the rounding.
  */
 #define SHARE_STEP (UNLIMITED / 1024 + 1)
+
+/* The administrator can still write any percentage to max_ratio. */
+#define MINIMUM_MAX (UNLIMITED / 100)
 
 /* For all devices together, because the kernel deducts the minimums from the shares of every disk. */
 #define MINIMUMS_MAX (UNLIMITED / 4)
@@ -126,6 +130,15 @@ static int choose_ratio(dev_t device, uint64_t bytes, uint64_t min_ratio, struct
 	return 0;
 }
 
+/* A device that was idle has no share yet, so the minimum also covers the initial limit. */
+static uint64_t choose_minimum(uint64_t ratio, uint64_t bytes, uint64_t allowance)
+{
+	uint64_t wanted = MAX(ratio * WRITEBACK_INITIAL_BYTES / bytes, SHARE_STEP);
+	uint64_t allowed = MIN(ratio, allowance);
+
+	return MIN(wanted, allowed);
+}
+
 /* Without an allowance for a minimum, the maximum must be large enough to survive the rounding. */
 static int set_with_allowance(const char *path, dev_t device, uint64_t bytes, uint64_t allowance)
 {
@@ -140,7 +153,7 @@ static int set_with_allowance(const char *path, dev_t device, uint64_t bytes, ui
 	if (error != 0)
 		return error;
 	if (admin_minimum == 0)
-		change.to_minimum = MIN(change.to.ratio, allowance);
+		change.to_minimum = choose_minimum(change.to.ratio, bytes, allowance);
 	return apply(path, device, change);
 }
 
@@ -148,7 +161,7 @@ int bdi_limit_set(const char *run_dir, dev_t device, uint64_t bytes, unsigned de
 {
 	char path[PATH_MAX];
 	int error = set_with_allowance(note_path(run_dir, device, path), device, bytes,
-				       MIN(SHARE_STEP, MINIMUMS_MAX / device_count));
+				       MIN(MINIMUM_MAX, MINIMUMS_MAX / device_count));
 
 	/* The kernel refuses a minimum that takes the host's sum to 100 %. Before Linux 6.7 it may refuse any. */
 	return error == -EINVAL ? set_with_allowance(path, device, bytes, 0) : error;

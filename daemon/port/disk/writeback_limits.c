@@ -11,6 +11,7 @@
 #include "daemon/port/system/sysfs.h"
 
 #define REFRESH_PERIODS 16 /* for the limit of an idle device */
+#define REFRESH_DEVICES 32 /* after so many new ones, the others must make room for their minimums */
 
 struct limited_device {
 	LIST_ENTRY(limited_device) entry;
@@ -91,7 +92,8 @@ static bool start_limiting(struct writeback_limits *limits, dev_t number)
 	if (device == NULL) {
 		device = memory_new(sizeof(*device));
 		LIST_INSERT_HEAD(&limits->devices, device, entry);
-		limits->device_count++;
+		if (++limits->device_count % REFRESH_DEVICES == 0)
+			limits->periods = REFRESH_PERIODS - 1;
 	}
 	device->number = number;
 	device->diskseq = diskseq;
