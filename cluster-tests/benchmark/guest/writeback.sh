@@ -95,5 +95,5 @@ group_buffered_writers() {
 	ALL_DISKS=$TEN_MIB_A_SECOND
 	for name in first second third; do null_disk $name 320 memory_backed=1; done
 	unthrottle_disks
-	sh /buffered-writers /dev/first /dev/second /dev/third limits ext4 xfs gfs2 backlog
+	sh /buffered-writers /dev/first /dev/second /dev/third limits thresholds ext4 xfs gfs2 backlog
 }
