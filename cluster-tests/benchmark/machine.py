@@ -27,6 +27,7 @@ DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
 BOOT_SECONDS = 1500
+MEMORY = {"small_host": "2G", "large_host": "128G"}  # by group; the host provides only what the guest touches
 
 
 def _host_program(name: str) -> str:
@@ -79,8 +80,10 @@ def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, g
         subprocess.run([root / "bin/busybox", "cpio", "-o", "-H", "newc"], cwd=root, stdout=file, stderr=subprocess.DEVNULL,
                        input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)
     shutil.rmtree(root)
+    memory = MEMORY.get(group, "3G")
     argv = ["timeout", str(BOOT_SECONDS), _host_program("qemu-system-x86_64"), "-nodefaults", "-no-reboot", "-display", "none",
-            "-serial", "stdio", "-m", "3G", "-cpu", "qemu64,+rdrand", *(TWO_CPUS if group == "two_cpus" else COUNTED_CLOCK),
+            "-serial", "stdio", "-cpu", "qemu64,+rdrand", *(TWO_CPUS if group == "two_cpus" else COUNTED_CLOCK),
+            "-m", memory, "-object", f"memory-backend-ram,id=ram,size={memory},reserve=off", "-machine", "memory-backend=ram",
             "-kernel", str(packages.kernel), "-initrd", str(initrd),
             "-append", "console=ttyS0 loglevel=1 panic=-1 mitigations=off tsc=reliable no_timer_check cryptomgr.notests"]
     done = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

@@ -13,6 +13,12 @@ class Row:
     value: float | None = None  # the target for mirrorlogd's own figure
 
 
+def _host_rows(host: str, size: str) -> dict[str, Row]:
+    rows = {f"{host}_{name.lower()}_{device}": Row(f"{size}: {name} on a {device}, on/off", "", value=0.9)
+            for name in ("ext4", "XFS", "GFS2") for device in ("mirror", "volume")}
+    return {**rows, f"{host}_small_write": Row(f"{size}: longest write beside them", "s", less_is_better=True, value=2)}
+
+
 ROWS = {
     "buffered_read": Row("buffered sequential read, 128 KiB", ratio=0.95),
     "read_1": Row("random read, depth 1", ratio=0.95),
@@ -71,6 +77,9 @@ ROWS = {
     "volume_writer": Row("the same on a volume: the writer", "MiB/s", ratio=0.9),
     "fast_writer": Row("buffered write of 1 GiB on ext4", "MiB/s", ratio=0.9),
     "confined_writer": Row("512 MiB, in a cgroup of 32 MiB", "MiB/s"),
+    **_host_rows("small_host", "2 GiB"),
+    **_host_rows("large_host", "128 GiB"),
+    **_host_rows("huge_host", "1 TiB"),
     "memory": Row("peak memory with a 100 TiB mirror", "MiB", less_is_better=True, value=20),
     "killed_daemon_50": Row("50 mirrors: pause, daemon killed", "s", less_is_better=True, value=5),
     "lost_array_50": Row("50 mirrors: pause, an array lost", "s", less_is_better=True, value=5),
