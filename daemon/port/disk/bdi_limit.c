@@ -163,7 +163,7 @@ int bdi_limit_set(const char *run_dir, dev_t device, uint64_t bytes, unsigned de
 	int error = set_with_allowance(note_path(run_dir, device, path), device, bytes,
 				       MIN(MINIMUM_MAX, MINIMUMS_MAX / device_count));
 
-	/* The kernel refuses a minimum that takes the host's sum to 100 %. Before Linux 6.7 it may refuse any. */
+	/* The kernel refuses a minimum that takes the host's sum to 100 %. */
 	return error == -EINVAL ? set_with_allowance(path, device, bytes, 0) : error;
 }
 
