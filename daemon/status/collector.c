@@ -109,6 +109,20 @@ static void update_external(struct collector *collector, const struct status_sou
 	external_status_free(external);
 }
 
+static void add_node_list(struct json_object *object, const struct cluster *cluster)
+{
+	const struct listed_nodes *nodes = cluster != NULL ? cluster_listed_nodes(cluster) : NULL;
+	struct json_object *list = array_add(object, "node_list");
+
+	for (size_t i = 0; nodes != NULL && i < nodes->count; i++) {
+		struct json_object *item = json_object_new_object();
+
+		node_add(item, "node", nodes->ids[i]);
+		text_add(item, "name", nodes->names[i]);
+		json_object_array_add(list, item);
+	}
+}
+
 struct json_object *collector_json(struct collector *collector, const struct status_source *source,
 				   const struct core_status *status, uint64_t clients_dropped)
 {
@@ -117,6 +131,7 @@ struct json_object *collector_json(struct collector *collector, const struct sta
 	number_add(json_object_object_get(object, "counters"), "control_clients_dropped", clients_dropped);
 	if (source->wanted_fencing != source->fencing)
 		text_add(object, "pending_fencing", FENCING_NAMES[source->wanted_fencing]);
+	add_node_list(object, source->cluster);
 	update_external(collector, source, object);
 	listener_watch_add_json(source->listeners, object);
 	return object;

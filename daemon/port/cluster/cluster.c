@@ -37,8 +37,7 @@ struct cluster {
 	bool quorate;
 	struct fencer *fencer;
 	LIST_HEAD(, assumption) assumptions;
-	node_id_t listed[NODE_LIST_MAX]; /* corosync's node list */
-	size_t listed_count;		 /* 0: not known */
+	struct listed_nodes listed; /* corosync's node list; empty: not known */
 	struct cluster_none *none;
 	uint64_t hold_token; /* of the EFFECT_FENCE_HOLD that on_hold() answers */
 	struct deferred hold_call, ring_call, node_list_call;
@@ -138,10 +137,10 @@ static bool has_left(const struct cluster *cluster, node_id_t node)
 
 static bool is_unlisted(const struct cluster *cluster, node_id_t node)
 {
-	for (size_t i = 0; i < cluster->listed_count; i++)
-		if (cluster->listed[i] == node)
+	for (size_t i = 0; i < cluster->listed.count; i++)
+		if (cluster->listed.ids[i] == node)
 			return false;
-	return cluster->listed_count > 0;
+	return cluster->listed.count > 0;
 }
 
 /* A daemon that restarts leaves the group, and its node stays in the ring: it is not dead. */
@@ -277,6 +276,11 @@ void cluster_perform(struct cluster *cluster, const struct effect *effect)
 	fence_without_dlm(cluster, effect);
 }
 
+const struct listed_nodes *cluster_listed_nodes(const struct cluster *cluster)
+{
+	return &cluster->listed;
+}
+
 const char *cluster_fencing_trouble(const struct cluster *cluster)
 {
 #ifdef HAVE_DLM
@@ -305,8 +309,7 @@ static void on_node_list(void *data, const struct listed_nodes *nodes)
 {
 	const struct cluster *cluster = data;
 
-	memcpy(cluster->managed->listed, nodes->ids, sizeof(nodes->ids));
-	cluster->managed->listed_count = nodes->count;
+	listed_nodes_copy(&cluster->managed->listed, nodes);
 	if (cluster->managed->fencer != NULL)
 		fencer_set_nodes(cluster->managed->fencer, nodes);
 	on_ring(cluster->managed);
@@ -412,6 +415,7 @@ void cluster_close(struct cluster *cluster)
 		cpg_port_flush(cluster->cpg);
 	cpg_port_close(cluster->cpg);
 	node_list_close(cluster->node_list);
+	listed_nodes_clear(&cluster->listed);
 #endif
 #ifdef HAVE_DLM
 	if (cluster->lock == FENCE_LOCK_MANAGED)

@@ -56,6 +56,9 @@ void cluster_perform(struct cluster *cluster, const struct effect *effect);
 /* What fencing waits for, a sentence that is valid until the next event; NULL: nothing. */
 const char *cluster_fencing_trouble(const struct cluster *cluster);
 
+/* Corosync's node list as it was last read, or an empty one. Only for the group of managed mirrors. */
+const struct listed_nodes *cluster_listed_nodes(const struct cluster *cluster);
+
 /* Waits some seconds at most. The group for external tables first hands its last frame to corosync. NULL is allowed. */
 void cluster_close(struct cluster *cluster);
 

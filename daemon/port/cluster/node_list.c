@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <corosync/cmap.h>
 
@@ -28,11 +29,19 @@ struct node_list {
 	struct listed_nodes nodes;
 };
 
-static void forget_nodes(struct listed_nodes *nodes)
+void listed_nodes_clear(struct listed_nodes *nodes)
 {
 	for (size_t i = 0; i < nodes->count; i++)
 		free(nodes->names[i]);
 	*nodes = (struct listed_nodes){.count = 0};
+}
+
+void listed_nodes_copy(struct listed_nodes *copy, const struct listed_nodes *nodes)
+{
+	listed_nodes_clear(copy);
+	*copy = *nodes;
+	for (size_t i = 0; i < nodes->count; i++)
+		copy->names[i] = nodes->names[i] != NULL ? strdup(nodes->names[i]) : NULL;
 }
 
 /* --- the connector's thread --- */
@@ -79,7 +88,7 @@ static int read_nodes(struct node_list *list)
 	cs_error_t next = CS_OK;
 	int error = 0;
 
-	forget_nodes(&list->nodes);
+	listed_nodes_clear(&list->nodes);
 	if (cmap_iter_init(list->handle, NODE_PREFIX, &iterator) != CS_OK)
 		return -ENOTCONN;
 	while (error == 0 && (next = cmap_iter_next(list->handle, iterator, key, NULL, NULL)) == CS_OK) {
@@ -206,6 +215,6 @@ void node_list_close(struct node_list *list)
 		(void)qb_loop_poll_del(list->loop, list->fd);
 	if (!connector_free(list->connector))
 		return;
-	forget_nodes(&list->nodes);
+	listed_nodes_clear(&list->nodes);
 	free(list);
 }

@@ -15,6 +15,10 @@ struct listed_nodes {
 	size_t count;
 };
 
+/* The copy owns its names. Its previous contents are freed. */
+void listed_nodes_copy(struct listed_nodes *copy, const struct listed_nodes *nodes);
+void listed_nodes_clear(struct listed_nodes *nodes);
+
 typedef void node_list_fn(void *context, const struct listed_nodes *nodes);
 
 struct node_list;
