@@ -40,6 +40,7 @@
 #include "daemon/port/system/table_files.h"
 #include "daemon/state_files.h"
 #include "daemon/status/collector.h"
+#include "daemon/status/node_options.h"
 #include "daemon/status/listener_watch.h"
 
 /* Between looks at the status; see collector_poll(). */
@@ -346,10 +347,11 @@ static void on_mirrors_known(struct loop *loop, const char *listing)
 		give_up(loop);
 		return;
 	}
-	log_write(LOG_NOTICE, "mirrorlogd " MIRRORLOGD_VERSION " serves: node %u, cluster %s, fencing %s",
+	log_write(LOG_NOTICE, "mirrorlogd " MIRRORLOGD_VERSION " serves: node %u, cluster %s, fencing %s; %s",
 		  loop->core_config.node, options_cluster_name(options->cluster),
 		  options->cluster == CLUSTER_COROSYNC ? FENCING_NAMES[loop->core_config.fencing]
-						       : "not needed");
+						       : "not needed",
+		  node_options_text(core_options(loop->core)).text);
 	/* With a fake kernel, the defects of the real one do not matter. */
 	if (options->netlink_peer == 0)
 		warn_of_kernel_defects();

@@ -128,6 +128,9 @@ static int serve(const struct options *options)
 	    .window_bytes = options->window_bytes,
 	    .hang_timeout_ns = options->hang_timeout_ns,
 	    .fence_timeout_ns = options->fence_timeout_ns,
+	    .fence_program = options->fence_program,
+	    .fence_delay_ns = options->fence_delay_ns,
+	    .writes_zeroes = options->resync_zeroes == RESYNC_ZEROES_WRITE,
 	};
 	static const int statuses[] =
 	    {[LOOP_STOPPED] = STATUS_GOOD, [LOOP_RELOADS] = STATUS_RELOAD, [LOOP_GAVE_UP] = STATUS_FAILED};

@@ -5,6 +5,7 @@
 
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
+#include "daemon/status/node_options.h"
 #include "daemon/status/problem.h"
 #include "protocol/disk/generation.h"
 #include "protocol/local/control.h"
@@ -221,6 +222,7 @@ struct json_object *managed_status_json(const struct core_status *status)
 	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
 	nodes_add(object, "older_nodes", status->older, status->older_count);
 	add_fencing(object, status);
+	node_options_add_json(object, status);
 	add_refusals(object, status);
 	flag_add(object, "records_unwritable", status->records_are_unwritable);
 	flag_add(object, "copy_paused", status->copy_paused);

@@ -9,5 +9,6 @@ status_lib = static_library('status',
   'listener_watch.c',
   'managed_disk_warnings.c',
   'managed_json.c',
+  'node_options.c',
   dependencies: port_dep)
 status_dep = declare_dependency(link_with: status_lib, dependencies: port_dep)

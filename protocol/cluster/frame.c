@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "protocol/cluster/frame_extension.h"
 #include "protocol/fields.h"
@@ -350,6 +351,35 @@ static void read_remembered(struct bytes_reader *reader, struct record *record)
 	read_node_record(reader, &record->remembered.record);
 }
 
+static void write_options(struct bytes_writer *writer, const struct record *record)
+{
+	const struct record_options *options = &record->options;
+	size_t length = strnlen(options->fence_program, UINT8_MAX);
+
+	bytes_write_u32(writer, options->fence_timeout_s);
+	bytes_write_u32(writer, options->hang_timeout_s);
+	bytes_write_u32(writer, options->fence_delay_ms);
+	write_bool(writer, options->writes_zeroes);
+	bytes_write_u8(writer, (uint8_t)length);
+	bytes_write_span(writer, options->fence_program, length);
+}
+
+static void read_options(struct bytes_reader *reader, struct record *record)
+{
+	struct record_options *options = &record->options;
+	const uint8_t *program;
+	size_t length;
+
+	*options = (struct record_options){.fence_timeout_s = bytes_read_u32(reader)};
+	options->hang_timeout_s = bytes_read_u32(reader);
+	options->fence_delay_ms = bytes_read_u32(reader);
+	options->writes_zeroes = read_bool(reader);
+	length = bytes_read_u8(reader);
+	program = bytes_read_span(reader, length);
+	if (program != NULL)
+		memcpy(options->fence_program, program, length);
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -370,6 +400,7 @@ static const struct extension_type {
     [RECORD_PROGRESS] = {"PROGRESS", 11, 0, write_progress, read_progress},
     [RECORD_REMEMBERED] = {"REMEMBERED", 12, 0, write_remembered, read_remembered},
     [RECORD_FROZEN] = {"FROZEN", 14, 0, write_frozen, read_frozen},
+    [RECORD_OPTIONS] = {"OPTIONS", 15, 0, write_options, read_options},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

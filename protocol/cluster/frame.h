@@ -13,6 +13,7 @@
 #include "common/bytes.h"
 #include "common/region_set.h"
 #include "common/types.h"
+#include "protocol/cluster/record_options.h"
 #include "protocol/disk/fit.h"
 #include "protocol/disk/heartbeat.h"
 #include "protocol/disk/slot.h"
@@ -45,6 +46,7 @@ enum record_type {
 	RECORD_PROGRESS,    /* the sender's kernel completes the queued writes that it waits for */
 	RECORD_REMEMBERED,  /* the sender's node record of a mirror, which need not be active */
 	RECORD_FROZEN,	    /* an incarnation of the sender has ended, but its leg devices may hold writes */
+	RECORD_OPTIONS,	    /* those of the sender's daemon that concern other nodes; follows FEATURES */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -220,6 +222,7 @@ struct record {
 		struct record_progress draining;
 		struct record_remembered remembered;
 		struct record_frozen frozen;
+		struct record_options options;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

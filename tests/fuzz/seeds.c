@@ -125,6 +125,7 @@ static void write_frames(void)
 	    {.type = RECORD_DEAD, .dead = {.node = 1, .boot = 2}},
 	    {.type = RECORD_COPYING, .copying = {.paused = true}},
 	    {.type = RECORD_COMPLETE, .complete = {.members = {1, 2, 3}, .count = 3}},
+	    {.type = RECORD_OPTIONS, .options = {60, 30, 10000, true, "/sbin/fence"}},
 	};
 	struct bytes_writer one, all;
 

@@ -64,6 +64,29 @@ static void assert_needs_confirmation(struct small_cluster *cluster)
 
 /* --- modes --- */
 
+static void the_status_has_the_options_that_members_have_sent(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_PROGRAM);
+	struct core_status *status;
+
+	(void)state;
+	node_sends(cluster, 3, &(struct record){.type = RECORD_OPTIONS, .options.hang_timeout_s = 600});
+	status = status_of(cluster, 1);
+	assert_int_equal(status->options_count, 3);
+	assert_int_equal(status->options[1].values.hang_timeout_s, 30);
+	assert_int_equal(status->options[2].values.hang_timeout_s, 600);
+	assert_int_equal(status->options[2].fencing, fencing_bit(FENCING_PROGRAM));
+	core_status_free(status);
+
+	/* The checkpoint of an older release. */
+	node_sends(cluster, 2, &(struct record){.type = RECORD_NODE, .node = {2, 2}});
+	status = status_of(cluster, 1);
+	assert_int_equal(status->options_count, 2);
+	assert_int_equal(status->options[1].node, 3);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 static void only_a_node_of_the_same_mode_is_judged(void **state)
 {
 	(void)state;
@@ -304,6 +327,7 @@ static void an_idle_judge_tells_a_node_of_another_mode_at_once(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(the_status_has_the_options_that_members_have_sent),
 	    cmocka_unit_test(only_a_node_of_the_same_mode_is_judged),
 	    cmocka_unit_test(a_new_daemon_reads_the_mode_from_the_disks),
 	    cmocka_unit_test(the_mode_reaches_the_disks_before_the_slot),

@@ -333,6 +333,31 @@ static void frozen_record_is_optional(void **state)
 	expect_end(&reader);
 }
 
+static void options_record_is_optional(void **state)
+{
+	struct record sent = {.type = RECORD_OPTIONS, .options = {86400, 0, 250, true, ""}};
+
+	(void)state;
+	memset(sent.options.fence_program, 'x', UINT8_MAX);
+	frame_put(&frame, &sent);
+	/* Type 15, optional, 269 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x0f\0\0\0\x0d\x01", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	const struct record_options received = expect_record(&reader, RECORD_OPTIONS).options;
+
+	assert_int_equal(received.fence_timeout_s, 86400);
+	assert_int_equal(received.hang_timeout_s, 0);
+	assert_int_equal(received.fence_delay_ms, 250);
+	assert_true(received.writes_zeroes);
+	assert_string_equal(received.fence_program, sent.options.fence_program);
+	expect_end(&reader);
+
+	/* The path is longer than the payload. */
+	frame.bytes[FRAME_HEADER_BYTES + GONE_BYTES - 2]--;
+	reader = open_frame();
+	assert_int_equal(frame_next(&reader, &sent), -EBADMSG);
+}
+
 static void survivor_record_survives_round_trip(void **state)
 {
 	const struct record_survivor sent = {.mirror = MIRROR,
@@ -536,6 +561,7 @@ int main(void)
 	    TEST(reservation_record_survives_round_trip),
 	    TEST(unknown_drain_state_reads_as_no_reply),
 	    TEST(frozen_record_is_optional),
+	    TEST(options_record_is_optional),
 	    TEST(survivor_record_survives_round_trip),
 	    TEST(upkeep_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),

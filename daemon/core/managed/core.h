@@ -31,6 +31,11 @@ struct core_config {
 	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
 	uint64_t calm_ns;	   /* without any trouble, until a node reads locally */
 	uint32_t waiting_max;	   /* requests of the kernel that may wait, for each mirror */
+
+	/* Options of the ports, which the core only reports. */
+	const char *fence_program; /* borrowed; may be NULL */
+	uint64_t fence_delay_ns;
+	bool writes_zeroes;
 };
 
 /* Effects of one step, in order. All memory belongs to the core and is valid until the next call of core_step(). */

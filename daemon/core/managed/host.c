@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/host.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#include "common/duration.h"
 
 /* The generator "splitmix64". */
 uint64_t host_random(struct host *host)
@@ -162,4 +165,23 @@ bool host_node_reports(struct host *host, node_id_t node)
 		return true;
 	}
 	return false;
+}
+
+static uint32_t timeout_s(uint64_t timeout_ns)
+{
+	return timeout_ns == NEVER_NS ? 0 : (uint32_t)(timeout_ns / CORE_NS_PER_S);
+}
+
+struct record_options host_options(const struct host *host)
+{
+	const struct core_config *config = &host->config;
+	struct record_options options = {.fence_timeout_s = timeout_s(config->fence_timeout_ns),
+					 .hang_timeout_s = timeout_s(config->hang_timeout_ns),
+					 .fence_delay_ms = (uint32_t)(config->fence_delay_ns / NS_PER_MS),
+					 .writes_zeroes = config->writes_zeroes};
+
+	if (config->fence_program != NULL)
+		(void)snprintf(options.fence_program, sizeof(options.fence_program), "%s",
+			       config->fence_program);
+	return options;
 }

@@ -110,4 +110,7 @@ bool host_confirm_dead(struct host *host, node_id_t node);
 /* The node reports: its boot is not dead, whoever believed so. Returns true when this node did. */
 bool host_node_reports(struct host *host, node_id_t node);
 
+/* The options in effect, as this node reports them. */
+struct record_options host_options(const struct host *host);
+
 #endif

@@ -74,6 +74,7 @@ static void node_forget(struct replica *replica, node_id_t id)
 	node->dead_count = node->remembered_count = node->frozen_count = 0;
 	memset(&node->copying, 0, sizeof(node->copying));
 	node->standing = (struct record_standing){0};
+	node->has_options = false;
 	node->machine = node->boot = 0;
 	node->features = (struct features){0};
 	node->complete = node->unsupported = false;
@@ -414,6 +415,10 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
 	case RECORD_REMEMBERED: apply_remembered(node, &record->remembered); break;
 	case RECORD_FROZEN: apply_frozen(replica, sender, &record->frozen); break;
+	case RECORD_OPTIONS:
+		node->has_options = true;
+		node->options = record->options;
+		break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}

@@ -81,6 +81,8 @@ struct node_report {
 	unsigned mirror_count, dead_count, remembered_count, frozen_count, heartbeat_count;
 	struct record_copying copying;
 	struct record_standing standing;
+	bool has_options; /* releases up to 0.5 send none */
+	struct record_options options;
 };
 
 struct replica {

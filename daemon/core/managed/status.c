@@ -267,6 +267,28 @@ static void fill_nodes(const struct core *core, struct core_status *status)
 	}
 }
 
+struct status_options core_options(const struct core *core)
+{
+	const struct host *host = &core->host;
+
+	return (struct status_options){host->config.node, fencing_bit(host->config.fencing),
+				       host_options(host)};
+}
+
+static void fill_options(const struct core *core, struct core_status *status)
+{
+	const struct host *host = &core->host;
+
+	status->options[status->options_count++] = core_options(core);
+	NODE_FOREACH (node, host->replica.members) {
+		const struct node_report *report = &host->replica.nodes[node - 1];
+
+		if (node != host->config.node && report->has_options)
+			status->options[status->options_count++] =
+			    (struct status_options){node, host_modes_of(host, node), report->options};
+	}
+}
+
 struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 {
 	struct core_status *status = calloc(1, sizeof(*status));
@@ -297,6 +319,7 @@ struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 	status->records_are_unwritable = records_any_is_unwritable(&core->host, now_ns);
 	refusals_describe(&core->host, status);
 	fill_nodes(core, status);
+	fill_options(core, status);
 	diagnose_node(&core->host, status);
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		fill_mirror(mirror, now_ns, &status->mirrors[status->mirror_count++]);

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/device_damage.h"
 #include "daemon/core/io_wait.h"
+#include "protocol/cluster/record_options.h"
 
 #define STATUS_TEXT_BYTES 512
 
@@ -150,6 +151,12 @@ struct status_refusal {
 	char text[STATUS_TEXT_BYTES];
 };
 
+struct status_options {
+	node_id_t node;
+	fencing_set_t fencing;
+	struct record_options values;
+};
+
 struct core_status {
 	node_id_t node;
 	bool starting; /* the daemon serves no mirror yet, and takes no commands */
@@ -164,6 +171,9 @@ struct core_status {
 	unsigned older_count;
 	enum fencing fencing;
 	fencing_set_t other_fencing[SLOTS_MAX]; /* by node ID - 1; empty unless it is known to differ */
+	struct status_options
+	    options[SLOTS_MAX + 1]; /* this node, which may have no slot, then other members */
+	unsigned options_count;
 	bool records_are_unwritable;
 	bool copy_paused;
 	uint64_t copy_rate_bytes; /* 0: no limit */
@@ -178,6 +188,9 @@ struct core_status {
 /* How it is now. Returns a new copy, NULL when memory is short. The caller frees it with core_status_free(). */
 struct core_status *core_status_new(const struct core *core, uint64_t now_ns);
 void core_status_free(struct core_status *status);
+
+/* The options in effect on this node. */
+struct status_options core_options(const struct core *core);
 
 void status_explain(struct status_trouble *trouble, enum status_reason reason, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The options of a daemon that concern other nodes. Only the status uses them. FEATURES has the fencing mode. */
+#ifndef PROTOCOL_RECORD_OPTIONS_H
+#define PROTOCOL_RECORD_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct record_options {
+	uint32_t fence_timeout_s, hang_timeout_s; /* 0: never */
+	uint32_t fence_delay_ms;
+	bool writes_zeroes;
+	char fence_program[UINT8_MAX + 1];
+};
+
+#endif
