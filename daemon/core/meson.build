@@ -109,6 +109,7 @@ core_sources = files(
   'managed/reporter.c',
   'managed/diagnosis/explain.c',
   'managed/diagnosis/explain_nodes.c',
+  'managed/diagnosis/start_forecast.c',
   'managed/diagnosis/explain_disks.c',
   'managed/diagnosis/explain_legs.c',
   'managed/diagnosis/diagnosis.c',

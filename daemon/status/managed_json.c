@@ -104,6 +104,18 @@ static void upkeep_add(struct json_object *object, const struct upkeep *upkeep, 
 	flag_add(object, "failed_by_error", upkeep->failed_by_error != 0);
 }
 
+static struct json_object *forecast_json(const struct status_forecast *forecast)
+{
+	struct json_object *object = json_object_new_object();
+
+	flag_add(object, "possible", forecast->obstacle == OBSTACLE_NONE);
+	text_add(object, "cause", start_obstacle_name(forecast->obstacle));
+	nodes_add(object, "nodes", forecast->nodes, forecast->node_count);
+	text_add(object, "text", forecast->text);
+	text_add(object, "help", forecast->help);
+	return object;
+}
+
 static struct json_object *mirror_json(const struct status_mirror *mirror)
 {
 	struct json_object *object = json_object_new_object(), *legs = json_object_new_array();
@@ -132,6 +144,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "unreadable_regions", mirror->unreadable_regions);
 	node_add(object, "verifying_node", mirror->verifying_node);
 	upkeep_add(object, &mirror->upkeep, mirror->leg_count);
+	if (mirror->active)
+		json_object_object_add(object, "safe_start", forecast_json(&mirror->safe_start));
 	number_add(object, "usable_spares", mirror->spares.usable);
 	number_add(object, "unusable_spares", mirror->spares.unusable);
 	text_add(object, "spare_text", mirror->spares.text);

@@ -71,6 +71,62 @@ static void assert_status_says(struct small_cluster *cluster, node_id_t node, co
 	core_status_free(status);
 }
 
+static void assert_forecast(struct small_cluster *cluster, const char *cause, const char *words)
+{
+	struct core_status *status = status_of(cluster, 1);
+
+	assert_true(status->mirrors[0].active);
+	assert_string_equal(start_obstacle_name(status->mirrors[0].safe_start.obstacle), cause);
+	assert_contains(status->mirrors[0].safe_start.text, words);
+	core_status_free(status);
+}
+
+static void a_good_forecast_is_steady_and_comes_true(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < 2; leg++) {
+		struct small_cluster *cluster = cluster_active_on(2);
+
+		assert_forecast(cluster, "off", "--start-after is off");
+		with_setting(cluster);
+		for (unsigned second = 0; second < 130; second++) {
+			assert_forecast(cluster, "none", "");
+			pass_ms(cluster, 1000);
+		}
+		power_fails(cluster, leg_bit(leg));
+		assert_starts(cluster, 1);
+		assert_forecast(cluster, "legs", "fewer than two legs");
+		cluster_free(cluster);
+	}
+}
+
+static void the_forecast_names_the_node_until_it_is_repaired(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(3));
+
+	(void)state;
+	deactivate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 100);
+	assert_forecast(cluster, "no-answer", "node 3");
+	record_file_of(cluster, 3)->sector[40] ^= 1;
+	node_start(cluster, 3, true);
+	pass_ms(cluster, 100);
+	assert_forecast(cluster, "no-record", "node 3");
+	activate(cluster, 3);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_forecast(cluster, "none", "");
+	record_file_of(cluster, 2)->error = -EROFS;
+	pass_ms(cluster, 70000);
+	assert_forecast(cluster, "record-behind", "node 2");
+	record_file_of(cluster, 2)->error = 0;
+	pass_ms(cluster, 70000);
+	assert_forecast(cluster, "none", "");
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_NODE_RECORDS);
+	assert_forecast(cluster, "old-release", "node 3");
+	cluster_free(cluster);
+}
+
 static void after_a_shutdown_nothing_is_lost(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -566,6 +622,8 @@ static void foreign_data_on_a_copy_does_not_condemn_the_original(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_good_forecast_is_steady_and_comes_true),
+	    cmocka_unit_test(the_forecast_names_the_node_until_it_is_repaired),
 	    cmocka_unit_test(after_a_shutdown_nothing_is_lost),
 	    cmocka_unit_test(without_the_setting_a_crash_leaves_doubt),
 	    cmocka_unit_test(without_the_setting_no_leg_change_waits),

@@ -342,7 +342,7 @@ static void append_evidence(const struct context *context, char text[STATUS_TEXT
 	size_t used = strlen(text);
 
 	(void)snprintf(text + used, STATUS_TEXT_BYTES - used, ". %s",
-		       evidence_text(evidence_judge(context, true)).text);
+		       evidence_text(evidence_judge(context, evidence_legs(context), true)).text);
 }
 
 void condition_describe(const struct context *context, struct condition condition,

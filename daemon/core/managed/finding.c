@@ -84,7 +84,7 @@ bool finding_search_ended(struct mirror *mirror, const struct found_disk *disks,
 		return true;
 	}
 	failed_disk_found(&mirror->failed_disk, context, disks, count);
-	refusal = search_conclude(context, evidence_judge(context, false));
+	refusal = search_conclude(context, evidence_judge(context, evidence_legs(context), false));
 	if (refusal == NULL)
 		(void)begin_loading(mirror);
 	else if (context_devices_exist(context))

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "daemon/core/managed/diagnosis/diagnosis.h"
+#include "daemon/core/managed/diagnosis/start_forecast.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -234,6 +235,8 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	count_regions(mirror, status);
 	fill_io(mirror, now_ns, status);
 	fill_site(mirror, status);
+	if (status->active)
+		start_forecast(context, &status->safe_start);
 	diagnose_mirror(mirror, now_ns, status);
 	status->state = state_of(mirror, now_ns, status);
 }

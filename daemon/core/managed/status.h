@@ -106,6 +106,24 @@ struct status_spares {
 	char help[STATUS_TEXT_BYTES];
 };
 
+/* What would prevent a safe start. The words (start_obstacle_name()) never change. */
+enum start_obstacle {
+	OBSTACLE_NONE,
+	OBSTACLE_OFF,
+	OBSTACLE_LEGS,
+	OBSTACLE_NO_ANSWER,
+	OBSTACLE_OLD_RELEASE,
+	OBSTACLE_NO_RECORD,
+	OBSTACLE_RECORD_BEHIND,
+};
+
+struct status_forecast {
+	enum start_obstacle obstacle;
+	node_id_t nodes[SLOTS_MAX];
+	unsigned node_count;
+	char text[STATUS_TEXT_BYTES], help[STATUS_TEXT_BYTES];
+};
+
 struct status_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;
@@ -128,7 +146,8 @@ struct status_mirror {
 	uint64_t lost_writes_s; /* when the alarm of lost_writes.h was raised, since 1970; 0: it is not */
 	struct upkeep upkeep;
 	struct status_spares spares;
-	uint32_t waiting_requests;    /* of this node's kernel */
+	struct status_forecast safe_start; /* only while it is active */
+	uint32_t waiting_requests;	   /* of this node's kernel */
 	uint64_t oldest_wait_ns;      /* of such a request, or of I/O on the mirror or its legs; 0: none */
 	uint64_t backlog_ns;	      /* how long writes queue behind others while the disks work */
 	uint64_t stranded_ns;	      /* for how long I/O has been suspended here while another node serves */
@@ -200,6 +219,7 @@ void status_help(struct status_trouble *trouble, const char *format, ...)
 const char *mirror_state_name(enum mirror_state state);	   /* "joining", "good", "copying", ... */
 const char *status_reason_name(enum status_reason reason); /* "none", "corosync", "quorum", ... */
 const char *leg_fault_name(enum leg_fault fault);
+const char *start_obstacle_name(enum start_obstacle obstacle);
 const char *site_state_name(enum site_state state);
 const char *read_reason_name(enum read_reason reason);
 

@@ -50,7 +50,7 @@ static bool gather_evidence(struct safe_start *start, const struct context *cont
 	bool has_headers = start->headers_ticket != 0 &&
 			   peers_answered(context->peers, start->headers_ticket);
 
-	set_evidence(start, evidence_judge(context, has_headers));
+	set_evidence(start, evidence_judge(context, evidence_legs(context), has_headers));
 	if (start->evidence.kind != EVIDENCE_UNREAD || evidence_legs(context) == 0 ||
 	    nodes_others_are_running(context))
 		return true;
@@ -143,7 +143,7 @@ void safe_start_note_loss(struct safe_start *start, const struct context *contex
 		return;
 	start->given_up = missing_legs(context);
 	if (degraded_is_commanded(context))
-		set_evidence(start, evidence_judge(context, true));
+		set_evidence(start, evidence_judge(context, evidence_legs(context), true));
 	log_mirror(context, LOG_WARNING, "activating without leg %u. %s",
 		   context_number(context, leg_set_first(start->given_up)), start->sentence.text);
 }

@@ -61,16 +61,21 @@ static void add_record(const struct context *context, node_id_t node, unsigned l
 		evidence->since_s = disk->since_s;
 }
 
-struct evidence evidence_against(const struct context *context)
+static struct evidence records_against(const struct context *context, leg_set_t judged)
 {
 	struct evidence evidence = {.kind = EVIDENCE_CURRENT};
 
-	if (evidence_legs(context) != 0)
-		evidence.number = context_number(context, leg_set_first(evidence_legs(context)));
-	for (leg_set_t legs = evidence_legs(context); legs != 0; legs &= legs - 1)
+	if (judged != 0)
+		evidence.number = context_number(context, leg_set_first(judged));
+	for (leg_set_t legs = judged; legs != 0; legs &= legs - 1)
 		NODE_FOREACH (node, nodes_members(context) | node_bit(context->node))
 			add_record(context, node, leg_set_first(legs), &evidence);
 	return evidence;
+}
+
+struct evidence evidence_against(const struct context *context)
+{
+	return records_against(context, evidence_legs(context));
 }
 
 static bool has_discarded(const struct context *context, const struct node_record *record)
@@ -122,9 +127,9 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 }
 
 /* The ballot that turns the setting off may have been published only on the missing disk. */
-static bool leg_changes_were_recorded(const struct context *context)
+static bool leg_changes_were_recorded(const struct context *context, leg_set_t judged)
 {
-	struct accept_record accepted = superblock_ballots(context, evidence_legs(context)).accepted;
+	struct accept_record accepted = superblock_ballots(context, judged).accepted;
 
 	return context_is_converted(context) &&
 	       context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
@@ -143,15 +148,15 @@ static node_set_t participants(const struct context *context)
 }
 
 /* During a log reconnect only the source has all data (hazard K2). An unreadable header may record one. */
-static bool is_flawed(const struct context *context)
+static bool is_flawed(const struct context *context, leg_set_t judged)
 {
 	const struct superblock *superblock = &context->superblock;
 
-	if (!leg_set_has(evidence_legs(context), superblock->source) &&
+	if (!leg_set_has(judged, superblock->source) &&
 	    (peers_reconnect_open(context->peers) || peers_all_unreadable(context->peers) != 0))
 		return true;
-	for (leg_set_t legs = evidence_legs(context) & superblock_kept(superblock, &superblock->proposal);
-	     legs != 0; legs &= legs - 1)
+	for (leg_set_t legs = judged & superblock_kept(superblock, &superblock->proposal); legs != 0;
+	     legs &= legs - 1)
 		if (flaws_bytes(&superblock->flaws, leg_set_first(legs), FLAW_ODD) +
 			flaws_bytes(&superblock->flaws, leg_set_first(legs), FLAW_UNREADABLE) ==
 		    0)
@@ -167,15 +172,15 @@ static void doubt(struct evidence *evidence, enum evidence_kind kind, node_set_t
 	evidence->nodes = nodes;
 }
 
-struct evidence evidence_judge(const struct context *context, bool has_headers)
+struct evidence evidence_judge(const struct context *context, leg_set_t judged, bool has_headers)
 {
 	const struct host *host = context->host;
-	struct evidence evidence = evidence_against(context);
+	struct evidence evidence = records_against(context, judged);
 	node_set_t voters = has_headers ? participants(context) : 0, needed;
-	struct traces traces = {.unstamped = leg_changes_were_recorded(context) ? 0 : ALL_NODES};
+	struct traces traces = {.unstamped = leg_changes_were_recorded(context, judged) ? 0 : ALL_NODES};
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(evidence_legs(context), leg) && heartbeat_disk(context, leg) != NULL)
+		if (leg_set_has(judged, leg) && heartbeat_disk(context, leg) != NULL)
 			add_traces(context, heartbeat_disk(context, leg), &traces);
 	needed = nodes_with_slot(context) & (host->configured | nodes_members(context) | voters |
 					     (host->config.alone ? traces.users : 0));
@@ -185,7 +190,7 @@ struct evidence evidence_judge(const struct context *context, bool has_headers)
 	      needed & (traces.forgetful | ~replica_supporting(&host->replica, FEATURE_NODE_RECORDS)));
 	doubt(&evidence, EVIDENCE_NO_RECORD, (needed & traces.users) == 0 ? needed : 0);
 	doubt(&evidence, EVIDENCE_INCOMPLETE, voters & traces.unstamped);
-	if (evidence.kind == EVIDENCE_CURRENT && (!has_headers || is_flawed(context)))
+	if (evidence.kind == EVIDENCE_CURRENT && (!has_headers || is_flawed(context, judged)))
 		evidence.kind = has_headers ? EVIDENCE_FLAWED : EVIDENCE_UNREAD;
 	return evidence;
 }
@@ -194,7 +199,7 @@ struct evidence evidence_judge(const struct context *context, bool has_headers)
 
 #define UNKNOWN "It is unknown whether leg", "has all writes: "
 
-static struct evidence_text nodes_text(node_set_t nodes)
+struct evidence_text evidence_nodes_text(node_set_t nodes)
 {
 	struct evidence_text list = {"nodes"};
 
@@ -235,7 +240,7 @@ struct evidence_text evidence_text(struct evidence evidence)
 		date_text(evidence.since_s, since);
 	(void)snprintf(sentence.text, sizeof(sentence.text), "%s %u %s%s%s%.96s", words[0], evidence.number,
 		       words[1], has_time ? since : "", words[2],
-		       evidence.nodes != 0 ? nodes_text(evidence.nodes).text : "");
+		       evidence.nodes != 0 ? evidence_nodes_text(evidence.nodes).text : "");
 	return sentence;
 }
 

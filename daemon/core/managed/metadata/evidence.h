@@ -32,8 +32,8 @@ struct evidence_text {
 /* The legs that are judged: those in sync that work, and if possible only those that the proposal keeps. */
 leg_set_t evidence_legs(const struct context *context);
 
-/* `has_headers`: the slot headers were read from these disks. */
-struct evidence evidence_judge(const struct context *context, bool has_headers);
+/* Judges those legs, or some of them. `has_headers`: the slot headers were read from these disks. */
+struct evidence evidence_judge(const struct context *context, leg_set_t judged, bool has_headers);
 
 /* Only the records that speak against these legs; EVIDENCE_CURRENT if there is none. */
 struct evidence evidence_against(const struct context *context);
@@ -44,5 +44,8 @@ bool evidence_is_discarded(const struct context *context);
 /* A sentence without a full stop, and the word of struct status_refusal. */
 struct evidence_text evidence_text(struct evidence evidence);
 const char *evidence_keyword(struct evidence evidence);
+
+/* "node 1", or "nodes 1,2". */
+struct evidence_text evidence_nodes_text(node_set_t nodes);
 
 #endif
