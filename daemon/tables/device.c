@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "common/shell_word.h"
+#include "daemon/port/system/kernel_modules.h"
 #include "daemon/tables/failure.h"
 
 /* udev must not probe the internal devices (hazard K10, content on a bare leg). */
@@ -143,15 +144,39 @@ int device_create(const char *name, const char *uuid, struct device *ret_device)
 	return task_end(task, error);
 }
 
+/* The kernel has just tried to load the modules of this target. It reports a failure like any invalid table. */
+static int blame_module(const char *target)
+{
+	for (enum kernel_module module = 0; module < KERNEL_MODULES; module++) {
+		const char *name = kernel_module_name(module);
+		enum module_state state;
+
+		if (strcmp(kernel_module_target(module), target) != 0)
+			continue;
+		state = kernel_module_state("", module);
+		if (state == MODULE_MISSING)
+			return failure_set(-ENOPKG, "the kernel module %s is missing: " KERNEL_MODULE_HELP,
+					   name);
+		if (state == MODULE_INSTALLED)
+			return failure_set(-ENOPKG,
+					   "the kernel module %s could not be loaded: `modprobe -v %s` loads "
+					   "it or shows why",
+					   name, name);
+	}
+	return -EINVAL;
+}
+
 int device_load(const char *name, const struct table_line *lines, size_t count)
 {
 	struct dm_task *task = task_new(DM_DEVICE_RELOAD, name);
 	uint64_t start = 0;
+	int error;
 
 	for (size_t i = 0; i < count; start += lines[i++].sectors)
 		if (!dm_task_add_target(task, start, lines[i].sectors, lines[i].type, lines[i].parameters))
 			abort(); /* out of memory */
-	return task_end(task, task_run(task));
+	error = task_run(task);
+	return task_end(task, error == -EINVAL ? blame_module(lines[0].type) : error);
 }
 
 int device_rename(const char *name, const char *new_name, bool internal)

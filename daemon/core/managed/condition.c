@@ -93,6 +93,8 @@ static const struct {
     [CONDITION_PHASE] = {MIRROR_JOINING, REASON_JOINING, "{detail}", ""},
     [CONDITION_TABLES] = {MIRROR_FAILED, REASON_TABLES,
 			  "the devices in /dev/mapper could not be changed: {detail}", "dmsetup info"},
+    [CONDITION_MODULE] = {MIRROR_FAILED, REASON_TABLES, "{detail}",
+			  "once the module is loaded: mirrorlogctl activate {mirror}"},
     [CONDITION_DEVICE_DAMAGE] = {MIRROR_FAILED, REASON_DEVICES, "{detail}", "mirrorlogctl activate {mirror}"},
     [CONDITION_LOCKED_REGION] = {MIRROR_FAILED, REASON_STALLED,
 				 "a write waits for a region that node {node} is resyncing", STATUS_THERE},

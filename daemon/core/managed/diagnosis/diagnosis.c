@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/diagnosis/diagnosis.h"
 
+#include <errno.h>
+
 #include "daemon/core/managed/diagnosis/explain_disks.h"
 #include "daemon/core/managed/diagnosis/explain_legs.h"
 #include "daemon/core/managed/diagnosis/explain_nodes.h"
@@ -8,10 +10,13 @@
 
 static bool explain_tables(const struct mirror *mirror, struct status_mirror *status)
 {
-	if (devices_error(mirror_devices(mirror)) == 0)
+	int error = devices_error(mirror_devices(mirror));
+
+	if (error == 0)
 		return false;
 	return explain(mirror, status,
-		       CONDITION(CONDITION_TABLES, .detail = devices_error_text(mirror_devices(mirror))));
+		       CONDITION(error == -ENOPKG ? CONDITION_MODULE : CONDITION_TABLES,
+				 .detail = devices_error_text(mirror_devices(mirror))));
 }
 
 static bool explain_start(const struct mirror *mirror, struct status_mirror *status)
