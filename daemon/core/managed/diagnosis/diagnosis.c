@@ -54,6 +54,13 @@ static bool explain_damage(const struct mirror *mirror, struct status_mirror *st
 									    : ADVICE_DEFAULT));
 }
 
+/* The mirror is active before the table helper has ended, which includes the wait for udev. */
+static bool explain_creation(const struct mirror *mirror, struct status_mirror *status)
+{
+	return !context_devices_exist(mirror_context(mirror)) &&
+	       explain(mirror, status, CONDITION(CONDITION_PHASE, .detail = "creating the devices"));
+}
+
 static bool explain_stall(const struct mirror *mirror, struct status_mirror *status)
 {
 	node_id_t blocked_by = mirror_requests(mirror).blocked_by;
@@ -83,7 +90,7 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_errors(mirror, status) || explain_stall(mirror, status) ||
 	    (is_rebuilding && explain_unreadable(mirror, status)) || explain_out(mirror, status) ||
 	    explain_unreadable(mirror, status) || explain_stopped_node(mirror, status) ||
-	    explain_small_disk(mirror, status))
+	    explain_creation(mirror, status) || explain_small_disk(mirror, status))
 		return;
 	(void)(explain_copying(mirror, status) || explain_building(mirror, status));
 	explain_replacement(mirror, status);
