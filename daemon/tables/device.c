@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "common/shell_word.h"
 #include "daemon/port/system/kernel_modules.h"
@@ -294,6 +295,17 @@ bool device_has_node(const char *name, struct device_number number)
 	return stat(path, &status) == 0 && status.st_rdev == makedev(number.major, number.minor);
 }
 
+/* udev takes over a link when it catches up, but warns at each event about a node in its place. */
+static void link_like_udev(const char *name, struct device_number number)
+{
+	char path[DEVICE_NAME_BYTES + 32], target[32];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dm_dir(), name);
+	(void)snprintf(target, sizeof(target), "../dm-%u", number.minor);
+	if (device_has_node(target, number))
+		(void)!symlink(target, path);
+}
+
 int device_make_node(const char *name, struct device_number number)
 {
 	const struct timespec pause = {.tv_nsec = NODE_PAUSE_NS};
@@ -303,6 +315,9 @@ int device_make_node(const char *name, struct device_number number)
 	for (unsigned tries = 0; udev_is_running && tries < NODE_TRIES && !device_has_node(name, number);
 	     tries++)
 		(void)nanosleep(&pause, NULL);
+	if (udev_is_running)
+		link_like_udev(name, number);
+	/* This keeps a correct link. */
 	error = task_run(task);
 	dm_task_update_nodes();
 	return task_end(task, error);
