@@ -12,6 +12,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/online/legs.h"
+#include "daemon/port/system/kernel_modules.h"
 #include "protocol/disk/fit.h"
 
 /* The daemons change legs by themselves, as at the end of a rebuild. The resource agent has 15 s to spare for this wait. */
@@ -64,7 +65,14 @@ static enum exit_status ask_about_mirror(const struct arguments *arguments, enum
 
 enum exit_status command_activate(const struct arguments *arguments)
 {
-	return ask_about_mirror(arguments, CONTROL_ACTIVATE);
+	enum exit_status status = ask_about_mirror(arguments, CONTROL_ACTIVATE);
+
+	/* The only one that an activation with all legs does not use. */
+	if (status == STATUS_GOOD && kernel_module_state("", MODULE_ZERO) == MODULE_MISSING)
+		(void)complain("warning: the kernel module %s is missing, so I/O stops if a disk fails. "
+			       "Next: " KERNEL_MODULE_HELP,
+			       kernel_module_name(MODULE_ZERO));
+	return status;
 }
 
 static enum control_request_type deactivation(const struct arguments *arguments)
