@@ -68,9 +68,30 @@ static void the_wait_for_quorum_ends_with_quorum(void **state)
 	cluster_free(cluster);
 }
 
+static void a_mirror_is_joining_until_its_devices_exist(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	tables_wait(cluster, true);
+	command_begins(cluster, 2, &ACTIVATION);
+	for (unsigned has_devices = 0; has_devices <= 1; has_devices++) {
+		struct core_status *status;
+
+		pass_ms(cluster, 4000);
+		status = status_of(cluster, 2);
+		assert_true(status->mirrors[0].active);
+		assert_int_equal(status->mirrors[0].state, has_devices ? MIRROR_GOOD : MIRROR_JOINING);
+		core_status_free(status);
+		tables_wait(cluster, false);
+	}
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_mirror_is_joining_until_its_devices_exist),
 	    cmocka_unit_test(writing_the_slot_header_is_no_failure),
 	    cmocka_unit_test(the_watch_after_a_crash_is_no_failure),
 	    cmocka_unit_test(a_routine_wait_that_lasts_is_a_failure),

@@ -59,7 +59,7 @@ if build_daemon
     dependencies: [protocol_dep, sgutils_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   test('control_port', executable('test_control_port', 'test_control_port.c', dependencies: [status_dep, cmocka_dep]),
     suite: 'unit', protocol: 'exitcode')
-  foreach name : ['cluster_none', 'log', 'syslog_socket']
+  foreach name : ['cluster_none', 'kernel_modules', 'log', 'syslog_socket']
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [port_dep, cmocka_dep],
       include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   endforeach

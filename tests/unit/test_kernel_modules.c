@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The state of a kernel module, in a made-up root directory. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "daemon/port/system/kernel_modules.h"
+
+#define IN_MODULES "cd \"$ROOT/lib/modules/$(uname -r)\" && "
+
+static char root[] = "/tmp/kernel-modules-XXXXXX";
+
+static int make_root(void **state)
+{
+	(void)state;
+	return mkdtemp(root) == NULL ? -1 : setenv("ROOT", root, 1);
+}
+
+static int remove_root(void **state)
+{
+	(void)state;
+	return system("rm -r \"$ROOT\"");
+}
+
+static void the_state_follows_the_files(void **state)
+{
+	static const struct {
+		const char *change;
+		enum module_state expected;
+	} STEPS[] = {
+	    {"mkdir -p \"$ROOT/lib/modules/$(uname -r)/md\" \"$ROOT/sys/module/dm_mod\"", MODULE_UNKNOWN},
+	    {"touch \"$ROOT/sys/module/dm_mod/initstate\"", MODULE_MISSING},
+	    {IN_MODULES "touch md/other.ko && echo md/other.ko: md/dm-delay.ko >modules.dep", MODULE_MISSING},
+	    {IN_MODULES "echo md/dm-delay.ko.xz: md/dm-mod.ko.xz >>modules.dep", MODULE_MISSING},
+	    {IN_MODULES "touch md/dm-delay.ko.xz", MODULE_INSTALLED},
+	    {IN_MODULES "rm modules.dep && echo md/dm-delay.ko >modules.builtin", MODULE_PRESENT},
+	    {IN_MODULES "rm -r \"$ROOT/sys/module/dm_mod\" && echo md/dm-mod.ko >modules.builtin",
+	     MODULE_MISSING},
+	    {"mkdir \"$ROOT/sys/module/dm_delay\"", MODULE_PRESENT},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
+		assert_int_equal(system(STEPS[i].change), 0);
+		assert_int_equal(kernel_module_state(root, MODULE_DELAY), STEPS[i].expected);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(the_state_follows_the_files)};
+
+	return cmocka_run_group_tests(tests, make_root, remove_root);
+}
