@@ -14,8 +14,14 @@
 /* "12 s", "4 min", "7 h 12 min", "3 days 2 h": rounded down. Returns `ret_text`. */
 const char *duration_text(uint64_t seconds, char ret_text[DURATION_TEXT_BYTES]);
 
-/* "90", "90s", "10m", "2h" or "25d". False for anything else; `ret_seconds` is then unchanged. */
-bool duration_parse(const char *text, uint64_t *ret_seconds);
+/* The same with the remainder, for a value that may be typed back: "2 min 30 s". */
+const char *duration_exact_text(uint64_t seconds, char ret_text[DURATION_TEXT_BYTES]);
+
+/* "90", "0.25", "10m", "1.5h", "1h30m" or "3 days 2 h". Returns false, and changes nothing, for any other text. */
+bool duration_parse(const char *text, uint64_t *ret_ns);
+
+/* The same for whole seconds up to `max`. */
+bool duration_parse_seconds(const char *text, uint64_t max, uint64_t *ret_seconds);
 
 #define DATE_TEXT_BYTES 32
 

@@ -5,6 +5,8 @@ common_sources = files(
   'bytes.c', 'duration.c',
   'disk_name.c',
   'memory.c',
+  'number.c',
+  'option_words.c',
   'printable.c',
   'rate.c',
   'region_set.c',

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "common/rate.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
-#define DIGITS "0123456789"
+#include "common/number.h"
 
-/* The unit as a power of two. Returns false if `text` is not a unit. */
-static bool parse_unit(const char *text, unsigned *ret_shift)
+/* The unit as a power of two. Returns what follows it. */
+static const char *read_unit(const char *text, unsigned *ret_shift)
 {
-	static const char prefixes[] = "KkMmGgTt";
+	static const char prefixes[] = "KkMmGgTtPpEe";
 	const char *prefix = *text == '\0' ? NULL : strchr(prefixes, *text);
 
 	*ret_shift = 0;
@@ -18,44 +17,34 @@ static bool parse_unit(const char *text, unsigned *ret_shift)
 		*ret_shift = 10 * (unsigned)((prefix - prefixes) / 2 + 1);
 		text += text[1] == 'i' || text[1] == 'I' ? 2 : 1;
 	}
-	if (*text == 'B' || *text == 'b')
-		text++;
-	return *text == '\0';
+	if (strncasecmp(text, "bytes", strlen("bytes")) == 0)
+		return text + strlen("bytes");
+	return *text == 'B' || *text == 'b' ? text + 1 : text;
 }
 
-/* 0.DIGITS of a unit, rounded down. */
-static uint64_t fraction_bytes(const char *digits, size_t count, unsigned shift)
+static bool parse_bytes(const char *text, const char *suffix, int64_t *ret_bytes)
 {
-	uint64_t bytes = 0;
+	struct decimal number;
+	unsigned shift;
+	uint64_t bytes;
 
-	while (count > 0)
-		bytes = (bytes + ((uint64_t)(digits[--count] - '0') << shift)) / 10;
-	return bytes;
+	text = decimal_read(text, &number);
+	if (text == NULL)
+		return false;
+	text = read_unit(text + strspn(text, " "), &shift);
+	if (strcmp(text, suffix) != 0 || (number.fraction_digits > 0 && shift == 0) ||
+	    !decimal_scale(number, UINT64_C(1) << shift, &bytes) || bytes > RATE_MAX)
+		return false;
+	*ret_bytes = (int64_t)bytes;
+	return true;
+}
+
+bool size_parse(const char *text, int64_t *ret_bytes)
+{
+	return parse_bytes(text, "", ret_bytes);
 }
 
 bool rate_parse(const char *text, int64_t *ret_bytes_per_second)
 {
-	size_t decimals = 0;
-	unsigned shift;
-	uint64_t bytes;
-	char *end;
-
-	if (strspn(text, DIGITS) == 0)
-		return false;
-	errno = 0;
-	bytes = strtoull(text, &end, 10);
-	if (*end == '.') {
-		decimals = strspn(++end, DIGITS);
-		if (decimals == 0)
-			return false;
-	}
-	if (errno != 0 || !parse_unit(end + decimals, &shift) || bytes > (uint64_t)RATE_MAX >> shift ||
-	    (decimals > 0 && shift == 0))
-		return false;
-	bytes = (bytes << shift) + fraction_bytes(end, decimals, shift);
-	/* A tiny rate must not become 0, which means no limit. */
-	if (bytes > RATE_MAX || (bytes == 0 && strspn(end, "0") < decimals))
-		return false;
-	*ret_bytes_per_second = (int64_t)bytes;
-	return true;
+	return size_parse(text, ret_bytes_per_second) || parse_bytes(text, "/s", ret_bytes_per_second);
 }

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/options.h"
 
-#include <errno.h>
 #include <getopt.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/duration.h"
+#include "common/number.h"
+#include "common/option_words.h"
 #include "common/rate.h"
 #include "config.h"
 
@@ -85,13 +85,11 @@ const char *options_help(void)
 	       "                            program, none (by `mirrorlogctl confirm-dead`), or assume\n"
 	       "                            (each node that leaves corosync is dead; for tests)\n"
 	       "      --fence-program=PATH  fences a lost node (default: the script for Pacemaker)\n"
-	       "      --fence-delay=SECONDS how long a lost node has to return before that (10)\n"
-	       "      --fence-timeout=SECONDS\n"
-	       "                            have a node fenced that blocks the writes of the others for\n"
-	       "                            this long (60); 0: never\n"
-	       "      --hang-timeout=SECONDS\n"
-	       "                            fail the I/O that a multipath map has queued for this long,\n"
-	       "                            if another leg works (30); 0: never\n"
+	       "      --fence-delay=TIME    how long a lost node has to return before that (10s)\n"
+	       "      --fence-timeout=TIME  have a node fenced that blocks the writes of the others for\n"
+	       "                            this long (60s); 0: never\n"
+	       "      --hang-timeout=TIME   fail the I/O that a multipath map has queued for this long,\n"
+	       "                            if another leg works (30s); 0: never\n"
 	       "      --linger-regions=N    regions that each mirror keeps marked after their last write, "
 	       "so\n"
 	       "                            that the next write to them does not wait (default: as many as\n"
@@ -114,7 +112,7 @@ const char *options_help(void)
 	       "For external tables (loaded by dmsetup or LVM) only:\n"
 	       "      --copy-on-access      during the first resync, copy a region when it is first read\n"
 	       "                            or written. Writes are then much faster, and reads slower\n"
-	       "      --linger=SECONDS      how long a region stays marked after its last write (5)\n"
+	       "      --linger=TIME         how long a region stays marked after its last write (5s)\n"
 	       "      --repair-rate=RATE    bytes per second that the daemon copies for each log, as in\n"
 	       "                            20M; 0 (default): no limit\n";
 }
@@ -138,58 +136,21 @@ static int word_find(const char *word, const char *const *names, size_t count)
 	return -1;
 }
 
-/* Digits only; strtoull() takes blanks and signs, too. */
-static bool number_parse(const char *text, uint64_t max, uint64_t *ret_number)
+static bool delay_parse(struct options *options, const char *name, const char *value, uint64_t *ret_ns)
 {
-	char *end;
-	unsigned long long number;
-
-	if (text[0] < '0' || text[0] > '9')
-		return false;
-	errno = 0;
-	number = strtoull(text, &end, 10);
-	if (errno != 0 || *end != '\0' || number > max)
-		return false;
-	*ret_number = number;
-	return true;
-}
-
-/* Seconds with up to nine decimals, "5" or "0.25": exact, and the same in every locale. */
-static bool seconds_parse(const char *text, uint64_t *ret_ns)
-{
-	char whole[16];
-	size_t whole_chars = strcspn(text, ".");
-	const char *fraction = text + whole_chars;
-	uint64_t seconds, ns = 0, unit_ns = NS_PER_S;
-
-	if (whole_chars >= sizeof(whole))
-		return false;
-	memcpy(whole, text, whole_chars);
-	whole[whole_chars] = '\0';
-	if (!number_parse(whole, OPTIONS_LINGER_MAX_S, &seconds))
-		return false;
-	if (*fraction == '.') {
-		if (*++fraction == '\0')
-			return false;
-		for (; *fraction != '\0'; fraction++) {
-			unit_ns /= 10;
-			if (*fraction < '0' || *fraction > '9' || unit_ns == 0)
-				return false;
-			ns += (uint64_t)(*fraction - '0') * unit_ns;
-		}
-	}
-	*ret_ns = seconds * NS_PER_S + ns;
-	return *ret_ns <= OPTIONS_LINGER_MAX_S * NS_PER_S;
+	return (duration_parse(value, ret_ns) && *ret_ns <= OPTIONS_LINGER_MAX_S * NS_PER_S) ||
+	       refuse(options, "--%s=%s: must be 0 to %d seconds, as in 0.5, 30s or 2m", name, value,
+		      OPTIONS_LINGER_MAX_S);
 }
 
 static bool timeout_parse(struct options *options, const char *name, const char *value, uint64_t *ret_ns)
 {
 	uint64_t seconds;
 
-	if (!number_parse(value, OPTIONS_TIMEOUT_MAX_S, &seconds) ||
+	if (!duration_parse_seconds(value, OPTIONS_TIMEOUT_MAX_S, &seconds) ||
 	    (seconds != 0 && seconds < OPTIONS_TIMEOUT_MIN_S))
-		return refuse(options, "--%s=%s: must be %d to %d seconds, or 0 for never", name, value,
-			      OPTIONS_TIMEOUT_MIN_S, OPTIONS_TIMEOUT_MAX_S);
+		return refuse(options, "--%s=%s: must be %d to %d seconds, as in 30s or 2m, or 0 for never",
+			      name, value, OPTIONS_TIMEOUT_MIN_S, OPTIONS_TIMEOUT_MAX_S);
 	*ret_ns = seconds == 0 ? UINT64_MAX : seconds * NS_PER_S;
 	return true;
 }
@@ -249,11 +210,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 			return false;
 		options->fencing = (enum fencing)index;
 		return true;
-	case OPTION_LINGER:
-		if (!seconds_parse(value, &options->linger_ns))
-			return refuse(options, "--linger=%s: must be 0 to %d seconds", value,
-				      OPTIONS_LINGER_MAX_S);
-		return true;
+	case OPTION_LINGER: return delay_parse(options, "linger", value, &options->linger_ns);
 	case OPTION_LINGER_REGIONS:
 		if (!number_parse(value, OPTIONS_LINGER_REGIONS_MAX, &number))
 			return refuse(options, "--linger-regions=%s: must be 0 to %d regions", value,
@@ -270,7 +227,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 		return true;
 	case OPTION_COPY_ON_ACCESS: options->copy_on_access = true; return true;
 	case OPTION_COPY_WINDOW:
-		if (!rate_parse(value, &size) || size < OPTIONS_COPY_WINDOW_MIN ||
+		if (!size_parse(value, &size) || size < OPTIONS_COPY_WINDOW_MIN ||
 		    size > OPTIONS_COPY_WINDOW_MAX)
 			return refuse(options, "--copy-window=%s: must be 1M to 1G", value);
 		options->window_bytes = (uint64_t)size;
@@ -291,10 +248,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 		return timeout_parse(options, "fence-timeout", value, &options->fence_timeout_ns);
 	case OPTION_FENCE_PROGRAM:
 		return path_parse(options, "fence-program", value, &options->fence_program);
-	case OPTION_FENCE_DELAY:
-		return seconds_parse(value, &options->fence_delay_ns) ||
-		       refuse(options, "--fence-delay=%s: must be 0 to %d seconds", value,
-			      OPTIONS_LINGER_MAX_S);
+	case OPTION_FENCE_DELAY: return delay_parse(options, "fence-delay", value, &options->fence_delay_ns);
 	case OPTION_NETLINK_PEER:
 		if (!number_parse(value, UINT32_MAX, &number))
 			return refuse(options, "--netlink-peer=%s: must be a port number", value);
@@ -321,6 +275,8 @@ static void defaults_set(struct options *options)
 enum options_verdict options_parse(int argc, char *argv[], struct options *ret_options)
 {
 	bool linger_disabled = false;
+	char quantity[QUANTITY_BYTES];
+	const char *value;
 	int option;
 
 	defaults_set(ret_options);
@@ -332,15 +288,14 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 		case 'h': return OPTIONS_HELP;
 		case 'V': return OPTIONS_VERSION;
 		case ':':
-			(void)refuse(ret_options, "%s needs a value", argv[optind - 1]);
-			return OPTIONS_ERROR;
 		case '?':
-			(void)refuse(ret_options,
-				     "unknown option, or a value for an option that takes none: %s",
-				     argv[optind - 1]);
+			option_explain_refusal(long_options, optopt, argv[optind - 1], ret_options->error,
+					       sizeof(ret_options->error));
 			return OPTIONS_ERROR;
 		default:
-			if (!value_parse(ret_options, option, optarg, &linger_disabled))
+			value = optarg != NULL ? optarg : "";
+			optind += quantity_join(&value, argv + optind, argc - optind, quantity);
+			if (!value_parse(ret_options, option, value, &linger_disabled))
 				return OPTIONS_ERROR;
 		}
 	}

@@ -124,7 +124,14 @@ static void timeouts(void **state)
 	assert_int_equal(PARSE(&options, "--hang-timeout=10", "--fence-timeout=0"), OPTIONS_RUN);
 	assert_int_equal(options.hang_timeout_ns, UINT64_C(10000000000));
 	assert_int_equal(options.fence_timeout_ns, UINT64_MAX);
-	assert_all_refused((const char *const[]){"--hang-timeout=", "--hang-timeout=9", "--hang-timeout=30s",
+	assert_int_equal(PARSE(&options, "--hang-timeout=30s", "--fence-timeout=2", "min", "--fence-delay",
+			       "500ms", "--copy-window", "8.5", "MiB"),
+			 OPTIONS_RUN);
+	assert_int_equal(options.hang_timeout_ns, UINT64_C(30000000000));
+	assert_int_equal(options.fence_timeout_ns, UINT64_C(120000000000));
+	assert_int_equal(options.fence_delay_ns, 500000000);
+	assert_int_equal(options.window_bytes, 17 << 19);
+	assert_all_refused((const char *const[]){"--hang-timeout=", "--hang-timeout=9", "--hang-timeout=30x",
 						 "--fence-timeout=-1", "--fence-timeout=86401", NULL},
 			   "10 to 86400 seconds");
 }
@@ -167,7 +174,7 @@ static void linger_takes_fractions_of_seconds(void **state)
 	assert_int_equal(linger_ns_of("--linger=1.000000001"), 1000000001);
 	assert_int_equal(linger_ns_of("--linger=3600"), 3600000000000);
 	assert_all_refused((const char *const[]){"--linger=", "--linger=-1", "--linger=.5", "--linger=1.",
-						 "--linger=1s", "--linger=1,5", "--linger=0.0000000001",
+						 "--linger=2h", "--linger=1,5", "--linger=0.0000000001",
 						 "--linger=3600.1", "--linger=99999999999999999999", NULL},
 			   "0 to 3600 seconds");
 }
@@ -229,6 +236,8 @@ static void wrong_values_are_named(void **state)
 	assert_refused("--nonsense", "--nonsense");
 	assert_refused("-x", "-x");
 	assert_refused("--foreground=yes", "--foreground=yes");
+	assert_refused("-xD", "unknown option: -x");
+	assert_refused("--fence=1", "--fence is ambiguous: --fence-timeout, --fence-program");
 	assert_refused("stray", "stray");
 }
 

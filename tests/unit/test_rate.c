@@ -37,7 +37,7 @@ static void other_text_is_refused(void **state)
 {
 	static const char *const texts[] = {"",		  "M",
 					    "-1",	  " 1",
-					    "1 M",	  "1X",
+					    "1 M B",	  "1X",
 					    "1iB",	  "1MBB",
 					    "1.5",	  "1.5B",
 					    "1.M",	  ".5M",

@@ -11,7 +11,7 @@
 
 bool time_parse(const char *text, uint64_t *ret_seconds)
 {
-	return duration_parse(text, ret_seconds) && *ret_seconds > 0 && *ret_seconds <= SETTING_TIME_MAX_S;
+	return duration_parse_seconds(text, SETTING_TIME_MAX_S, ret_seconds) && *ret_seconds > 0;
 }
 
 /* "1,2". Returns 0 for anything else. */
@@ -74,7 +74,7 @@ const char *setting_text(unsigned number, struct json_object *mirror, char ret_t
 	case SETTING_IS_TIME:
 		return json_object_get_uint64(value) == 0
 			   ? "off"
-			   : duration_text(json_object_get_uint64(value), ret_text);
+			   : duration_exact_text(json_object_get_uint64(value), ret_text);
 	case SETTING_IS_LEG: return value == NULL ? "off" : json_object_get_string(value);
 	case SETTING_IS_SWITCH: return json_object_get_boolean(value) ? "on" : "off";
 	case SETTING_IS_NODES: break;

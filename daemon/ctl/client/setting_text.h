@@ -8,7 +8,7 @@
 #include "daemon/ctl/say.h"
 #include "protocol/settings.h"
 
-#define TIME_RULE "must be a time from 1s to 366d, as in 90s, 10m, 2h or 25d"
+#define TIME_RULE "must be a time from 1s to 366d in whole seconds, as in 90s, 10m, 2h or 25d"
 
 bool time_parse(const char *text, uint64_t *ret_seconds);
 

@@ -56,7 +56,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	if (status != STATUS_GOOD)
 		return status;
 	printf("%s replaces a leg of %s that has been out for %s after an error\n", path, name,
-	       duration_text(after_s, text));
+	       duration_exact_text(after_s, text));
 	if (has_leg_out(mirror))
 		printf("A leg is out. To replace it now: mirrorlogctl spare use %s\n", name);
 	return STATUS_GOOD;
@@ -282,7 +282,7 @@ static void print_spares(struct json_object *spares)
 		table_row(&table);
 		table_cells(&table, member_text(spare, "mirror"), member_text(spare, "device"),
 			    size_text(member_number(spare, "size_bytes"), size), member_text(spare, "state"),
-			    after_s == 0 ? "off" : duration_text(after_s, after), NULL);
+			    after_s == 0 ? "off" : duration_exact_text(after_s, after), NULL);
 		if (*member_text(spare, "wwid") != '\0')
 			table_cell(&table, "%s", member_text(spare, "wwid"));
 	}
