@@ -26,7 +26,6 @@ if build_tests
   test('demo', find_program('cli/demo'), suite: ['unit', 'source'])
   test('suite', find_program('suite/selftest'), suite: ['unit', 'source'])
   test('forks', find_program('forks'), suite: ['unit', 'source'])
-  test('completion', find_program('cli/completion'), suite: ['unit', 'source'])
   test('architectures', find_program('cli/architectures'), suite: ['unit', 'source'], timeout: 120)
   foreach name : ['fence-agent', 'fence-pacemaker']
     test(name, find_program('cli' / name), suite: ['unit', 'slow', 'source'], timeout: 300)
@@ -44,6 +43,7 @@ if build_tests
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
     test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('mirrorlogd', find_program('cli/mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    test('completion', find_program('cli/completion'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
     test('legs', find_program('cli/legs'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)

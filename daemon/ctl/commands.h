@@ -19,7 +19,9 @@ struct arguments {
 	const char *identity; /* NAME for the disks: the UUID if the daemon was asked and has it (name.h) */
 	const char *legs[LEGS];
 	unsigned leg_count;
-	const char *adopted; /* the disk of --adopt, or NULL */
+	const char *adopted;   /* the disk of --adopt, or NULL */
+	const char *size_word; /* --size as it was typed, or NULL */
+	int64_t rate_bytes;
 	uint64_t size_bytes; /* 0: not given */
 	int32_t timeout_s;   /* -1: not given */
 	int32_t age_s;	     /* 0: not given */
@@ -47,10 +49,11 @@ command_fn command_status, command_check, command_check_site, command_metrics, c
     command_wait;
 
 /* These are requests to the daemon, and no more. */
-command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy,
-    command_accept_block, command_accept_loss, command_confirm_dead, command_set;
+command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy_pause,
+    command_copy_resume, command_copy_rate, command_accept_block, command_accept_loss, command_confirm_dead,
+    command_set;
 
 /* These are requests about external tables. */
-command_fn command_repair, command_fail_kept;
+command_fn command_repair_pause, command_repair_resume, command_repair_throttle, command_fail_kept;
 
 #endif

@@ -8,6 +8,8 @@
 
 #define LINE_BYTES 4096
 
+static const char *command_name = "";
+
 /* Messages quote paths, arguments and text from disks, which must not control the terminal. */
 static void line_write(const char *format, va_list arguments)
 {
@@ -35,6 +37,16 @@ enum exit_status complain_usage(const char *format, ...)
 	va_start(arguments, format);
 	line_write(format, arguments);
 	va_end(arguments);
-	fputs("Try `mirrorlogctl --help'.\n", stderr);
+	return say_try_help();
+}
+
+void say_set_command(const char *name)
+{
+	command_name = name;
+}
+
+enum exit_status say_try_help(void)
+{
+	fprintf(stderr, "Try `mirrorlogctl %s%s--help'.\n", command_name, *command_name == '\0' ? "" : " ");
 	return STATUS_USAGE;
 }

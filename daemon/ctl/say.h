@@ -20,4 +20,10 @@ enum exit_status complain(const char *format, ...) __attribute__((format(printf,
 /* The same, and name --help. Returns STATUS_USAGE. */
 enum exit_status complain_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Only name --help. Returns STATUS_USAGE. */
+enum exit_status say_try_help(void);
+
+/* From now on, name the help of this command. The text is borrowed. */
+void say_set_command(const char *name);
+
 #endif

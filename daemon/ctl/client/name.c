@@ -13,6 +13,13 @@
 #define MAPPER_DIR	   "/dev/mapper/"
 #define DEVICE_UUID_PREFIX "mirrorlogd-" /* of a mirror's top device; the mirror's UUID follows */
 
+enum exit_status name_complain_invalid(const char *word)
+{
+	return complain_usage("%s cannot be the name of a mirror: that has 1 to %d letters, digits and "
+			      "characters of +-._, and does not begin with a hyphen or a dot",
+			      *word == '\0' ? "an empty word" : word, MIRROR_NAME_BYTES - 1);
+}
+
 /* --- an existing mirror --- */
 
 /* Returns the word itself unless it is the path of a device-mapper device. That of an inactive mirror does not exist. */
@@ -36,35 +43,34 @@ static const char *from_path(enum name_kind kind, const char *word, char ret_nam
 }
 
 /* Without an answer nothing changes, and the command reports that when it asks the daemon itself. */
-static void from_daemon(unsigned index, struct arguments *arguments, struct resolved_name *storage)
+static void from_daemon(struct arguments *arguments, struct resolved_name *storage)
 {
 	struct answer answer = daemon_status(arguments->run_dir);
-	struct json_object *mirror = status_mirror(answer.object, arguments->words[index]);
+	struct json_object *mirror = status_mirror(answer.object, arguments->words[0]);
 	struct uuid uuid;
 
 	if (uuid_from_text(member_text(mirror, "uuid"), &uuid) && !uuid_is_zero(&uuid)) {
 		uuid_format(&uuid, storage->uuid);
 		(void)snprintf(storage->word, sizeof(storage->word), "%s", member_text(mirror, "name"));
-		arguments->words[index] = storage->word;
+		arguments->words[0] = storage->word;
 		arguments->identity = storage->uuid;
 	}
 	json_object_put(answer.object);
 }
 
-enum exit_status name_resolve(enum name_kind kind, unsigned index, struct arguments *arguments,
-			      struct resolved_name *storage)
+enum exit_status name_resolve(enum name_kind kind, struct arguments *arguments, struct resolved_name *storage)
 {
-	const char *given = arguments->words[index], *word;
+	const char *given = arguments->words[0], *word;
 
 	if (kind == NAME_NONE || given == NULL)
 		return STATUS_GOOD;
 	word = from_path(kind, given, storage->word);
 	if (kind != NAME_WATCHED && kind != NAME_EXTERNAL && !mirror_name_is_valid(word))
-		return complain_usage("%s cannot be the name of a mirror", given);
-	arguments->words[index] = arguments->identity = word;
+		return name_complain_invalid(given);
+	arguments->words[0] = arguments->identity = word;
 	if (kind == NAME_LEGS ||
 	    ((kind == NAME_ACTIVE || kind == NAME_WATCHED) && uuid_from_text(word, &(struct uuid){0})))
-		from_daemon(index, arguments, storage);
+		from_daemon(arguments, storage);
 	return STATUS_GOOD;
 }
 

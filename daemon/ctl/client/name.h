@@ -23,11 +23,14 @@ struct resolved_name {
 };
 
 /*
- * Replace arguments->words[index] by what the command needs, and set arguments->identity. Both may then point into `storage`.
+ * Replace arguments->words[0] by what the command needs, and set arguments->identity. Both may then point into `storage`.
  * Complains and returns STATUS_USAGE if the word cannot refer to a mirror.
  */
-enum exit_status name_resolve(enum name_kind kind, unsigned index, struct arguments *arguments,
+enum exit_status name_resolve(enum name_kind kind, struct arguments *arguments,
 			      struct resolved_name *storage);
+
+/* For a word that mirror_name_is_valid() refuses. Returns STATUS_USAGE. */
+enum exit_status name_complain_invalid(const char *word);
 
 /* False, with a complaint, if no mirror with this name could be activated. */
 bool name_is_usable(const char *name);

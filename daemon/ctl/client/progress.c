@@ -14,6 +14,8 @@
 #define BAR_WIDTH  ((int)sizeof(BAR) - 1)
 #define ERASE_LINE "\r\033[K"
 
+#define LOW_RATE_BYTES (16 << 10)
+
 const char *progress_text(uint64_t done, uint64_t regions, unsigned __int128 left_bytes, uint64_t rate,
 			  char ret_text[PROGRESS_TEXT_BYTES])
 {
@@ -25,6 +27,16 @@ const char *progress_text(uint64_t done, uint64_t regions, unsigned __int128 lef
 		(void)snprintf(ret_text + length, PROGRESS_TEXT_BYTES - (size_t)length, ", %s/s, %s left",
 			       size_text(rate, size), duration_text((uint64_t)(left_bytes / rate) + 1, left));
 	return ret_text;
+}
+
+void progress_warn_of_limit(const char *what, uint64_t rate)
+{
+	char size[SIZE_TEXT_BYTES], time[DURATION_TEXT_BYTES];
+
+	if (rate > 0 && rate < LOW_RATE_BYTES)
+		(void)complain("warning: %s are now limited to %s/s, so 1 GiB takes %s. For MiB/s, write the "
+			       "unit, as in 50M",
+			       what, size_text(rate, size), duration_text((UINT64_C(1) << 30) / rate, time));
 }
 
 int64_t progress_clock_ms(void)

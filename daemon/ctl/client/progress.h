@@ -27,4 +27,7 @@ bool progress_bar_is_visible(void);
 void progress_bar_draw(struct progress_bar *bar, struct json_object *mirror);
 void progress_bar_erase(struct progress_bar *bar);
 
+/* Warn of a rate limit so low that its unit was probably forgotten. */
+void progress_warn_of_limit(const char *what, uint64_t rate);
+
 #endif

@@ -151,7 +151,7 @@ enum exit_status command_rename(const struct arguments *arguments)
 	bool good;
 
 	if (!mirror_name_is_valid(name))
-		return complain_usage("%s cannot be the name of a mirror", name);
+		return name_complain_invalid(name);
 	if (!name_is_usable(name) || !inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	mirror = inventory_mirror(&found, arguments->words[0]);

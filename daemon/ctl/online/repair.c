@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/rate.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/progress.h"
 
 /* `log` is a UUID or the name of a device; NULL means all logs. */
 static enum exit_status ask(const struct arguments *arguments, struct control_request *request,
@@ -36,30 +36,23 @@ enum exit_status command_fail_kept(const struct arguments *arguments)
 	return ask(arguments, &request, arguments->words[0]);
 }
 
-static enum exit_status throttle(const struct arguments *arguments)
+enum exit_status command_repair_pause(const struct arguments *arguments)
 {
-	struct control_request request = {.type = CONTROL_REPAIR_THROTTLE};
-	const char *rate = arguments->words[arguments->all ? 1 : 2];
-	int64_t bytes;
-
-	if (rate == NULL || (arguments->all && arguments->words[2] != NULL))
-		return complain_usage("repair throttle: give a UUID or --all, and a rate");
-	if (!rate_parse(rate, &bytes))
-		return complain_usage(
-		    "repair throttle: the rate must be bytes per second, as in 20M; 0 is no limit");
-	request.rate_bytes = (uint64_t)bytes;
-	return ask(arguments, &request, arguments->all ? NULL : arguments->words[1]);
+	return ask(arguments, &(struct control_request){.type = CONTROL_REPAIR_PAUSE}, NULL);
 }
 
-enum exit_status command_repair(const struct arguments *arguments)
+enum exit_status command_repair_resume(const struct arguments *arguments)
 {
-	const char *word = arguments->words[0];
-	bool pause = strcmp(word, "pause") == 0;
-	struct control_request request = {.type = pause ? CONTROL_REPAIR_PAUSE : CONTROL_REPAIR_RESUME};
+	return ask(arguments, &(struct control_request){.type = CONTROL_REPAIR_RESUME}, NULL);
+}
 
-	if (strcmp(word, "throttle") == 0)
-		return throttle(arguments);
-	if (arguments->all || arguments->words[1] != NULL || (!pause && strcmp(word, "resume") != 0))
-		return complain_usage("repair: must be pause, resume, or throttle UUID|--all RATE");
-	return ask(arguments, &request, NULL);
+enum exit_status command_repair_throttle(const struct arguments *arguments)
+{
+	struct control_request request = {.type = CONTROL_REPAIR_THROTTLE,
+					  .rate_bytes = (uint64_t)arguments->rate_bytes};
+	enum exit_status status = ask(arguments, &request, arguments->words[0]);
+
+	if (status == STATUS_GOOD)
+		progress_warn_of_limit("repairs", request.rate_bytes);
+	return status;
 }

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Commands that are one request to the daemon. */
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/rate.h"
+#include "common/number.h"
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/progress.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/online/legs.h"
 #include "daemon/port/system/kernel_modules.h"
@@ -148,41 +147,32 @@ enum exit_status command_grow(const struct arguments *arguments)
 			: ask_about_mirror(arguments, CONTROL_GROW);
 }
 
-enum exit_status command_copy(const struct arguments *arguments)
+enum exit_status command_copy_pause(const struct arguments *arguments)
 {
-	const char *word = arguments->words[0], *rate = arguments->words[1];
-	struct control_request request = {.type = CONTROL_COPY_RATE};
-	int64_t bytes;
-
-	if (strcmp(word, "rate") == 0) {
-		if (rate == NULL)
-			return complain_usage("copy rate: the rate is missing, as in 20M; 0 is no limit");
-		if (!rate_parse(rate, &bytes))
-			return complain_usage(
-			    "copy rate %s: must be bytes per second, as in 20M or 1.5G; 0 is no limit", rate);
-		request.rate_bytes = (uint64_t)bytes;
-		return ask(arguments, &request);
-	}
-	if (rate != NULL || (strcmp(word, "pause") != 0 && strcmp(word, "resume") != 0))
-		return complain_usage("copy: must be pause, resume, or rate RATE");
-	request.type = strcmp(word, "pause") == 0 ? CONTROL_COPY_PAUSE : CONTROL_COPY_RESUME;
-	return ask(arguments, &request);
+	return ask(arguments, &(struct control_request){.type = CONTROL_COPY_PAUSE});
 }
 
-static bool parse_number(const char *word, uint64_t *ret_number)
+enum exit_status command_copy_resume(const struct arguments *arguments)
 {
-	char *end;
+	return ask(arguments, &(struct control_request){.type = CONTROL_COPY_RESUME});
+}
 
-	errno = 0;
-	*ret_number = strtoull(word, &end, 10);
-	return word[0] >= '0' && word[0] <= '9' && *end == '\0' && errno == 0;
+enum exit_status command_copy_rate(const struct arguments *arguments)
+{
+	const struct control_request request = {.type = CONTROL_COPY_RATE,
+						.rate_bytes = (uint64_t)arguments->rate_bytes};
+	enum exit_status status = ask(arguments, &request);
+
+	if (status == STATUS_GOOD)
+		progress_warn_of_limit("resync and verify", request.rate_bytes);
+	return status;
 }
 
 enum exit_status command_accept_block(const struct arguments *arguments)
 {
 	struct control_request request = {.type = CONTROL_ACCEPT_BLOCK};
 
-	if (!parse_number(arguments->words[1], &request.block) || request.block > UINT64_MAX / BLOCK_BYTES)
+	if (!number_parse(arguments->words[1], UINT64_MAX / BLOCK_BYTES, &request.block))
 		return complain_usage("%s is not the number of a block", arguments->words[1]);
 	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
 	return ask(arguments, &request);
@@ -198,7 +188,7 @@ enum exit_status command_confirm_dead(const struct arguments *arguments)
 	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};
 	uint64_t node;
 
-	if (!parse_number(arguments->words[0], &node) || node == 0 || node > UINT32_MAX)
+	if (!number_parse(arguments->words[0], UINT32_MAX, &node) || node == 0)
 		return complain_usage("%s is not a node ID", arguments->words[0]);
 	request.node = (node_id_t)node;
 	return ask(arguments, &request);

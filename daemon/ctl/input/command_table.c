@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/input/command_table.h"
+
+#include <string.h>
+
+#define WORD(name, kind)                                                                                     \
+	{                                                                                                    \
+		name, WORD_##kind, false                                                                     \
+	}
+#define OPTIONAL(name, kind)                                                                                 \
+	{                                                                                                    \
+		name, WORD_##kind, true                                                                      \
+	}
+
+#define JSON                                                                                                 \
+	{                                                                                                    \
+		"--json", "print JSON"                                                                       \
+	}
+#define WIPE                                                                                                 \
+	{                                                                                                    \
+		"--wipe", "erase existing signatures on a new disk"                                          \
+	}
+#define AUTOMATIC                                                                                            \
+	{                                                                                                    \
+		"--automatic", "only if the leg has failed with an error"                                    \
+	}
+#define ASSUME_INACTIVE                                                                                      \
+	{                                                                                                    \
+		"--assume-inactive", "proceed even if the disks record active nodes"                         \
+	}
+#define FORCE_LAST_COPY                                                                                      \
+	{                                                                                                    \
+		"--force", "even if the leg has the only good copy of a block"                               \
+	}
+#define SETTING_OPTION(constant, number, option, argument, kind, help)                                       \
+	{"--" option " " argument "|off", help},
+
+#define DISK_FORMS     "DISK is a path or a WWID."
+#define LEG_FORMS      "DISK is a path, a WWID, a leg number or a disk UUID."
+#define RATE_FORMS     "RATE is in bytes per second, with a unit such as K, M or G. 0 removes the limit."
+#define CHECK_STATUSES "Exit status: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN."
+
+const struct command command_table[] = {
+    {"status", command_status, NAME_WATCHED, GROUP_DAILY, .words = {OPTIONAL("NAME", TEXT)},
+     .summary = "show the state, any problem, and the next command",
+     .options = {JSON, {"--terse", "one line for each managed mirror, for scripts"}}, .example = "data"},
+    {"check", command_check, NAME_WATCHED, GROUP_DAILY, .words = {OPTIONAL("NAME", TEXT)},
+     .summary = "one line and an exit status for monitoring",
+     .details = "With NAME, that mirror must be active here.\n" CHECK_STATUSES, .example = "data",
+     .is_check = true},
+    {"re-add", command_re_add, NAME_LEGS, GROUP_DAILY, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "use a failed disk again; resync what it missed", .details = LEG_FORMS,
+     .options = {AUTOMATIC}, .example = "data /dev/sdc"},
+    {"replace", command_replace, NAME_LEGS, GROUP_DAILY,
+     .words = {WORD("NAME", TEXT), WORD("OLD", DISK), WORD("NEW", DISK)},
+     .summary = "copy a leg to another disk, then drop OLD",
+     .details = "Give each disk as a path or a WWID. OLD can also be a leg number or a disk UUID.",
+     .options = {WIPE, FORCE_LAST_COPY}, .example = "data 1 /dev/sdd"},
+    {"wait", command_wait, NAME_ACTIVE, GROUP_DAILY, .words = {WORD("NAME", TEXT)},
+     .summary = "return when the mirror is in sync",
+     .options = {{"--timeout TIME", "exit with status 5 after that time; 0 checks once"}},
+     .example = "data --timeout 5m"},
+    {"verify", command_verify, NAME_ACTIVE, GROUP_DAILY, .words = {WORD("NAME", TEXT)},
+     .summary = "compare the legs",
+     .options = {{"--all", "each mirror that is active on this node"},
+		 {"--repair", "give all legs the best copy"},
+		 {"--fail-on-mismatch", "exit with status 4 if they differ"},
+		 {"--list", "list the ranges that differ"},
+		 JSON,
+		 {"--older-than TIME", "only if no node has done so for that long, as in 25d"},
+		 {"--cancel", "end a comparison, on whichever node it runs"}},
+     .example = "data --repair"},
+    {"create", command_create, NAME_NONE, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
+     .summary = "create a mirror on blank disks, or adopt a disk",
+     .details = "It needs either --leg or --adopt. " DISK_FORMS,
+     .options = {{"--leg DISK", "two to four times; one of two may be the word missing"},
+		 {"--adopt DISK", "make a mirror with one leg of a disk and its data"},
+		 {"--dry-run", "with --adopt: only show how far to enlarge the disk"},
+		 {"--force", "with --adopt: although its data may be outdated"},
+		 WIPE,
+		 {"--assume-clean", "skip the initial resync: the disks are identical"},
+		 {"--region-size SIZE", "for example 512K; the default depends on disk size"},
+		 {"--nodes N", "nodes 1 to N may use the mirror (16)"},
+		 {"--size SIZE", "use only so much; with --adopt: the disk's old size"}},
+     .example = "data --leg /dev/sdb --leg /dev/sdc"},
+    {"scan", command_scan, NAME_NONE, GROUP_LIFE, .summary = "list the mirrors on the disks of this node"},
+    {"activate", command_activate, NAME_ON_DISKS, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
+     .summary = "create /dev/mapper/NAME on this node",
+     .options = {{"--degraded", "go on without missing disks, which may lose writes"}}, .example = "data"},
+    {"deactivate", command_deactivate, NAME_ACTIVE, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
+     .summary = "remove /dev/mapper/NAME from this node",
+     .options = {{"--all", "each mirror that is active on this node"},
+		 {"--force", "do not wait for the last leg in sync, which is lost"}},
+     .example = "data"},
+    {"set", command_set, NAME_ACTIVE, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
+     .summary = "show or change a mirror's settings",
+     .details = "They apply to all nodes. NODES are IDs or names.",
+     .options = {SETTINGS(SETTING_OPTION) JSON}, .example = "data --start-after 2m"},
+    {"grow", command_grow, NAME_ACTIVE, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
+     .summary = "extend a mirror to the size of its disks", .details = "First rescan the disks on all nodes.",
+     .options = {{"--size SIZE", "only to this multiple of the region size"}}, .example = "data --size 200G"},
+    {"rename", command_rename, NAME_ON_DISKS, GROUP_LIFE,
+     .words = {WORD("NAME", TEXT), WORD("NEWNAME", TEXT)}, .summary = "change the name of an inactive mirror",
+     .options = {ASSUME_INACTIVE}, .example = "data archive"},
+    {"destroy", command_destroy, NAME_ON_DISKS, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
+     .summary = "erase a mirror's metadata from ALL its disks",
+     .options = {{"--force", "although adopted data becomes unreadable"}, ASSUME_INACTIVE},
+     .example = "data"},
+    {"fail", command_fail, NAME_LEGS, GROUP_LEGS, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "stop writing to a disk", .details = LEG_FORMS, .options = {FORCE_LAST_COPY},
+     .example = "data /dev/sdc"},
+    {"add", command_add, NAME_LEGS, GROUP_LEGS, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "add a leg, or give a missing one its disk", .details = DISK_FORMS, .options = {WIPE},
+     .example = "data /dev/sdd"},
+    {"remove", command_remove, NAME_LEGS, GROUP_LEGS, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "take a leg out of the mirror for good", .details = LEG_FORMS, .options = {FORCE_LAST_COPY},
+     .example = "data /dev/sdc"},
+    {"erase", command_erase, NAME_ON_DISKS, GROUP_LEGS, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "erase the metadata of a failed or former disk", .details = LEG_FORMS,
+     .options = {{"--force", "although it may have data that the legs lack"}, ASSUME_INACTIVE},
+     .example = "data /dev/sdc"},
+    {"spare add", command_spare_add, NAME_LEGS, GROUP_LEGS, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "reserve a disk to replace a leg that fails", .details = DISK_FORMS, .options = {WIPE},
+     .example = "data /dev/sdd"},
+    {"spare remove", command_spare_remove, NAME_ON_DISKS, GROUP_LEGS,
+     .words = {WORD("NAME", TEXT), WORD("DISK", DISK)}, .summary = "make a spare a blank disk again",
+     .details = DISK_FORMS " For a spare that is gone, give the word missing.", .example = "data /dev/sdd"},
+    {"spare list", command_spare_list, NAME_ON_DISKS, GROUP_LEGS, .words = {OPTIONAL("NAME", TEXT)},
+     .summary = "list the spares on the disks of this node", .options = {JSON}, .example = "data"},
+    {"spare use", command_spare_use, NAME_LEGS, GROUP_LEGS,
+     .words = {WORD("NAME", TEXT), OPTIONAL("LEG", DISK)},
+     .summary = "replace a leg that is out with a spare now", .options = {AUTOMATIC}, .example = "data"},
+    {"copy pause", command_copy_pause, NAME_NONE, GROUP_RESYNC, .summary = "pause resync on all nodes"},
+    {"copy resume", command_copy_resume, NAME_NONE, GROUP_RESYNC, .summary = "resume resync on all nodes"},
+    {"copy rate", command_copy_rate, NAME_NONE, GROUP_RESYNC, .words = {WORD("RATE", RATE)},
+     .summary = "limit resync and verify, per node and mirror", .details = RATE_FORMS, .example = "20M"},
+    {"confirm-dead", command_confirm_dead, NAME_NONE, GROUP_RESCUE, .words = {WORD("NODE", TEXT)},
+     .summary = "confirm that a node is off",
+     .details = "Its regions are then resynced. DATA IS LOST if it is still running.\n"
+		"NODE is its ID, or its name in corosync.conf.",
+     .example = "2"},
+    {"accept-block", command_accept_block, NAME_ACTIVE, GROUP_RESCUE,
+     .words = {WORD("NAME", TEXT), WORD("BLOCK", TEXT)}, .summary = "let a rebuild pass an unreadable block",
+     .details = "Run it on the node whose status names the block.", .example = "data 5000"},
+    {"accept-loss", command_accept_loss, NAME_ACTIVE, GROUP_RESCUE, .words = {WORD("NAME", TEXT)},
+     .summary = "clear the alarm that writes may have been lost", .example = "data"},
+    {"examine", command_examine, NAME_NONE, GROUP_RESCUE, .words = {WORD("DISK", DISK)},
+     .summary = "show the mirror metadata on a disk", .details = DISK_FORMS, .options = {JSON},
+     .example = "/dev/sdb"},
+    {"keep", command_keep, NAME_ON_DISKS, GROUP_RESCUE, .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "keep only this disk's data",
+     .details = "For a split brain or a restored snapshot. It first shows what would be lost.\n" LEG_FORMS,
+     .options = {{"--force", "accept that loss"}, ASSUME_INACTIVE}, .example = "data /dev/sdb"},
+    {"release", command_release, NAME_ON_DISKS, GROUP_RESCUE,
+     .words = {WORD("NAME", TEXT), WORD("DISK", DISK)},
+     .summary = "turn a leg into a plain disk with the data", .details = LEG_FORMS,
+     .options = {{"--force", "although another disk may have better data"},
+		 ASSUME_INACTIVE,
+		 {"--skip-bad-sectors", "give up data that cannot be read or stored"},
+		 {"--write-zeroes", "also write unused space, which fills a thin disk"}},
+     .example = "data /dev/sdb"},
+    {"dump", command_dump, NAME_NONE, GROUP_RESCUE, .summary = "print the daemon's last messages",
+     .details = "This also works after a crash."},
+    {"events", command_events, NAME_NONE, GROUP_MONITORING,
+     .summary = "print the state and each change as JSON lines"},
+    {"metrics", command_metrics, NAME_NONE, GROUP_MONITORING,
+     .summary = "print metrics in the Prometheus text format"},
+    {"check-site", command_check_site, NAME_NONE, GROUP_MONITORING,
+     .summary = "succeed if this node's site should win a tie",
+     .details = "For the heuristics of corosync-qdevice."},
+    {"identify", command_identify, NAME_NONE, GROUP_MONITORING, .words = {WORD("DISK", DISK)},
+     .summary = "print a disk's mirror as udev properties", .example = "/dev/sdb"},
+    {"repair pause", command_repair_pause, NAME_NONE, GROUP_EXTERNAL,
+     .summary = "stop the copies that this daemon makes"},
+    {"repair resume", command_repair_resume, NAME_NONE, GROUP_EXTERNAL,
+     .summary = "continue the copies that this daemon makes"},
+    {"repair throttle", command_repair_throttle, NAME_EXTERNAL, GROUP_EXTERNAL,
+     .words = {WORD("UUID", TEXT), WORD("RATE", RATE)}, .summary = "limit the copies that this daemon makes",
+     .details = RATE_FORMS, .options = {{"--all", "for each present and future log"}},
+     .example = "--all 20M"},
+    {"fail-kept", command_fail_kept, NAME_EXTERNAL, GROUP_EXTERNAL, .words = {OPTIONAL("UUID", TEXT)},
+     .summary = "fail the writes that wait for quorum", .example = "vg-lv"},
+    {.name = NULL},
+};
+
+const char *command_after(const struct command *command, const char *first)
+{
+	size_t length = strcspn(command->name, " ");
+
+	if (strlen(first) != length || strncmp(first, command->name, length) != 0)
+		return NULL;
+	return command->name[length] == '\0' ? "" : command->name + length + 1;
+}
+
+const struct command *command_find(const char *first, const char *second)
+{
+	FOR_COMMANDS (command) {
+		const char *rest = command_after(command, first);
+
+		if (rest != NULL && (*rest == '\0' || (second != NULL && strcmp(rest, second) == 0)))
+			return command;
+	}
+	return NULL;
+}
+
+const struct command_option *command_option(const struct command *command, const char *name)
+{
+	size_t length = strcspn(name, "=");
+
+	for (const struct command_option *option = command->options; option->synopsis != NULL; option++)
+		if (strcspn(option->synopsis + 2, " ") == length &&
+		    strncmp(option->synopsis + 2, name, length) == 0)
+			return option;
+	return NULL;
+}
+
+int command_count_words(const struct command *command)
+{
+	int count = 0;
+
+	while (count < WORDS_MAX && command->words[count].name != NULL)
+		count++;
+	return count;
+}
