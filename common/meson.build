@@ -5,6 +5,7 @@ common_sources = files(
   'bytes.c', 'duration.c',
   'disk_name.c',
   'memory.c',
+  'node_name.c',
   'number.c',
   'option_words.c',
   'printable.c',

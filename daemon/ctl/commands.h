@@ -26,7 +26,9 @@ struct arguments {
 	int32_t timeout_s;   /* -1: not given */
 	int32_t age_s;	     /* 0: not given */
 	struct settings_change settings;
-	uint32_t region_bytes, nodes; /* 0: not given */
+	const char
+	    *node_words[SETTINGS_KNOWN]; /* the settings that name nodes, as they were typed; or NULL */
+	uint32_t region_bytes, nodes;	 /* 0: not given */
 	bool json, terse, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list, dry_run;
 	bool skip_bad_sectors, write_zeroes;

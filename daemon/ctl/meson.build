@@ -4,6 +4,7 @@ watch_sources = files(
   'client/external.c',
   'client/leg_status.c',
   'client/members.c',
+  'client/nodes.c',
   'client/progress.c',
   'client/setting_text.c',
   'fold.c',

@@ -158,7 +158,7 @@ enum exit_status option_take(int code, const char *text, struct arguments *argum
 	size_t number = (size_t)code - OPTION_BASE;
 
 	if (number >= FIRST_SETTING)
-		return setting_take((unsigned)(number - FIRST_SETTING), text, &arguments->settings);
+		return setting_take((unsigned)(number - FIRST_SETTING), text, arguments);
 	if (options[number].take_fn != NULL)
 		return options[number].take_fn(text, arguments);
 	*(bool *)((char *)arguments + options[number].flag_offset) = true;

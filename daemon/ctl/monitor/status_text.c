@@ -8,6 +8,7 @@
 #include "common/size_text.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/nodes.h"
 #include "daemon/ctl/client/progress.h"
 #include "daemon/ctl/client/setting_text.h"
 #include "daemon/ctl/fold.h"
@@ -16,8 +17,16 @@
 #include "protocol/disk/superblock.h"
 #include "protocol/fields.h"
 
-#define CELL_BYTES   1024
+#define CELL_BYTES   NODES_TEXT_BYTES
 #define WAIT_LONG_MS 5000 /* a wait that is worth a line */
+
+static const struct node_names NO_NAMES;
+
+static struct node_text member_node(const struct node_names *names, struct json_object *object,
+				    const char *key)
+{
+	return node_text(names, (node_id_t)member_number(object, key));
+}
 
 static void text_append(char text[CELL_BYTES], const char *more)
 {
@@ -26,16 +35,10 @@ static void text_append(char text[CELL_BYTES], const char *more)
 	(void)snprintf(text + size, CELL_BYTES - size, "%s", more);
 }
 
-/* "1 2 3" */
-static const char *nodes_text(struct json_object *nodes, char ret_text[CELL_BYTES])
+/* "1 2 3": names would make a table too wide. */
+static const char *nodes_text(struct json_object *nodes, char ret_text[NODES_TEXT_BYTES])
 {
-	ret_text[0] = '\0';
-	for (size_t i = 0; i < array_count(nodes); i++) {
-		if (i > 0)
-			text_append(ret_text, " ");
-		text_append(ret_text, json_object_get_string(json_object_array_get_idx(nodes, i)));
-	}
-	return ret_text;
+	return nodes_named(&NO_NAMES, nodes, " ", ret_text);
 }
 
 /* " since 02:14", or with the date when that was another day; empty for 0. */
@@ -105,7 +108,7 @@ static void node_id_print(FILE *out, struct json_object *status)
 			"mirrorlogd");
 }
 
-static void fencing_print(FILE *out, struct json_object *status)
+static void fencing_print(FILE *out, struct json_object *status, const struct node_names *names)
 {
 	struct json_object *others = member(status, "other_fencing");
 
@@ -119,9 +122,8 @@ static void fencing_print(FILE *out, struct json_object *status)
 	for (size_t i = 0; i < array_count(others); i++) {
 		struct json_object *other = json_object_array_get_idx(others, i);
 
-		fprintf(out, "fencing modes differ: %s here, %s on node %" PRIu64 "\n",
-			member_text(status, "fencing"), member_text(other, "fencing"),
-			member_number(other, "node"));
+		fprintf(out, "fencing modes differ: %s here, %s on node %s\n", member_text(status, "fencing"),
+			member_text(other, "fencing"), member_node(names, other, "node").text);
 	}
 }
 
@@ -144,8 +146,23 @@ void status_refusals_print(FILE *out, struct json_object *status, const char *na
 	}
 }
 
+/* This line names every node, because the tables and the daemon's explanations have only IDs. */
+static void members_print(FILE *out, struct json_object *status, const struct node_names *names)
+{
+	char text[3 * NODES_TEXT_BYTES], members[NODES_TEXT_BYTES], others[NODES_TEXT_BYTES];
+
+	(void)nodes_except(names, member(status, "members"), others);
+	(void)snprintf(text, sizeof(text), "node %s, %s; daemons run on nodes %s%s%s",
+		       member_node(names, status, "node").text,
+		       member_flag(status, "quorate") ? "quorate" : "NO QUORUM",
+		       nodes_named(names, member(status, "members"), " ", members),
+		       *others == '\0' ? "" : "; no contact with ", others);
+	fold_print(out, names->count > 0 ? fold_width(out) : 0, 0, text);
+}
+
 static void node_print(FILE *out, struct json_object *status, time_t now)
 {
+	const struct node_names names = nodes_decode(status);
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES];
 
 	if (member_flag(status, "starting"))
@@ -153,16 +170,14 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 	else if (member_flag(status, "alone"))
 		fprintf(out, "no cluster: this host alone uses its mirrors\n");
 	else if (!member_flag(status, "connected"))
-		fprintf(out, "node %" PRIu64 ", NOT CONNECTED\n", member_number(status, "node"));
+		fprintf(out, "node %s, NOT CONNECTED\n", member_node(&names, status, "node").text);
 	else
-		fprintf(out, "node %" PRIu64 ", %s; daemons run on nodes %s\n", member_number(status, "node"),
-			member_flag(status, "quorate") ? "quorate" : "NO QUORUM",
-			nodes_text(member(status, "members"), text));
+		members_print(out, status, &names);
 	if (*trouble_text(status, now, text) != '\0')
 		fold_print(out, fold_width(out), 0, text);
 	next_print(out, member_text(status, "help"));
 	node_id_print(out, status);
-	fencing_print(out, status);
+	fencing_print(out, status, &names);
 	if (member_flag(status, "records_unwritable")) {
 		fprintf(out, "this node cannot store its records, which a start without a disk needs\n");
 		next_print(out, "make /var/lib/mirrorlogd writable");
@@ -308,7 +323,7 @@ static void flaw_notes(struct table *table, struct json_object *mirror)
 			   member_number(mirror, "damaged_offset_bytes"));
 }
 
-static void verify_note(struct table *table, struct json_object *mirror)
+static void verify_note(struct table *table, struct json_object *mirror, const struct node_names *names)
 {
 	uint64_t verified = member_number(mirror, "verified_regions"),
 		 regions = member_number(mirror, "regions");
@@ -320,8 +335,8 @@ static void verify_note(struct table *table, struct json_object *mirror)
 		table_note(table, "verify: %" PRIu64 " of %" PRIu64 " regions, %" PRIu64 " differ", verified,
 			   regions, different);
 	else if (member(mirror, "verifying_node") != NULL)
-		table_note(table, "verify: running on node %" PRIu64,
-			   member_number(mirror, "verifying_node"));
+		table_note(table, "verify: running on node %s",
+			   member_node(names, mirror, "verifying_node").text);
 	else if (member_number(member(mirror, "last_verify"), "ended_s") > 0)
 		last_verify_note(table, mirror);
 	else if (verified > 0) /* the daemon is older than this program */
@@ -352,7 +367,8 @@ static void trouble_notes(struct table *table, struct json_object *mirror, time_
 		table_advice(table, member_text(mirror, "help"));
 }
 
-static void healing_notes(struct table *table, struct json_object *mirror, struct json_object *older)
+static void healing_notes(struct table *table, struct json_object *mirror, struct json_object *older,
+			  const struct node_names *names)
 {
 	uint64_t re_add_s = member_number(mirror, "re_add_delay_s"),
 		 spare_s = member_number(mirror, "spare_after_s");
@@ -366,7 +382,7 @@ static void healing_notes(struct table *table, struct json_object *mirror, struc
 	}
 	if (array_count(older) > 0) {
 		table_note(table, "nothing is done automatically until these nodes are upgraded: %s",
-			   nodes_text(older, text));
+			   nodes_named(names, older, " ", text));
 		return;
 	}
 	if (re_add_s > 0)
@@ -421,9 +437,9 @@ static void format_note(struct table *table, struct json_object *mirror)
 			   member_number(mirror, "epoch"));
 }
 
-static void site_notes(struct table *table, struct json_object *mirror)
+static void site_notes(struct table *table, struct json_object *mirror, const struct node_names *names)
 {
-	char text[CELL_BYTES] = "", nodes[SETTING_TEXT_BYTES], site[2 * SETTING_TEXT_BYTES];
+	char text[CELL_BYTES] = "", nodes[SETTING_TEXT_BYTES], site[32];
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		size_t count = array_count(member(mirror, setting_table[SETTING_LEG0_NODES + leg].key));
@@ -431,11 +447,11 @@ static void site_notes(struct table *table, struct json_object *mirror)
 
 		if (count == 0)
 			continue;
-		(void)snprintf(site, sizeof(site), "%sleg %u with node%s %s%s", *text == '\0' ? "" : "; ",
-			       leg, count == 1 ? "" : "s",
-			       setting_text(SETTING_LEG0_NODES + leg, mirror, nodes),
-			       wins ? " (wins a tie)" : "");
+		(void)snprintf(site, sizeof(site), "%sleg %u with node%s ", *text == '\0' ? "" : "; ", leg,
+			       count == 1 ? "" : "s");
 		text_append(text, site);
+		text_append(text, setting_text(SETTING_LEG0_NODES + leg, mirror, names, nodes));
+		text_append(text, wins ? " (wins a tie)" : "");
 	}
 	if (*text != '\0')
 		table_note(table, "sites: %s", text);
@@ -462,8 +478,8 @@ static void wwid_note(struct table *table, struct json_object *mirror)
 		table_note(table, "%s", text);
 }
 
-static void mirror_add(struct table *table, struct json_object *mirror, struct json_object *older, time_t now,
-		       bool is_narrow)
+static void mirror_add(struct table *table, struct json_object *mirror, struct json_object *status,
+		       const struct node_names *names, time_t now, bool is_narrow)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
 
@@ -485,13 +501,13 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 		    duration_text(member_number(mirror, "write_backlog_ms") / 1000, wait));
 	if (member_flag(mirror, "io_errors"))
 		table_note(table, "I/O of this node fails");
-	healing_notes(table, mirror, older);
+	healing_notes(table, mirror, member(status, "older_nodes"), names);
 	lost_writes_notes(table, mirror);
 	spare_notes(table, mirror);
-	verify_note(table, mirror);
+	verify_note(table, mirror, names);
 	crash_note(table, mirror);
 	format_note(table, mirror);
-	site_notes(table, mirror);
+	site_notes(table, mirror, names);
 	if (is_narrow)
 		table_note(table, "legs: %s", legs_text(mirror, true, text));
 	wwid_note(table, mirror);
@@ -500,13 +516,13 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 static struct table mirrors_table(struct json_object *status, time_t now, size_t width, bool is_narrow)
 {
 	struct json_object *mirrors = by_name(member(status, "mirrors"));
+	const struct node_names names = nodes_decode(status);
 	struct table table = {.note_width = width};
 
 	table_row(&table);
 	table_cells(&table, "MIRROR", "STATE", "SIZE", "IN SYNC", "LEGS", "ACTIVE ON", NULL);
 	for (size_t i = 0; i < array_count(mirrors); i++)
-		mirror_add(&table, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"), now,
-			   is_narrow);
+		mirror_add(&table, json_object_array_get_idx(mirrors, i), status, &names, now, is_narrow);
 	return table;
 }
 
@@ -614,14 +630,14 @@ static const char *advised_note(const struct table *table)
 	return NULL;
 }
 
-static void terse_line_print(FILE *out, struct json_object *mirror, struct json_object *older, time_t now)
+static void terse_line_print(FILE *out, struct json_object *mirror, struct json_object *status, time_t now)
 {
 	const char *state = member_text(mirror, "state"), *advised;
 	bool is_serving_well = strcmp(state, "good") == 0 || strcmp(state, "copying") == 0;
 	struct table table = TABLE_EMPTY;
 	char text[CELL_BYTES];
 
-	mirror_add(&table, mirror, older, now, false);
+	mirror_add(&table, mirror, status, &NO_NAMES, now, false);
 	advised = advised_note(&table);
 	fprintf(out, "%s %s %s %" PRIu64 " %s %s\n", member_text(mirror, "name"), state,
 		member_text(mirror, "reason"), member_number(mirror, "stranded_s"),
@@ -635,6 +651,5 @@ void status_terse_print(FILE *out, struct json_object *status, time_t now)
 	struct json_object *mirrors = by_name(member(status, "mirrors"));
 
 	for (size_t i = 0; i < array_count(mirrors); i++)
-		terse_line_print(out, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"),
-				 now);
+		terse_line_print(out, json_object_array_get_idx(mirrors, i), status, now);
 }

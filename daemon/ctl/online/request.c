@@ -8,6 +8,7 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/nodes.h"
 #include "daemon/ctl/client/progress.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/online/legs.h"
@@ -186,10 +187,18 @@ enum exit_status command_accept_loss(const struct arguments *arguments)
 enum exit_status command_confirm_dead(const struct arguments *arguments)
 {
 	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};
-	uint64_t node;
+	struct node_names names = {.count = 0};
+	const char *word = arguments->words[0];
+	enum exit_status status;
+	struct answer answer;
 
-	if (!number_parse(arguments->words[0], UINT32_MAX, &node) || node == 0)
-		return complain_usage("%s is not a node ID", arguments->words[0]);
-	request.node = (node_id_t)node;
-	return ask(arguments, &request);
+	if (nodes_parse(&names, word, &request.node, 1) == 1)
+		return ask(arguments, &request);
+	answer = daemon_status(arguments->run_dir);
+	names = nodes_decode(answer.object);
+	status = nodes_parse(&names, word, &request.node, 1) == 1
+		     ? ask(arguments, &request)
+		     : nodes_complain(&names, "confirm-dead", word, "the ID or name of one node");
+	json_object_put(answer.object);
+	return status;
 }

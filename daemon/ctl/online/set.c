@@ -75,13 +75,14 @@ static enum exit_status check_sites(struct json_object *mirror, const struct set
 	return STATUS_GOOD;
 }
 
-static void print_as_text(struct json_object *mirror)
+static void print_as_text(struct json_object *mirror, const struct node_names *names)
 {
 	char text[SETTING_TEXT_BYTES];
 
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
 		if (control_setting_applies(number, count_legs(mirror)))
-			printf("%s: %s\n", setting_table[number].option, setting_text(number, mirror, text));
+			printf("%s: %s\n", setting_table[number].option,
+			       setting_text(number, mirror, names, text));
 }
 
 static void print_as_json(struct json_object *mirror)
@@ -100,7 +101,7 @@ static void print_as_json(struct json_object *mirror)
 	json_object_put(object);
 }
 
-enum exit_status command_set(const struct arguments *arguments)
+static enum exit_status change_and_print(const struct arguments *arguments, const struct node_names *names)
 {
 	struct json_object *mirror;
 	enum exit_status status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
@@ -122,7 +123,26 @@ enum exit_status command_set(const struct arguments *arguments)
 	if (status == STATUS_GOOD && arguments->json)
 		print_as_json(mirror);
 	else if (status == STATUS_GOOD)
-		print_as_text(mirror);
+		print_as_text(mirror, names);
 	json_object_put(mirror);
+	return status;
+}
+
+enum exit_status command_set(const struct arguments *arguments)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	const struct node_names names = nodes_decode(answer.object);
+	struct arguments resolved = *arguments;
+	enum exit_status status = STATUS_GOOD;
+
+	for (unsigned number = 0; number < SETTINGS_KNOWN && status == STATUS_GOOD; number++)
+		if (arguments->node_words[number] != NULL)
+			status = setting_take_nodes(number, arguments->node_words[number], &names,
+						    &resolved.settings);
+	if (status == STATUS_GOOD) {
+		answer_complain(&answer);
+		status = answer.status == STATUS_GOOD ? change_and_print(&resolved, &names) : answer.status;
+	}
+	json_object_put(answer.object);
 	return status;
 }

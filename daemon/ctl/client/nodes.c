@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/client/nodes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/ctl/client/members.h"
+
+struct node_names nodes_decode(struct json_object *status)
+{
+	struct json_object *list = member(status, "node_list");
+	struct node_names names = {.count = 0};
+
+	for (; names.count < array_count(list) && names.count < NODE_NAMES_MAX; names.count++) {
+		struct json_object *entry = json_object_array_get_idx(list, names.count);
+
+		names.items[names.count].node = (node_id_t)member_number(entry, "node");
+		names.items[names.count].name = member_text(entry, "name");
+	}
+	return names;
+}
+
+static node_id_t node_at(struct json_object *nodes, size_t index)
+{
+	return (node_id_t)json_object_get_uint64(json_object_array_get_idx(nodes, index));
+}
+
+static void append(char text[NODES_TEXT_BYTES], const char *separator, struct node_text node)
+{
+	size_t used = strlen(text);
+
+	(void)snprintf(text + used, NODES_TEXT_BYTES - used, "%s%s", used == 0 ? "" : separator, node.text);
+}
+
+const char *nodes_named(const struct node_names *names, struct json_object *nodes, const char *bare_separator,
+			char ret_text[NODES_TEXT_BYTES])
+{
+	ret_text[0] = '\0';
+	for (size_t i = 0; i < array_count(nodes); i++)
+		append(ret_text, names->count > 0 ? ", " : bare_separator,
+		       node_text(names, node_at(nodes, i)));
+	return ret_text;
+}
+
+const char *nodes_except(const struct node_names *names, struct json_object *nodes,
+			 char ret_text[NODES_TEXT_BYTES])
+{
+	ret_text[0] = '\0';
+	for (size_t i = 0; i < names->count; i++) {
+		size_t at = 0;
+
+		while (at < array_count(nodes) && node_at(nodes, at) != names->items[i].node)
+			at++;
+		if (at == array_count(nodes))
+			append(ret_text, ", ", node_text(names, names->items[i].node));
+	}
+	return ret_text;
+}
+
+enum exit_status nodes_complain(const struct node_names *names, const char *what, const char *text,
+				const char *rule)
+{
+	char all[NODES_TEXT_BYTES];
+
+	if (names->count == 0)
+		return complain_usage(
+		    "%s %s: must be %s. Only IDs work now, because no daemon reports corosync's node names",
+		    what, text, rule);
+	return complain_usage("%s %s: must be %s. The nodes are %s", what, text, rule,
+			      nodes_except(names, NULL, all));
+}
