@@ -138,7 +138,7 @@ static int progress_draw(void *context)
 	struct json_object *mirror = status_mirror(answer.object, progress->request->name);
 
 	if (member_flag(mirror, "verifying"))
-		progress_bar_draw(&progress->bar, mirror);
+		progress_bar_draw(&progress->bar, answer.object, mirror);
 	json_object_put(answer.object);
 	return BAR_MS;
 }

@@ -29,6 +29,15 @@ const char *progress_text(uint64_t done, uint64_t regions, unsigned __int128 lef
 	return ret_text;
 }
 
+uint64_t progress_expected_rate(struct json_object *status, bool verifying, uint64_t measured)
+{
+	uint64_t limit = member_number(status, "copy_rate_bytes");
+
+	if (!verifying && member_flag(status, "copy_paused"))
+		return 0;
+	return limit != 0 && limit < measured ? limit : measured;
+}
+
 void progress_warn_of_limit(const char *what, uint64_t rate)
 {
 	char size[SIZE_TEXT_BYTES], time[DURATION_TEXT_BYTES];
@@ -49,7 +58,7 @@ bool progress_bar_is_visible(void)
 	return isatty(STDERR_FILENO) != 0;
 }
 
-void progress_bar_draw(struct progress_bar *bar, struct json_object *mirror)
+void progress_bar_draw(struct progress_bar *bar, struct json_object *status, struct json_object *mirror)
 {
 	bool verifying = member_flag(mirror, "verifying");
 	uint64_t regions = member_number(mirror, "regions"),
@@ -72,8 +81,8 @@ void progress_bar_draw(struct progress_bar *bar, struct json_object *mirror)
 				  (uint64_t)(now_ms - bar->first_ms));
 	(void)fprintf(stderr, ERASE_LINE "%s [%-*.*s] %s", verifying ? "verify" : "resync", BAR_WIDTH,
 		      (int)(done * BAR_WIDTH / regions), BAR,
-		      progress_text(done, regions, (unsigned __int128)(regions - done) * region_bytes, rate,
-				    text));
+		      progress_text(done, regions, (unsigned __int128)(regions - done) * region_bytes,
+				    progress_expected_rate(status, verifying, rate), text));
 }
 
 void progress_bar_erase(struct progress_bar *bar)

@@ -206,7 +206,8 @@ static const char *state_text(struct json_object *mirror)
 	return strcmp(state, "degraded") == 0 ? "DEGRADED" : strcmp(state, "failed") == 0 ? "FAILED" : state;
 }
 
-static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTES])
+static const char *sync_text(struct json_object *status, struct json_object *mirror,
+			     char ret_text[CELL_BYTES])
 {
 	uint64_t regions = member_number(mirror, "regions"), dirty = member_number(mirror, "dirty_regions");
 	uint64_t missed = has_leg_out(mirror) ? member_number(mirror, "marked_regions") : 0; /* by that leg */
@@ -217,7 +218,8 @@ static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTE
 	missed = missed > regions - dirty ? regions - dirty : missed;
 	return progress_text(regions - dirty - missed, regions,
 			     (unsigned __int128)dirty * member_number(mirror, "region_bytes"),
-			     member_number(mirror, "copy_bytes_per_s"), ret_text);
+			     progress_expected_rate(status, false, member_number(mirror, "copy_bytes_per_s")),
+			     ret_text);
 }
 
 /* "/dev/sda good, /dev/sdb OUT", or without the disks "good, OUT" */
@@ -487,7 +489,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	table_cell(table, "%s", member_text(mirror, "name"));
 	table_cell(table, "%s", state_text(mirror));
 	table_cell(table, "%s", size_text(member_number(mirror, "size_bytes"), size));
-	table_cell(table, "%s", sync_text(mirror, text));
+	table_cell(table, "%s", sync_text(status, mirror, text));
 	table_cell(table, "%s", legs_text(mirror, !is_narrow, text));
 	table_cell(table, "%s", nodes_text(member(mirror, "active_nodes"), text));
 	trouble_notes(table, mirror, now);

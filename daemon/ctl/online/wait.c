@@ -43,7 +43,7 @@ static enum exit_status judge(struct json_object *status, const char *name, stru
 	}
 	if (strcmp(member_text(mirror, "state"), "good") == 0 && !member_flag(mirror, "verifying"))
 		return STATUS_GOOD;
-	progress_bar_draw(bar, mirror);
+	progress_bar_draw(bar, status, mirror);
 	return STATUS_TIMEOUT;
 }
 
