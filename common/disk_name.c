@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include <uuid/uuid.h>
 
@@ -48,6 +49,27 @@ const char *disk_duplicate_advice(struct disk_name first, struct disk_name secon
 			     : ". If they are paths to one disk, join them with multipath and erase neither. "
 			       "Next, if one is a copy of the other: hide the copy from this node");
 	return ret_text;
+}
+
+bool wwid_matches(const char *wwid, const char *word)
+{
+	static const struct {
+		const char *kernel, *typed;
+	} prefixes[] = {{"naa.", "naa."}, {"naa.", "3"},      {"naa.", "scsi-3"},
+			{"naa.", "0x"},	  {"naa.", "wwn-0x"}, {"naa.", ""},
+			{"eui.", "eui."}, {"eui.", "2"},      {"eui.", "scsi-2"}};
+
+	if (strlen(word) <= 1) /* empty, or the number of a leg */
+		return false;
+	for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+		size_t kernel = strlen(prefixes[i].kernel), typed = strlen(prefixes[i].typed);
+
+		if (strncmp(wwid, prefixes[i].kernel, kernel) == 0 &&
+		    strncasecmp(word, prefixes[i].typed, typed) == 0 &&
+		    strcasecmp(wwid + kernel, word + typed) == 0)
+			return true;
+	}
+	return strcmp(wwid, word) == 0;
 }
 
 struct uuid disk_key(const char *wwid)

@@ -21,6 +21,9 @@ const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES]
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES]);
 
+/* True if `word` is this WWID as the kernel prints it. That of SCSI can also be spelled as by multipath, lsblk or udev. */
+bool wwid_matches(const char *wwid, const char *word);
+
 /* The same on all nodes, and for all partitions of a disk. Zero if `wwid` is empty. */
 struct uuid disk_key(const char *wwid);
 

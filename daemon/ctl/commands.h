@@ -16,7 +16,8 @@ struct arguments {
 	const char *run_dir;
 	const char *disks_dir;	      /* for tests: its files are the disks; or NULL */
 	const char *words[WORDS_MAX]; /* what follows the command */
-	const char *identity; /* NAME for the disks: the UUID if the daemon was asked and has it (name.h) */
+	const char *identity;  /* NAME for the disks: the UUID if the daemon was asked and has it (name.h) */
+	const char *typed_leg; /* words[1] before a WWID became a path (disk_word.h) */
 	const char *legs[LEGS];
 	unsigned leg_count;
 	const char *adopted;   /* the disk of --adopt, or NULL */

@@ -51,6 +51,7 @@ command_sources = files(
   'disks/reuse.c',
   'input/command_line.c',
   'input/command_table.c',
+  'input/disk_word.c',
   'input/help.c',
   'input/option_table.c',
   'mirrorlogctl.c',

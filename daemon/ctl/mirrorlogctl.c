@@ -4,18 +4,22 @@
 #include <unistd.h>
 
 #include "daemon/ctl/input/command_line.h"
+#include "daemon/ctl/input/disk_word.h"
 #include "daemon/ctl/monitor/watch.h"
 
 static enum exit_status run(const struct command *command, const struct arguments *given)
 {
 	struct arguments arguments = *given;
 	struct resolved_name storage;
+	struct resolved_disks disks;
 	enum exit_status status = name_resolve(command->name_kind, &arguments, &storage);
 
 	if (status != STATUS_GOOD)
 		return status;
 	if (geteuid() != 0 && !command->is_check)
 		return complain("only root may use mirrorlogctl");
+	if (!disk_words_resolve(command, &arguments, &disks))
+		return STATUS_FAILED;
 	return (arguments.adopted != NULL ? command_adopt : command->run_fn)(&arguments);
 }
 

@@ -36,7 +36,10 @@ bool disk_look(struct disk *disk, const char *path, bool files)
 
 	*disk = (struct disk){.path = path, .fd = -1};
 	if (stat(path, &info) != 0) {
-		(void)complain("%s: %s", path, strerror(errno));
+		(void)complain("%s: %s%s", path, strerror(errno),
+			       strchr(path, '/') != NULL
+				   ? ""
+				   : ", and no disk of this node has that WWID. Next: lsblk -p -o +WWN");
 		return false;
 	}
 	if (!S_ISBLK(info.st_mode) && !(files && S_ISREG(info.st_mode))) {

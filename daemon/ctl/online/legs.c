@@ -86,6 +86,17 @@ static bool is_called(const struct leg *leg, const struct found_disks *found, co
 	return leg_has_uuid(disk, &leg->disk) && !is_copy(disk, leg);
 }
 
+/* The daemon remembers the WWID of a disk that is gone. Returns the number of legs unless exactly one has it. */
+static unsigned leg_with_wwid(const struct legs *legs, const char *word)
+{
+	leg_set_t matching = 0;
+
+	for (unsigned leg = 0; leg < legs->count; leg++)
+		if (wwid_matches(legs->items[leg].wwid, word))
+			matching |= leg_bit(leg);
+	return leg_set_count(matching) == 1 ? leg_set_first(matching) : legs->count;
+}
+
 enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,
 			  struct legs *ret_legs, struct json_object **ret_mirror)
 {
@@ -155,6 +166,8 @@ enum exit_status leg_find(const struct arguments *arguments, const struct found_
 	for (*ret_leg = 0; status == STATUS_GOOD && *ret_leg < ret_legs->count; ++*ret_leg)
 		if (is_called(&ret_legs->items[*ret_leg], found, arguments->words[1]))
 			break;
+	if (*ret_leg == ret_legs->count)
+		*ret_leg = leg_with_wwid(ret_legs, arguments->typed_leg);
 	json_object_put(mirror);
 	if (status == STATUS_GOOD && *ret_leg == ret_legs->count)
 		return complain_no_leg(arguments, found, ret_legs);

@@ -237,6 +237,17 @@ static void device_path(const char *device, char ret_path[FIND_PATH_BYTES])
 		*at = *at == '!' ? '/' : *at; /* as sysfs writes a slash */
 }
 
+bool find_path(dev_t device, char ret_path[FIND_PATH_BYTES])
+{
+	char link[64], target[PATH_MAX];
+
+	snprintf(link, sizeof(link), "/sys/dev/block/%u:%u", major(device), minor(device));
+	if (realpath(link, target) == NULL)
+		return false;
+	device_path(strrchr(target, '/') + 1, ret_path);
+	return true;
+}
+
 /* Returns false when the device cannot be a leg. */
 static bool device_look(const char *device, struct labelled_disk *disk)
 {

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "common/disk_name.h"
 #include "protocol/disk/fit.h"
@@ -75,6 +76,9 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 
 /* Are all legs of that mirror among these disks? */
 bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count);
+
+/* The path by which a search would name this device. Returns false if it does not exist. */
+bool find_path(dev_t device, char ret_path[FIND_PATH_BYTES]);
 
 /* Open such a disk with the flags of open(2) and O_DIRECT. Returns 0 or a negative errno. */
 int find_open(const struct labelled_disk *disk, int flags, const char *scratch_dir, int *ret_fd);
