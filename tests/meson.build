@@ -44,6 +44,7 @@ if build_tests
     test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('mirrorlogd', find_program('cli/mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
     test('completion', find_program('cli/completion'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
+    test('input', find_program('cli/input'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
     test('legs', find_program('cli/legs'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)

@@ -25,6 +25,7 @@ unit_tests = {
   'superblock_legs': protocol_dep,
   'superblock_v2': protocol_dep,
   'table_plan': protocol_dep,
+  'typed_values': common_dep,
   'ulog': protocol_dep,
 }
 if json_dep.found()
