@@ -116,6 +116,11 @@ def expect_facts(node: Node, disk: str, *facts: str) -> None:
     expect(f"facts of {disk}", node.run(f"{SHARE}/disk_facts", disk).split(), list(facts))
 
 
+def expect_resolved(node: Node, wwid: str, path: str) -> None:
+    by_wwid, by_path = (node.shell(f"! {BUILD}/mirrorlogctl examine {word} 2>&1") for word in (wwid, path))
+    expect(f"the refusal of the blank disk {wwid}", by_wwid, by_path)
+
+
 @test
 def sysfs_contract(lab: Lab) -> None:
     """Real SCSI disks and multipath maps lead to the conclusions that the fake sysfs of other tests leads to."""
@@ -125,8 +130,10 @@ def sysfs_contract(lab: Lab) -> None:
         scsi_debug_load(node, "/dev/sda", options)
         wwid = node.run("cat", "/sys/block/sda/device/wwid").strip()
         expect_facts(node, "/dev/sda", wwid, *facts)
+        expect_resolved(node, wwid, "/dev/sda")
         node.shell("dmsetup create map --uuid mpath-1 --table '0 8192 multipath 0 0 1 1 round-robin 0 1 1 /dev/sda 1'")
         expect_facts(node, "/dev/mapper/map", wwid, *facts)
+        expect_resolved(node, wwid.replace("naa.", "3"), "/dev/mapper/map")
         node.shell("dmsetup message map 0 fail_path /dev/sda")
         expect_facts(node, "/dev/mapper/map", wwid, *facts, "no-path")
         node.shell("dmsetup load map --table '0 8192 multipath 0 0 0 0'; dmsetup resume map")
