@@ -15,10 +15,10 @@ const char *node_name(const struct node_names *names, node_id_t node)
 	return NULL;
 }
 
-struct node_text node_text(const struct node_names *names, node_id_t node)
+struct node_word node_word(const struct node_names *names, node_id_t node)
 {
 	const char *name = node_name(names, node);
-	struct node_text shown;
+	struct node_word shown;
 
 	if (name == NULL || *name == '\0')
 		(void)snprintf(shown.text, sizeof(shown.text), "%u", node);
@@ -49,8 +49,8 @@ static node_id_t find_node(const struct node_names *names, const char *word)
 static const char *read_node(const struct node_names *names, const char *text, node_id_t *ret_node)
 {
 	size_t length = strcspn(text, ", ");
-	char word[NODE_TEXT_BYTES];
-	struct node_text both;
+	char word[NODE_WORD_BYTES];
+	struct node_word both;
 
 	if (length == 0 || length >= sizeof(word))
 		return NULL;
@@ -58,7 +58,7 @@ static const char *read_node(const struct node_names *names, const char *text, n
 	*ret_node = find_node(names, word);
 	if (*ret_node == NODE_NONE)
 		return NULL;
-	both = node_text(names, *ret_node);
+	both = node_word(names, *ret_node);
 	return text + (strncmp(text, both.text, strlen(both.text)) == 0 ? strlen(both.text) : length);
 }
 

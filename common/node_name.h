@@ -9,7 +9,7 @@
 #include "common/types.h"
 
 #define NODE_NAMES_MAX	128
-#define NODE_TEXT_BYTES 272
+#define NODE_WORD_BYTES 272
 
 struct node_names {
 	struct {
@@ -22,13 +22,13 @@ struct node_names {
 /* NULL if the node is not listed. */
 const char *node_name(const struct node_names *names, node_id_t node);
 
-/* Use it in place: printf("node %s", node_text(...).text). */
-struct node_text {
-	char text[NODE_TEXT_BYTES];
+/* Use it in place: printf("node %s", node_word(...).text). */
+struct node_word {
+	char text[NODE_WORD_BYTES];
 };
 
 /* "2 (bravo)", or "2" if no name is known. */
-struct node_text node_text(const struct node_names *names, node_id_t node);
+struct node_word node_word(const struct node_names *names, node_id_t node);
 
 /*
  * Read "2", "bravo" or "2 (bravo)", or up to `max` of them between commas or spaces. A number is always an ID, even if it is not

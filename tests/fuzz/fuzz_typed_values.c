@@ -32,7 +32,7 @@ static void check_nodes(const char *word, const char *name)
 	size_t count = nodes_parse(&names, word, nodes, 4);
 
 	for (size_t i = 0; i < count; i++)
-		FUZZ_CHECK(nodes_parse(&names, node_text(&names, nodes[i]).text, &again, 1) == 1 &&
+		FUZZ_CHECK(nodes_parse(&names, node_word(&names, nodes[i]).text, &again, 1) == 1 &&
 			   again == nodes[i]);
 }
 

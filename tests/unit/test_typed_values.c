@@ -69,7 +69,7 @@ static void printed_nodes(void **state)
 
 	(void)state;
 	for (node_id_t node = 1; node <= NAMES.count + 1; node++) {
-		assert_int_equal(nodes_parse(&NAMES, node_text(&NAMES, node).text, nodes, 1), 1);
+		assert_int_equal(nodes_parse(&NAMES, node_word(&NAMES, node).text, nodes, 1), 1);
 		assert_int_equal(nodes[0], node);
 	}
 	assert_int_equal(nodes_parse(&NAMES, "ALPHA,10.0.0.2, fd00::7 1", nodes, 4), 4);

@@ -25,7 +25,7 @@ static node_id_t node_at(struct json_object *nodes, size_t index)
 	return (node_id_t)json_object_get_uint64(json_object_array_get_idx(nodes, index));
 }
 
-static void append(char text[NODES_TEXT_BYTES], const char *separator, struct node_text node)
+static void append(char text[NODES_TEXT_BYTES], const char *separator, struct node_word node)
 {
 	size_t used = strlen(text);
 
@@ -38,7 +38,7 @@ const char *nodes_named(const struct node_names *names, struct json_object *node
 	ret_text[0] = '\0';
 	for (size_t i = 0; i < array_count(nodes); i++)
 		append(ret_text, names->count > 0 ? ", " : bare_separator,
-		       node_text(names, node_at(nodes, i)));
+		       node_word(names, node_at(nodes, i)));
 	return ret_text;
 }
 
@@ -52,7 +52,7 @@ const char *nodes_except(const struct node_names *names, struct json_object *nod
 		while (at < array_count(nodes) && node_at(nodes, at) != names->items[i].node)
 			at++;
 		if (at == array_count(nodes))
-			append(ret_text, ", ", node_text(names, names->items[i].node));
+			append(ret_text, ", ", node_word(names, names->items[i].node));
 	}
 	return ret_text;
 }

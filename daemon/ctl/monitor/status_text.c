@@ -22,10 +22,10 @@
 
 static const struct node_names NO_NAMES;
 
-static struct node_text member_node(const struct node_names *names, struct json_object *object,
+static struct node_word member_node(const struct node_names *names, struct json_object *object,
 				    const char *key)
 {
-	return node_text(names, (node_id_t)member_number(object, key));
+	return node_word(names, (node_id_t)member_number(object, key));
 }
 
 static void text_append(char text[CELL_BYTES], const char *more)
