@@ -14,7 +14,7 @@
 #define BAR_WIDTH  ((int)sizeof(BAR) - 1)
 #define ERASE_LINE "\r\033[K"
 
-#define LOW_RATE_BYTES (16 << 10)
+#define LOW_RATE_BYTES 1024
 
 const char *progress_text(uint64_t done, uint64_t regions, unsigned __int128 left_bytes, uint64_t rate,
 			  char ret_text[PROGRESS_TEXT_BYTES])
