@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads /etc/default/mirrorlogd by the rules of EnvironmentFile= in systemd.exec(5). */
+#ifndef DAEMON_PORT_SYSTEM_DEFAULTS_FILE_H
+#define DAEMON_PORT_SYSTEM_DEFAULTS_FILE_H
+
+#define DEFAULTS_FILE "/etc/default/mirrorlogd"
+
+/* The value of a variable, or "" if it is not set. The caller frees it. */
+char *defaults_file_get(const char *path, const char *name);
+
+/* `text` is printable, and has the path, the line, the cause and the fix. `line` is 0 for a fault of the whole file. */
+typedef void defaults_fault_fn(void *context, unsigned line, const char *text);
+
+/* Reports what systemd ignores, or reads differently than its author probably meant. A missing file is no fault. */
+void defaults_file_check(const char *path, defaults_fault_fn *fault_fn, void *context);
+
+#endif
