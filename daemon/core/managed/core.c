@@ -18,6 +18,7 @@
 #include "daemon/core/managed/upkeep/upkeep.h"
 #include "daemon/core/managed/probes.h"
 #include "daemon/core/widening.h"
+#include "protocol/timeouts.h"
 
 #define DEFAULT(value, otherwise) ((value) == 0 ? (otherwise) : (value))
 
@@ -41,8 +42,8 @@ struct core *core_new(const struct core_config *config)
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);
 	own->calm_ns = DEFAULT(config->calm_ns, 10 * CORE_NS_PER_S);
-	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, 30 * CORE_NS_PER_S);
-	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, 60 * CORE_NS_PER_S);
+	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, HANG_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
+	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, FENCE_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	core->host.configured = config->alone ? node_bit(config->node) : ALL_NODES;
 	core->host.random = config->seed;
 	core->wake_ns = NEVER_NS;
