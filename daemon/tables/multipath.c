@@ -34,7 +34,7 @@ int multipath_fail_queued(const char *name, const char *other)
 	int error = device_read(name, NULL, &map);
 
 	if (error != 0 || strcmp(map.line.type, "multipath") != 0 ||
-	    strstr(map.line.parameters, " queue_if_no_path") == NULL)
+	    !multipath_table_queues(map.line.parameters))
 		return error;
 	if (!has_no_path(&map))
 		return 0;

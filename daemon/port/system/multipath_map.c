@@ -26,3 +26,13 @@ bool multipath_map_has_no_path(dev_t device)
 {
 	return dm_status_matches(device, "multipath", DM_LINE_STATUS, multipath_status_has_no_path);
 }
+
+bool multipath_table_queues(const char *table)
+{
+	return strstr(table, " queue_if_no_path") != NULL;
+}
+
+bool multipath_map_queues(dev_t device)
+{
+	return dm_status_matches(device, "multipath", DM_LINE_TABLE, multipath_table_queues);
+}

@@ -15,4 +15,8 @@ bool multipath_map_has_no_path(dev_t device);
 /* The same for the status line of a multipath target. */
 bool multipath_status_has_no_path(const char *status);
 
+/* True if the device is a multipath map that queues I/O while it has no path; and the same for its table line. */
+bool multipath_map_queues(dev_t device);
+bool multipath_table_queues(const char *table);
+
 #endif
