@@ -13,10 +13,11 @@
 #define DIGITS		"0123456789"
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define SETTINGS	3
+#define SETTINGS	5
 
 static const char *const SETTING_NAMES[SETTINGS] = {"MIRRORLOGD_OPTIONS", "MIRRORLOGD_MAILTO",
-						    "MIRRORLOGD_NOTIFY_HOOK"};
+						    "MIRRORLOGD_NOTIFY_HOOK", "MIRRORLOGD_ACCEPT",
+						    "MIRRORLOGD_FENCE_DIR"};
 
 struct reader {
 	const char *path;
