@@ -43,6 +43,9 @@ typedef enum exit_status command_fn(const struct arguments *arguments);
 command_fn command_adopt, command_create, command_destroy, command_erase, command_examine, command_identify,
     command_keep, command_scan, command_release, command_rename, command_spare_list, command_spare_remove;
 
+/* This uses the daemon if it runs. */
+command_fn command_check_setup;
+
 /* These prepare a disk, then the daemon takes over. */
 command_fn command_add, command_fail, command_re_add, command_remove, command_replace, command_spare_add,
     command_spare_use;

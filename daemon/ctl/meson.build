@@ -41,6 +41,27 @@ adoption_sources = files(
   'adoption/sectors.c',
   'adoption/stranding.c',
 )
+setup_sources = files(
+  '../options.c',
+  'setup/cib.c',
+  'setup/constraints.c',
+  'setup/corosync.c',
+  'setup/daemon_options.c',
+  'setup/dlm.c',
+  'setup/fence_program.c',
+  'setup/fencing.c',
+  'setup/kernel.c',
+  'setup/lvm.c',
+  'setup/notifications.c',
+  'setup/pacemaker.c',
+  'setup/query.c',
+  'setup/queueing.c',
+  'setup/report.c',
+  'setup/resources.c',
+  'setup/setup.c',
+  'setup/start_after.c',
+  'setup/xml.c',
+)
 command_sources = files(
   'client/connection.c',
   'client/name.c',
@@ -82,7 +103,8 @@ command_sources = files(
   'online/wait.c',
 )
 mirrorlogctl = executable('mirrorlogctl', command_sources, adoption_sources, metadata_sources, scsi_fencing_sources,
-  watch_sources, say_sources,
-  dependencies: [disk_scan_dep, control_dep, recorder_dep, blkid_dep, sgutils_dep, have_corosync ? cpg_dep : []],
+  watch_sources, say_sources, setup_sources,
+  dependencies: [disk_scan_dep, control_dep, recorder_dep, blkid_dep, sgutils_dep, expat_dep,
+    qb_dep.partial_dependency(compile_args: true), have_corosync ? cpg_dep : []],
   install: true,
   install_dir: get_option('sbindir'))

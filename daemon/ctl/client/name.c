@@ -10,8 +10,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/port/system/sysfs.h"
 
-#define MAPPER_DIR	   "/dev/mapper/"
-#define DEVICE_UUID_PREFIX "mirrorlogd-" /* of a mirror's top device; the mirror's UUID follows */
+#define MAPPER_DIR "/dev/mapper/"
 
 enum exit_status name_complain_invalid(const char *word)
 {

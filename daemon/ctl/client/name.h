@@ -17,6 +17,8 @@ enum name_kind {
 
 #define NAME_BYTES 128 /* of a device-mapper device, with the NUL */
 
+#define DEVICE_UUID_PREFIX "mirrorlogd-" /* of a mirror's top device; the mirror's UUID follows */
+
 struct resolved_name {
 	char word[NAME_BYTES];
 	char uuid[UUID_TEXT_BYTES];

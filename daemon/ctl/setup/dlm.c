@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: whether DLM can fence each peer. No command shows its fence devices, so they are read from dlm.conf(5). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+
+#define DLM_CONF	"/etc/dlm/dlm.conf"
+#define PACEMAKER_AGENT "dlm_stonith"
+#define LINE_BYTES	8192
+
+/* The first agent for that node. A blank or indented line ends the section of a device. */
+static const char *find_agent(struct report *report, FILE *file, node_id_t node)
+{
+	char line[LINE_BYTES], device[256] = "", agent[256] = "", connected[256];
+
+	rewind(file);
+	while (fgets(line, sizeof(line), file) != NULL) {
+		const char *id = strstr(line, "node=");
+
+		if (line[0] == '\n' || line[0] == ' ')
+			device[0] = '\0';
+		if (device[0] == '\0' && sscanf(line, "device %255s %255s", device, agent) == 2)
+			continue;
+		if (sscanf(line, "fence_all %255s", agent) == 1 ||
+		    (sscanf(line, "connect %255s", connected) == 1 && strcmp(connected, device) == 0 &&
+		     id != NULL && strtoul(id + strlen("node="), NULL, 10) == node))
+			return report_format(report, "%s", agent);
+	}
+	return PACEMAKER_AGENT;
+}
+
+static void check_peer(struct setup *setup, const struct setup_node *peer, const char *agent)
+{
+	struct report *report = setup->report;
+	const char *cause;
+
+	if (strcmp(basename(agent), PACEMAKER_AGENT) == 0 && setup->lacks_pacemaker)
+		cause = DLM_CONF " connects it to no device, and Pacemaker does not run";
+	else if (!program_is_installed(agent))
+		cause = report_format(report, "%s is not installed", agent);
+	else
+		return;
+	report_add(report, (struct finding){
+			       .code = "unfenced-node",
+			       .severity = HEALTH_CRITICAL,
+			       .subject = peer->name,
+			       .text = report_format(report, "DLM cannot fence %s (node %u): %s", peer->name,
+						     peer->id, cause),
+			       .consequence = UNFENCED_CONSEQUENCE,
+			       .help = "see SETUP or WITHOUT PACEMAKER in mirrorlog(7)",
+			   });
+}
+
+static bool file_disables(FILE *file, const char *option)
+{
+	char line[LINE_BYTES], key[64], value;
+
+	rewind(file);
+	while (fgets(line, sizeof(line), file) != NULL)
+		if (sscanf(line, "%63[a-z_] = %c", key, &value) == 2 && strcmp(key, option) == 0 &&
+		    value == '0')
+			return true;
+	return false;
+}
+
+static void check_enabled(struct report *report, FILE *file, const char *running, const char *option)
+{
+	if ((file == NULL || !file_disables(file, option)) &&
+	    line_after_prefix(running, report_format(report, "%s=0", option)) == NULL)
+		return;
+	report_add(report, (struct finding){
+			       .code = "dlm-fencing",
+			       .severity = HEALTH_CRITICAL,
+			       .subject = option,
+			       .text = report_format(report, "DLM has %s=0", option),
+			       .consequence = FALSE_DEATH_CONSEQUENCE,
+			       .help = "remove that from " DLM_CONF
+				       " and from the options of dlm_controld, and reboot the node",
+			   });
+}
+
+void check_dlm(struct setup *setup)
+{
+	struct query running;
+	FILE *file;
+
+	if (setup->fencing != FENCING_DLM)
+		return;
+	if (!program_is_installed("dlm_controld")) {
+		report_add(
+		    setup->report,
+		    (struct finding){
+			.code = "dlm-fencing",
+			.severity = HEALTH_CRITICAL,
+			.subject = "dlm_controld",
+			.text = "the fencing mode is dlm, but dlm_controld is not installed",
+			.consequence = "this node cannot activate a mirror",
+			.help = "install it, or use --fencing=program, or --cluster=none on a single host",
+		    });
+		return;
+	}
+	running = QUERY("dlm_tool", "dump_config");
+	if (line_after_prefix(running.output, "enable_fencing=") == NULL)
+		report_unchecked(setup->report, "dlm-fencing",
+				 "dlm_controld does not answer, so only " DLM_CONF " was read");
+	file = fopen(DLM_CONF, "re");
+	check_enabled(setup->report, file, running.output, "enable_fencing");
+	/* Pacemaker disables this on the command line, and fences unseen nodes itself. */
+	check_enabled(setup->report, file, setup->lacks_pacemaker ? running.output : "",
+		      "enable_startup_fencing");
+	FOR_PEERS (peer, setup)
+		check_peer(setup, peer,
+			   file != NULL ? find_agent(setup->report, file, peer->id) : PACEMAKER_AGENT);
+	if (file != NULL)
+		(void)fclose(file);
+	query_free(&running);
+}

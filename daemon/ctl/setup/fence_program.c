@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: the fence program's own check. MIRRORLOGD_PEERS asks it about the other nodes too (protocol/FENCING). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+#include "daemon/port/system/defaults_file.h"
+
+/* Under systemd, the program inherits this from the daemon. */
+static void export_directory(void)
+{
+	char *directory = defaults_file_get(DEFAULTS_FILE, "MIRRORLOGD_FENCE_DIR");
+
+	if (*directory != '\0')
+		(void)setenv("MIRRORLOGD_FENCE_DIR", directory, 1);
+	free(directory);
+}
+
+static void export_peers(const struct setup *setup)
+{
+	char names[NODE_LIST_MAX * NODE_NAME_BYTES + 1] = "";
+
+	FOR_PEERS (peer, setup)
+		(void)snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s\n", peer->name);
+	(void)setenv("MIRRORLOGD_PEERS", names, 1);
+}
+
+static void take_line(struct setup *setup, const char *line)
+{
+	struct report *report = setup->report;
+	const char *warning = after_prefix(line, "warning: "), *unchecked = after_prefix(line, "unchecked: ");
+
+	if (unchecked != NULL)
+		report_unchecked(report, "fence-program", "%s", unchecked);
+	if (warning != NULL)
+		report_add(report, (struct finding){
+				       .code = "fence-warning",
+				       .severity = HEALTH_WARNING,
+				       .subject = warning,
+				       .text = report_format(report, "the fence program warns: %s", warning),
+				       .consequence = "fencing may fail when it is needed",
+				       .help = "correct that, and test the fencing",
+				   });
+	FOR_PEERS (peer, setup)
+		if (after_prefix(line, report_format(report, "cannot fence %s: ", peer->name)) != NULL)
+			report_add(report, (struct finding){
+					       .code = "unfenced-node",
+					       .severity = HEALTH_CRITICAL,
+					       .subject = peer->name,
+					       .text = report_format(report, "this node %s", line),
+					       .consequence = UNFENCED_CONSEQUENCE,
+					       .help = "configure the fencing of every node on every node; "
+						       "see WITHOUT PACEMAKER in mirrorlog(7)",
+					   });
+}
+
+static void report_failure(struct setup *setup, const char *why)
+{
+	report_add(
+	    setup->report,
+	    (struct finding){
+		.code = "fence-program",
+		.severity = HEALTH_CRITICAL,
+		.subject = setup->fence_program,
+		.text = report_format(setup->report, "the fence program %s", why),
+		.consequence = "this node cannot activate its first mirror, and may be unable to fence",
+		.help = "correct that, or --fence-program; see \"Fencing with a program\" in mirrorlogd(8)",
+	    });
+}
+
+static void run_check(struct setup *setup)
+{
+	struct query check;
+
+	export_directory();
+	export_peers(setup);
+	check = QUERY(setup->fence_program, "check", setup->own.name,
+		      report_format(setup->report, "%u", setup->own.id));
+	if (check.status == QUERY_NO_ANSWER)
+		report_unchecked(setup->report, "fence-program", "%s", check.why);
+	else if (check.status != 0)
+		report_failure(setup, check.why);
+	FOR_LINES (line, check.output)
+		take_line(setup, line);
+	FOR_LINES (line, check.errors)
+		take_line(setup, line);
+	query_free(&check);
+}
+
+void check_fence_program(struct setup *setup)
+{
+	if (setup->fencing != FENCING_PROGRAM)
+		return;
+	if (!program_is_installed(setup->fence_program))
+		report_failure(setup, report_format(setup->report, "%s is missing or not executable",
+						    setup->fence_program));
+	else if (setup->own.name != NULL)
+		run_check(setup);
+}

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: the modules and the known defects of the running kernel. */
+#include <fnmatch.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+#include "daemon/port/system/kernel_defects.h"
+#include "daemon/port/system/kernel_modules.h"
+#include "daemon/port/system/sysfs.h"
+
+static void report_module(struct report *report, const char *name, const char *cause, const char *help)
+{
+	report_add(report, (struct finding){
+			       .code = "kernel-module",
+			       .severity = HEALTH_CRITICAL,
+			       .subject = name,
+			       .text = report_format(report, "the kernel module %s %s", name, cause),
+			       .consequence = "this node cannot activate a mirror",
+			       .help = help,
+			   });
+}
+
+/* For a module that is not loaded. "install NAME /bin/false" is the usual way to forbid one. */
+static void check_loadable(struct report *report, const char *name)
+{
+	struct query plan = QUERY("modprobe", "--dry-run", "--show-depends", name);
+
+	if (plan.status < 0)
+		report_unchecked(report, "kernel-module", "%s: %s", name, plan.why);
+	else if (plan.status != 0)
+		report_module(report, name, "is missing", KERNEL_MODULE_HELP);
+	FOR_LINES (line, plan.output)
+		if (fnmatch("install *@(true|false)*( )", line, FNM_EXTMATCH) == 0)
+			report_module(report, name, "is disabled",
+				      "remove its `install` line from /etc/modprobe.d");
+		else if (after_prefix(line, "insmod ") != NULL &&
+			 sysfs_any_reads("/proc/sys/kernel/modules_disabled", "1"))
+			report_module(report, name,
+				      "cannot be loaded, because kernel.modules_disabled is set",
+				      "list it in /etc/modules-load.d, and reboot");
+	query_free(&plan);
+}
+
+static void check_module(struct report *report, enum kernel_module module)
+{
+	const char *name = kernel_module_name(module);
+
+	switch (kernel_module_state("", module)) {
+	case MODULE_PRESENT: break;
+	case MODULE_INSTALLED: check_loadable(report, name); break;
+	case MODULE_MISSING: report_module(report, name, "is missing", KERNEL_MODULE_HELP); break;
+	case MODULE_UNKNOWN:
+		report_unchecked(report, "kernel-module", "%s: the kernel has no module list", name);
+		break;
+	}
+}
+
+static void check_defect(struct report *report, enum kernel_defect defect, const char *keyword,
+			 const char *consequence)
+{
+	const char *warning = kernel_defect_warning(defect, NULL);
+
+	if (warning == NULL)
+		return;
+	report_add(report, (struct finding){
+			       .code = "kernel-defect",
+			       .severity = HEALTH_WARNING,
+			       .subject = keyword,
+			       .text = warning,
+			       .consequence = consequence,
+			       .help = report_format(report,
+						     "boot a kernel with the fix. If this one has it, add "
+						     "kernel-defect:%s to " ACCEPT_VARIABLE,
+						     keyword),
+			   });
+}
+
+/* No kernel has a fix, so a finding could never be cleared. */
+static void mention_defect(struct report *report, enum kernel_defect defect)
+{
+	const char *warning = kernel_defect_warning(defect, NULL);
+
+	if (warning != NULL)
+		report_unchecked(report, "kernel-defect", "%s", warning);
+}
+
+static bool has_large_sectors(const struct found_disks *found)
+{
+	FOR_FOUND_MIRRORS (mirror, found)
+		FOR_DISKS (disk, mirror->disks)
+			if (disk->traits.sector_bytes > SECTOR_BYTES &&
+			    inventory_role(mirror, disk) != ROLE_FORMER)
+				return true;
+	return false;
+}
+
+void check_kernel(struct setup *setup)
+{
+	struct report *report = setup->report;
+
+	for (unsigned module = 0; module < KERNEL_MODULES; module++)
+		check_module(report, (enum kernel_module)module);
+	if (setup->has_options && !setup->is_alone && setup->fencing == FENCING_DLM &&
+	    access("/sys/kernel/dlm", F_OK) != 0)
+		check_loadable(report, "dlm");
+	check_defect(report, DEFECT_MISALIGNED_IO, "misaligned-io", "I/O then hangs until the node reboots");
+	if (sysfs_any_reads("/proc/sys/kernel/hung_task_panic", "1"))
+		check_defect(report, DEFECT_HUNG_TASK, "hung-task", "a node with an active mirror panics");
+	if (has_large_sectors(&setup->found))
+		check_defect(report, DEFECT_LARGE_SECTORS, "large-sectors",
+			     "an application gets errors, or a healthy leg is failed");
+	mention_defect(report, DEFECT_IGNORED_ERRORS);
+	mention_defect(report, DEFECT_OPEN_GROUP);
+}

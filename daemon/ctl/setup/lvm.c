@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: volume groups on a mirror that activate by themselves. */
+#include <string.h>
+
+#include <libudev.h>
+
+#include "common/shell_word.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/name.h"
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+#include "daemon/port/system/multipath_map.h"
+#include "daemon/port/system/sysfs.h"
+
+#define CODE "autoactivation"
+
+static const char FIELDS[] = "vg_name,vg_tags,vg_shared,vg_systemid,vg_autoactivation,"
+			     "lv_name,lv_tags,lv_autoactivation,lv_skip_activation";
+
+struct walk {
+	struct setup *setup;
+	struct udev *udev;
+	char mirror[NAME_BYTES];
+	unsigned depth;
+	bool has_lists;
+	struct json_object *allowed, *automatic; /* the two lists of lvm.conf; NULL: not set */
+};
+
+/* LVM prints KEY=["a","b"]. */
+static struct json_object *read_list(const char *key)
+{
+	struct query setting = QUERY("lvm", "config", key);
+	const char *value = strchr(setting.output, '[');
+	struct json_object *list = setting.status == 0 && value != NULL ? json_tokener_parse(value) : NULL;
+
+	query_free(&setting);
+	return list;
+}
+
+/* "@*" stands for the tags of the host. Any tag is assumed to be one. */
+static bool list_admits(struct report *report, struct json_object *list, struct json_object *volume)
+{
+	const char *group = member_text(volume, "vg_name");
+	const char *path = report_format(report, "%s/%s", group, member_text(volume, "lv_name"));
+	const char *tags = report_format(report, ",%s,%s,", member_text(volume, "vg_tags"),
+					 member_text(volume, "lv_tags"));
+
+	for (size_t i = 0; i < array_count(list); i++) {
+		const char *item = json_object_get_string(json_object_array_get_idx(list, i));
+
+		if (strcmp(item, group) == 0 || strcmp(item, path) == 0 ||
+		    (strcmp(item, "@*") == 0 && tags[strspn(tags, ",")] != '\0') ||
+		    (item[0] == '@' && strstr(tags, report_format(report, ",%s,", item + 1)) != NULL))
+			return true;
+	}
+	return list == NULL;
+}
+
+static bool is_set(struct json_object *volume, const char *field)
+{
+	return strcmp(member_text(volume, field), "1") == 0;
+}
+
+/* A shared volume group needs its locks first. */
+static bool activates_itself(struct walk *walk, struct json_object *volume)
+{
+	if (is_set(volume, "vg_shared") || !is_set(volume, "vg_autoactivation") ||
+	    !is_set(volume, "lv_autoactivation") || is_set(volume, "lv_skip_activation"))
+		return false;
+	if (!walk->has_lists) {
+		walk->allowed = read_list("activation/volume_list");
+		walk->automatic = read_list("activation/auto_activation_volume_list");
+		walk->has_lists = true;
+	}
+	return list_admits(walk->setup->report, walk->allowed, volume) &&
+	       list_admits(walk->setup->report, walk->automatic, volume);
+}
+
+static void check_volume(struct walk *walk, struct json_object *volume)
+{
+	struct report *report = walk->setup->report;
+	const char *group = member_text(volume, "vg_name");
+	bool has_owner = *member_text(volume, "vg_systemid") != '\0';
+
+	(void)json_object_array_add(member(walk->setup->volume_groups, walk->mirror),
+				    json_object_new_string(group));
+	if (!activates_itself(walk, volume))
+		return;
+	report_add(report,
+		   (struct finding){
+		       .code = CODE,
+		       .severity = has_owner ? HEALTH_WARNING : HEALTH_CRITICAL,
+		       .subject = group,
+		       .text = report_format(report,
+					     "the volume group %s activates by itself with the mirror %s",
+					     group, walk->mirror),
+		       .consequence = has_owner ? "it keeps the mirror from stopping, and can stay active "
+						  "when another node takes it over"
+						: "it keeps the mirror from stopping, and is active on all "
+						  "nodes, where a second mount destroys data",
+		       .help = report_format(report, "%svgchange --setautoactivation n %s",
+					     has_owner ? "on the node that owns it: " : "",
+					     shell_word(group, "VG").text),
+		   });
+}
+
+/* LVM takes no lock, and reads only this device. */
+static void check_device(struct walk *walk, const char *path)
+{
+	struct query listing = QUERY("lvm", "lvs", "--readonly", "--nolocking", "--foreign", "--shared",
+				     "--devices", path, "--binary", "--reportformat", "json", "--options",
+				     FIELDS);
+	struct json_object *answer = json_tokener_parse(listing.output), *reports = member(answer, "report");
+	struct json_object *volumes = array_count(reports) > 0
+					  ? member(json_object_array_get_idx(reports, 0), "lv")
+					  : NULL;
+
+	if (listing.status != 0 || volumes == NULL)
+		report_unchecked(walk->setup->report, CODE, "%s: %s", path, listing.why);
+	for (size_t i = 0; i < array_count(volumes); i++)
+		check_volume(walk, json_object_array_get_idx(volumes, i));
+	json_object_put(answer);
+	query_free(&listing);
+}
+
+static bool has_other_content(struct udev *udev, dev_t device)
+{
+	struct udev_device *entry = udev_device_new_from_devnum(udev, 'b', device);
+	const char *type = entry != NULL ? udev_device_get_property_value(entry, "ID_FS_TYPE") : NULL;
+	bool is_other = type != NULL && *type != '\0' && strcmp(type, "LVM2_member") != 0;
+
+	udev_device_unref(entry);
+	return is_other;
+}
+
+/* A physical volume can also be a partition of the mirror, or be encrypted. */
+static void check_stack(void *context, dev_t device)
+{
+	struct walk *walk = context;
+	char uuid[2 * NAME_BYTES], name[NAME_BYTES];
+
+	(void)sysfs_read(device, "dm/uuid", uuid, sizeof(uuid));
+	if (after_prefix(uuid, "LVM-") != NULL || !sysfs_read(device, "dm/name", name, sizeof(name)))
+		return;
+	if (!has_other_content(walk->udev, device))
+		check_device(walk, report_format(walk->setup->report, "/dev/mapper/%s", name));
+	if (++walk->depth < STACK_DEPTH_MAX)
+		sysfs_visit(device, "holders", check_stack, walk);
+	walk->depth--;
+}
+
+static bool may_block(dev_t device)
+{
+	uint64_t suspended;
+
+	return (sysfs_read_number(device, "dm/suspended", &suspended) && suspended != 0) ||
+	       multipath_map_has_no_path(device);
+}
+
+/* An LVM that hangs would keep the mirror open. */
+static void check_if_mirror(void *context, dev_t device)
+{
+	struct walk *walk = context;
+	char uuid[2 * NAME_BYTES];
+
+	if (!sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) ||
+	    after_prefix(uuid, DEVICE_UUID_PREFIX) == NULL ||
+	    !sysfs_read(device, "dm/name", walk->mirror, sizeof(walk->mirror)))
+		return;
+	(void)json_object_object_add(walk->setup->volume_groups, walk->mirror, json_object_new_array());
+	if (sysfs_stack_matches(device, may_block) ||
+	    strcmp(member_text(status_mirror(walk->setup->status, walk->mirror), "state"), "failed") == 0)
+		report_unchecked(walk->setup->report, CODE, "a read from %s could hang", walk->mirror);
+	else
+		check_stack(walk, device);
+}
+
+void check_lvm(struct setup *setup)
+{
+	struct walk walk = {.setup = setup};
+
+	if (!program_is_installed("lvm"))
+		return;
+	walk.udev = udev_new();
+	setup->volume_groups = json_object_new_object();
+	sysfs_visit_all(check_if_mirror, &walk);
+	FOR_FOUND_MIRRORS (mirror, &setup->found)
+		if (!mirror->is_mapped)
+			report_unchecked(setup->report, CODE,
+					 "%s is not active, so its volume groups are unknown", mirror->word);
+	json_object_put(walk.allowed);
+	json_object_put(walk.automatic);
+	udev_unref(walk.udev);
+}

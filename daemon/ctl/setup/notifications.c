@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: whether a problem would reach a person. */
+#include <string.h>
+
+#include "config.h"
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+
+#define NOTIFIER "mirrorlog-notify"
+
+/* With status 1 the notifier prints two lines, the cause and the fix. */
+void check_notifications(struct setup *setup)
+{
+	struct query check = QUERY(program_is_installed(NOTIFIER) ? NOTIFIER : SBIN_DIR "/" NOTIFIER,
+				   "--check");
+	char *fix = check.output;
+	const char *cause = strsep(&fix, "\n");
+
+	if (check.status == 1 && fix != NULL)
+		report_add(setup->report, (struct finding){
+					      .code = "notifications",
+					      .severity = HEALTH_WARNING,
+					      .subject = NOTIFIER,
+					      .text = cause,
+					      .consequence = "nobody is told when a disk fails",
+					      .help = fix,
+					  });
+	else if (check.status != 0)
+		report_unchecked(setup->report, "notifications", "%s", check.why);
+	query_free(&check);
+}

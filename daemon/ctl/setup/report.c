@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/setup/report.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/memory.h"
+#include "common/printable.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/fold.h"
+
+#define TEXT_BYTES 2048
+
+static const char *const keywords[] = {"ok", "warning", "critical", "unknown"};
+static const char *const titles[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
+
+struct report {
+	enum health health;
+	const char *accepted;
+	struct json_object *findings, *unchecked, *texts;
+};
+
+struct report *report_new(const char *accepted)
+{
+	struct report *report = memory_new(sizeof(*report));
+
+	report->accepted = accepted != NULL ? accepted : "";
+	report->findings = json_object_new_array();
+	report->unchecked = json_object_new_array();
+	report->texts = json_object_new_array();
+	return report;
+}
+
+void report_free(struct report *report)
+{
+	json_object_put(report->findings);
+	json_object_put(report->unchecked);
+	json_object_put(report->texts);
+	free(report);
+}
+
+__attribute__((format(printf, 2, 0))) static const char *keep_text(struct report *report, const char *format,
+								   va_list arguments)
+{
+	char text[TEXT_BYTES];
+	struct json_object *copy;
+
+	(void)vsnprintf(text, sizeof(text), format, arguments);
+	copy = json_object_new_string(text);
+	(void)json_object_array_add(report->texts, copy);
+	return json_object_get_string(copy);
+}
+
+const char *report_format(struct report *report, const char *format, ...)
+{
+	va_list arguments;
+	const char *text;
+
+	va_start(arguments, format);
+	text = keep_text(report, format, arguments);
+	va_end(arguments);
+	return text;
+}
+
+static void add_text(struct json_object *object, const char *key, const char *text)
+{
+	char shown[TEXT_BYTES];
+
+	(void)json_object_object_add(object, key,
+				     json_object_new_string(printable(text, shown, sizeof(shown))));
+}
+
+void report_unchecked(struct report *report, const char *code, const char *format, ...)
+{
+	struct json_object *entry = json_object_new_object();
+	va_list arguments;
+
+	add_text(entry, "code", code);
+	va_start(arguments, format);
+	add_text(entry, "text", keep_text(report, format, arguments));
+	va_end(arguments);
+	(void)json_object_array_add(report->unchecked, entry);
+}
+
+void report_give_up(struct report *report, const char *why)
+{
+	report_unchecked(report, "all", "%s", why);
+	report->health = HEALTH_UNKNOWN;
+}
+
+static bool is_accepted(struct report *report, const struct finding *finding)
+{
+	const char *list = report_format(report, " %s ", report->accepted);
+
+	return strstr(list, report_format(report, " %s ", finding->code)) != NULL ||
+	       strstr(list, report_format(report, " %s:%s ", finding->code, finding->subject)) != NULL;
+}
+
+static bool is_listed(const struct report *report, const struct finding *finding)
+{
+	char subject[TEXT_BYTES];
+
+	(void)printable(finding->subject, subject, sizeof(subject));
+	for (size_t i = 0; i < array_count(report->findings); i++) {
+		struct json_object *entry = json_object_array_get_idx(report->findings, i);
+
+		if (strcmp(member_text(entry, "code"), finding->code) == 0 &&
+		    strcmp(member_text(entry, "subject"), subject) == 0)
+			return true;
+	}
+	return false;
+}
+
+void report_add(struct report *report, struct finding finding)
+{
+	struct json_object *entry;
+
+	if (is_accepted(report, &finding)) {
+		report_unchecked(report, finding.code, "accepted by the administrator: %s", finding.text);
+		return;
+	}
+	if (is_listed(report, &finding))
+		return;
+	entry = json_object_new_object();
+	add_text(entry, "code", finding.code);
+	add_text(entry, "severity", keywords[finding.severity]);
+	add_text(entry, "subject", finding.subject);
+	add_text(entry, "text", finding.text);
+	add_text(entry, "consequence", finding.consequence);
+	add_text(entry, "help", finding.help);
+	(void)json_object_array_add(report->findings, entry);
+	if (finding.severity > report->health)
+		report->health = finding.severity;
+}
+
+static void print_findings(struct report *report, enum health severity, size_t width)
+{
+	for (size_t i = 0; i < array_count(report->findings); i++) {
+		struct json_object *entry = json_object_array_get_idx(report->findings, i);
+
+		if (strcmp(member_text(entry, "severity"), keywords[severity]) != 0)
+			continue;
+		printf("\n%s %s:%s\n", titles[severity], member_text(entry, "code"),
+		       member_text(entry, "subject"));
+		fold_print(stdout, width, 2, member_text(entry, "text"));
+		fold_print(stdout, width, 2,
+			   report_format(report, "Consequence: %s", member_text(entry, "consequence")));
+		fold_print(stdout, width, 2, report_format(report, "Next: %s", member_text(entry, "help")));
+	}
+}
+
+static void print_text(struct report *report)
+{
+	size_t width = fold_width(stdout), unchecked = array_count(report->unchecked);
+
+	printf("%s: findings: %zu, not checked: %zu\n", titles[report->health], array_count(report->findings),
+	       unchecked);
+	print_findings(report, HEALTH_CRITICAL, width);
+	print_findings(report, HEALTH_WARNING, width);
+	if (unchecked > 0)
+		puts("\nNot checked:");
+	for (size_t i = 0; i < unchecked; i++) {
+		struct json_object *entry = json_object_array_get_idx(report->unchecked, i);
+
+		fold_print(stdout, width, 2,
+			   report_format(report, "%s: %s", member_text(entry, "code"),
+					 member_text(entry, "text")));
+	}
+}
+
+static void print_json(const struct report *report)
+{
+	struct json_object *all = json_object_new_object();
+
+	add_text(all, "health", keywords[report->health]);
+	(void)json_object_object_add(all, "findings", json_object_get(report->findings));
+	(void)json_object_object_add(all, "unchecked", json_object_get(report->unchecked));
+	puts(json_object_to_json_string_ext(all, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
+						     JSON_C_TO_STRING_NOSLASHESCAPE));
+	json_object_put(all);
+}
+
+enum health report_print(struct report *report, bool as_json)
+{
+	if (as_json)
+		print_json(report);
+	else
+		print_text(report);
+	return report->health;
+}

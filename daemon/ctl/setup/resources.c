@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: Pacemaker's resources for the daemon, the mirrors and their users. */
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "common/shell_word.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/setup/cib.h"
+#include "daemon/ctl/setup/constraints.h"
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+
+#define START_MARGIN_S 60
+
+/* The group or clone that a constraint should name. */
+static const char *outer_id(const struct element *resource)
+{
+	while (!xml_is(resource->parent, "resources"))
+		resource = resource->parent;
+	return xml_get(resource, "id");
+}
+
+static void check_follows(struct setup *setup, const struct element *follower, const struct element *needed)
+{
+	struct report *report = setup->report;
+	const char *id = xml_get(follower, "id"), *needed_id = xml_get(needed, "id");
+	const char *subject = report_format(report, "%s/%s", needed_id, id);
+	bool shares_group = follower->parent == needed->parent && xml_is(follower->parent, "group");
+
+	if (!constraints_bind(setup->cib, follower, STARTS_AFTER, needed))
+		report_add(
+		    report,
+		    (struct finding){
+			.code = "resource-order",
+			.severity = HEALTH_CRITICAL,
+			.subject = subject,
+			.text = report_format(report,
+					      "Pacemaker need not start %s after %s, and stop it before", id,
+					      needed_id),
+			.consequence = "a start can fail, and so can a stop, for which the node is fenced",
+			.help = shares_group
+				    ? report_format(report, "pcs resource group add %s %s --after %s",
+						    xml_get(follower->parent, "id"), id, needed_id)
+				    : report_format(report, "pcs constraint order %s then %s",
+						    outer_id(needed), outer_id(follower)),
+		    });
+	if (!shares_group && !constraints_bind(setup->cib, follower, RUNS_WITH, needed))
+		report_add(report,
+			   (struct finding){
+			       .code = "resource-colocation",
+			       .severity = HEALTH_WARNING,
+			       .subject = subject,
+			       .text = report_format(report, "Pacemaker may run %s on a node without %s", id,
+						     needed_id),
+			       .consequence = "a failover can choose a node on which the start fails",
+			       .help = report_format(report, "pcs constraint colocation add %s with %s",
+						     outer_id(follower), outer_id(needed)),
+			   });
+	if (!shares_group && cib_clone_of(needed) != NULL && cib_clone_of(follower) != NULL &&
+	    !cib_is_true(cib_meta(setup->cib, cib_clone_of(follower), "interleave")))
+		report_add(report, (struct finding){
+				       .code = "resource-interleave",
+				       .severity = HEALTH_WARNING,
+				       .subject = outer_id(follower),
+				       .text = report_format(report, "the clone %s is not interleaved",
+							     outer_id(follower)),
+				       .consequence = report_format(
+					   report, "a restart of %s on one node can restart it on all nodes",
+					   needed_id),
+				       .help = report_format(report, "pcs resource meta %s interleave=true",
+							     outer_id(follower)),
+				   });
+}
+
+/* The primitive with that OCF agent, or else with that unit of systemd. */
+static const struct element *find_service(const struct element *cib, const char *provider, const char *type,
+					  const char *unit)
+{
+	FOR_PRIMITIVES (resource, cib)
+		if (cib_has_agent(cib, resource, provider, type) || cib_has_agent(cib, resource, "", unit))
+			return resource;
+	return NULL;
+}
+
+static bool unit_is(struct setup *setup, const char *question, const char *unit)
+{
+	struct query answer = QUERY("systemctl", question, unit);
+
+	if (answer.status == QUERY_NO_ANSWER)
+		report_unchecked(setup->report, "systemd", "%s: %s", unit, answer.why);
+	query_free(&answer);
+	return answer.status == 0;
+}
+
+static void check_unit(struct setup *setup, const char *name, const char *instance)
+{
+	const char *unit = report_format(setup->report, "mirrorlog@%s.service", instance);
+
+	if (!unit_is(setup, "is-enabled", unit))
+		return;
+	report_add(
+	    setup->report,
+	    (struct finding){
+		.code = "managed-twice",
+		.severity = HEALTH_CRITICAL,
+		.subject = name,
+		.text = report_format(setup->report, "both Pacemaker and systemd manage the mirror %s", name),
+		.consequence =
+		    "systemd activates and deactivates it without Pacemaker, which can get the node fenced",
+		.help = report_format(setup->report, "systemctl disable %s", shell_word(unit, "UNIT").text),
+	    });
+}
+
+/* A volume is /dev/VG/LV or /dev/mapper/VG-LV. In the latter, a hyphen within a name is doubled. */
+static bool is_volume_of(const char *path, const char *group)
+{
+	const char *mapped = after_prefix(path, "/dev/mapper/"),
+		   *at = mapped != NULL ? mapped : after_prefix(path, "/dev/");
+
+	if (at == NULL)
+		return false;
+	for (; *group != '\0'; group++)
+		if (*at++ != *group || (mapped != NULL && *group == '-' && *at++ != '-'))
+			return false;
+	return mapped != NULL ? at[0] == '-' && at[1] != '-' : at[0] == '/';
+}
+
+static bool uses_mirror(const struct setup *setup, const struct element *resource, const char *name)
+{
+	struct json_object *groups = member(setup->volume_groups, name);
+	const char *device = cib_parameter(setup->cib, resource, "device");
+
+	FOR_ELEMENTS (pair, resource, "nvpair") {
+		const char *mapped = after_prefix(xml_get(pair, "value"), "/dev/mapper/");
+
+		if (mapped != NULL && strcmp(mapped, name) == 0)
+			return true;
+	}
+	for (size_t i = 0; i < array_count(groups); i++) {
+		const char *group = json_object_get_string(json_object_array_get_idx(groups, i));
+
+		if (strcmp(cib_parameter(setup->cib, resource, "vgname"), group) == 0 ||
+		    is_volume_of(device, group))
+			return true;
+	}
+	return false;
+}
+
+static void check_single_mount(struct setup *setup, const struct element *resource)
+{
+	const char *type = cib_parameter(setup->cib, resource, "fstype"), *id = xml_get(resource, "id");
+
+	if (cib_clone_of(resource) == NULL || fnmatch("@(ext[234]|xfs|btrfs)", type, FNM_EXTMATCH) != 0)
+		return;
+	report_add(setup->report,
+		   (struct finding){
+		       .code = "cloned-mount",
+		       .severity = HEALTH_CRITICAL,
+		       .subject = id,
+		       .text = report_format(setup->report,
+					     "%s is cloned, but %s is not a cluster file system", id, type),
+		       .consequence = "its agent refuses to start it, or else a second mount destroys it",
+		       .help = report_format(setup->report, "create that resource outside %s",
+					     outer_id(resource)),
+		   });
+}
+
+static void check_start_timeout(struct setup *setup, const struct element *resource,
+				const struct superblock *label)
+{
+	struct report *report = setup->report;
+	const char *timeout = cib_start_timeout(setup->cib, resource), *id = xml_get(resource, "id");
+	uint64_t delay_s = label->upkeep.settings.values[SETTING_START_AFTER], timeout_s;
+
+	if (delay_s == 0)
+		return;
+	if (!duration_parse(timeout, &timeout_s))
+		report_unchecked(report, "start-timeout", "the start timeout of %s has an unknown form: %s",
+				 id, timeout);
+	else if (timeout_s < delay_s + START_MARGIN_S)
+		report_add(report,
+			   (struct finding){
+			       .code = "start-timeout",
+			       .severity = HEALTH_WARNING,
+			       .subject = id,
+			       .text = report_format(
+				   report, "%s has a start timeout of %s, but --start-after is %" PRIu64 " s",
+				   id, timeout, delay_s),
+			       .consequence =
+				   "Pacemaker can give up before the mirror starts without a missing disk",
+			       .help = report_format(report,
+						     "pcs resource update %s op start timeout=%" PRIu64 "s",
+						     id, delay_s + START_MARGIN_S),
+			   });
+}
+
+static void check_mirror(struct setup *setup, const struct element *resource)
+{
+	const char *name = cib_parameter(setup->cib, resource, "name"), *id = xml_get(resource, "id");
+	const struct found_mirror *mirror = inventory_called(&setup->found, name, NULL);
+
+	if (mirror != NULL) {
+		name = mirror->current->label.name;
+		check_unit(setup, name, mirror->uuid);
+		check_start_timeout(setup, resource, &mirror->current->label);
+	} else if (setup->has_all_disks) {
+		report_add(
+		    setup->report,
+		    (struct finding){
+			.code = "unknown-mirror",
+			.severity = HEALTH_WARNING,
+			.subject = id,
+			.text = report_format(
+			    setup->report,
+			    "the resource %s names the mirror %s, of which this node sees no disk", id, name),
+			.consequence = "this node cannot take over",
+			.help = "correct the name, or present the disks to this node: mirrorlogctl scan",
+		    });
+	}
+	check_unit(setup, name, name);
+	FOR_PRIMITIVES (user, setup->cib) {
+		if (user == resource || !uses_mirror(setup, user, name))
+			continue;
+		check_follows(setup, user, resource);
+		check_single_mount(setup, user);
+	}
+}
+
+static void check_daemon(struct setup *setup, const struct element *daemon)
+{
+	const struct element *dlm = find_service(setup->cib, "pacemaker", "controld", "dlm");
+
+	if (daemon != NULL && dlm != NULL && setup->fencing == FENCING_DLM)
+		check_follows(setup, daemon, dlm);
+	if (daemon != NULL ? cib_clone_of(daemon) != NULL
+			   : unit_is(setup, "is-enabled", "mirrorlogd.service"))
+		return;
+	report_add(setup->report, (struct finding){
+				      .code = "daemon-resource",
+				      .severity = HEALTH_CRITICAL,
+				      .subject = "mirrorlogd",
+				      .text = "Pacemaker has no clone of ocf:mirrorlog:daemon",
+				      .consequence = "a node without the daemon cannot activate a mirror",
+				      .help = "see SETUP in mirrorlog(7)",
+				  });
+}
+
+void check_resources(struct setup *setup)
+{
+	const struct element *daemon = find_service(setup->cib, "mirrorlog", "daemon", "mirrorlogd");
+	bool has_mirror = false;
+
+	FOR_PRIMITIVES (resource, setup->cib) {
+		if (!cib_has_agent(setup->cib, resource, "mirrorlog", "mirror"))
+			continue;
+		has_mirror = true;
+		if (daemon != NULL)
+			check_follows(setup, resource, daemon);
+		check_mirror(setup, resource);
+	}
+	if (has_mirror || daemon != NULL)
+		check_daemon(setup, daemon);
+}

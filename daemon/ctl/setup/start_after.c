@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: whether --start-after could start each mirror today. The daemon makes the forecast. */
+#include <string.h>
+
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/setup/setup.h"
+
+#define CODE "start-after"
+
+static void check_forecast(struct report *report, const char *name, struct json_object *forecast)
+{
+	const char *cause = member_text(forecast, "cause");
+
+	if (forecast == NULL || member_flag(forecast, "possible"))
+		return;
+	/* The first is a choice, and `check` reports the second. */
+	if (strcmp(cause, "off") == 0 || strcmp(cause, "legs") == 0) {
+		report_unchecked(report, CODE, "%s: %s", name, member_text(forecast, "text"));
+		return;
+	}
+	report_add(
+	    report,
+	    (struct finding){
+		.code = CODE,
+		.severity = HEALTH_WARNING,
+		.subject = name,
+		.text = report_format(report, "%s: %s", name, member_text(forecast, "text")),
+		.consequence =
+		    "if a disk does not return from a power cut, the mirror waits for an administrator",
+		.help = member_text(forecast, "help"),
+	    });
+}
+
+void check_start_after(struct setup *setup)
+{
+	struct json_object *mirrors = member(setup->status, "mirrors");
+
+	for (size_t i = 0; i < array_count(mirrors); i++) {
+		struct json_object *mirror = json_object_array_get_idx(mirrors, i);
+
+		check_forecast(setup->report, member_text(mirror, "name"), member(mirror, "safe_start"));
+	}
+	FOR_FOUND_MIRRORS (mirror, &setup->found)
+		if (mirror->current->label.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
+		    member(status_mirror(setup->status, mirror->uuid), "safe_start") == NULL)
+			report_unchecked(setup->report, CODE, "%s: only a daemon that has it active can tell",
+					 mirror->word);
+}
