@@ -17,7 +17,7 @@ static void report_module(struct report *report, const char *name, const char *c
 			       .severity = HEALTH_CRITICAL,
 			       .subject = name,
 			       .text = report_format(report, "the kernel module %s %s", name, cause),
-			       .consequence = "this node cannot activate a mirror",
+			       .consequence = "a mirror cannot be activated here, or stops when a disk fails",
 			       .help = help,
 			   });
 }

@@ -68,11 +68,28 @@ static bool has_nonzero_time(const char *value)
 	return false;
 }
 
-/* With two_node, a node that is cut off keeps quorum, and so is not reset. */
-static bool has_watchdog_fencing(const struct setup *setup)
+static bool has_watchdog_fencing(const struct element *cib)
 {
-	return !setup->has_two_node && cib_is_true(cib_property(setup->cib, "have-watchdog")) &&
-	       has_nonzero_time(cib_property(setup->cib, "stonith-watchdog-timeout"));
+	return cib_is_true(cib_property(cib, "have-watchdog")) &&
+	       has_nonzero_time(cib_property(cib, "stonith-watchdog-timeout"));
+}
+
+static void check_watchdog(struct setup *setup)
+{
+	if (!setup->has_two_node)
+		return;
+	report_add(
+	    setup->report,
+	    (struct finding){
+		.code = "pacemaker-fencing",
+		.severity = HEALTH_CRITICAL,
+		.subject = "stonith-watchdog-timeout",
+		.text =
+		    "Pacemaker relies on the watchdog, which needs real quorum, but the cluster has two_node",
+		.consequence =
+		    "a node that is cut off keeps quorum, so the watchdog cannot decide which one continues",
+		.help = "add a quorum device; see \"Fencing with SBD\" in mirrorlog-sites(7)",
+	    });
 }
 
 static bool lists_device(const struct element *answer)
@@ -198,7 +215,9 @@ void check_pacemaker(struct setup *setup)
 	check_fence_race(setup);
 	FOR_PRIMITIVES (resource, setup->cib)
 		check_reservations(setup, resource);
-	if (!has_watchdog_fencing(setup))
+	if (has_watchdog_fencing(setup->cib))
+		check_watchdog(setup);
+	else
 		FOR_PEERS (peer, setup)
 			check_peer(setup, peer->name);
 }
