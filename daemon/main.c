@@ -16,6 +16,7 @@
 #include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/kernel/keeper.h"
+#include "daemon/port/system/defaults_file.h"
 #include "daemon/port/system/lock_file.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/process.h"
@@ -118,6 +119,13 @@ static enum fencing choose_fencing(const struct options *options)
 	return mode;
 }
 
+static void log_defaults_fault(void *context, unsigned line, const char *text)
+{
+	(void)context;
+	(void)line;
+	log_write(LOG_WARNING, "%s", text);
+}
+
 static int serve(const struct options *options)
 {
 	struct core_config config = {
@@ -169,6 +177,7 @@ static int run(const struct options *options)
 	if (status == STATUS_GOOD) {
 		(void)snprintf(record, sizeof(record), "%s/" RECORDER_FILE, options->run_dir);
 		log_record(record);
+		defaults_file_check(DEFAULTS_FILE, log_defaults_fault, NULL);
 		process_protect();
 		status = serve(options);
 	}
@@ -241,6 +250,13 @@ static int run_as_service(const char *program, char *argv[], const struct option
 	return STATUS_FAILED;
 }
 
+static void print_defaults_fault(void *context, unsigned line, const char *text)
+{
+	(void)context;
+	(void)line;
+	fprintf(stderr, "mirrorlogd: %s\n", text);
+}
+
 int main(int argc, char *argv[])
 {
 	struct options options;
@@ -262,6 +278,7 @@ int main(int argc, char *argv[])
 	case OPTIONS_VERSION: puts("mirrorlogd " MIRRORLOGD_VERSION); return STATUS_GOOD;
 	case OPTIONS_ERROR:
 		fprintf(stderr, "mirrorlogd: %s\nTry `mirrorlogd --help'.\n", options.error);
+		defaults_file_check(DEFAULTS_FILE, print_defaults_fault, NULL);
 		return STATUS_HOPELESS;
 	}
 	if (geteuid() != 0) {

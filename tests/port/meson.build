@@ -49,3 +49,6 @@ if have_corosync
     args: executable('external_member', 'external_member.c', dependencies: port_dep),
     suite: ['unit', 'slow'], is_parallel: false, timeout: 120)
 endif
+
+test('defaults_file', executable('test_defaults_file', 'test_defaults_file.c', dependencies: [disk_scan_dep, cmocka_dep]),
+  suite: 'unit', timeout: 120)

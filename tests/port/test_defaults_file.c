@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The reader of /etc/default/mirrorlogd, compared with the parser in systemd's private library. */
+#include <dlfcn.h>
+#include <glob.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "daemon/port/system/defaults_file.h"
+
+#define NAME		"MIRRORLOGD_OPTIONS"
+#define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
+
+static char path[64], faults[4096];
+static int file;
+
+static void collect(void *context, unsigned line, const char *text)
+{
+	size_t used = strlen(faults);
+
+	(void)context;
+	(void)line;
+	(void)snprintf(faults + used, sizeof(faults) - used, "%s\n", text);
+}
+
+static void check(const char *text, size_t size)
+{
+	assert_int_equal(ftruncate(file, 0), 0);
+	assert_int_equal(pwrite(file, text, size, 0), size);
+	*faults = '\0';
+	defaults_file_check(path, collect, NULL);
+}
+
+static void names_the_cause(void **state)
+{
+	static const char *const CASES[][2] = {
+	    {"# a\n\nexport " NAME "=-a", "line 3: the line is ignored. Remove the word `export`"},
+	    {"\xef\xbb\xbf" NAME "=-a", "byte order mark"},
+	    {"--cluster=none", "NAME=VALUE"},
+	    {NAME " -a", "NAME=VALUE"},
+	    {NAME "+=-a", "NAME=VALUE"},
+	    {NAME "=-a \\\r\n-b\r\n", "line 2: the line is ignored"},
+	    {"MIRRORLOGD_OPTS=-a", "unknown"},
+	    {"DAEMON_ARGS=-a", "unknown"},
+	    {"MAILTO=me", "unknown"},
+	    {NAME "=-a\n" NAME "=-b", "line 2: this replaces"},
+	    {NAME "=\"$" NAME " -b\"", "not expanded"},
+	    {NAME "=\"-a\" # why", "the comment"},
+	    {NAME "=\"-a\n", "Close the quote"},
+	    {"LANG=C " NAME "=-a", "another setting"},
+	    {"# a \\\n" NAME "=-a", "backslash"},
+	    {"A=\xfc\n" NAME "=-a", "not UTF-8"},
+	};
+	static const char GOOD[] = "# \xfc\r\n" NAME "=\r\n " NAME
+				   " = \"-a\n-b\"\r\nLANG=C\nMIRRORLOGD_MAILTO=a@b";
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(CASES); i++) {
+		check(CASES[i][0], strlen(CASES[i][0]));
+		if (strstr(faults, CASES[i][1]) == NULL)
+			fail_msg("%s: %s", CASES[i][0], faults);
+	}
+	check(GOOD, sizeof(GOOD));
+	assert_non_null(strstr(faults, "NUL"));
+	check(GOOD, strlen(GOOD));
+	defaults_file_check("/nonexistent", collect, NULL);
+	assert_string_equal(faults, "");
+	defaults_file_check("/", collect, NULL);
+	assert_string_equal(faults, "/: Is a directory\n");
+}
+
+typedef int load_fn(FILE *stream, const char *name, char ***ret_variables);
+
+/* A difference is allowed only in a file that is reported. */
+static void compare(load_fn *load, const char *text)
+{
+	char **variables = NULL, *ours, theirs[512] = "";
+
+	check(text, strlen(text));
+	(void)load(NULL, path, &variables);
+	for (char **each = variables; each != NULL && *each != NULL; each++) {
+		if (strncmp(*each, NAME "=", sizeof(NAME)) == 0)
+			(void)snprintf(theirs, sizeof(theirs), "%s", *each + sizeof(NAME));
+		free(*each);
+	}
+	free(variables);
+	ours = defaults_file_get(path, NAME);
+	if (strcmp(ours, theirs) != 0 && *faults == '\0')
+		fail_msg("<%s> gives <%s> instead of <%s>", text, ours, theirs);
+	free(ours);
+}
+
+static void agrees_with_systemd(void **state)
+{
+	static const char *const PIECES[] =
+	    {("\n" NAME "="), "\nA=", "a", "-b", " ", "\t", "\n", "\r", "\"", "'", "\\", "#", ";", "=",
+	     "\xc3\xbc"};
+	unsigned seed = 1, clean = 0;
+	load_fn *load;
+	glob_t found;
+
+	(void)state;
+	if (glob("/usr/lib/*/systemd/libsystemd-shared-*.so", 0, NULL, &found) != 0)
+		skip();
+	*(void **)&load = dlsym(dlopen(found.gl_pathv[0], RTLD_NOW), "load_env_file");
+	globfree(&found);
+	assert_non_null(load);
+	for (unsigned round = 0; round < 20000; round++) {
+		char text[512] = NAME "=", *end = text + (round % 3 == 0 ? 0 : sizeof(NAME));
+
+		for (unsigned i = 0; i <= round % 10; i++)
+			end = stpcpy(end, PIECES[(size_t)rand_r(&seed) % COUNT_OF(PIECES)]);
+		compare(load, text);
+		clean += *faults == '\0';
+	}
+	assert_in_range(clean, 5000, 20000);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(names_the_cause),
+					   cmocka_unit_test(agrees_with_systemd)};
+
+	file = memfd_create("defaults", MFD_CLOEXEC);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", file);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
