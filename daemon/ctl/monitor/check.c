@@ -12,6 +12,13 @@
 /* I/O that waits this long is an outage. An older daemon does not always report it as a failure. */
 #define WAIT_CRITICAL_MS 10000
 
+const char *health_word(enum health health)
+{
+	static const char *const words[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
+
+	return words[health];
+}
+
 static bool all_legs_good(struct json_object *mirror)
 {
 	const struct legs legs = legs_decode(mirror);
@@ -19,7 +26,7 @@ static bool all_legs_good(struct json_object *mirror)
 	return leg_set_count(legs_in_state(&legs, LEG_GOOD)) == legs.count;
 }
 
-static enum health mirror_health(struct json_object *mirror)
+enum health check_mirror_health(struct json_object *mirror)
 {
 	if (strcmp(member_text(mirror, "state"), "failed") == 0 ||
 	    member_number(mirror, "lost_writes_s") != 0 ||
@@ -35,7 +42,7 @@ static enum health mirror_health(struct json_object *mirror)
 }
 
 /* "data degraded: leg 1 is out. Next: ...". External logs have the same members, but no "legs". */
-static void mirror_print(FILE *out, struct json_object *mirror)
+void check_mirror_print(FILE *out, struct json_object *mirror)
 {
 	const char *text = member_text(mirror, "text"), *help = member_text(mirror, "help");
 	uint64_t wait_ms = member_number(mirror, "oldest_wait_ms");
@@ -72,7 +79,7 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 static enum health worst_of(struct json_object *mirrors, enum health worst)
 {
 	for (size_t i = 0; i < array_count(mirrors); i++) {
-		enum health health = mirror_health(json_object_array_get_idx(mirrors, i));
+		enum health health = check_mirror_health(json_object_array_get_idx(mirrors, i));
 
 		worst = health > worst ? health : worst;
 	}
@@ -82,10 +89,10 @@ static enum health worst_of(struct json_object *mirrors, enum health worst)
 static void unhealthy_print(FILE *out, struct json_object *mirrors, const char **separator)
 {
 	for (size_t i = 0; i < array_count(mirrors); i++) {
-		if (mirror_health(json_object_array_get_idx(mirrors, i)) == HEALTH_OK)
+		if (check_mirror_health(json_object_array_get_idx(mirrors, i)) == HEALTH_OK)
 			continue;
 		fputs(*separator, out);
-		mirror_print(out, json_object_array_get_idx(mirrors, i));
+		check_mirror_print(out, json_object_array_get_idx(mirrors, i));
 		*separator = "; ";
 	}
 }
@@ -119,7 +126,6 @@ static bool missing_print(FILE *out, struct json_object *status, const char *nam
 
 enum health check_print(FILE *out, struct json_object *status, const char *name)
 {
-	static const char *const words[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
 	struct json_object *mirrors = member(status, "mirrors"), *logs = member(status, "logs");
 	const char *trouble = member_text(status, "text"); /* of the node */
 	enum health worst = worst_of(logs, worst_of(mirrors, *trouble == '\0' ? HEALTH_OK : HEALTH_WARNING));
@@ -127,7 +133,7 @@ enum health check_print(FILE *out, struct json_object *status, const char *name)
 
 	if (name != NULL && missing_print(out, status, name))
 		return HEALTH_CRITICAL;
-	fputs(words[worst], out);
+	fputs(health_word(worst), out);
 	unhealthy_print(out, mirrors, &separator);
 	unhealthy_print(out, logs, &separator);
 	if (*trouble != '\0')

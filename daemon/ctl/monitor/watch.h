@@ -11,6 +11,12 @@
 /* Exit status of a monitoring plugin. */
 enum health { HEALTH_OK = 0, HEALTH_WARNING = 1, HEALTH_CRITICAL = 2, HEALTH_UNKNOWN = 3 };
 
+const char *health_word(enum health health);
+
+/* What check_print() finds and says of one mirror or external log. */
+enum health check_mirror_health(struct json_object *mirror);
+void check_mirror_print(FILE *out, struct json_object *mirror);
+
 /* Print one line for monitoring. With a `name`, that mirror or external table has to be active; NULL: any may be, or none. */
 enum health check_print(FILE *out, struct json_object *status, const char *name);
 
