@@ -98,9 +98,9 @@ configure_file(output: 'config.h', configuration: config)
 subdir('common')
 subdir('protocol')
 subdir('daemon')
+subdir('contrib')
 subdir('tests')
 subdir('cluster-tests')
-subdir('contrib')
 
 summary({
   'daemon and tool': build_daemon,

@@ -3,6 +3,7 @@ if build_daemon
   subdir('completion')
   subdir('fence')
   subdir('man')
+  subdir('notify')
   subdir('ocf')
   subdir('prometheus')
   subdir('scsi')

@@ -10,18 +10,19 @@ from pathlib import Path
 COMMON = ["/var/lib/dpkg/status", "tests/suite/results.py", "tests/suite/step.py"]
 PACKAGE = "build/mirrorlogd.deb"
 CORE = ("common/", "protocol/", "daemon/core/")
-C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "tests", "cluster-tests")]
+C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "contrib", "tests", "cluster-tests")]
 UML_LIBRARY = "cluster-tests/uml/umlcluster"
 UML_SUPPORT = ["cluster-tests/*.py", "cluster-tests/uml/*.c"]
 UML_HARNESS = [*UML_SUPPORT, UML_LIBRARY]
 NETNS_HARNESS = [*UML_HARNESS, "cluster-tests/netns"]
 QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "contrib/man/*.7",
         "build/qemu/base-*/vmlinuz", "build/qemu/base-*/root/var/lib/dpkg/status"]
-INSTALLED = [f"contrib/{name}" for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "scsi", "systemd", "udev")]
+INSTALLED = [f"contrib/{name}"
+             for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "scsi", "sos", "systemd", "udev")]
 
 
 def programs(build: str) -> list[str]:
-    return [f"{build}/daemon/mirrorlogd", f"{build}/daemon/ctl/mirrorlogctl"]
+    return [f"{build}/daemon/mirrorlogd", f"{build}/daemon/ctl/mirrorlogctl", f"{build}/contrib/notify/mirrorlog-notify"]
 
 
 def contracts(build: str) -> list[str]:

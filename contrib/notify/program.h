@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Runs other programs, without a shell and with a time limit. */
+#ifndef CONTRIB_NOTIFY_PROGRAM_H
+#define CONTRIB_NOTIFY_PROGRAM_H
+
+#include <stdbool.h>
+
+#define PROGRAM_LIMIT_S 120
+
+/* `input` and `output` are descriptors, or -1 to inherit ours. Returns the exit status, 128 plus a signal, or a negative errno. */
+int program_run(const char *const argv[], int input, int output);
+
+/* Whether systemd runs, and `systemctl QUESTION UNIT` gives this answer. */
+bool systemd_answers(const char *question, const char *unit, bool answer);
+
+#endif

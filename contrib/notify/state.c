@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "contrib/notify/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <syslog.h>
+
+#include "daemon/ctl/client/members.h"
+
+#define RUN_DIR	    "/run/mirrorlog-notify"
+#define DURABLE_DIR "/var/lib/mirrorlog-notify"
+#define PATH_BYTES  64
+
+bool state_lock(void)
+{
+	int fd;
+
+	(void)mkdir(RUN_DIR, 0700);
+	fd = open(RUN_DIR, O_RDONLY | O_CLOEXEC);
+	if (fd >= 0 && flock(fd, LOCK_EX) == 0)
+		return true;
+	syslog(LOG_ERR, "cannot lock " RUN_DIR ": %s", strerror(errno));
+	return false;
+}
+
+static struct json_object *load(const char *directory, const char *topic)
+{
+	struct json_object *state;
+	char path[PATH_BYTES];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", directory, topic);
+	state = json_object_from_file(path);
+	if (json_object_is_type(member(state, "problems"), json_type_object))
+		return state;
+	json_object_put(state);
+	return NULL;
+}
+
+struct json_object *state_load(const char *topic)
+{
+	struct json_object *state = load(RUN_DIR, topic);
+
+	if (state == NULL)
+		state = load(DURABLE_DIR, topic);
+	return state != NULL ? state : json_tokener_parse("{\"problems\": {}}");
+}
+
+static void save(const char *directory, const char *topic, struct json_object *state)
+{
+	char path[PATH_BYTES], temporary[PATH_BYTES];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", directory, topic);
+	(void)snprintf(temporary, sizeof(temporary), "%s/%s.new", directory, topic);
+	if ((mkdir(directory, 0700) != 0 && errno != EEXIST) || json_object_to_file(temporary, state) != 0 ||
+	    rename(temporary, path) != 0)
+		syslog(LOG_WARNING, "cannot write %s: %s", path, strerror(errno));
+}
+
+void state_save(const char *topic, struct json_object *state, bool is_durable)
+{
+	save(RUN_DIR, topic, state);
+	if (is_durable)
+		save(DURABLE_DIR, topic, state);
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Finds the problems that this node has now. */
+#ifndef CONTRIB_NOTIFY_SURVEY_H
+#define CONTRIB_NOTIFY_SURVEY_H
+
+#include "daemon/ctl/monitor/watch.h"
+
+/*
+ * A survey is a JSON object. Its keys name subjects: a mirror, the node, or a finding of check-setup. Each value has:
+ *   health   an enum health
+ *   text     a printable line for people
+ *   signs    an object whose keys tell the subject's problems apart. They do not change with time or progress.
+ * The value with the key SURVEY_OTHERS stands for all subjects that are not listed. Without it, nothing is known of them.
+ */
+#define SURVEY_OTHERS "all others"
+
+/* What `check` judges, refused activations, and a missing daemon. */
+struct json_object *survey_health(const char *run_dir, bool *ret_has_daemon);
+
+struct json_object *survey_setup(const char *run_dir);
+
+#endif
