@@ -48,6 +48,7 @@ Requires(post): kmod systemd
 Requires(preun): coreutils device-mapper grep sed systemd
 Requires(postun): coreutils systemd
 Recommends:     corosync
+Recommends:     /usr/sbin/sendmail
 Suggests:       pacemaker
 
 %description
@@ -71,6 +72,7 @@ meson compile -C build --verbose %{?_smp_mflags}
 %install
 meson install -C build --no-rebuild --destdir=%{buildroot}
 install -D -m 644 contrib/debian/mirrorlogd.default %{buildroot}%{_sysconfdir}/default/%{name}
+install -D -m 644 contrib/sos/mirrorlogd %{buildroot}%{_sysconfdir}/sos/extras.d/%{name}
 install -D -m 755 contrib/debian/mirrorlogd.prerm %{buildroot}%{_libexecdir}/%{name}/prerm
 # If the removal is refused, rpm still erases the other packages of the transaction, and dnf adds the daemon's libraries
 # to those. So dnf must not try it. Remove the package with rpm -e.
@@ -80,12 +82,12 @@ echo %{name} >%{buildroot}%{_sysconfdir}/dnf/protected.d/%{name}.conf
 %post
 # The daemon is neither enabled nor started, because Pacemaker may be the one that starts it.
 if [ "$1" -eq 1 ]; then
-    systemctl --no-reload enable mirrorlog-verify.timer || :
+    systemctl --no-reload enable mirrorlog-verify.timer mirrorlog-notify.timer || :
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
     if [ "$1" -eq 1 ]; then
-        systemctl start mirrorlog-verify.timer || :
+        systemctl start mirrorlog-verify.timer mirrorlog-notify.timer || :
     else
         # An active mirror needs this driver, and the daemon does not load it while a leg is failed.
         modprobe --quiet loop || :
@@ -94,18 +96,25 @@ if [ -d /run/systemd/system ]; then
     fi
 fi
 
+%triggerun -- mirrorlogd < 0.6
+# Only the upgrade that brings this timer enables it, so that it stays off if the administrator disables it.
+systemctl --no-reload enable mirrorlog-notify.timer || :
+if [ -d /run/systemd/system ]; then
+    systemctl start mirrorlog-notify.timer || :
+fi
+
 %preun
 if [ "$1" -eq 0 ]; then
     %{_libexecdir}/%{name}/prerm check-removal || exit 1
-    systemctl --no-reload disable mirrorlogd.service mirrorlog@.service mirrorlog-verify.timer || :
+    systemctl --no-reload disable mirrorlogd.service mirrorlog@.service mirrorlog-verify.timer mirrorlog-notify.timer || :
     if [ -d /run/systemd/system ]; then
-        systemctl stop mirrorlogd.service mirrorlog-verify.timer || :
+        systemctl stop mirrorlogd.service mirrorlog-verify.timer mirrorlog-notify.timer || :
     fi
 fi
 
 %postun
 if [ "$1" -eq 0 ]; then
-    rm -rf /run/mirrorlogd /run/mirrorlogd.pid
+    rm -rf /run/mirrorlogd /run/mirrorlogd.pid /run/mirrorlog-notify
     if [ -d /run/systemd/system ]; then
         systemctl daemon-reload || :
     fi
@@ -118,6 +127,10 @@ fi
 %doc protocol/LIMITS protocol/README protocol/RECORDS
 %config(noreplace) %{_sysconfdir}/default/%{name}
 %config(noreplace) %{_sysconfdir}/dnf/protected.d/%{name}.conf
+%dir %{_sysconfdir}/sos
+%dir %{_sysconfdir}/sos/extras.d
+%config(noreplace) %{_sysconfdir}/sos/extras.d/%{name}
+%{_sbindir}/mirrorlog-notify
 %{_sbindir}/mirrorlogctl
 %{_sbindir}/mirrorlogd
 %{_libexecdir}/%{name}/
