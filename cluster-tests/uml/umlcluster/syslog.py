@@ -8,6 +8,7 @@ import sys
 import time
 
 SOCKET = "/dev/log"
+PRIORITIES = "emerg alert crit err warning notice info debug".split()
 
 
 def main():
@@ -18,8 +19,9 @@ def main():
     os.chmod(SOCKET, 0o666)
     file = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     while True:
-        said = receiver.recv(1 << 16).rstrip(b"\0\n").partition(b">")[2]
-        os.write(file, time.strftime("%T ").encode() + said + b"\n")
+        code, _, said = receiver.recv(1 << 16).rstrip(b"\0\n").partition(b">")
+        priority = PRIORITIES[int(code[1:]) % len(PRIORITIES)] if code[1:].isdigit() else "-"
+        os.write(file, time.strftime(f"%T {priority} ").encode() + said + b"\n")
 
 
 if __name__ == "__main__":

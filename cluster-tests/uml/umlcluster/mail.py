@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Debian's mailer dma, unpacked, which delivers to mailboxes in /var/mail."""
+
+import email
+import email.policy
+import re
+
+PACKAGE = "dma"
+# For a node or a private mount namespace. Without a configuration file dma knows no other host.
+PREPARE = """
+mount -n -t tmpfs -o mode=755 none /var/spool
+mount -n -t tmpfs none /var/mail
+install -d -g mail -m 2775 /var/spool/dma /var/mail
+"""
+
+
+def parse(mailbox: str) -> list[tuple[str, str]]:
+    """The subject and the text of each message."""
+    parts = re.split(r"^From .*\n", mailbox, flags=re.M)[1:]
+    return [(str(email.message_from_string(part, policy=email.policy.default)["Subject"]), part.partition("\n\n")[2])
+            for part in parts]
