@@ -2,13 +2,11 @@
 #include "daemon/external_commands.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/printable.h"
 #include "daemon/core/external/status.h"
-#include "daemon/port/system/log.h"
 
 static bool is_shown_as(const char *text, const char *word)
 {
@@ -74,7 +72,6 @@ static int fail_kept(struct external *external, uint64_t now_ns, const char *uui
 		       "failed %u %s. Next: dmsetup suspend --nolockfs NAME ends the waiting writes with an "
 		       "error; then remove or reload the table",
 		       tables, tables == 1 ? "table" : "tables");
-	log_write(LOG_WARNING, "fail-kept: %s", ret_text);
 	return 0;
 }
 
@@ -100,13 +97,9 @@ int admin_command(struct external *external, const struct external_status *statu
 	case CONTROL_FAIL_KEPT: return fail_kept(external, now_ns, all ? NULL : uuid, ret_text);
 	case CONTROL_REPAIR_PAUSE:
 	case CONTROL_REPAIR_RESUME:
-		log_write(LOG_NOTICE, "repair of external tables is %s on this node",
-			  request->type == CONTROL_REPAIR_PAUSE ? "paused" : "resumed");
 		external_repair_pause(external, now_ns, request->type == CONTROL_REPAIR_PAUSE);
 		return 0;
 	case CONTROL_REPAIR_THROTTLE:
-		log_write(LOG_NOTICE, "repair of %s: at most %" PRIu64 " bytes per second (0: no limit)",
-			  all ? "each external log" : request->uuid, request->rate_bytes);
 		return external_repair_throttle(external, now_ns, all ? NULL : uuid, request->rate_bytes);
 	default: return -EINVAL;
 	}

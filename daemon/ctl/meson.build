@@ -75,6 +75,7 @@ command_sources = files(
   'input/disk_word.c',
   'input/help.c',
   'input/option_table.c',
+  'journal.c',
   'mirrorlogctl.c',
   'monitor/observe.c',
   'offline/create.c',

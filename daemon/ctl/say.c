@@ -9,11 +9,17 @@
 #define LINE_BYTES 4096
 
 static const char *command_name = "";
+static char shown[PRINTABLE_BYTES(LINE_BYTES)];
+
+const char *last_complaint(void)
+{
+	return shown;
+}
 
 /* Messages quote paths, arguments and text from disks, which must not control the terminal. */
 static void line_write(const char *format, va_list arguments)
 {
-	char line[LINE_BYTES], shown[PRINTABLE_BYTES(LINE_BYTES)];
+	char line[LINE_BYTES];
 
 	(void)vsnprintf(line, sizeof(line), format, arguments);
 	(void)fflush(stdout); /* in the order in which it was written, also in a file */

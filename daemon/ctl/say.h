@@ -14,6 +14,9 @@ enum exit_status {
 	STATUS_TIMEOUT = 5,   /* wait --timeout */
 };
 
+/* The last message that was written, without the program's name; empty if there was none. */
+const char *last_complaint(void);
+
 /* Write "mirrorlogctl: ...". Returns STATUS_FAILED. */
 enum exit_status complain(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

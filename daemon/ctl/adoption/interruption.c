@@ -14,7 +14,7 @@ void interruption_defer(void)
 
 	sigemptyset(&deferred);
 	for (size_t i = 0; i < sizeof(SIGNALS) / sizeof(SIGNALS[0]); i++)
-		if (sigaction(SIGNALS[i], NULL, &action) == 0 && action.sa_handler == SIG_DFL)
+		if (sigaction(SIGNALS[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
 			sigaddset(&deferred, SIGNALS[i]);
 	(void)sigprocmask(SIG_BLOCK, &deferred, NULL);
 }

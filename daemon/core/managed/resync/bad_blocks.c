@@ -105,9 +105,6 @@ const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block)
 		       segments_inner(superblock_segments(superblock), block * BLOCK_BYTES);
 	if (superblock_rebuilding(superblock) == 0 || !bad_blocks_meet(bad, region_at(bad, offset_bytes)))
 		return "no rebuild on this node waits for that block. Next: mirrorlogctl status";
-	log_mirror(bad->context, LOG_WARNING,
-		   "an administrator accepts block %llu as the rebuilding leg has it",
-		   (unsigned long long)block);
 	bad->accepted.offsets[bad->accepted_count++ % MERGE_ACCEPTED_MAX] = offset_bytes;
 	bad->lost_bytes = 0;
 	region_set_clear(&bad->lost);
