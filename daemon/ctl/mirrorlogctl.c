@@ -5,6 +5,7 @@
 
 #include "daemon/ctl/input/command_line.h"
 #include "daemon/ctl/input/disk_word.h"
+#include "daemon/ctl/journal.h"
 #include "daemon/ctl/monitor/watch.h"
 
 static enum exit_status run(const struct command *command, const struct arguments *given)
@@ -20,15 +21,18 @@ static enum exit_status run(const struct command *command, const struct argument
 		return complain("only root may use mirrorlogctl");
 	if (!disk_words_resolve(command, &arguments, &disks))
 		return STATUS_FAILED;
-	return (arguments.adopted != NULL ? command_adopt : command->run_fn)(&arguments);
+	return journal_run(command->name, arguments.adopted != NULL ? command_adopt : command->run_fn,
+			   &arguments);
 }
 
 int main(int argc, char *argv[])
 {
 	struct arguments arguments = {.run_dir = "/run/mirrorlogd", .timeout_s = -1};
 	const struct command *command = NULL;
-	enum exit_status status = command_line_read(argc, argv, &arguments, &command);
+	enum exit_status status;
 
+	journal_remember(argc, argv);
+	status = command_line_read(argc, argv, &arguments, &command);
 	/* A monitoring system would take 2 for a failed mirror, which is what it means when `check` has run. */
 	if (status == STATUS_USAGE && command != NULL && command->is_check)
 		return HEALTH_UNKNOWN;
