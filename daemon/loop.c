@@ -287,7 +287,8 @@ static void look(void *context)
 		abort(); /* out of memory; see port_alloc() */
 }
 
-static void warn_of_kernel_defects(void)
+/* Nothing has happened, so these are no warnings. `mirrorlogctl check-setup` judges them. */
+static void log_kernel_defects(void)
 {
 	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO, DEFECT_IGNORED_ERRORS,
 						     DEFECT_OPEN_GROUP, DEFECT_HUNG_TASK};
@@ -296,7 +297,7 @@ static void warn_of_kernel_defects(void)
 		const char *warning = kernel_defect_warning(defects[i], NULL);
 
 		if (warning != NULL)
-			log_write(LOG_WARNING, "%s", warning);
+			log_write(LOG_INFO, "%s", warning);
 	}
 }
 
@@ -354,7 +355,7 @@ static void on_mirrors_known(struct loop *loop, const char *listing)
 		  node_options_text(core_options(loop->core)).text);
 	/* With a fake kernel, the defects of the real one do not matter. */
 	if (options->netlink_peer == 0)
-		warn_of_kernel_defects();
+		log_kernel_defects();
 }
 
 /* --- events and effects --- */

@@ -328,19 +328,6 @@ static void test_other_texts_are_no_status(void **state)
 		assert_false(mirror_status_parse(texts[i], &status));
 }
 
-static void test_kernels_with_a_broken_delay(void **state)
-{
-	(void)state;
-	assert_false(kernel_delay_is_broken("6.1.0-37-amd64"));
-	assert_false(kernel_delay_is_broken("6.6.90"));
-	assert_true(kernel_delay_is_broken("6.7.12-1-generic"));
-	assert_true(kernel_delay_is_broken("6.8.0-60-generic"));
-	assert_true(kernel_delay_is_broken("6.9.2"));
-	assert_false(kernel_delay_is_broken("6.9.3"));
-	assert_false(kernel_delay_is_broken("6.12.9"));
-	assert_false(kernel_delay_is_broken("7.8.0"));
-}
-
 /* --- the process --- */
 
 /* A program in the directory of the test that does this in place of the table helper. */
@@ -555,7 +542,6 @@ int main(void)
 	    cmocka_unit_test(test_other_texts_are_no_status),
 	    cmocka_unit_test(test_direct_has_only_members),
 	    cmocka_unit_test(test_status_of_a_stripe),
-	    cmocka_unit_test(test_kernels_with_a_broken_delay),
 	    PORT_TEST(test_answers_of_the_helper),
 	    PORT_TEST(test_program_that_does_not_exist),
 	    PORT_TEST(test_no_descriptor_is_left),

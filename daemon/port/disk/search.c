@@ -232,14 +232,14 @@ static void search_answer(struct search *search)
 	search_free(search);
 }
 
-static void warn_of_large_sectors(struct disks *disks, const struct labelled_disk *disk)
+static void log_large_sectors(struct disks *disks, const struct labelled_disk *disk)
 {
 	const char *warning = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
 
 	if (warning == NULL || disks->large_sectors_told)
 		return;
 	disks->large_sectors_told = true;
-	log_write(LOG_WARNING, "%s: %s", disk->label.name, warning);
+	log_write(LOG_INFO, "%s: %s", disk->label.name, warning);
 }
 
 static void disk_opened(struct job *job)
@@ -250,7 +250,7 @@ static void disk_opened(struct job *job)
 	if (disk->error == 0) {
 		search->opened[search->opened_count++] = disk;
 		if (search->large_sectors)
-			warn_of_large_sectors(search->disks, &disk->labelled);
+			log_large_sectors(search->disks, &disk->labelled);
 	} else {
 		log_write(LOG_ERR, "%s has the superblock of %s, but cannot be opened: %s",
 			  disk->labelled.path, disk->labelled.label.name,

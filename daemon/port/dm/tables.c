@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/queue.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "daemon/port/dm/helper.h"
@@ -31,26 +30,10 @@ struct table_job {
 	uint64_t since_ns;
 };
 
-bool kernel_delay_is_broken(const char *release)
-{
-	unsigned major = 0, minor = 0, patch = 0;
-
-	(void)sscanf(release, "%u.%u.%u", &major, &minor, &patch);
-	return major == 6 && (minor == 7 || minor == 8 || (minor == 9 && patch < 3));
-}
-
 struct tables *tables_new(const struct port_config *config)
 {
 	struct tables *tables = port_alloc(sizeof(*tables));
-	struct utsname host = {0};
 
-	(void)uname(&host);
-	if (kernel_delay_is_broken(host.release))
-		log_write(
-		    LOG_WARNING,
-		    "Linux %s reports hung tasks of dm-delay while a mirror is active, unless it has the fix "
-		    "d14646f23300. Do not set kernel.hung_task_panic",
-		    host.release);
 	tables->config = *config;
 	LIST_INIT(&tables->jobs);
 	return tables;

@@ -7,10 +7,6 @@
 
 struct tables;
 
-/* Legs that are not good need dm-delay, which is broken from Linux 6.7 to 6.9.2. `release` is from uname(2). */
-bool kernel_delay_is_broken(const char *release);
-
-/* Logs a warning for such a kernel. */
 struct tables *tables_new(const struct port_config *config);
 
 /* EFFECT_TABLES and EFFECT_ROUTE. A helper first waits for the one that a former daemon may have left. */

@@ -183,6 +183,19 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	return move(recovery, RECOVERY_STORING);
 }
 
+/* No node has failed if the slot was released: `create` or a deactivation has left its regions. */
+static void log_recovery(const struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+	unsigned long long regions = region_set_count(&recovery->bitmaps.resync_bits);
+
+	if (peers_header(context->peers, recovery->node)->state != SLOT_LEFT)
+		log_mirror(context, LOG_NOTICE, "recovered the slot of node %u; regions to resync: %llu",
+			   recovery->node, regions);
+	else if (regions > 0)
+		log_mirror(context, LOG_INFO, "taking on a pending resync; regions: %llu", regions);
+}
+
 /* A node that has come back meanwhile has already read the headers, so its slot must not be recovered any more. */
 static bool record(struct slot_recovery *recovery)
 {
@@ -193,8 +206,7 @@ static bool record(struct slot_recovery *recovery)
 	if (!slot_is_durable(context->slot, recovery->version) ||
 	    (died_in_reconnect(recovery) && !change_request_rebuild(context)))
 		return false;
-	log_mirror(context, LOG_NOTICE, "recovered the slot of node %u; regions to resync: %llu",
-		   recovery->node, (unsigned long long)region_set_count(&recovery->bitmaps.resync_bits));
+	log_recovery(recovery);
 	recovery->version = slot_record_recovery(context->slot, recovery->node, recovery->incarnation);
 	return move(recovery, RECOVERY_RECORDING);
 }
