@@ -95,6 +95,7 @@ core_sources = files(
   'managed/upkeep/settings.c',
   'managed/upkeep/scrub.c',
   'managed/upkeep/heal.c',
+  'managed/upkeep/outage.c',
   'managed/upkeep/spares.c',
   'managed/upkeep/upkeep.c',
   'managed/requests.c',

@@ -150,6 +150,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "unusable_spares", mirror->spares.unusable);
 	text_add(object, "spare_text", mirror->spares.text);
 	text_add(object, "spare_help", mirror->spares.help);
+	text_add(object, "re_add_failure", mirror->healing_failures[HEAL_RE_ADD]);
+	text_add(object, "spare_failure", mirror->healing_failures[HEAL_SPARE]);
 	number_add(object, "waiting_requests", mirror->waiting_requests);
 	number_add(object, "oldest_wait_ms", mirror->oldest_wait_ns / NS_PER_MS);
 	number_add(object, "write_backlog_ms", mirror->backlog_ns / NS_PER_MS);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/printable.h"
 #include "protocol/cluster/frame_extension.h"
 #include "protocol/fields.h"
 
@@ -339,6 +340,40 @@ static void read_progress(struct bytes_reader *reader, struct record *record)
 	record->draining.count = bytes_read_u32(reader);
 }
 
+static void write_sentence(struct bytes_writer *writer, const char *text)
+{
+	bytes_write_u8(writer, (uint8_t)strlen(text));
+	bytes_write_span(writer, text, strlen(text));
+}
+
+static void read_sentence(struct bytes_reader *reader, char *ret_text, size_t size_bytes)
+{
+	char raw[UINT8_MAX + 1] = "";
+	uint8_t length = bytes_read_u8(reader);
+
+	for (unsigned i = 0; i < length; i++)
+		raw[i] = (char)bytes_read_u8(reader);
+	(void)printable(raw, ret_text, size_bytes);
+}
+
+static void write_outage(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->outage.mirror);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		write_sentence(writer, record->outage.causes[leg]);
+	write_sentence(writer, record->outage.re_add_failure);
+	write_sentence(writer, record->outage.spare_failure);
+}
+
+static void read_outage(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->outage.mirror);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		read_sentence(reader, record->outage.causes[leg], OUTAGE_CAUSE_BYTES);
+	read_sentence(reader, record->outage.re_add_failure, OUTAGE_HEALING_BYTES);
+	read_sentence(reader, record->outage.spare_failure, OUTAGE_HEALING_BYTES);
+}
+
 static void write_remembered(struct bytes_writer *writer, const struct record *record)
 {
 	write_bool(writer, record->remembered.is_stored);
@@ -401,6 +436,7 @@ static const struct extension_type {
     [RECORD_REMEMBERED] = {"REMEMBERED", 12, 0, write_remembered, read_remembered},
     [RECORD_FROZEN] = {"FROZEN", 14, 0, write_frozen, read_frozen},
     [RECORD_OPTIONS] = {"OPTIONS", 15, 0, write_options, read_options},
+    [RECORD_OUTAGE] = {"OUTAGE", 16, 0, write_outage, read_outage},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

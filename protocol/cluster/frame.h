@@ -47,6 +47,7 @@ enum record_type {
 	RECORD_REMEMBERED,  /* the sender's node record of a mirror, which need not be active */
 	RECORD_FROZEN,	    /* an incarnation of the sender has ended, but its leg devices may hold writes */
 	RECORD_OPTIONS,	    /* those of the sender's daemon that concern other nodes; follows FEATURES */
+	RECORD_OUTAGE,	    /* why legs are out, and why healing fails, as far as the sender has seen it */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -195,6 +196,16 @@ struct record_remembered {
 	struct node_record record;
 };
 
+#define OUTAGE_CAUSE_BYTES   120
+#define OUTAGE_HEALING_BYTES 256
+
+/* Replaces the sender's previous record for this mirror. The texts are only shown, and may be empty. */
+struct record_outage {
+	struct uuid mirror;
+	char causes[LEGS][OUTAGE_CAUSE_BYTES];
+	char re_add_failure[OUTAGE_HEALING_BYTES], spare_failure[OUTAGE_HEALING_BYTES];
+};
+
 struct record_frozen {
 	uint64_t incarnation;
 	struct uuid mirror;
@@ -220,6 +231,7 @@ struct record {
 		struct record_reservation reservation;
 		struct record_drained drained;
 		struct record_progress draining;
+		struct record_outage outage;
 		struct record_remembered remembered;
 		struct record_frozen frozen;
 		struct record_options options;

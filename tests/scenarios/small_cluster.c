@@ -1447,7 +1447,7 @@ void heal_ends(struct small_cluster *cluster, node_id_t node, int error)
 
 	event->token = node_of(cluster, node)->heal_token;
 	event->healed.error = error;
-	event->healed.text = "";
+	event->healed.text = error == 0 ? "" : "label\033 {leg}";
 	node_of(cluster, node)->heal.runs = false;
 	run(cluster);
 }

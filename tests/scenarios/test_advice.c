@@ -33,7 +33,7 @@ static void a_disk_that_does_not_answer_is_named(void **state)
 }
 
 /* Node 2 has seen the error. */
-static void each_node_says_who_knows_why_a_leg_is_out(void **state)
+static void each_node_says_why_a_leg_is_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct core_status *status;
@@ -46,7 +46,7 @@ static void each_node_says_who_knows_why_a_leg_is_out(void **state)
 	pass_ms(cluster, 1000);
 	status = status_of(cluster, 1);
 	assert_string_equal(status->mirrors[0].trouble.text,
-			    "leg 1 (/dev/sdb) is out: `mirrorlogctl status` on node 2 shows the cause. I/O "
+			    "leg 1 (/dev/sdb) is out: node 2 reports: its metadata could not be written. I/O "
 			    "continues on /dev/sda");
 	core_status_free(status);
 	status = status_of(cluster, 2);
@@ -385,7 +385,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_disk_that_does_not_answer_is_named),
-	    cmocka_unit_test(each_node_says_who_knows_why_a_leg_is_out),
+	    cmocka_unit_test(each_node_says_why_a_leg_is_out),
 	    cmocka_unit_test(a_refusal_names_the_disk_and_the_next_command),
 	    cmocka_unit_test(the_disk_that_hangs_is_told_from_the_good_one),
 	    cmocka_unit_test(nobody_is_told_to_overwrite_what_was_restored),

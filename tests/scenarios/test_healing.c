@@ -323,6 +323,42 @@ static void attempts_are_repeated_soon_after_a_node_has_left(void **state)
 	cluster_free(cluster);
 }
 
+static void expect_healing_failure(struct small_cluster *cluster, enum heal_method method, const char *text)
+{
+	pass_ms(cluster, 500);
+	for (node_id_t node = 1; node <= 3; node++) {
+		struct core_status *status = status_of(cluster, node);
+
+		assert_string_equal(status->mirrors[0].healing_failures[method], text);
+		core_status_free(status);
+	}
+}
+
+static void all_nodes_show_a_failed_attempt_while_it_is_to_be_repeated(void **state)
+{
+	const struct control_request off = set_command(0, 0);
+	struct small_cluster *cluster = cluster_with(0, 1);
+	uint64_t frames;
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	expect_healing_failure(cluster, HEAL_RE_ADD, "");
+	for (unsigned attempt = 0; attempt < 2; attempt++) {
+		(void)seconds_until_attempt(cluster, 1);
+		heal_ends(cluster, 1, -EIO);
+	}
+	expect_healing_failure(
+	    cluster, HEAL_RE_ADD,
+	    "the automatic re-add of leg 1 has failed (attempt 2, node 1): label\\x1b {leg}");
+	frames = work_of(cluster).effects[EFFECT_SEND];
+	expect_healing_failure(cluster, HEAL_SPARE, "");
+	assert_int_equal(work_of(cluster).effects[EFFECT_SEND], frames);
+	assert_int_equal(command(cluster, 2, &off, NULL), 0);
+	expect_healing_failure(cluster, HEAL_RE_ADD, "");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -342,6 +378,7 @@ int main(void)
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
 	    cmocka_unit_test(outdated_slot_headers_do_not_hide_a_healing_node),
 	    cmocka_unit_test(attempts_are_repeated_soon_after_a_node_has_left),
+	    cmocka_unit_test(all_nodes_show_a_failed_attempt_while_it_is_to_be_repeated),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

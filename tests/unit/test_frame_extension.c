@@ -544,6 +544,27 @@ static void invalid_wide_request_is_malformed(void **state)
 	}
 }
 
+static void longest_outage_record_fits_and_stays_text(void **state)
+{
+	struct record sent = {.type = RECORD_OUTAGE, .outage = {.mirror = MIRROR}};
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		memset(sent.outage.causes[leg], 'a' + (int)leg, OUTAGE_CAUSE_BYTES - 1);
+	memset(sent.outage.re_add_failure, 'r', OUTAGE_HEALING_BYTES - 1);
+	memset(sent.outage.spare_failure, '\n', OUTAGE_HEALING_BYTES - 1);
+	frame_put(&frame, &sent);
+	/* Type 16, optional, 1008 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x10\0\0\0\xf0\x03", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	const struct record received = expect_record(&reader, RECORD_OUTAGE);
+
+	assert_memory_equal(received.outage.causes, sent.outage.causes, sizeof(sent.outage.causes));
+	assert_string_equal(received.outage.re_add_failure, sent.outage.re_add_failure);
+	assert_memory_equal(received.outage.spare_failure, "\\x0a\\x0a", 8);
+	expect_end(&reader);
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -570,6 +591,7 @@ int main(void)
 	    TEST(further_causes_follow_an_upkeep_record),
 	    TEST(more_legs_record_elsewhere_is_skipped),
 	    TEST(invalid_wide_request_is_malformed),
+	    TEST(longest_outage_record_fits_and_stays_text),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -116,6 +116,20 @@ static void proposal_names_numbers(void **state)
 	assert_string_equal(proposal_text(&superblock, text), "leg 3 joins");
 }
 
+static void failure_of_healing_replaces_its_promise(void **state)
+{
+	struct monitored_node *node = with_legs(state, 2);
+
+	mirror.legs[1].state = LEG_OUT;
+	mirror.upkeep.failed_by_error = leg_bit(1);
+	mirror.upkeep.settings.values[SETTING_RE_ADD_AFTER] = 30;
+	assert_contains(node_text(node), "its disk is re-added");
+	(void)snprintf(mirror.healing_failures[HEAL_RE_ADD], STATUS_TEXT_BYTES, "it has failed");
+	assert_contains(node_text(node), "warning: it has failed\n");
+	assert_null(strstr(node->printed, "its disk is re-added"));
+	assert_contains(node_check(node, NULL), "; it has failed\n");
+}
+
 #define WITH_NODE(test) cmocka_unit_test_setup_teardown(test, node_set_up, node_tear_down)
 
 int main(void)
@@ -127,6 +141,7 @@ int main(void)
 	    WITH_NODE(advice_follows_the_flaws),
 	    WITH_NODE(verify_is_advised_only_with_two_legs_in_sync),
 	    cmocka_unit_test(proposal_names_numbers),
+	    WITH_NODE(failure_of_healing_replaces_its_promise),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

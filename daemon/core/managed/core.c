@@ -326,6 +326,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_ENDED: return &record->ended.mirror;
 	case RECORD_RESERVATION: return &record->reservation.mirror;
 	case RECORD_DRAINED: return &record->drained.mirror;
+	case RECORD_OUTAGE: return &record->outage.mirror;
 	case RECORD_PROGRESS: return &record->draining.mirror;
 	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
 	case RECORD_MARKS:

@@ -243,6 +243,14 @@ static void apply_progress(struct replica *replica, node_id_t sender, const stru
 		mirror->draining = *report;
 }
 
+static void apply_outage(struct replica *replica, node_id_t sender, const struct record_outage *report)
+{
+	struct report *mirror = report_of(replica, sender, &report->mirror);
+
+	if (mirror != NULL)
+		mirror->outage = *report;
+}
+
 static void apply_upkeep(struct replica *replica, node_id_t sender, const struct record_upkeep *report)
 {
 	struct report *mirror = report_of(replica, sender, &report->mirror);
@@ -412,6 +420,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_ENDED: apply_ended(replica, sender, &record->ended); break;
 	case RECORD_RESERVATION: apply_reservation(replica, sender, &record->reservation); break;
 	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
+	case RECORD_OUTAGE: apply_outage(replica, sender, &record->outage); break;
 	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
 	case RECORD_REMEMBERED: apply_remembered(node, &record->remembered); break;
 	case RECORD_FROZEN: apply_frozen(replica, sender, &record->frozen); break;

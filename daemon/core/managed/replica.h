@@ -28,6 +28,7 @@ struct report {
 	enum drain_state drained[SLOTS_MAX]; /* node id - 1: the replies to its drain */
 	LIST_ENTRY(report) draining_entry;   /* while it has one */
 	struct region_set marks, resync_bits;
+	struct record_outage outage;
 };
 
 struct heartbeat_report {

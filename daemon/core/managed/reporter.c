@@ -9,6 +9,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/records.h"
+#include "daemon/core/managed/upkeep/outage.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
@@ -93,6 +94,22 @@ static bool upkeep_matches(const struct record *record, const struct report *rep
 	       upkeep_settings_are_equal(&a->settings, &b->settings) &&
 	       verify_results_are_equal(&a->verify, &b->verify) && a->has_flaws == b->has_flaws &&
 	       (!a->has_flaws || flaws_are_equal(&a->flaws, &b->flaws));
+}
+
+static void build_outage(const struct mirror *mirror, struct record *record)
+{
+	outage_record(mirror_context(mirror), mirror_upkeep(mirror)->heal, &record->outage);
+}
+
+static bool outage_matches(const struct record *record, const struct report *report)
+{
+	const struct record_outage *a = &record->outage, *b = &report->outage;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (strcmp(a->causes[leg], b->causes[leg]) != 0)
+			return false;
+	return strcmp(a->re_add_failure, b->re_add_failure) == 0 &&
+	       strcmp(a->spare_failure, b->spare_failure) == 0;
 }
 
 static void build_ended(const struct mirror *mirror, struct record *record)
@@ -184,6 +201,7 @@ static const struct record_kind {
 	bool delays_complete;
 } RECORDS[] = {
     {RECORD_UPKEEP, BEFORE_BITMAPS, build_upkeep, upkeep_matches, true},
+    {RECORD_OUTAGE, BEFORE_BITMAPS, build_outage, outage_matches, false},
     {RECORD_ENDED, BEFORE_BITMAPS, build_ended, ended_matches, false},
     {RECORD_MIRROR, BEFORE_BITMAPS, build_mirror, mirror_matches, false},
     {RECORD_VISIBILITY, AFTER_BITMAPS, build_visibility, visibility_matches, false},

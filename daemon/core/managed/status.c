@@ -14,6 +14,7 @@
 #include "daemon/core/managed/records.h"
 #include "daemon/core/managed/refusals.h"
 #include "daemon/core/managed/upkeep/claim.h"
+#include "daemon/core/managed/upkeep/outage.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* --- one mirror --- */
@@ -139,6 +140,13 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 	}
 }
 
+static void fill_healing(const struct context *context, struct status_mirror *status)
+{
+	for (enum heal_method method = HEAL_RE_ADD; method < HEAL_METHODS_END; method++)
+		(void)snprintf(status->healing_failures[method], STATUS_TEXT_BYTES, "%s",
+			       outage_healing_failure(context, method));
+}
+
 static void fill_flaws(const struct known_flaws *known, struct status_mirror *status)
 {
 	const struct flaws *flaws = known_flaws_get(known);
@@ -217,6 +225,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 		status->region_bytes = context->superblock.region_bytes;
 		status->generation = context->superblock.generation;
 		fill_legs(mirror, status);
+		fill_healing(context, status);
 	}
 	status->copied_bytes = schedule_copied_bytes(&copier->schedule);
 	status->verifying = progress->running;

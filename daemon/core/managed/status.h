@@ -96,7 +96,8 @@ struct status_leg {
 	uint64_t since_s; /* 0: since the mirror was made */
 	bool source;
 	enum leg_fault fault;
-	uint64_t wait_ns; /* for how long its disk has not answered */
+	uint64_t wait_ns;		  /* for how long its disk has not answered */
+	char out_text[STATUS_TEXT_BYTES]; /* that it is out, and why, even if a worse trouble hides that */
 };
 
 /* The spares as this node sees them. */
@@ -146,8 +147,9 @@ struct status_mirror {
 	uint64_t lost_writes_s; /* when the alarm of lost_writes.h was raised, since 1970; 0: it is not */
 	struct upkeep upkeep;
 	struct status_spares spares;
-	struct status_forecast safe_start; /* only while it is active */
-	uint32_t waiting_requests;	   /* of this node's kernel */
+	struct status_forecast safe_start;			    /* only while it is active */
+	char healing_failures[HEAL_METHODS_END][STATUS_TEXT_BYTES]; /* on any node; empty: none */
+	uint32_t waiting_requests;				    /* of this node's kernel */
 	uint64_t oldest_wait_ns;      /* of such a request, or of I/O on the mirror or its legs; 0: none */
 	uint64_t backlog_ns;	      /* how long writes queue behind others while the disks work */
 	uint64_t stranded_ns;	      /* for how long I/O has been suspended here while another node serves */

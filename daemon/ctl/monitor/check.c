@@ -41,6 +41,12 @@ enum health check_mirror_health(struct json_object *mirror)
 	return member_number(mirror, "mismatched_regions") > 0 ? HEALTH_WARNING : HEALTH_OK;
 }
 
+static void remark_print(FILE *out, const char *text)
+{
+	if (*text != '\0')
+		fprintf(out, "; %s", text);
+}
+
 /* "data degraded: leg 1 is out. Next: ...". External logs have the same members, but no "legs". */
 void check_mirror_print(FILE *out, struct json_object *mirror)
 {
@@ -71,6 +77,8 @@ void check_mirror_print(FILE *out, struct json_object *mirror)
 		fprintf(out, ". Next: mirrorlogctl verify %s --list", log_title(mirror));
 	if (member_number(mirror, "lost_writes_s") != 0)
 		fprintf(out, "; " LOST_WRITES_TEXT ". Next: " LOST_WRITES_ADVICE, log_title(mirror));
+	remark_print(out, member_text(mirror, "re_add_failure"));
+	remark_print(out, member_text(mirror, "spare_failure"));
 	if (member_number(mirror, "unusable_spares") > 0)
 		fprintf(out, "; %s. Next: %s", member_text(mirror, "spare_text"),
 			member_text(mirror, "spare_help"));

@@ -387,10 +387,14 @@ static void healing_notes(struct table *table, struct json_object *mirror, struc
 			   nodes_named(names, older, " ", text));
 		return;
 	}
-	if (re_add_s > 0)
+	if (*member_text(mirror, "re_add_failure") != '\0')
+		table_note(table, "warning: %s", member_text(mirror, "re_add_failure"));
+	else if (re_add_s > 0)
 		table_note(table, "its disk is re-added when all nodes have reached it for %s",
 			   duration_text(re_add_s, text));
-	if (spare_s > 0)
+	if (*member_text(mirror, "spare_failure") != '\0')
+		table_note(table, "warning: %s", member_text(mirror, "spare_failure"));
+	else if (spare_s > 0)
 		table_note(table, "a spare, if there is one, replaces it when it has been out for %s",
 			   duration_text(spare_s, text));
 }

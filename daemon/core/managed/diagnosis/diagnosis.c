@@ -79,6 +79,8 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	bool is_rebuilding = superblock_rebuilding(&mirror_context(mirror)->superblock) != 0;
 
 	status->state = condition_state(CONDITION_NONE);
+	if (status->active)
+		explain_each_leg_out(mirror, status);
 	if (explain_conflict(mirror, status) || explain_start(mirror, status) ||
 	    explain_rejected_data(mirror, status) || explain_hung_leg(mirror, status) ||
 	    explain_damage(mirror, status) || explain_unreadable_header(mirror, status) ||

@@ -6,14 +6,16 @@
 #include "common/shell_word.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/upkeep/outage.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
-/* The node that has seen the disk fail knows why. */
+/* The node that has seen the disk fail knows why. Once it has left, only the superblock's flag remains. */
 static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160])
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
+	const struct report *witness = outage_witness(context, leg);
 
 	ret_why[0] = '\0';
 	if (uuid_is_zero(&context->superblock.legs[leg].disk))
@@ -22,9 +24,13 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 		(void)snprintf(ret_why, 160, ": split brain, its disk was modified independently");
 	else if (disk->failure != NULL)
 		(void)snprintf(ret_why, 160, ": %s", disk->failure);
-	else if (disk->failed_by != NODE_NONE && disk->failed_by != context->node)
-		(void)snprintf(ret_why, 160, ": `mirrorlogctl status` on node %u shows the cause",
-			       disk->failed_by);
+	else if (witness != NULL)
+		(void)snprintf(ret_why, 160, ": node %u reports: %s", witness->node,
+			       witness->outage.causes[leg]);
+	else if (leg_set_has(context->superblock.upkeep.failed_by_error, leg))
+		(void)snprintf(ret_why, 160, ": its disk had an error, or was missing");
+	else if (disk->failed_by != NODE_NONE)
+		(void)snprintf(ret_why, 160, ": node %u took it out", disk->failed_by);
 }
 
 /* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
@@ -92,6 +98,19 @@ static void explain_failed_leg(const struct mirror *mirror, unsigned leg, struct
 	(void)explain(mirror, status,
 		      CONDITION(CONDITION_LEG_OUT, .leg = leg, .detail = why, .advice = advice,
 				.count = advised_node, .remedy = diverged.text));
+}
+
+void explain_each_leg_out(const struct mirror *mirror, struct status_mirror *status)
+{
+	for (struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {
+		char name[LEG_NAME_BYTES], why[160];
+
+		if (leg->state != LEG_OUT)
+			continue;
+		why_out(mirror, leg->index, why);
+		explain_append(leg->out_text, "%s is out%s",
+			       condition_leg_name(mirror_context(mirror), leg->index, name), why);
+	}
 }
 
 bool explain_out(const struct mirror *mirror, struct status_mirror *status)

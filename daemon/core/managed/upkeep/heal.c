@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/upkeep/heal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <syslog.h>
 
@@ -42,6 +43,8 @@ struct outage {
 	bool is_steady;	   /* the last probe came a whole delay after seen_ns */
 	node_set_t running;
 	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
+	unsigned failures[HEAL_METHODS_END];
+	char last_failure[HEAL_METHODS_END][OUTAGE_HEALING_BYTES];
 };
 
 struct heal {
@@ -250,6 +253,33 @@ static bool stop_if_needed(struct heal *heal)
 	return move(heal, HEAL_STOPPING);
 }
 
+static void note_failure(const struct heal *heal, const char *text)
+{
+	const char *what = heal->method == HEAL_RE_ADD ? "re-add" : "replacement";
+	const struct context *context = heal->context;
+	struct outage *outage = heal->outage;
+
+	outage->failures[heal->method]++;
+	(void)snprintf(outage->last_failure[heal->method], OUTAGE_HEALING_BYTES,
+		       "the automatic %s of leg %u has failed (attempt %u, node %u): %s", what,
+		       context_number(context, heal->leg), outage->failures[heal->method], context->node,
+		       text);
+	log_mirror(context, LOG_WARNING, "the automatic %s has failed, and is not repeated for %llu s: %s",
+		   what, (unsigned long long)(outage->pause_ns[heal->method] / CORE_NS_PER_S), text);
+}
+
+const char *heal_failure(const struct heal *heal, enum heal_method method)
+{
+	unsigned setting = method == HEAL_RE_ADD ? SETTING_RE_ADD_AFTER : SETTING_SPARE_AFTER;
+
+	if (heal->context->superblock.upkeep.settings.values[setting] == 0)
+		return NULL;
+	for (const struct outage *outage = heal->outages; outage < heal->outages + LEGS; outage++)
+		if (outage->begun_ns != 0 && outage->failures[method] > 0)
+			return outage->last_failure[method];
+	return NULL;
+}
+
 void heal_ended(struct heal *heal, int error, const char *text)
 {
 	uint64_t *pause_ns = &heal->outage->pause_ns[heal->method];
@@ -259,10 +289,9 @@ void heal_ended(struct heal *heal, int error, const char *text)
 	if (heal->method == HEAL_RE_ADD)
 		forget_probes(heal);
 	if (error != 0)
-		log_mirror(heal->context, LOG_WARNING,
-			   "the automatic %s has failed, and is not repeated for %llu s: %s",
-			   heal->method == HEAL_RE_ADD ? "re-add" : "replacement",
-			   (unsigned long long)(*pause_ns / CORE_NS_PER_S), text);
+		note_failure(heal, text);
+	else
+		heal->outage->failures[heal->method] = 0;
 	(void)move(heal, HEAL_IDLE);
 }
 

@@ -14,6 +14,9 @@ void heal_free(struct heal *heal);
 
 bool heal_claims(const struct heal *heal);
 
+/* A sentence, if this node's last attempt by that method has failed and is to be repeated; otherwise NULL. */
+const char *heal_failure(const struct heal *heal, enum heal_method method);
+
 bool heal_advance(struct heal *heal);
 void heal_ended(struct heal *heal, int error, const char *text);
 
