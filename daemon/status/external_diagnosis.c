@@ -72,6 +72,7 @@ static void explain_failure(struct diagnosis *diagnosis, enum external_failure f
 	const char *name = word.text;
 
 	diagnosis->reason = diagnosis_failure_name(failure);
+	diagnosis->is_failure = true;
 	switch (failure) {
 	case EXTERNAL_FAILED_LEG:
 		set_text(diagnosis, "a write, copy or flush failed on a leg. The legs differ, and writes may "
@@ -428,6 +429,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 		explain_wait(diagnosis, summary.stalled, node);
 	} else if (summary.member && find_failed_member(log) != NODE_NONE) {
 		diagnosis->reason = "peer-failed";
+		diagnosis->is_failure = true;
 		diagnosis->node = find_failed_member(log);
 		set_text(diagnosis,
 			 "the table on node %u has failed. The regions that it marks are not resynced%s",

@@ -32,6 +32,7 @@ struct diagnosis {
 	char help[DIAGNOSIS_HELP_BYTES];	   /* empty if no action is needed */
 	uint64_t wait_ns;			   /* of the oldest waiting request or I/O */
 	const struct external_table_status *table; /* whose legs are reported; borrowed from the log */
+	bool is_failure;			   /* the reason is a failed table, on any node */
 	/* Filled in by history_update_external(). */
 	uint64_t since_s, copy_bytes_per_s;
 };

@@ -21,6 +21,9 @@
 #define LONG_DELAY_NS (30 * CORE_NS_PER_S) /* for operations in progress */
 #define NEVER	      UINT64_MAX
 
+/* Nodes do not boot at the same moment, so a wait for the cluster to form is no warning at first. */
+#define STARTUP_NS (300 * CORE_NS_PER_S)
+
 /* A write that waits this long is an outage for the application. */
 #define WAIT_NS (10 * CORE_NS_PER_S)
 
@@ -40,12 +43,15 @@ struct record {
 	bool updated;
 	const char *reason;
 	uint64_t since_ns, since_s;
-	bool logged;
+	bool logged, warned;
+	const char *loss; /* the reason of a loss of redundancy that has not ended; NULL: none */
+	uint64_t loss_since_s;
 	uint64_t resync_since_ns; /* 0: no resync is being measured */
 	struct sample older, newer;
 	/* Only for managed mirrors: what else has been logged, and has not ended yet. */
 	bool resync_logged;
-	uint64_t out_since_s;	  /* a leg is out; 0: none is */
+	leg_set_t good, out; /* by index, at the previous update */
+	unsigned legs_at_loss;
 	uint64_t longest_wait_ns; /* I/O waits; 0: none does */
 };
 
@@ -128,9 +134,10 @@ say(const struct history *history, const struct record *record, int priority, co
 	history->say_fn(priority, line);
 }
 
-static void log_begin(const struct history *history, const struct record *record, struct problem problem)
+static void log_begin(const struct history *history, const struct record *record, int priority,
+		      struct problem problem)
 {
-	say(history, record, LOG_WARNING, "%s: %s%s%s", problem.reason, problem.text,
+	say(history, record, priority, "%s: %s%s%s", problem.reason, problem.text,
 	    problem.help[0] == '\0' ? "" : ". Next: ", problem.help);
 }
 
@@ -148,29 +155,58 @@ static uint64_t seconds_since(const struct history *history, uint64_t since_s)
 	return history->wall_s < since_s ? 0 : history->wall_s - since_s;
 }
 
-/* Log the problem once it has lasted for `delay_ns`, and the end of the previous one. Returns its `since_s`. */
+/* How a problem is logged. */
+struct treatment {
+	uint64_t delay_ns;
+	bool is_startup;  /* it is expected while the cluster starts */
+	bool is_new_loss; /* of redundancy, in which the previous problem has ended */
+};
+
+/* Log the problem once it has lasted, and the end of the previous one. Returns its `since_s`. */
 static uint64_t follow_problem(const struct history *history, struct record *record, struct problem problem,
-			       uint64_t delay_ns)
+			       struct treatment treatment)
 {
+	uint64_t lasted_ns = history->now_ns - record->since_ns;
+	bool warns;
+
 	if (strcmp(record->reason, problem.reason) != 0) {
-		if (record->logged && record->external)
+		if (record->logged && treatment.delay_ns == NEVER && !treatment.is_new_loss)
 			log_end(history, record, record->reason,
-				(history->now_ns - record->since_ns) / CORE_NS_PER_S);
-		else if (record->logged && delay_ns == NEVER)
-			log_end(history, record, record->reason, seconds_since(history, record->since_s));
+				record->external ? lasted_ns / CORE_NS_PER_S
+						 : seconds_since(history, record->since_s));
 		else if (record->logged) /* the new reason may only hide the previous one */
 			say(history, record, LOG_NOTICE, "%s: the reason is now %s", record->reason,
 			    problem.reason);
 		record->reason = problem.reason;
 		record->since_ns = history->now_ns;
 		record->since_s = problem.since_s == 0 ? history->wall_s : problem.since_s;
-		record->logged = false;
+		record->logged = record->warned = false;
+		lasted_ns = 0;
 	}
-	if (!record->logged && history->now_ns - record->since_ns >= delay_ns) {
+	warns = !treatment.is_startup || lasted_ns >= STARTUP_NS;
+	if (lasted_ns >= treatment.delay_ns && !(warns ? record->warned : record->logged)) {
 		record->logged = true;
-		log_begin(history, record, problem);
+		record->warned = warns;
+		log_begin(history, record, warns ? LOG_WARNING : LOG_INFO, problem);
 	}
 	return strcmp(problem.reason, "none") == 0 ? problem.since_s : record->since_s;
+}
+
+/* A loss of redundancy is logged at once. Other problems may hide it in the status, but do not end it. */
+static void begin_loss(const struct history *history, struct record *record, int priority,
+		       struct problem problem)
+{
+	if (record->loss == NULL)
+		record->loss_since_s = problem.since_s == 0 ? history->wall_s : problem.since_s;
+	record->loss = problem.reason;
+	log_begin(history, record, priority, problem);
+}
+
+static void end_loss(const struct history *history, struct record *record)
+{
+	if (record->loss != NULL)
+		log_end(history, record, record->loss, seconds_since(history, record->loss_since_s));
+	record->loss = NULL;
 }
 
 /* --- the resync rate --- */
@@ -197,7 +233,7 @@ static uint64_t measure_rate(const struct history *history, struct record *recor
 
 /* --- the node and managed mirrors --- */
 
-/* Resync needs no help, and follow_leg_out() logs a leg that is out. */
+/* Resync needs no help, and follow_legs() logs a leg that is out. */
 static uint64_t managed_delay_ns(enum status_reason reason)
 {
 	switch (reason) {
@@ -211,35 +247,104 @@ static uint64_t managed_delay_ns(enum status_reason reason)
 	}
 }
 
-static void follow_trouble(const struct history *history, struct record *record,
-			   struct status_trouble *trouble)
+/* A wait for fencing that has advice is about a node that has failed. */
+static bool waits_for_cluster(const struct status_trouble *trouble)
 {
-	trouble->since_s = follow_problem(history, record, managed_problem(trouble),
-					  managed_delay_ns(trouble->reason));
+	return trouble->reason == REASON_COROSYNC || trouble->reason == REASON_QUORUM ||
+	       trouble->reason == REASON_JOINING ||
+	       (trouble->reason == REASON_FENCING && trouble->help[0] == '\0');
 }
 
-static unsigned count_legs_out(const struct status_mirror *mirror)
+/* External logs report for themselves what they wait for. */
+static void follow_node(struct history *history, struct core_status *status)
 {
-	unsigned count = 0;
+	struct status_trouble *trouble = &status->trouble;
+	struct treatment treatment = {.delay_ns = managed_delay_ns(trouble->reason),
+				      .is_startup = waits_for_cluster(trouble)};
 
-	for (unsigned leg = 0; leg < mirror->leg_count; leg++)
-		count += mirror->legs[leg].state == LEG_OUT;
-	return count;
+	for (size_t i = 0; i < status->mirror_count; i++)
+		treatment.is_startup &= !status->mirrors[i].active;
+	trouble->since_s = follow_problem(history, touch(history, false, "", ""), managed_problem(trouble),
+					  treatment);
 }
 
-/* Other problems may hide this one in the status, but do not end it. */
-static void follow_leg_out(const struct history *history, struct record *record,
-			   const struct status_mirror *mirror)
+/* By index, which unlike the number survives the removal of another leg. */
+static leg_set_t legs_that_are(const struct status_mirror *mirror, enum leg_state state)
 {
-	if (count_legs_out(mirror) == 0 && record->out_since_s > 0) {
-		log_end(history, record, status_reason_name(REASON_LEG_OUT),
-			seconds_since(history, record->out_since_s));
-		record->out_since_s = 0;
+	leg_set_t legs = 0;
+
+	for (const struct status_leg *leg = mirror->legs; leg < mirror->legs + mirror->leg_count; leg++)
+		legs |= leg->state == state ? leg_bit(leg->index) : 0;
+	return legs;
+}
+
+/* A leg can go from good to rebuilding directly, or between two updates. */
+static leg_set_t newly_lost_legs(const struct record *record, const struct status_mirror *mirror)
+{
+	return (legs_that_are(mirror, LEG_OUT) & ~record->out) |
+	       (legs_that_are(mirror, LEG_BUILDING) & record->good);
+}
+
+static void follow_trouble(const struct history *history, struct record *record, struct status_mirror *mirror)
+{
+	struct status_trouble *trouble = &mirror->trouble;
+	const struct treatment treatment = {.delay_ns = managed_delay_ns(trouble->reason),
+					    .is_startup = record->good == 0 && !mirror->active &&
+							  waits_for_cluster(trouble),
+					    .is_new_loss = newly_lost_legs(record, mirror) != 0};
+
+	trouble->since_s = follow_problem(history, record, managed_problem(trouble), treatment);
+}
+
+static void log_lost_leg(const struct history *history, struct record *record,
+			 const struct status_mirror *mirror, unsigned number)
+{
+	const struct status_leg *leg = &mirror->legs[number];
+	struct problem problem = {.reason = status_reason_name(REASON_LEG_OUT),
+				  .since_s = leg->since_s,
+				  .text = leg->out_text,
+				  .help = "mirrorlogctl status"};
+	/* A mirror that was created with one disk has lost nothing. */
+	bool is_by_design = uuid_is_zero(&leg->disk) && record->good == 0;
+	char text[STATUS_TEXT_BYTES];
+
+	if (leg->state == LEG_BUILDING) {
+		(void)snprintf(text, sizeof(text), "leg %u (%s) may have missed writes, and is being rebuilt",
+			       number, leg->path);
+		problem.text = text;
+	} else if (mirror->trouble.reason == REASON_LEG_OUT &&
+		   legs_that_are(mirror, LEG_OUT) == leg_bit(leg->index)) {
+		problem = managed_problem(&mirror->trouble);
 	}
-	if (mirror->trouble.reason != REASON_LEG_OUT || record->out_since_s > 0)
+	begin_loss(history, record, is_by_design ? LOG_NOTICE : LOG_ERR, problem);
+}
+
+static void follow_legs(const struct history *history, struct record *record,
+			const struct status_mirror *mirror)
+{
+	leg_set_t lost = newly_lost_legs(record, mirror);
+
+	if (!mirror->active)
 		return;
-	record->out_since_s = mirror->trouble.since_s;
-	log_begin(history, record, managed_problem(&mirror->trouble));
+	if (record->loss == NULL) {
+		record->legs_at_loss = 0;
+		for (unsigned number = 0; number < mirror->leg_count; number++)
+			record->legs_at_loss += mirror->legs[number].replaces == 0;
+	}
+	for (unsigned number = 0; number < mirror->leg_count; number++)
+		if (leg_set_has(lost, mirror->legs[number].index))
+			log_lost_leg(history, record, mirror, number);
+	record->good = legs_that_are(mirror, LEG_GOOD);
+	record->out = legs_that_are(mirror, LEG_OUT);
+	if (record->loss == NULL || leg_set_count(record->good) < mirror->leg_count)
+		return;
+	if (mirror->leg_count >= record->legs_at_loss) {
+		end_loss(history, record);
+		return;
+	}
+	say(history, record, LOG_NOTICE, "%s: a leg was removed, and the other %u are in sync", record->loss,
+	    mirror->leg_count);
+	record->loss = NULL;
 }
 
 static void follow_wait(const struct history *history, struct record *record,
@@ -268,7 +373,7 @@ static void follow_wait(const struct history *history, struct record *record,
 static void follow_resync(const struct history *history, struct record *record, struct status_mirror *mirror)
 {
 	bool others_resync = mirror->state == MIRROR_DEGRADED && mirror->dirty_regions > 0 &&
-			     mirror->leg_count - count_legs_out(mirror) > 1;
+			     mirror->leg_count - leg_set_count(legs_that_are(mirror, LEG_OUT)) > 1;
 	char text[DURATION_TEXT_BYTES];
 
 	if (mirror->state != MIRROR_COPYING && !others_resync) {
@@ -294,13 +399,13 @@ void history_update_managed(struct history *history, struct core_status *status,
 {
 	history->now_ns = now_ns;
 	history->wall_s = wall_s;
-	follow_trouble(history, touch(history, false, "", ""), &status->trouble);
+	follow_node(history, status);
 	for (size_t i = 0; i < status->mirror_count; i++) {
 		struct status_mirror *mirror = &status->mirrors[i];
 		struct record *record = touch(history, false, mirror->name, mirror->name);
 
-		follow_trouble(history, record, &mirror->trouble);
-		follow_leg_out(history, record, mirror);
+		follow_trouble(history, record, mirror);
+		follow_legs(history, record, mirror);
 		follow_wait(history, record, mirror);
 		follow_resync(history, record, mirror);
 	}
@@ -308,6 +413,20 @@ void history_update_managed(struct history *history, struct core_status *status,
 }
 
 /* --- external logs --- */
+
+static void follow_diagnosis(const struct history *history, struct record *record,
+			     struct diagnosis *diagnosis)
+{
+	const struct treatment treatment = {.delay_ns = diagnosis->help[0] == '\0' || diagnosis->is_failure
+							    ? NEVER
+							    : DELAY_NS,
+					    .is_new_loss = diagnosis->is_failure &&
+							   strcmp(diagnosis->reason, record->reason) != 0};
+
+	diagnosis->since_s = follow_problem(history, record, external_problem(diagnosis), treatment);
+	if (treatment.is_new_loss)
+		begin_loss(history, record, LOG_ERR, external_problem(diagnosis));
+}
 
 void history_update_external(struct history *history, const struct external_log_status *log,
 			     struct diagnosis *diagnosis, uint64_t now_ns, uint64_t wall_s)
@@ -320,8 +439,9 @@ void history_update_external(struct history *history, const struct external_log_
 
 	history->now_ns = now_ns;
 	history->wall_s = wall_s;
-	diagnosis->since_s = follow_problem(history, record, external_problem(diagnosis),
-					    diagnosis->help[0] == '\0' ? NEVER : DELAY_NS);
+	follow_diagnosis(history, record, diagnosis);
+	if (log->known && strcmp(diagnosis->state, "good") == 0)
+		end_loss(history, record);
 	/* The measurement also starts again when more regions need a resync. */
 	if (!resyncing || log->synced_regions < record->newer.done)
 		record->resync_since_ns = 0;

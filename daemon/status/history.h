@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Follows the node, its managed mirrors and its external logs over time: since when a problem has lasted, and how fast
- * resync proceeds. A problem that lasts gets one line in the daemon's log, and another when it ends.
+ * resync proceeds. A problem that lasts gets one line in the daemon's log, and another when it ends. A loss of redundancy
+ * is an error, and ends when all legs are in sync.
  *
  * Update it once a second, and before a status is shown. `now_ns` never goes back; `wall_s` is for people.
  */

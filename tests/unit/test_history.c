@@ -22,6 +22,7 @@ static void on_line(int priority, const char *line)
 
 	(void)snprintf(said + size, sizeof(said) - size, "%s%s\n",
 		       priority == LOG_NOTICE	 ? "notice "
+		       : priority == LOG_INFO	 ? "info "
 		       : priority == LOG_WARNING ? "warning "
 						 : "error ",
 		       line);
@@ -31,7 +32,12 @@ static int set_up(void **state)
 {
 	(void)state;
 	history = history_new(on_line);
-	mirror = (struct status_mirror){.name = "data", .region_bytes = 1000, .leg_count = 2};
+	mirror = (struct status_mirror){.name = "data", .region_bytes = 1000, .leg_count = 2, .active = true};
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		mirror.legs[leg] = (struct status_leg){.index = leg,
+						       .disk = {{1}},
+						       .path = "/dev/a",
+						       .out_text = "it is out"};
 	status = (struct core_status){.mirrors = &mirror, .mirror_count = 1};
 	now_s = 0;
 	return 0;
@@ -95,7 +101,7 @@ static void leg_that_is_out_is_told_at_once(void **state)
 	(void)state;
 	mirror.legs[1].state = LEG_OUT;
 	trouble(REASON_LEG_OUT, "leg 1 is out", "");
-	assert_said(1, "warning data: leg-out: leg 1 is out\n");
+	assert_said(1, "error data: leg-out: leg 1 is out\n");
 	assert_int_equal(mirror.trouble.since_s, START_S - 100);
 	trouble(REASON_FENCING, "node 3 does not answer", "");
 	assert_said(3, "");
@@ -103,7 +109,9 @@ static void leg_that_is_out_is_told_at_once(void **state)
 	assert_said(1, "");
 	mirror.legs[1].state = LEG_BUILDING;
 	trouble(REASON_COPYING, "7 regions are still to be copied", "");
-	assert_said(1, "notice data: leg-out: solved after 106 s\n");
+	assert_said(20, "");
+	mirror.legs[1].state = LEG_GOOD;
+	assert_said(1, "notice data: leg-out: solved after 2 min\n");
 }
 
 static void rebuild_has_a_rate_while_a_third_leg_is_out(void **state)
@@ -115,19 +123,20 @@ static void rebuild_has_a_rate_while_a_third_leg_is_out(void **state)
 	mirror.state = MIRROR_DEGRADED;
 	mirror.dirty_regions = 9;
 	trouble(REASON_LEG_OUT, "leg 2 is out", "");
-	assert_said(1, "warning data: leg-out: leg 2 is out\n");
+	assert_said(1, "error data: leg-out: leg 2 is out\n");
 	mirror.dirty_regions = 7;
 	assert_said(1, "");
 	assert_int_equal(mirror.copy_bytes_per_s, 2000);
 	mirror.leg_count = 2;
 	trouble(REASON_NONE, "", "");
-	assert_said(1, "notice data: leg-out: solved after 103 s\n");
+	assert_said(1, "");
+	mirror.legs[1].state = LEG_GOOD;
+	assert_said(1, "notice data: leg-out: a leg was removed, and the other 2 are in sync\n");
 }
 
 static void trouble_of_the_node(void **state)
 {
 	(void)state;
-	status.mirror_count = 0;
 	status_explain(&status.trouble, REASON_COROSYNC, "waiting for corosync");
 	assert_said(7, "warning corosync: waiting for corosync\n");
 	status.trouble = (struct status_trouble){.reason = REASON_NONE};
@@ -182,11 +191,11 @@ static void mirror_that_goes(void **state)
 	(void)state;
 	mirror.legs[1].state = LEG_OUT;
 	trouble(REASON_LEG_OUT, "leg 1 is out", "");
-	assert_said(2, "warning data: leg-out: leg 1 is out\n");
+	assert_said(2, "error data: leg-out: leg 1 is out\n");
 	status.mirror_count = 0;
 	assert_said(2, "");
 	status.mirror_count = 1;
-	assert_said(2, "warning data: leg-out: leg 1 is out\n");
+	assert_said(2, "error data: leg-out: leg 1 is out\n");
 }
 
 /* The two kinds are updated at different times, and a log's UUID may equal the name of a mirror. */
@@ -212,6 +221,48 @@ static void managed_mirror_and_external_log_have_separate_records(void **state)
 	assert_int_equal(mirror.trouble.since_s, START_S + 1);
 }
 
+static void each_lost_leg_is_an_error_even_behind_another_trouble(void **state)
+{
+	(void)state;
+	mirror.leg_count = 4;
+	trouble(REASON_FENCING, "node 3 does not answer", "");
+	for (unsigned leg = 1; leg <= 2; leg++) {
+		mirror.legs[leg].state = LEG_OUT;
+		assert_said(2, "error data: leg-out: it is out. Next: mirrorlogctl status\n");
+	}
+	mirror.legs[3].state = LEG_BUILDING;
+	assert_said(1, "error data: leg-out: leg 3 (/dev/a) may have missed writes, and is being rebuilt. "
+		       "Next: mirrorlogctl status\n");
+}
+
+static void disk_that_goes_out_is_not_solved(void **state)
+{
+	(void)state;
+	trouble(REASON_DISK, "leg 1 hangs", "");
+	assert_said(6, "warning data: disk: leg 1 hangs\n");
+	mirror.legs[1].state = LEG_OUT;
+	trouble(REASON_LEG_OUT, "leg 1 is out", "");
+	assert_said(1, "notice data: disk: the reason is now leg-out\nerror data: leg-out: leg 1 is out\n");
+}
+
+static void mirror_that_begins_with_one_disk_has_lost_nothing(void **state)
+{
+	(void)state;
+	mirror.legs[1] = (struct status_leg){.index = 1, .state = LEG_OUT};
+	trouble(REASON_LEG_OUT, "leg 1 has no disk yet", "");
+	assert_said(9, "notice data: leg-out: leg 1 has no disk yet\n");
+}
+
+static void first_node_to_boot_warns_only_if_it_stays_alone(void **state)
+{
+	(void)state;
+	mirror.active = false;
+	status_explain(&status.trouble, REASON_QUORUM, "too few nodes");
+	trouble(REASON_QUORUM, "waiting", "");
+	assert_said(300, "info quorum: too few nodes\ninfo data: quorum: waiting\n");
+	assert_said(300, "warning quorum: too few nodes\nwarning data: quorum: waiting\n");
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -226,6 +277,10 @@ int main(void)
 	    STORY(rebuild_has_a_rate_while_a_third_leg_is_out),
 	    STORY(mirror_that_goes),
 	    STORY(managed_mirror_and_external_log_have_separate_records),
+	    STORY(each_lost_leg_is_an_error_even_behind_another_trouble),
+	    STORY(disk_that_goes_out_is_not_solved),
+	    STORY(mirror_that_begins_with_one_disk_has_lost_nothing),
+	    STORY(first_node_to_boot_warns_only_if_it_stays_alone),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

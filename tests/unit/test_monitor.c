@@ -312,6 +312,22 @@ static void active_nodes_are_sorted(void **state)
 	assert_string_equal(node_member(node, "/logs/0/active_nodes"), "[2,4294967295]");
 }
 
+static void failed_leg_is_logged_at_once_and_solved_after_the_resync(void **state)
+{
+	struct monitored_node *node = *state;
+
+	node->tables[0].failures = EXTERNAL_FAILED_LEG;
+	(void)node_look(node);
+	assert_contains(node->logged, "m: leg-failed: a write, copy or flush failed on a leg");
+	node->tables[0].failures = 0;
+	set_due(node, 100, 0);
+	(void)node_look(node);
+	assert_null(strstr(node->logged, "solved"));
+	set_due(node, 0, 0);
+	(void)node_look(node);
+	assert_contains(node->logged, "m: leg-failed: solved after 2 s\n");
+}
+
 #define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, node_set_up, node_tear_down)
 
 int main(void)
@@ -338,6 +354,7 @@ int main(void)
 	    WITH_NODE(high_id_is_explained_where_no_external_table_is_loaded),
 	    WITH_NODE(node_without_quorum_says_that_external_writes_wait),
 	    WITH_NODE(active_nodes_are_sorted),
+	    WITH_NODE(failed_leg_is_logged_at_once_and_solved_after_the_resync),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
