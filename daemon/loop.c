@@ -42,6 +42,7 @@
 #include "daemon/status/collector.h"
 #include "daemon/status/node_options.h"
 #include "daemon/status/listener_watch.h"
+#include "daemon/trace/trace.h"
 
 /* Between looks at the status; see collector_poll(). */
 #define LOOK_NS CORE_NS_PER_S
@@ -61,7 +62,8 @@ struct loop {
 	uint64_t stop_ns; /* 0: no signal has come */
 	struct node_id_search node_search;
 	int timer_fd;
-	uint64_t timer_ns; /* what the timer is set to; UINT64_MAX: nothing */
+	uint64_t timer_ns;   /* what the timer is set to; UINT64_MAX: nothing */
+	struct trace *trace; /* NULL without -D */
 	struct collector *collector;
 	qb_loop_timer_handle look_timer;
 	struct control *control;
@@ -282,6 +284,8 @@ static void look(void *context)
 	acknowledge_failed_requests(loop);
 	source = status_source(loop);
 	collector_poll(loop->collector, &source);
+	if (loop->trace != NULL)
+		trace_tick(loop->trace);
 	stop_if_due(loop);
 	if (qb_loop_timer_add(loop->qb, QB_LOOP_LOW, LOOK_NS, loop, look, &loop->look_timer) != 0)
 		abort(); /* out of memory; see port_alloc() */
@@ -363,6 +367,8 @@ static void on_mirrors_known(struct loop *loop, const char *listing)
 /* Each core has its own group and lock, and so its own `cluster`. */
 static void perform(struct loop *loop, struct cluster *cluster, const struct effect *effect)
 {
+	if (loop->trace != NULL)
+		trace_effect(loop->trace, cluster == loop->cluster ? TRACE_MANAGED : TRACE_EXTERNAL, effect);
 	switch (effect->type) {
 	case EFFECT_REPLY: netlink_reply(loop->netlink, effect); break;
 	case EFFECT_SEND:
@@ -417,6 +423,8 @@ static void external_post(void *context, const struct event *event)
 
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
 	pin_if_held(loop, event, FENCE_LOCK_EXTERNAL);
+	if (loop->trace != NULL)
+		trace_event(loop->trace, TRACE_EXTERNAL, event);
 	external_step(loop->external.core, &stamped);
 	timer_arm(loop, external_deadline_ns(loop->external.core));
 }
@@ -446,7 +454,11 @@ static void event_post(void *context, const struct event *event)
 	loop->stepping = true;
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
 	stamped.wall_s = (uint64_t)time(NULL);
+	if (loop->trace != NULL)
+		trace_event(loop->trace, TRACE_MANAGED, event);
 	core_step(loop->core, &stamped, &effects);
+	if (loop->trace != NULL)
+		trace_votes(loop->trace);
 	for (size_t i = 0; i < effects.count; i++)
 		perform(loop, loop->cluster, &effects.items[i]);
 	loop->stepping = false;
@@ -595,6 +607,8 @@ static int serve(struct loop *loop)
 	loop->core = core_new(&loop->core_config);
 	if (loop->core == NULL)
 		return -ENOMEM;
+	if (options->trace)
+		loop->trace = trace_new(loop->core, loop->core_config.node);
 	loop->external.core = external_create(loop);
 	error = disks_open(&loop->config, &loop->disks);
 	if (error == 0)
@@ -832,6 +846,7 @@ void loop_close(struct loop *loop)
 		(void)qb_loop_poll_del(loop->qb, loop->timer_fd);
 		close(loop->timer_fd);
 	}
+	trace_free(loop->trace);
 	core_free(loop->core);
 	collector_free(loop->collector);
 	if (loop->qb != NULL)

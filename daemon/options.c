@@ -37,6 +37,7 @@ enum long_option {
 };
 
 static const struct option long_options[] = {
+    {"debug", no_argument, NULL, 'D'},
     {"foreground", no_argument, NULL, 'f'},
     {"pidfile", required_argument, NULL, OPTION_PIDFILE},
     {"run-dir", required_argument, NULL, OPTION_RUN_DIR},
@@ -79,7 +80,8 @@ const char *options_help(void)
 	return "Usage: mirrorlogd [OPTION]...\n"
 	       "Maintain the dirty region logs of device-mapper mirrors that several nodes share.\n"
 	       "\n"
-	       "  -D, -f, --foreground      stay in the foreground and log to stderr, with debug messages\n"
+	       "  -f, --foreground          stay in the foreground and log to stderr, with debug messages\n"
+	       "  -D, --debug               the same, and trace the protocol\n"
 	       "      --cluster=KIND        corosync (default), or none: no other host uses the mirrors\n"
 	       "      --fencing=KIND        how the daemon learns that a node is dead: dlm (default),\n"
 	       "                            program, none (by `mirrorlogctl confirm-dead`), or assume\n"
@@ -283,7 +285,7 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 	optind = 0; /* glibc: begin with the first word again */
 	while ((option = getopt_long(argc, argv, ":DfhV", long_options, NULL)) != -1) {
 		switch (option) {
-		case 'D':
+		case 'D': ret_options->foreground = ret_options->trace = true; break;
 		case 'f': ret_options->foreground = true; break;
 		case 'h': return OPTIONS_HELP;
 		case 'V': return OPTIONS_VERSION;

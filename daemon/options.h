@@ -25,7 +25,8 @@ enum options_verdict { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_ERROR
 
 /* Strings are borrowed from argv, or static. */
 struct options {
-	bool foreground; /* -D */
+	bool foreground; /* -f or -D */
+	bool trace;	 /* -D */
 	const char *pid_file;
 	const char *run_dir;
 	const char *state_dir;

@@ -68,7 +68,7 @@ class MdCluster(BareDisk):
 
 class Managed(BareDisk):
     def start(self, _mdadm: pathlib.Path) -> None:
-        self.daemons = daemons_start(self.cluster, fencing="dlm")
+        self.daemons = daemons_start(self.cluster, log_option="-f", fencing="dlm")
         self.create(self.cluster.nodes[0], "--assume-clean")
         self.activate(*self.cluster.nodes)
 
@@ -93,7 +93,7 @@ class External(BareDisk):
     """A table with a disk log, in its first resync. The first node leads."""
 
     def start(self, _mdadm: pathlib.Path) -> None:
-        self.daemons = daemons_start(self.cluster, fencing="dlm", options=["--copy-on-access"])
+        self.daemons = daemons_start(self.cluster, log_option="-f", fencing="dlm", options=["--copy-on-access"])
         on_each(self.disks_create, self.cluster.nodes)
         for node in self.cluster.nodes:
             node.run("dmsetup", "create", self.name, "--table", self._table())

@@ -115,6 +115,7 @@ core_sources = files(
   'managed/diagnosis/explain_legs.c',
   'managed/diagnosis/diagnosis.c',
   'managed/status.c',
+  'managed/outline.c',
   'managed/commands.c',
   'managed/core.c',
   'external/outbox.c',

@@ -87,7 +87,7 @@ static void values_as_separate_words(void **state)
 	assert_string_equal(options.table_helper, "/t");
 }
 
-static void foreground_has_three_names(void **state)
+static void only_debug_traces(void **state)
 {
 	struct options options;
 
@@ -95,7 +95,9 @@ static void foreground_has_three_names(void **state)
 	assert_int_equal(PARSE(&options, "-f"), OPTIONS_RUN);
 	assert_true(options.foreground);
 	assert_int_equal(PARSE(&options, "--foreground"), OPTIONS_RUN);
-	assert_true(options.foreground);
+	assert_true(options.foreground && !options.trace);
+	assert_int_equal(PARSE(&options, "--debug"), OPTIONS_RUN);
+	assert_true(options.foreground && options.trace);
 }
 
 static void help_and_version(void **state)
@@ -247,7 +249,7 @@ int main(void)
 	    cmocka_unit_test(nothing_given),
 	    cmocka_unit_test(everything_given),
 	    cmocka_unit_test(values_as_separate_words),
-	    cmocka_unit_test(foreground_has_three_names),
+	    cmocka_unit_test(only_debug_traces),
 	    cmocka_unit_test(help_and_version),
 	    cmocka_unit_test(timeouts),
 	    cmocka_unit_test(limits_of_numbers),

@@ -53,7 +53,7 @@ class Lone:
 
     def _daemon_run(self):
         self.node.start("server", [
-            self._daemon, "-D", "--cluster=none", f"--linger-regions={LINGER_REGIONS}", f"--netlink-peer={PORT}",
+            self._daemon, "-f", "--cluster=none", f"--linger-regions={LINGER_REGIONS}", f"--netlink-peer={PORT}",
             f"--disks-dir={self.disks_dir}", f"--table-helper={self._stand_in}", "--write-shortcut=off"])
 
     def server_pid(self):

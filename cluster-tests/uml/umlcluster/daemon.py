@@ -2,6 +2,7 @@
 """mirrorlogd on a node of the cluster."""
 
 import json
+import re
 import signal
 import time
 
@@ -13,6 +14,7 @@ from .status_watch import REQUEST, SOCKET
 
 RUN_DIR = "/run/mirrorlogd"
 POLL_SECONDS = 0.2
+TRACE_LINE = re.compile(r"^\w+ +\d+ [\d:.]+ trace +(.*\n?)", re.M)
 # The table helper outlives a killed daemon. If it was about to load a table, the next daemon refuses that one.
 ORPHAN_REFUSED = "Userspace log server failed to create log"
 
@@ -20,10 +22,10 @@ ORPHAN_REFUSED = "Userspace log server failed to create log"
 class Daemon:
     """The daemon of one node, over restarts."""
 
-    def __init__(self, node, cluster_kind="corosync", fencing="assume", options=()):
+    def __init__(self, node, cluster_kind="corosync", fencing="assume", options=(), log_option="-D"):
         self.node = node
         self.directory, self.program = BUILD, PROGRAMS[0]
-        self._options = [f"--cluster={cluster_kind}", f"--fencing={fencing}", *options]
+        self._options = [log_option, f"--cluster={cluster_kind}", f"--fencing={fencing}", *options]
         self._command = None
         self._logs = []
 
@@ -32,7 +34,7 @@ class Daemon:
         self._options.append(option)
 
     def start(self):
-        argv = [f"{self.directory}/{self.program}", "-D", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
+        argv = [f"{self.directory}/{self.program}", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
         # What a sanitizer finds ends up in the log; leaks at the end of a killed process say nothing.
         env = {"ASAN_OPTIONS": "abort_on_error=1:detect_leaks=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
         self._command = self.node.start(*argv, env=env)
@@ -92,7 +94,14 @@ class Daemon:
         return self._command is not None and self._command.status() is None
 
     def log(self):
-        """All it has said, over all starts."""
+        """All it has said, over all starts, without the trace."""
+        return TRACE_LINE.sub("", self._stderr())
+
+    def trace(self) -> list[str]:
+        """The lines of the trace, without time and level."""
+        return [line.rstrip() for line in TRACE_LINE.findall(self._stderr()) if line.endswith("\n")]
+
+    def _stderr(self) -> str:
         return "".join(command.stderr() for command in self._logs)
 
     def has_stopped_io(self) -> bool:

@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <qb/qblog.h>
@@ -28,6 +29,7 @@
 /* Lines on their way to stderr: this process writes them to a pipe, and a thread carries them on. */
 struct stderr_lines {
 	int pipe_fd; /* -1: not started */
+	int pipe_bytes;
 	pthread_t thread;
 	uint64_t dropped;
 };
@@ -116,6 +118,7 @@ static int stderr_pipe_open(void)
 		return error;
 	}
 	stderr_lines.pipe_fd = ends[1];
+	stderr_lines.pipe_bytes = fcntl(ends[1], F_GETPIPE_SZ);
 	return 0;
 }
 
@@ -190,7 +193,7 @@ static int stderr_start(bool debug)
 	if (error != 0)
 		return error;
 	return custom_start(on_stderr_line, debug ? DEBUG_FORMAT : "mirrorlogd: %b",
-			    debug ? LOG_DEBUG : LOG_WARNING, &stderr_target);
+			    debug ? LOG_TRACE : LOG_WARNING, &stderr_target);
 }
 
 int log_start(bool to_stderr)
@@ -259,4 +262,18 @@ void log_write(int priority, const char *format, ...)
 	pthread_mutex_lock(&line_mutex);
 	qb_log_from_external_source(OWN_FUNCTION, __FILE__, "%s", (uint8_t)priority, 0, 0, line);
 	pthread_mutex_unlock(&line_mutex);
+}
+
+void log_trace(const char *line)
+{
+	log_write(LOG_TRACE, "%s", line);
+}
+
+unsigned log_backlog_percent(void)
+{
+	int bytes = 0;
+
+	if (stderr_lines.pipe_bytes <= 0 || ioctl(stderr_lines.pipe_fd, FIONREAD, &bytes) != 0)
+		return 0;
+	return (unsigned)(100 * bytes / stderr_lines.pipe_bytes);
 }

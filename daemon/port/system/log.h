@@ -15,7 +15,7 @@
 #include <syslog.h>
 
 /*
- * Start logging. `to_stderr`: all lines down to LOG_DEBUG go to stderr, none to syslog. Otherwise warnings
+ * Start logging. `to_stderr`: all lines go to stderr, none to syslog. Otherwise warnings
  * and errors go to both until log_started(), because somebody may watch the start. Main thread, once; before it log_write() does nothing. Returns 0, or -ENOMEM.
  */
 int log_start(bool to_stderr);
@@ -33,5 +33,11 @@ void log_stop(void);
 /* `priority` is LOG_ERR .. LOG_DEBUG of syslog(3). Never blocks. A line longer than 500 bytes is cut. It is made
  * printable, so that a path or a UUID cannot forge a line or control a terminal. */
 void log_write(int priority, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* The same below LOG_DEBUG. The line goes only to stderr, so that it displaces nothing in the flight recorder. */
+void log_trace(const char *line);
+
+/* How full the queue to stderr is. Main thread. */
+unsigned log_backlog_percent(void);
 
 #endif

@@ -4,6 +4,8 @@
 from umlcluster.external import log_device
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
 from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.testbed import Testbed
+from umlcluster.trace import expect_trace, quiet_wait
 
 from .suites import ALONE, SYNC
 
@@ -50,6 +52,19 @@ def write_waits_for_log_device(testbed, log):
     expect(not any(map(write.reached, mirror.legs)), "no leg is written before the mark")
     mirror.log.restore(testbed.nodes)
     mirror.content.complete(write)
+    mirror.finish()
+
+
+@SYNC.case()
+def write_is_traced(testbed: Testbed) -> None:
+    mirror = ExternalMirror(testbed, "disk").start_synced()
+    daemon = testbed.daemons[testbed.node]
+    mirror.clean_wait()
+    start = quiet_wait(daemon)
+    mirror.content.write(5)
+    steps = ["request #1 MARK_REGION region 5, LUID 1", "broadcast MARK 5", "delivered from node 1: MARK 5",
+             "write log device: durable (1 ms)", "reply #1 FLUSH: ok (1 ms)"]
+    expect_trace(daemon, [f"external log {mirror.table.uuid}: {step}" for step in steps], start)
     mirror.finish()
 
 

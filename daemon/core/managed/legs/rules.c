@@ -179,18 +179,32 @@ bool rules_has_acknowledged(const struct context *context, node_id_t node)
  * Nodes that are dead or have stopped need not acknowledge, except that a leg becomes in sync only after their slots were
  * recovered. The leader always votes itself: that binds it, and some resync bitmap then covers all that a joining disk lacks.
  */
-node_id_t rules_missing_node(const struct context *context)
+static node_id_t first_missing(const struct context *context, node_set_t nodes)
 {
 	enum leg_state proposed = context->superblock.proposal.state;
 	node_id_t leader = generation_node(context->superblock.generation);
 
-	NODE_FOREACH (node, peers_in_use(context->peers))
+	NODE_FOREACH (node, nodes)
 		if (!rules_has_acknowledged(context, node) &&
 		    !(proposed == LEG_OUT &&
 		      (nodes_is_frozen(context, node) || nodes_is_halted_unseen(context, node))) &&
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;
 	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;
+}
+
+node_id_t rules_missing_node(const struct context *context)
+{
+	return first_missing(context, peers_in_use(context->peers));
+}
+
+node_set_t rules_missing_nodes(const struct context *context)
+{
+	node_set_t missing = node_bit(first_missing(context, 0));
+
+	NODE_FOREACH (node, peers_in_use(context->peers))
+		missing |= node_bit(first_missing(context, node_bit(node)));
+	return missing;
 }
 
 node_id_t rules_late_node(const struct context *context)

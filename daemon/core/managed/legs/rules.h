@@ -58,6 +58,9 @@ bool rules_has_acknowledged(const struct context *context, node_id_t node);
 /* A node whose acknowledgement the proposal still needs; NODE_NONE if it can be decided. */
 node_id_t rules_missing_node(const struct context *context);
 
+/* All such nodes. */
+node_set_t rules_missing_nodes(const struct context *context);
+
 /* Such a node, once the proposal has been open for long; otherwise NODE_NONE. */
 node_id_t rules_late_node(const struct context *context);
 
