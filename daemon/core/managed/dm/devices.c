@@ -56,7 +56,8 @@ static void move_devices(struct devices *devices, enum devices_state next)
 
 static void move_process(struct devices *devices, enum process_state next)
 {
-	context_move(devices->context, &devices->process, "table process", next);
+	if (devices->process.now != next)
+		machine_move(&devices->process, next);
 }
 
 /* --- state --- */

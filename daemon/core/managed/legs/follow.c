@@ -99,9 +99,9 @@ static void leg_changed(const struct context *context, const struct superblock *
 	disks_follow(context, leg, next);
 	if (state != LEG_OUT && (state == LEG_BUILDING || context->superblock.legs[leg].state == LEG_OUT))
 		slot_resume_retained(context->slot);
-	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", context_number(context, leg),
+	log_mirror(context, LOG_DEBUG, "leg %u is %s (epoch %llu)", context_number(context, leg),
 		   leg_set_has(next->listed, leg) ? leg_state_name(state) : "removed",
-		   (unsigned long long)next->generation);
+		   (unsigned long long)generation_epoch(next->generation));
 }
 
 /*
