@@ -19,7 +19,7 @@ NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".
 QEMU_TESTS = ["path_and_leg_fail"]
 UML_TESTS = """external_sync shortcut_hazards site_lost three_legs site_with_data_wins devices_are_changed unrelated_device_hangs
     disks_that_do_not_fit lone_node foreign_listener foreign_mirror_of_one_name reload_beside_discarded_disk findings_and_restart
-    mixed_fencing fence_program metadata_sectors conversion adopted_offsets""".split()
+    mixed_fencing fence_program metadata_sectors conversion adopted_offsets trace""".split()
 # The tests of --rest that need all processors. They run without sanitizers, and beside no other cluster.
 NETNS_REST_HEAVY = ["many_nodes"]
 # The tests of --rest that have one node and mostly wait, so that two can share a processor.
