@@ -244,8 +244,14 @@ class Managed(Busy):
     def configure(self, writer):
         """Does what mirrorlog(7) says, word for word, and adds the writer if it is wanted."""
         self._mirror_create()
-        self._first_cib = self.apply(*self.fencing_commands(), *recipe.commands("The mirror")[1], *([WRITER] if writer else []))
+        self._first_cib = self.apply(*self.fencing_commands(), *recipe.commands(recipe.GFS2)[0], *([WRITER] if writer else []))
         self.running_wait(self.nodes, RESOURCES if writer else STORAGE)
+
+    def gfs2_create(self) -> None:
+        (wait, mkfs), mount = recipe.commands(recipe.GFS2)[2:]
+        self.nodes[0].shell(f"{wait}; echo y | {mkfs}", seconds=CHANGE_SECONDS)
+        self.apply(*mount)
+        self.running_wait(self.nodes, (*STORAGE, "files"))
 
     def apply(self, *commands):
         """Runs commands of pcs(8), outside: user-mode-linux needs a minute for each. New time-outs are stretched.

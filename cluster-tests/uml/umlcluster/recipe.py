@@ -11,6 +11,8 @@ from .sandbox import COMMAND_SECONDS
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 GUIDES = [Path(ROOT, "contrib", "man", name) for name in ("mirrorlog.7", "mirrorlog-rescue.7", "mirrorlog-sites.7")]
+XFS = "XFS that fails over"
+GFS2 = "GFS2 on all nodes"
 
 
 def commands(section):

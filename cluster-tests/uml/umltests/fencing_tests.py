@@ -12,7 +12,7 @@ from umlcluster.external.dlm import AGENT
 from umlcluster.fencing import PowerSwitch
 from umlcluster.lab import test, wait_until
 from umlcluster.mixed import RELEASE_0_4, Mixed, release_dir
-from umlcluster.pacemaker import CHANGE_SECONDS, Managed
+from umlcluster.pacemaker import CHANGE_SECONDS
 from umlcluster.sites import ManagedSites
 
 from .leg_tests import disk_returns, leg_state_wait
@@ -20,7 +20,6 @@ from .site_tests import RECOVERY_SECONDS, Sites
 
 PROGRAM = "/run/share/fence-program"
 VERDICT_SECONDS = 15  # more than --fence-delay, and than DLM and the watch for heartbeats take
-NO_DLM = "Pacemaker without DLM"
 
 
 def expect_lasting(what, holds):
@@ -183,40 +182,3 @@ def sbd_does_not_reset(lab):
     sites.confirm_dead(two)
     sites.good_wait()
     sites.acknowledged_check()
-
-
-class WithoutDlm(Managed):
-    resources = ("mirrorlogd", "data")
-
-    def configure(self, writer):
-        options, resources, _ = recipe.commands(NO_DLM)
-        prepare = ["mount -t tmpfs none /etc/default; mount -t tmpfs none /srv; mkdir /srv/data", *options]
-        on_each(lambda node: node.shell("\n".join(prepare)), self.nodes)
-        self._mirror_create()
-        self.apply(*self.fencing_commands(), *resources)
-        self.running_wait(self.nodes, self.resources)
-
-    def server_wait(self):
-        return wait_until("the file system is mounted",
-                          lambda: next((node for node in self.alive if "files" in (self.running(node) or ())), None),
-                          CHANGE_SECONDS)  # fmt: skip
-
-
-@test
-def pacemaker_without_dlm(lab):
-    """The node with an ext4 file system is lost together with a disk, and another node takes over with all data."""
-    managed = WithoutDlm(lab, leg_mib=32, writer=False)
-    mkfs, *service = recipe.commands(NO_DLM)[2]
-    managed.good_wait()
-    managed.nodes[0].shell(mkfs, seconds=CHANGE_SECONDS)
-    managed.apply(*service)
-    victim = managed.server_wait()
-    digest = victim.shell("dd if=/dev/urandom of=/srv/data/file bs=1M count=4; sync -f /srv/data; md5sum /srv/data/file")
-    since = lose_node_and_disk(managed, victim)
-    managed.fenced_wait(victim, since)
-    server = managed.server_wait()
-    checks.expect("the file", server.shell("echo more >/srv/data/new; sync -f /srv/data; md5sum /srv/data/file"), digest)
-    lab.note(f"the file system was back after {time.time() - since:.0f} s and {len(managed.switch.cuts)} power cuts")
-    checks.expect("legs in sync", list(managed.mirror.legs()), ["leg1"])
-    checks.expect("fenced", {name for _, name in managed.switch.cuts}, {victim.name})
-    checks.expect("the dlm module is loaded", "dlm" in server.run("cat", "/proc/modules").split(), False)

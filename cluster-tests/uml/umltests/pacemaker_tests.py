@@ -3,7 +3,7 @@
 
 import time
 
-from umlcluster import checks, recipe
+from umlcluster import checks
 from umlcluster.busy import DISK_BROKEN, shared_test
 from umlcluster.cluster import on_each
 from umlcluster.lab import test, wait_until
@@ -194,12 +194,9 @@ def lines_append(node, count):
 def pacemaker_gfs2(lab):
     """GFS2 on the mirror, as mirrorlog(7) says: all nodes write files, one of them is fenced, and the others have all files."""
     managed = Managed(lab, leg_mib=256, writer=False)
-    format_disk, mount = recipe.commands("The file system")
     on_each(lambda node: node.shell("modprobe -d /run/modules gfs2; mount -t tmpfs none /srv; mkdir /srv/data"), managed.nodes)
-    managed.good_wait()  # mkfs discards the device, and a resync would leave the legs different there (hazard B15)
-    managed.nodes[0].shell("echo y | " + format_disk[0], seconds=CHANGE_SECONDS)
-    managed.apply(*mount)
-    managed.running_wait(managed.nodes, (*STORAGE, "files"))
+    managed.gfs2_create()
+    managed.good_wait()
     on_each(lambda node: lines_append(node, 20), managed.nodes)
     managed.step("GFS2 is mounted")
     *others, victim = managed.nodes

@@ -22,7 +22,7 @@ class TwoHosts(PacemakerSiteFaults, Administered):
 def two_node_partition(hosts):
     one, two = hosts.nodes
     expect("two_node", one.run("corosync-cmapctl", "-g", "quorum.two_node").split()[-1], "1")
-    hosts.apply(recipe.line("Quorum", "pcs stonith update"))
+    hosts.apply(recipe.line("The cluster", "pcs stonith update"))
     since = time.time()
     hosts.cluster.link_set(False)
     hosts.fenced_wait(two, since)
@@ -36,7 +36,7 @@ def quorum_device_add(hosts):
     pcsd_install(arbiter)
     arbiter.run("systemctl", "enable", "--now", "corosync-qnetd", seconds=PCS_SECONDS)
     hosts.sites_set()
-    hosts.type_in(*recipe.commands("Quorum")[2])
+    hosts.type_in(*recipe.commands("Quorum")[1])
     lines = re.compile(r"State:\s+Connected.*Heuristics result:\s+Pass.*TLS active:\s+Yes", re.S)
     for node in hosts.nodes:
         wait_until(f"the quorum device of {node.name} uses TLS and the heuristic",

@@ -34,12 +34,9 @@ def writes_wait(managed):
 
 def busy_file_system(lab):
     managed = WithFiles(lab, leg_mib=256, writer=False)
-    format_disk, mount = recipe.commands("The file system")
     managed.good_wait()
     managed.nodes[0].shell(recipe.line("Starting with a disk missing", "mirrorlogctl set"))
-    managed.nodes[0].shell("echo y | " + format_disk[0], seconds=CHANGE_SECONDS)
-    managed.apply(*mount)
-    managed.running_wait(managed.nodes, MOUNTED)
+    managed.gfs2_create()
     for node in managed.nodes:
         node.start("sh", "-c", WRITER, node.name)
     writes_wait(managed)

@@ -51,17 +51,17 @@ def type_in(node: Node, *lines: str) -> None:
     node.shell("\n".join(lines), seconds=CHANGE_SECONDS)
 
 
-def expect_locked_out(node: Node, line: str) -> None:
+def expect_refused(node: Node, line: str, words: str) -> None:
     command = node.start("sh", "-c", line)
-    if command.wait(CHANGE_SECONDS) == 0 or "locked by other host" not in command.stderr():
-        raise CheckError(f"{command} is not refused for another node's lock: {command.stderr()}")
+    if command.wait(CHANGE_SECONDS) == 0 or words not in command.stderr():
+        raise CheckError(f"{command} is not refused with `{words}`: {command.stderr()}")
 
 
 @test
 @needs("lvm2-lockd")
 def lvmlockd_recipe(lab: Lab) -> None:
     """A logical volume passes to another node with all its data, although the source disk fails during the handover."""
-    _, resource, create, join, (share,), (release, take), leave = recipe.commands("Virtual machines on shared LVM")
+    _, resource, create, join, (share,), (release, take), leave = recipe.commands("VIRTUAL MACHINES ON SHARED LVM")
     hosts, guest = LvmHosts(lab, writer=False), Guest(lab)
     mirror, (old, new, _) = hosts.mirror, hosts.nodes
     hosts.apply(*resource)
@@ -70,7 +70,7 @@ def lvmlockd_recipe(lab: Lab) -> None:
     type_in(old, *create)
     on_each(lambda node: type_in(node, *join), hosts.nodes)
     guest.write(old)
-    expect_locked_out(new, share)
+    expect_refused(new, share, "locked by other host")
 
     type_in(old, share)
     type_in(new, share)
@@ -80,7 +80,7 @@ def lvmlockd_recipe(lab: Lab) -> None:
     guest.check(new)
     type_in(old, release)
     type_in(new, take)
-    expect_locked_out(old, share)
+    expect_refused(old, share, "locked by other host")
     guest.write(new)
 
     on_each(lambda node: mirror.disk_mend(node, "leg0"), hosts.nodes)

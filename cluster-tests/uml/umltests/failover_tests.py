@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The failover recipe of mirrorlog(7): XFS on a logical volume, under Pacemaker without DLM."""
+
+import time
+
+from umlcluster import debian, recipe
+from umlcluster.checks import expect
+from umlcluster.cluster import Cluster
+from umlcluster.lab import Lab, needs, test, wait_until
+from umlcluster.node import Node
+from umlcluster.pacemaker import CHANGE_SECONDS
+
+from .fencing_tests import lose_node_and_disk
+from .shared_lvm_tests import LvmHosts, expect_refused, type_in
+
+LEG_MIB = 320  # XFS needs 300
+STORAGE = ("mirrorlogd", "data")
+SERVING = (*STORAGE, "volume", "files")
+
+
+class FailoverHosts(LvmHosts):
+    def __init__(self, lab: Lab) -> None:
+        super().__init__(lab, leg_mib=LEG_MIB, writer=False)
+
+    def disks_attach(self, node: Node) -> None:
+        super().disks_attach(node)
+        node.file_put("lvmlocal.conf", (debian.unpacked("lvm2") / "etc/lvm/lvmlocal.conf").read_text(encoding="utf-8"))
+        settings = [line for line in recipe.commands(recipe.XFS)[0] if not line.startswith(("apt ", "systemctl "))]
+        type_in(node, "cp /run/share/lvmlocal.conf /etc/lvm", "mount -t tmpfs none /srv", *settings)
+
+    def configure(self, writer: bool) -> None:
+        _, storage, volume, service = recipe.commands(recipe.XFS)
+        self._mirror_create()
+        self.apply(*self.fencing_commands(), *storage)
+        type_in(self.nodes[0], *volume)
+        # Before the resource agent runs, which may turn autoactivation off by itself.
+        type_in(self.nodes[0], "vgchange --activate ay")
+        expect("the volume has activated itself", has_volume(self.nodes[0]), False)
+        self.apply(*service)
+
+    def server_wait(self) -> Node:
+        server: Node = wait_until("the file system is mounted",
+                                  lambda: next((node for node in self.alive if self.all_run([node], SERVING)), None),
+                                  CHANGE_SECONDS)
+        return server
+
+
+class TwoNodeCluster(Cluster):
+    def corosync_conf(self) -> str:
+        """As `pcs cluster setup` writes it for two nodes."""
+        text: str = super().corosync_conf()
+        return text.replace("quorum {", "quorum {\n\ttwo_node: 1")
+
+
+class TwoFailoverHosts(FailoverHosts):
+    node_count = 2
+    cluster_arguments = {"kind": TwoNodeCluster}
+
+    def fencing_commands(self) -> list[str]:
+        return [*super().fencing_commands(), recipe.line("The cluster", "pcs stonith update")]
+
+
+def has_volume(node: Node) -> bool:
+    return "ha-files" in node.run("dmsetup", "ls").split()
+
+
+def expect_no_second_mount(node: Node, server: Node) -> None:
+    expect_refused(node, "lvchange --activate y ha/files", f"Cannot access VG ha with system ID {server.name}")
+    expect_refused(node, "mount /dev/mapper/data /srv", "LVM2_member")
+    type_in(node, "vgchange --activate y")
+    expect(f"the volume is active on {node.name}", has_volume(node), False)
+
+
+def fail_over(hosts: FailoverHosts) -> None:
+    old = hosts.server_wait()
+    hosts.good_wait()
+    expect_no_second_mount(hosts.others(old)[0], old)
+    digest = old.shell("dd if=/dev/urandom of=/srv/data/file bs=1M count=4 conv=fsync; md5sum /srv/data/file")
+
+    since = lose_node_and_disk(hosts, old)
+    hosts.fenced_wait(old, since)
+    new = hosts.server_wait()
+    expect("the file", new.shell("echo more >/srv/data/new; sync -f /srv/data; md5sum /srv/data/file"), digest)
+    hosts.lab.note(f"{new.name} had the file system after {time.time() - since:.0f} s and {len(hosts.switch.cuts)} power cuts")
+    expect("legs in sync", list(hosts.mirror.legs()), ["leg1"])
+
+    hosts.start_again(old)
+    hosts.running_wait([old], STORAGE)
+    type_in(new, "crm_resource --wait")
+    expect("the server after the return", hosts.server_wait().name, new.name)
+    expect_no_second_mount(old, new)
+    expect("fenced", {name for _, name in hosts.switch.cuts}, {old.name})
+    expect("the dlm module is loaded", "dlm" in new.run("cat", "/proc/modules").split(), False)
+
+
+@test
+@needs("lvm2")
+def failover_recipe(lab: Lab) -> None:
+    """Of two nodes, the one with XFS is lost together with a disk. The other takes over with all data. No second mount succeeds."""
+    fail_over(TwoFailoverHosts(lab))
+
+
+@test
+@needs("lvm2")
+def failover_three_nodes(lab: Lab) -> None:
+    """The same with two survivors, both of which may run the fence program."""
+    fail_over(FailoverHosts(lab))
