@@ -139,7 +139,7 @@ def disk_returns(hosts):
 
 
 def disk_is_replaced(hosts):
-    replace = recipe.line("FAILURES UNDER PACEMAKER", "mirrorlogctl replace")
+    replace = recipe.line("A leg is out", "mirrorlogctl replace")
     is_refused(hosts, replace, "has no SCSI reservation")
     is_refused(hosts, recipe.line("AUTOMATIC HEALING", "mirrorlogctl spare add"), "has no SCSI reservation")
     leg_1_fails(hosts)
