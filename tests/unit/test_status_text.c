@@ -276,7 +276,8 @@ static void check_misses_a_mirror_that_it_is_told_of(void **state)
 	(void)state;
 	assert_check_of("data", "{" NODE ", 'mirrors': [" GOOD "]}", HEALTH_OK, "OK: active mirrors: 1\n");
 	assert_check_of("other", "{" NODE ", 'mirrors': [" GOOD "]}", HEALTH_CRITICAL,
-			"CRITICAL: other is not active on this node. Next: mirrorlogctl activate other\n");
+			"CRITICAL: other is not active on this node. Next: pcs status, or without Pacemaker: "
+			"mirrorlogctl activate other\n");
 	/* Nobody knows yet what is active. */
 	assert_check_of("data", "{'starting': true, 'text': 'waiting for corosync', 'mirrors': []}",
 			HEALTH_WARNING, "WARNING: waiting for corosync\n");

@@ -194,7 +194,8 @@ static struct answer ask_failure(const char *run_dir, int error)
 	case ENOENT:
 	case ECONNREFUSED:
 		return failure(STATUS_NO_DAEMON,
-			       "mirrorlogd does not run here (%s). Next: systemctl start mirrorlogd",
+			       "mirrorlogd does not run here (%s). Next: pcs status, or without Pacemaker: "
+			       "systemctl start mirrorlogd",
 			       run_dir);
 	case EACCES:
 	case EPERM: return failure(STATUS_FAILED, "only root may use mirrorlogctl");

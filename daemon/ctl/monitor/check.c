@@ -127,7 +127,9 @@ static bool missing_print(FILE *out, struct json_object *status, const char *nam
 		    "CRITICAL: the external table %s is not resumed on this node. Next: dmsetup info -c\n",
 		    log_title(suspended));
 	else
-		fprintf(out, "CRITICAL: %s is not active on this node. Next: mirrorlogctl activate %s\n",
+		fprintf(out,
+			"CRITICAL: %s is not active on this node. Next: pcs status, or without Pacemaker: "
+			"mirrorlogctl activate %s\n",
 			name, shell_word(name, "NAME").text);
 	return true;
 }

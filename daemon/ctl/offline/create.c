@@ -318,10 +318,12 @@ static void made_print(const struct superblock *label)
 {
 	char size[SIZE_TEXT_BYTES], region[SIZE_TEXT_BYTES];
 
-	printf(
-	    "%s: %s in %llu regions of %s, for nodes 1 to %u\nNext, on each node: mirrorlogctl activate %s\n",
-	    label->name, size_text(label->size_bytes, size), (unsigned long long)superblock_regions(label),
-	    size_text(label->region_bytes, region), label->slots, label->name);
+	printf("%s: %s in %llu regions of %s, for nodes 1 to %u\n", label->name,
+	       size_text(label->size_bytes, size), (unsigned long long)superblock_regions(label),
+	       size_text(label->region_bytes, region), label->slots);
+	printf("Next: add it to Pacemaker; see SETUP in mirrorlog(7)\n"
+	       "Without Pacemaker, on each node: systemctl enable --now mirrorlog@%s\n",
+	       label->name);
 	if (label->legs[1].state == LEG_OUT)
 		printf("It has no redundancy until: mirrorlogctl add %s DISK\n", label->name);
 }
