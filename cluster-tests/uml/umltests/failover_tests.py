@@ -16,11 +16,14 @@ from .shared_lvm_tests import LvmHosts, expect_refused, type_in
 LEG_MIB = 320  # XFS needs 300
 STORAGE = ("mirrorlogd", "data")
 SERVING = (*STORAGE, "volume", "files")
+DIGESTS = "md5sum /srv/data/*"
 
 
 class FailoverHosts(LvmHosts):
     def __init__(self, lab: Lab) -> None:
         super().__init__(lab, leg_mib=LEG_MIB, writer=False)
+        self.server_wait()
+        self.good_wait()
 
     def disks_attach(self, node: Node) -> None:
         super().disks_attach(node)
@@ -71,37 +74,51 @@ def expect_no_second_mount(node: Node, server: Node) -> None:
     expect(f"the volume is active on {node.name}", has_volume(node), False)
 
 
-def fail_over(hosts: FailoverHosts) -> None:
-    old = hosts.server_wait()
-    hosts.good_wait()
-    expect_no_second_mount(hosts.others(old)[0], old)
-    digest = old.shell("dd if=/dev/urandom of=/srv/data/file bs=1M count=4 conv=fsync; md5sum /srv/data/file")
+def file_add(node: Node) -> str:
+    """Returns the digests of all files."""
+    digests: str = node.shell(f"dd if=/dev/urandom of=$(mktemp -p /srv/data) bs=1M count=4; sync -f /srv/data; {DIGESTS}")
+    return digests
 
-    since = lose_node_and_disk(hosts, old)
-    hosts.fenced_wait(old, since)
-    new = hosts.server_wait()
-    expect("the file", new.shell("echo more >/srv/data/new; sync -f /srv/data; md5sum /srv/data/file"), digest)
-    hosts.lab.note(f"{new.name} had the file system after {time.time() - since:.0f} s and {len(hosts.switch.cuts)} power cuts")
+
+def takeover_wait(hosts: FailoverHosts, victim: Node, since: float, digests: str) -> Node:
+    hosts.fenced_wait(victim, since)
+    server = hosts.server_wait()
+    expect("the files", server.shell(DIGESTS), digests)
+    hosts.lab.note(f"{server.name} took over in {time.time() - since:.0f} s")
+    expect("fenced", {name for when, name in hosts.switch.cuts if when > since}, {victim.name})
+    return server
+
+
+def server_dies(hosts: FailoverHosts) -> None:
+    """Leg 0 is lost with it. The node returns, and must leave the volume alone."""
+    old = hosts.server_wait()
+    expect_no_second_mount(hosts.others(old)[0], old)
+    digests = file_add(old)
+    new = takeover_wait(hosts, old, lose_node_and_disk(hosts, old), digests)
     expect("legs in sync", list(hosts.mirror.legs()), ["leg1"])
+    expect("the dlm module is loaded", "dlm" in new.run("cat", "/proc/modules").split(), False)
 
     hosts.start_again(old)
     hosts.running_wait([old], STORAGE)
     type_in(new, "crm_resource --wait")
     expect("the server after the return", hosts.server_wait().name, new.name)
     expect_no_second_mount(old, new)
-    expect("fenced", {name for _, name in hosts.switch.cuts}, {old.name})
-    expect("the dlm module is loaded", "dlm" in new.run("cat", "/proc/modules").split(), False)
 
 
 @test
 @needs("lvm2")
 def failover_recipe(lab: Lab) -> None:
-    """Of two nodes, the one with XFS is lost together with a disk. The other takes over with all data. No second mount succeeds."""
-    fail_over(TwoFailoverHosts(lab))
+    """Each of two nodes dies with XFS mounted, and then node 1 wins a partition. No data is lost, and no second mount succeeds."""
+    hosts = TwoFailoverHosts(lab)
+    for _ in hosts.nodes:
+        server_dies(hosts)
+    loser, digests, since = hosts.nodes[1], file_add(hosts.server_wait()), time.time()
+    hosts.cluster.partition(loser)
+    takeover_wait(hosts, loser, since, digests)
 
 
 @test
 @needs("lvm2")
 def failover_three_nodes(lab: Lab) -> None:
-    """The same with two survivors, both of which may run the fence program."""
-    fail_over(FailoverHosts(lab))
+    """A failover with two survivors, both of which may run the fence program."""
+    server_dies(FailoverHosts(lab))
