@@ -48,7 +48,7 @@ mount -n --bind /run/settings.py $settings
 ln -f /dev/watchdog1 /dev/watchdog
 ln -sfn . /dev/misc
 # pcs lists all units again and again, which would take a minute each time with those of the host.
-cp /lib/systemd/system/{corosync*,pacemaker,pcsd*,sbd,mirrorlogd*}.service /run/units
+cp /lib/systemd/system/{corosync*,pacemaker,pcsd*,sbd,mirrorlog*}.service /lib/systemd/system/mirrorlog-notify.timer /run/units
 for target in sysinit basic network network-online multi-user shutdown remote-fs-pre; do
 	printf '[Unit]\nDefaultDependencies=no\n' >/run/units/$target.target
 done

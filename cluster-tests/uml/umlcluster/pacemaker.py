@@ -75,7 +75,7 @@ def programs_install(lab):
         if not os.path.exists(packaged := os.path.join(layer, "usr", name)):
             os.makedirs(os.path.dirname(packaged), exist_ok=True)
             os.symlink(f"/usr/local/{name}", packaged)
-    units = glob.glob(os.path.join(lab.options.build, "contrib/systemd/mirrorlogd*.service"))
+    units = glob.glob(os.path.join(lab.options.build, "contrib/systemd/mirrorlog*.*"))
     command_run("install", "-D", "--mode=644", "--target-directory", os.path.join(layer, "usr/lib/systemd/system"), *units)
     os.symlink(MODULE_DIR, os.path.join(layer, "usr/lib/modules"))
     stonith_library_link(layer)

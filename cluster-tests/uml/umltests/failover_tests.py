@@ -6,6 +6,7 @@ import time
 from umlcluster import debian, recipe
 from umlcluster.checks import expect
 from umlcluster.cluster import Cluster
+from umlcluster.final_check import expect_sound_setup
 from umlcluster.lab import Lab, needs, test, wait_until
 from umlcluster.node import Node
 from umlcluster.pacemaker import CHANGE_SECONDS
@@ -23,7 +24,7 @@ class FailoverHosts(LvmHosts):
     def __init__(self, lab: Lab) -> None:
         super().__init__(lab, leg_mib=LEG_MIB, writer=False)
         self.server_wait()
-        self.good_wait()
+        expect_sound_setup(self)
 
     def disks_attach(self, node: Node) -> None:
         super().disks_attach(node)

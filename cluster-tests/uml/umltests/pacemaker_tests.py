@@ -6,6 +6,7 @@ import time
 from umlcluster import checks
 from umlcluster.busy import DISK_BROKEN, shared_test
 from umlcluster.cluster import on_each
+from umlcluster.final_check import expect_sound_setup
 from umlcluster.lab import test, wait_until
 from umlcluster.pacemaker import CHANGE_SECONDS, STORAGE, Managed
 
@@ -196,7 +197,7 @@ def pacemaker_gfs2(lab):
     managed = Managed(lab, leg_mib=256, writer=False)
     on_each(lambda node: node.shell("modprobe -d /run/modules gfs2; mount -t tmpfs none /srv; mkdir /srv/data"), managed.nodes)
     managed.gfs2_create()
-    managed.good_wait()
+    expect_sound_setup(managed)
     on_each(lambda node: lines_append(node, 20), managed.nodes)
     managed.step("GFS2 is mounted")
     *others, victim = managed.nodes

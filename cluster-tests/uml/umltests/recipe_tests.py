@@ -6,6 +6,7 @@ import time
 
 from umlcluster import iscsi, recipe
 from umlcluster.checks import CheckError, expect
+from umlcluster.final_check import expect_sound_setup
 from umlcluster.hosts import PCS_SECONDS, Administered, HostCluster, pcsd_install
 from umlcluster.lab import exclusive, needs, test, wait_until
 from umlcluster.pacemaker import CHANGE_SECONDS
@@ -23,6 +24,8 @@ def two_node_partition(hosts):
     one, two = hosts.nodes
     expect("two_node", one.run("corosync-cmapctl", "-g", "quorum.two_node").split()[-1], "1")
     hosts.apply(recipe.line("The cluster", "pcs stonith update"))
+    hosts.settled_wait()
+    expect_sound_setup(hosts)
     since = time.time()
     hosts.cluster.link_set(False)
     hosts.fenced_wait(two, since)
@@ -67,6 +70,7 @@ def two_site_recipe(lab):
     two_node_partition(hosts)
     quorum_device_add(hosts)
     sbd_enable(hosts)
+    expect_sound_setup(hosts)
     site_is_lost(hosts)
 
 
@@ -174,6 +178,7 @@ def scsi_recipe(lab):
     hosts.load.progress_wait(hosts.nodes)
     for disk in ("leg0", "leg1"):
         keys_wait(hosts, disk, hosts.nodes)
+    expect_sound_setup(hosts)
     disk_returns(hosts)
     disk_is_replaced(hosts)
     second_level_fences(hosts)

@@ -6,6 +6,7 @@ import pathlib
 from umlcluster import checks, recipe
 from umlcluster.checks import CheckError, expect
 from umlcluster.cluster import on_each
+from umlcluster.final_check import expect_sound_setup
 from umlcluster.lab import Lab, needs, test, wait_until
 from umlcluster.node import Node
 from umlcluster.pacemaker import CHANGE_SECONDS, STORAGE, Managed
@@ -69,6 +70,7 @@ def lvmlockd_recipe(lab: Lab) -> None:
     hosts.good_wait()
     type_in(old, *create)
     on_each(lambda node: type_in(node, *join), hosts.nodes)
+    expect_sound_setup(hosts)
     guest.write(old)
     expect_refused(new, share, "locked by other host")
 
