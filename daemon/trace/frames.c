@@ -83,6 +83,7 @@ static const struct uuid *mirror_of(const struct record *record)
 	case RECORD_PROGRESS: return &record->draining.mirror;
 	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
 	case RECORD_FROZEN: return &record->frozen.mirror;
+	case RECORD_OUTAGE: return &record->outage.mirror;
 	default: return NULL;
 	}
 }
