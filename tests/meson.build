@@ -47,6 +47,7 @@ if build_tests
     test('completion', find_program('cli/completion'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
     test('input', find_program('cli/input'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
     test('journal', find_program('cli/journal'), args: mirrorlogctl, suite: 'unit', timeout: 120)
+    test('unit-helpers', find_program('cli/unit-helpers'), args: mirrorlogctl, suite: 'unit', timeout: 120)
     test('legs', find_program('cli/legs'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('notify', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 600)
     test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)

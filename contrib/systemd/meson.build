@@ -5,7 +5,7 @@ if get_option('prefix') == '/usr'
   unit_dir = dependency('systemd', required: false, method: 'pkg-config').get_variable('systemdsystemunitdir', default_value: unit_dir)
 endif
 foreach unit : ['mirrorlogd.service', 'mirrorlogd-shutdown.service', 'mirrorlog@.service', 'mirrorlog-verify.service',
-    'mirrorlog-verify.timer', 'mirrorlog-notify.service', 'mirrorlog-notify.timer']
+    'mirrorlog-verify.timer', 'mirrorlog-notify.service', 'mirrorlog-notify.timer', 'mirrorlog-disks@.service']
   configure_file(
     input: unit + '.in',
     output: unit,
@@ -14,5 +14,5 @@ foreach unit : ['mirrorlogd.service', 'mirrorlogd-shutdown.service', 'mirrorlog@
     install_dir: unit_dir)
 endforeach
 if systemd_dep.found()
-  install_data('stop-users', install_dir: fence_dir, install_mode: 'rwxr-xr-x', install_tag: 'runtime')
+  install_data('await-disks', 'stop-users', install_dir: fence_dir, install_mode: 'rwxr-xr-x', install_tag: 'runtime')
 endif
