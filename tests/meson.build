@@ -49,7 +49,9 @@ if build_tests
     test('journal', find_program('cli/journal'), args: mirrorlogctl, suite: 'unit', timeout: 120)
     test('unit-helpers', find_program('cli/unit-helpers'), args: mirrorlogctl, suite: 'unit', timeout: 120)
     test('legs', find_program('cli/legs'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
-    test('notify', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 600)
+    test('notify', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Notify'], suite: ['unit', 'slow'],
+      timeout: 600)
+    test('sos', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Sos'], suite: 'slow', timeout: 600)
     test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
     subdir('port')
