@@ -12,6 +12,7 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/name.h"
 #include "daemon/port/system/dm_status.h"
 #include "daemon/port/system/sysfs.h"
 
@@ -134,10 +135,10 @@ static void find_mirror(void *context, dev_t device)
 {
 	char uuid[256], name[256];
 
-	if (sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) && strstr(uuid, "mirrorlogd-") == uuid)
+	if (sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) && strstr(uuid, DEVICE_UUID_PREFIX) == uuid)
 		*(bool *)context = true;
 	if (sysfs_read(device, "dm/name", name, sizeof(name)) &&
-	    dm_status_matches(device, "mirror", DM_LINE_TABLE, has_userspace_log))
+	    dm_table_contains(device, "mirror", has_userspace_log))
 		*(bool *)context = true;
 }
 

@@ -168,6 +168,22 @@ def external_table_keeps_daemon(busy):
     node.run("dmsetup", "remove", "--retry", "external")
 
 
+def stopped_daemon_is_reported(busy: Packaged) -> None:
+    """The only mirror is the second segment of an external table, as during a pvmove."""
+    node, service, disk = busy.nodes[0], busy.service, busy.cluster.disk_number("spare")
+    node.file_put("segments", f"0 2048 linear {disk} 6144\n"
+                              f"2048 2048 mirror userspace 4 moved clustered-core 256 nosync 2 {disk} 2048 {disk} 4096\n")
+    node.run("dmsetup", "create", "segments", "/run/share/segments")
+    service.run_in_system("systemctl", "stop", "mirrorlog-notify.timer", "mirrorlog-notify", "mirrorlogd")
+    service.run_in_system("sh", "-c", "echo MIRRORLOGD_NOTIFY_HOOK=/bin/echo >>/etc/default/mirrorlogd")
+    said = service.run_in_system("/usr/sbin/mirrorlog-notify")
+    service.systemctl("start")
+    wait_until("the daemon answers", service.running, SYSTEM_SECONDS)
+    node.run("dmsetup", "remove", "--retry", "segments")
+    if "CRITICAL: mirrorlogd does not run" not in said:
+        raise CheckError(f"the notifier does not report the daemon: {said}")
+
+
 @test
 def package(lab):
     """The package is upgraded, and its daemon restarted and killed, while a program writes; it stays as long as the mirror."""
@@ -183,6 +199,7 @@ def package(lab):
     busy.load.progress_wait(busy.nodes)
     busy.end()
     external_table_keeps_daemon(busy)
+    stopped_daemon_is_reported(busy)
     stop_while_disk_hangs(busy)
     service.program_put(CIB_TOOL, "#!/bin/sh\necho '<primitive/>'\n")
     service.keeps_package("Pacemaker manages the daemon")

@@ -11,4 +11,7 @@ enum dm_line { DM_LINE_STATUS, DM_LINE_TABLE };
 /* True if the device has a single target of this type, and `match_fn` accepts that line of it. Causes no I/O on a disk. */
 bool dm_status_matches(dev_t device, const char *type, enum dm_line line, bool (*match_fn)(const char *text));
 
+/* The same for any line of a table, which may have several targets. */
+bool dm_table_contains(dev_t device, const char *type, bool (*match_fn)(const char *text));
+
 #endif
