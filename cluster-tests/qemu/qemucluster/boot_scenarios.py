@@ -67,7 +67,8 @@ def quiet_reboot(lab: QemuLab) -> None:
     node.run("systemctl", "stop", "mirrorlogd")
     wait_until("the timer reports the daemon", lambda: "CRITICAL: mirrorlogd does not run" in messages.read_text("utf-8"),
                BOOT_SECONDS)
+    others = messages.read_text("utf-8").splitlines()[:-1]
     expect("Starting" not in node.run("journalctl", "--unit=mirrorlog-notify.service"), "a run leaves no line in the journal")
     node.shell("systemctl enable --now mirrorlogd; systemctl stop mirrorlog@data; dpkg --purge mirrorlogd")
     expect_equal("files after the purge", node.shell("find /etc /var/lib -name 'mirrorlog*'"), "")
-    expect_equal("alarms, and other messages", (logged, messages.read_text("utf-8").splitlines()[:-1]), ("", []))
+    expect_equal("alarms, and other messages", (logged, others), ("", []))
