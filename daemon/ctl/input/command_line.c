@@ -34,7 +34,7 @@ static void split(int argc, char *argv[], struct line *line)
 
 	while ((code = getopt_long(argc, argv, "-:hV", known, NULL)) != -1) {
 		switch (code) {
-		case 'h': line->wants_help = true; break;
+		case 'h': line->wants_help |= !line->wants_version; break;
 		case 'V': line->wants_version = true; break;
 		case ':':
 		case '?':
@@ -237,7 +237,7 @@ static enum exit_status interpret(struct line *line, struct arguments *arguments
 	const char *first = line->words[0];
 
 	*ret_command = NULL;
-	if (first != NULL && strcmp(first, "help") == 0)
+	if (first != NULL && strcmp(first, "help") == 0 && !line->wants_version)
 		return give_help(line->words + 1, true);
 	if (line->wants_help)
 		return give_help(line->words, false);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/duration.h"
-#include "common/number.h"
 #include "common/rate.h"
 #include "daemon/ctl/client/setting_text.h"
 
@@ -50,9 +49,9 @@ static enum exit_status region_size_take(const char *text, struct arguments *arg
 
 static enum exit_status nodes_take(const char *text, struct arguments *arguments)
 {
-	uint64_t nodes;
+	int64_t nodes;
 
-	if (!number_parse(text, SLOTS_MAX, &nodes) || nodes < 1)
+	if (!size_parse(text, &nodes) || nodes < 1 || nodes > SLOTS_MAX)
 		return complain_usage("--nodes %s: must be the highest node ID, 1 to %d", text, SLOTS_MAX);
 	arguments->nodes = (uint32_t)nodes;
 	return STATUS_GOOD;
