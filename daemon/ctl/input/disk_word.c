@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "daemon/ctl/disks/inventory.h"
+#include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 
 struct search {
@@ -20,7 +21,7 @@ static bool is_path_of_map(dev_t device)
 	char uuid[sizeof("mpath-")];
 
 	return holder != 0 && sysfs_read(holder, "dm/uuid", uuid, sizeof(uuid)) &&
-	       strcmp(uuid, "mpath-") == 0;
+	       multipath_is_map_uuid(uuid);
 }
 
 static void consider(void *context, dev_t device)

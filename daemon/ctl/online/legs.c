@@ -86,15 +86,15 @@ static bool is_called(const struct leg *leg, const struct found_disks *found, co
 	return leg_has_uuid(disk, &leg->disk) && !is_copy(disk, leg);
 }
 
-/* The daemon remembers the WWID of a disk that is gone. Returns the number of legs unless exactly one has it. */
-static unsigned leg_with_wwid(const struct legs *legs, const char *word)
+/* The daemon remembers the WWID of a disk that is gone. */
+static leg_set_t legs_with_wwid(const struct legs *legs, const char *word)
 {
 	leg_set_t matching = 0;
 
 	for (unsigned leg = 0; leg < legs->count; leg++)
 		if (wwid_matches(legs->items[leg].wwid, word))
 			matching |= leg_bit(leg);
-	return leg_set_count(matching) == 1 ? leg_set_first(matching) : legs->count;
+	return matching;
 }
 
 enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,
@@ -162,16 +162,26 @@ enum exit_status leg_find(const struct arguments *arguments, const struct found_
 {
 	struct json_object *mirror;
 	enum exit_status status = legs_ask(arguments, found, ret_legs, &mirror);
+	bool was_wwid = arguments->typed_leg != arguments->words[1];
+	leg_set_t named = 0;
 
-	for (*ret_leg = 0; status == STATUS_GOOD && *ret_leg < ret_legs->count; ++*ret_leg)
-		if (is_called(&ret_legs->items[*ret_leg], found, arguments->words[1]))
-			break;
-	if (*ret_leg == ret_legs->count)
-		*ret_leg = leg_with_wwid(ret_legs, arguments->typed_leg);
 	json_object_put(mirror);
-	if (status == STATUS_GOOD && *ret_leg == ret_legs->count)
+	*ret_leg = 0;
+	if (status != STATUS_GOOD)
+		return status;
+	for (unsigned leg = 0; leg < ret_legs->count && named == 0; leg++)
+		if (is_called(&ret_legs->items[leg], found, arguments->words[1]))
+			named = leg_bit(leg);
+	if (named == 0 || was_wwid)
+		named |= legs_with_wwid(ret_legs, arguments->typed_leg);
+	if (named == 0)
 		return complain_no_leg(arguments, found, ret_legs);
-	return status;
+	if (leg_set_count(named) > 1)
+		return complain("several legs of %s have or had the WWID %s. Give the leg's number instead. "
+				"Next: mirrorlogctl status",
+				arguments->words[0], arguments->typed_leg);
+	*ret_leg = leg_set_first(named);
+	return STATUS_GOOD;
 }
 
 struct superblock legs_superblock(const struct legs *legs)
