@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which site continues when the storage link is cut, and when a node reads from the leg at its site. */
+#include "protocol/node_set.h"
 #include "tests/scenarios/disk_incidents.h"
 #include "tests/scenarios/shared_steps.h"
 
@@ -34,6 +35,22 @@ static void assert_sites(struct small_cluster *cluster, enum site_state first, e
 {
 	assert_int_equal(mirror_status(cluster, 1).site, first);
 	assert_int_equal(mirror_status(cluster, 2).site, second);
+}
+
+static void node_without_a_slot_gets_a_warning(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+	const char *text;
+
+	(void)state;
+	settings_change_set(&set.settings, SETTING_LEG0_NODES, node_bit(4));
+	assert_int_equal(command(cluster, 1, &set, &text), 0);
+	assert_string_equal(text, "");
+	settings_change_set(&set.settings, SETTING_LEG1_NODES, node_bit(2) | node_bit(5));
+	assert_int_equal(command(cluster, 1, &set, &text), 0);
+	assert_string_equal(text, "node 5 cannot use " MIRROR ", which was created for nodes 1 to 4");
+	cluster_free(cluster);
 }
 
 /* --- ties --- */
@@ -398,6 +415,7 @@ static void reads_return_when_a_user_leaves_without_a_view_change(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(node_without_a_slot_gets_a_warning),
 	    cmocka_unit_test(site_state_follows_the_legs),
 	    cmocka_unit_test(tie_is_lost_to_an_unreachable_site_until_it_is_fenced),
 	    cmocka_unit_test(tie_is_not_lost_to_a_site_in_standby),

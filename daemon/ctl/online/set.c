@@ -12,10 +12,14 @@
 enum exit_status set_request(const struct arguments *arguments, const struct settings_change *change)
 {
 	struct control_request request = {.type = CONTROL_SET, .settings = *change};
+	struct json_object *answer;
 	enum exit_status status;
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
-	json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
+	answer = daemon_ask_or_complain(arguments->run_dir, &request, &status);
+	if (*member_text(answer, "text") != '\0')
+		(void)complain("warning: %s", member_text(answer, "text"));
+	json_object_put(answer);
 	return status;
 }
 

@@ -90,6 +90,23 @@ struct upkeep_settings settings_wanted(const struct settings *settings)
 	return wanted;
 }
 
+/* No refusal, because a script may give all mirrors the same sites. */
+static const char *slot_warning(const struct settings *settings)
+{
+	const struct context *context = settings->context;
+	node_set_t beyond = 0;
+
+	for (unsigned number = SETTING_LEG0_NODES; number < SETTING_LEG0_NODES + LEGS; number++)
+		if (settings->change.given[number])
+			beyond |= settings->change.values[number] &
+				  ~node_set_up_to(context->superblock.slots);
+	if (beyond == 0)
+		return "";
+	return effect_text(&context->host->effects,
+			   "node %u cannot use %s, which was created for nodes 1 to %u",
+			   node_set_first(beyond), context->name, context->superblock.slots);
+}
+
 bool settings_advance(struct settings *settings)
 {
 	const struct context *context = settings->context;
@@ -100,7 +117,7 @@ bool settings_advance(struct settings *settings)
 	wanted = settings_wanted(settings);
 	if (!context_superblock_is_old(context) &&
 	    upkeep_settings_are_equal(&wanted, &context->superblock.upkeep.settings))
-		effect_answer(&context->host->effects, &settings->command, 0, "");
+		effect_answer(&context->host->effects, &settings->command, 0, slot_warning(settings));
 	else if (!context_is_active(context) || !all_nodes_know(context, &settings->change) ||
 		 progress_has_timed_out(context, settings->begun_ns, TIMEOUT_NS))
 		effect_answer(&context->host->effects, &settings->command, -EAGAIN,
