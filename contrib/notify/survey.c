@@ -13,6 +13,7 @@
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/client/nodes.h"
 #include "daemon/port/system/dm_status.h"
 #include "daemon/port/system/sysfs.h"
 
@@ -168,6 +169,7 @@ struct json_object *survey_health(const char *run_dir, bool *ret_has_daemon)
 	*ret_has_daemon = answer.status == STATUS_GOOD;
 	(void)add_subject(survey, "the daemon", trouble == NULL ? HEALTH_OK : HEALTH_CRITICAL,
 			  trouble == NULL ? "" : trouble);
+	nodes_name_in_texts(answer.object);
 	if (answer.status == STATUS_GOOD)
 		add_node(survey, answer.object);
 	add_each(survey, member(answer.object, "mirrors"), add_mirror);

@@ -21,6 +21,9 @@ const char *nodes_named(const struct node_names *names, struct json_object *node
 const char *nodes_except(const struct node_names *names, struct json_object *nodes,
 			 char ret_text[NODES_TEXT_BYTES]);
 
+/* In the explanations of `status`, turn "node 2" into "node 2 (bravo)". Advice stays as it is, so that it can be pasted. */
+void nodes_name_in_texts(struct json_object *status);
+
 /* "WHAT TEXT: must be RULE", followed by the nodes that exist. Returns STATUS_USAGE. */
 enum exit_status nodes_complain(const struct node_names *names, const char *what, const char *text,
 				const char *rule);

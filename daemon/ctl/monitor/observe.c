@@ -11,6 +11,7 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/nodes.h"
 #include "daemon/ctl/monitor/site.h"
 #include "daemon/ctl/monitor/status_text.h"
 #include "daemon/ctl/monitor/watch.h"
@@ -27,6 +28,7 @@ static void json_print(FILE *out, struct json_object *status)
 
 static void text_print(FILE *out, struct json_object *status)
 {
+	nodes_name_in_texts(status);
 	status_text_print(out, status, time(NULL));
 }
 
@@ -95,6 +97,7 @@ enum exit_status command_check(const struct arguments *arguments)
 	struct answer answer = daemon_status(arguments->run_dir);
 	enum health health = HEALTH_UNKNOWN;
 
+	nodes_name_in_texts(answer.object);
 	if (answer.status == STATUS_GOOD)
 		health = check_print(stdout, answer.object, arguments->words[0]);
 	else

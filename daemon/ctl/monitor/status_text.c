@@ -146,7 +146,7 @@ void status_refusals_print(FILE *out, struct json_object *status, const char *na
 	}
 }
 
-/* This line names every node, because the tables and the daemon's explanations have only IDs. */
+/* This line names every node, because the tables and the advice have only IDs. */
 static void members_print(FILE *out, struct json_object *status, const struct node_names *names)
 {
 	char text[3 * NODES_TEXT_BYTES], members[NODES_TEXT_BYTES], others[NODES_TEXT_BYTES];
