@@ -57,6 +57,33 @@ static void each_node_says_why_a_leg_is_out(void **state)
 	cluster_free(cluster);
 }
 
+static void an_aborted_fail_is_not_the_cause_of_a_later_error(void **state)
+{
+	(void)state;
+	for (node_id_t witness = 1; witness <= 2; witness++) {
+		struct small_cluster *cluster = cluster_new(true);
+		struct superblock label = label_on_disk(cluster, 0);
+		struct control_request take_out = leg_command(1, LEG_OUT, &label.legs[1].disk);
+		struct core_status *status;
+		const char *text;
+
+		activate(cluster, 1);
+		activate(cluster, 2);
+		leg_fails(cluster, 0, NODE_NONE, true);
+		assert_int_equal(command(cluster, 1, &take_out, &text), -EAGAIN);
+		pass_ms(cluster, 20000);
+		leg_fails(cluster, 0, NODE_NONE, false);
+		leg_changes(cluster, 0, LEG_BUILDING, &label.legs[0].disk);
+		pass_ms(cluster, 20000);
+		leg_fails(cluster, 1, witness, true);
+		pass_ms(cluster, 20000);
+		status = status_of(cluster, 1);
+		assert_non_null(strstr(status->mirrors[0].legs[1].out_text, "could not be"));
+		core_status_free(status);
+		cluster_free(cluster);
+	}
+}
+
 static void a_refusal_names_the_disk_and_the_next_command(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -386,6 +413,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_disk_that_does_not_answer_is_named),
 	    cmocka_unit_test(each_node_says_why_a_leg_is_out),
+	    cmocka_unit_test(an_aborted_fail_is_not_the_cause_of_a_later_error),
 	    cmocka_unit_test(a_refusal_names_the_disk_and_the_next_command),
 	    cmocka_unit_test(the_disk_that_hangs_is_told_from_the_good_one),
 	    cmocka_unit_test(nobody_is_told_to_overwrite_what_was_restored),

@@ -248,10 +248,23 @@ bool disks_data_is_rejected(const struct context *context)
 	return true;
 }
 
+static const char BY_COMMAND[] = "an administrator took it out";
+
+/* A `fail` that was given up is not the cause of a later failure. */
+static void forget_aborted_command(const struct context *context, unsigned leg)
+{
+	leg_set_t failing = leg_change_failing(&context->superblock.proposal) |
+			    superblock_failed(&context->superblock);
+
+	if (disk_of(context, leg)->failure == BY_COMMAND && !leg_set_has(failing, leg))
+		disk_of(context, leg)->failure = NULL;
+}
+
 static void record_failure(const struct context *context, unsigned leg, const char *what)
 {
 	struct leg_disk *disk = disk_of(context, leg);
 
+	forget_aborted_command(context, leg);
 	if (disk->failure == NULL) {
 		log_mirror(context, LOG_ERR, "leg %u (%s): %s", context_number(context, leg), disk->path,
 			   what);
@@ -405,11 +418,13 @@ void disks_wake_after_errors(const struct context *context)
 
 void disks_note_command(const struct context *context, unsigned leg)
 {
-	disk_of(context, leg)->failure = "an administrator took it out";
+	disk_of(context, leg)->failure = BY_COMMAND;
 }
 
 void disks_note_requester(const struct context *context, unsigned leg, node_id_t node)
 {
+	if (node != NODE_NONE && node != context->node)
+		forget_aborted_command(context, leg);
 	disk_of(context, leg)->failed_by = node;
 }
 
