@@ -19,7 +19,7 @@ struct trace {
 
 /* requests.c */
 void trace_request(struct trace *trace, enum traced_core kind, const struct ulog_request *request);
-void trace_reply(struct trace *trace, const struct effect *effect);
+void trace_reply(struct trace *trace, enum traced_core kind, const struct effect *effect);
 
 /* frames.c. `sender` is NODE_NONE for a frame that is being sent. */
 void trace_view(struct trace *trace, enum traced_core kind, const struct event *event);

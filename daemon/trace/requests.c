@@ -99,9 +99,12 @@ static void add_answer(struct line *line, unsigned type, const uint8_t *data, si
 	}
 }
 
-static void add_error(struct line *line, int error)
+/* The managed core answers EIO only to defer a write (hazard K8). */
+static void add_error(struct line *line, enum traced_core kind, int error)
 {
-	if (error == -EAGAIN)
+	if (error == -EIO && kind == TRACE_MANAGED)
+		line_add(line, "defer the write to the next table");
+	else if (error == -EAGAIN)
 		line_add(line, "ask again");
 	else if (error == -ESRCH)
 		line_add(line, "unknown table, reconnect");
@@ -109,13 +112,13 @@ static void add_error(struct line *line, int error)
 		line_add(line, "%s", strerror(-error));
 }
 
-void trace_reply(struct trace *trace, const struct effect *effect)
+void trace_reply(struct trace *trace, enum traced_core kind, const struct effect *effect)
 {
 	struct operation request;
 
 	if (pending_take(&trace->requests, effect->reply.seq, &request)) {
 		if (effect->reply.error != 0)
-			add_error(&request.line, effect->reply.error);
+			add_error(&request.line, kind, effect->reply.error);
 		else
 			add_answer(&request.line, request.type, effect->reply.data, effect->reply.data_bytes);
 		operation_finish(&request);
@@ -123,7 +126,7 @@ void trace_reply(struct trace *trace, const struct effect *effect)
 		struct line line = {0};
 
 		line_add(&line, "reply #%u, LUID %" PRIx64 ": ", effect->reply.seq, effect->reply.luid);
-		add_error(&line, effect->reply.error);
+		add_error(&line, kind, effect->reply.error);
 		log_trace(line.text);
 	}
 }

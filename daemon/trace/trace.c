@@ -47,7 +47,7 @@ void trace_event(struct trace *trace, enum traced_core kind, const struct event 
 void trace_effect(struct trace *trace, enum traced_core kind, const struct effect *effect)
 {
 	switch (effect->type) {
-	case EFFECT_REPLY: trace_reply(trace, effect); break;
+	case EFFECT_REPLY: trace_reply(trace, kind, effect); break;
 	case EFFECT_SEND: trace_frame(trace, kind, NODE_NONE, effect->send.bytes, effect->send.size); break;
 	case EFFECT_READ:
 	case EFFECT_WRITE:

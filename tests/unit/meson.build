@@ -64,8 +64,10 @@ if build_daemon
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [port_dep, cmocka_dep],
       include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   endforeach
-  test('trace_budget', executable('test_trace_budget', 'test_trace_budget.c', trace_sources,
-    dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+  foreach name : ['trace_budget', 'trace_replies']
+    test(name, executable('test_' + name, 'test_@0@.c'.format(name), trace_sources,
+      dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+  endforeach
   # Without libsystemd there is nobody to tell.
   if systemd_dep.found()
     test('watchdog', executable('test_watchdog', 'test_watchdog.c', dependencies: [port_dep, cmocka_dep],
