@@ -4,8 +4,8 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
+#include "common/ascii.h"
 #include <uuid/uuid.h>
 
 #include "common/shell_word.h"
@@ -65,8 +65,7 @@ bool wwid_matches(const char *wwid, const char *word)
 		size_t kernel = strlen(prefixes[i].kernel), typed = strlen(prefixes[i].typed);
 
 		if (strncmp(wwid, prefixes[i].kernel, kernel) == 0 &&
-		    strncasecmp(word, prefixes[i].typed, typed) == 0 &&
-		    strcasecmp(wwid + kernel, word + typed) == 0)
+		    ascii_begins_with(word, prefixes[i].typed) && ascii_equal(wwid + kernel, word + typed))
 			return true;
 	}
 	return strcmp(wwid, word) == 0;

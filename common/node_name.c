@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
+#include "common/ascii.h"
 #include "common/number.h"
 
 const char *node_name(const struct node_names *names, node_id_t node)
@@ -36,7 +36,7 @@ static node_id_t find_node(const struct node_names *names, const char *word)
 	if (number_parse(word, UINT32_MAX, &number))
 		return (node_id_t)number;
 	for (size_t i = 0; i < names->count; i++) {
-		if (strcasecmp(names->items[i].name, word) != 0)
+		if (!ascii_equal(names->items[i].name, word))
 			continue;
 		if (node != NODE_NONE)
 			return NODE_NONE;

@@ -2,8 +2,8 @@
 #include "common/rate.h"
 
 #include <string.h>
-#include <strings.h>
 
+#include "common/ascii.h"
 #include "common/number.h"
 
 /* The unit as a power of two. Returns what follows it. */
@@ -17,7 +17,7 @@ static const char *read_unit(const char *text, unsigned *ret_shift)
 		*ret_shift = 10 * (unsigned)((prefix - prefixes) / 2 + 1);
 		text += text[1] == 'i' || text[1] == 'I' ? 2 : 1;
 	}
-	if (strncasecmp(text, "bytes", strlen("bytes")) == 0)
+	if (ascii_begins_with(text, "bytes"))
 		return text + strlen("bytes");
 	return *text == 'B' || *text == 'b' ? text + 1 : text;
 }
