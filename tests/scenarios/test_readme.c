@@ -9,6 +9,10 @@
 #include "daemon/ctl/monitor/status_text.h"
 #include "daemon/status/managed_json.h"
 
+/* The names come from corosync, not from the core. */
+static const char NODE_LIST[] =
+    "[{'node': 1, 'name': 'node1'}, {'node': 2, 'name': 'node2'}, {'node': 3, 'name': 'node3'}]";
+
 static char readme[65536];
 
 /* The path of leg 1, as the administrator would see it. */
@@ -24,6 +28,7 @@ static void assert_in_readme(struct small_cluster *cluster, const char *path)
 	mirror->size_bytes = UINT64_C(1) << 40;
 	(void)snprintf(mirror->legs[1].path, sizeof(mirror->legs[1].path), "%s", path);
 	object = managed_status_json(status);
+	json_object_object_add(object, "node_list", json_tokener_parse(NODE_LIST));
 	status_text_print(out, object, (time_t)mirror->trouble.since_s + 3600);
 	assert_int_equal(fclose(out), 0);
 	rest = text;

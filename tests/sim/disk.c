@@ -869,7 +869,8 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 		}
 	if (io->type == EFFECT_WRITE)
 		check_written(sim, disk, io);
-	else if (all && io->extents[0].offset_bytes == 0 && io->extents[0].size_bytes >= SUPERBLOCK_AREA_BYTES)
+	else if (all && io->extents[0].offset_bytes == 0 &&
+		 io->extents[0].size_bytes >= SUPERBLOCK_AREA_BYTES)
 		request_rate_note_read(sim, io->node, disk);
 }
 
