@@ -37,7 +37,8 @@ if build_tests
   subdir('scenarios')
   subdir('released')
   if build_daemon
-    test('check-setup', find_program('cli/check-setup'), args: mirrorlogctl, suite: 'slow', timeout: 600)
+    test('check-setup', find_program('cli/check-setup'), args: [mirrorlogctl, 'short'], suite: ['unit', 'slow'], timeout: 600)
+    test('check-setup-rest', find_program('cli/check-setup'), args: [mirrorlogctl, 'rest'], suite: 'slow', timeout: 600)
     test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: mirrorlogctl, suite: ['unit', 'slow'], timeout: 600)
     faulty_disk = shared_module('faulty_disk', 'cli/faulty_disk.c', include_directories: root_include, override_options: ['b_sanitize=none'])
     test('adoption', find_program('cli/adoption'), args: [mirrorlogctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
