@@ -75,42 +75,72 @@ static void check_follows(struct setup *setup, const struct element *follower, c
 }
 
 /* The primitive with that OCF agent, or else with that unit of systemd. */
-static const struct element *find_service(const struct element *cib, const char *provider, const char *type,
+static const struct element *find_service(struct setup *setup, const char *provider, const char *type,
 					  const char *unit)
 {
+	const struct element *cib = setup->cib;
+	const char *full_name = report_format(setup->report, "%s.service", unit);
+
 	FOR_PRIMITIVES (resource, cib)
-		if (cib_has_agent(cib, resource, provider, type) || cib_has_agent(cib, resource, "", unit))
+		if (cib_has_agent(cib, resource, provider, type) || cib_has_agent(cib, resource, "", unit) ||
+		    cib_has_agent(cib, resource, "", full_name))
 			return resource;
 	return NULL;
 }
 
-static bool unit_is(struct setup *setup, const char *question, const char *unit)
+/* Whether the answer begins like this. The exit status does not tell: in a chroot, it is 0 for is-active. */
+static bool unit_is(struct setup *setup, const char *question, const char *unit, const char *beginning,
+		    bool if_unknown)
 {
 	struct query answer = QUERY("systemctl", question, unit);
+	bool matches = after_prefix(answer.output, beginning) != NULL;
 
-	if (answer.status == QUERY_NO_ANSWER)
+	if (answer.status == QUERY_NO_ANSWER) {
 		report_unchecked(setup->report, "systemd", "%s: %s", unit, answer.why);
+		matches = if_unknown;
+	}
 	query_free(&answer);
-	return answer.status == 0;
+	return matches;
 }
 
 static void check_unit(struct setup *setup, const char *name, const char *instance)
 {
-	const char *unit = report_format(setup->report, "mirrorlog@%s.service", instance);
+	struct report *report = setup->report;
+	const char *unit = report_format(report, "mirrorlog@%s.service", instance), *help;
 
-	if (!unit_is(setup, "is-enabled", unit))
+	if (unit_is(setup, "is-enabled", unit, "enabled", false))
+		help = report_format(report, "systemctl disable %s", shell_word(unit, "UNIT").text);
+	else if (unit_is(setup, "is-active", unit, "activ", false)) /* also "activating" */
+		help = report_format(report,
+				     "pcs node standby --wait && systemctl stop %s && pcs node unstandby",
+				     shell_word(unit, "UNIT").text);
+	else
 		return;
 	report_add(
-	    setup->report,
+	    report,
 	    (struct finding){
 		.code = "managed-twice",
 		.severity = HEALTH_CRITICAL,
 		.subject = name,
-		.text = report_format(setup->report, "both Pacemaker and systemd manage the mirror %s", name),
+		.text = report_format(report, "both Pacemaker and systemd manage the mirror %s", name),
 		.consequence =
 		    "systemd activates and deactivates it without Pacemaker, which can get the node fenced",
-		.help = report_format(setup->report, "systemctl disable %s", shell_word(unit, "UNIT").text),
+		.help = help,
 	    });
+}
+
+/* A unit works with the plain word and with the escaped one. systemctl escapes all but hyphens itself. */
+static void check_units(struct setup *setup, const char *name, const char *word)
+{
+	struct query escaped;
+
+	check_unit(setup, name, word);
+	if (strchr(word, '-') == NULL)
+		return;
+	escaped = QUERY("systemd-escape", "--", word);
+	if (escaped.status == 0)
+		check_unit(setup, name, escaped.output);
+	query_free(&escaped);
 }
 
 /* A volume is /dev/VG/LV or /dev/mapper/VG-LV. In the latter, a hyphen within a name is doubled. */
@@ -203,7 +233,7 @@ static void check_mirror(struct setup *setup, const struct element *resource)
 
 	if (mirror != NULL) {
 		name = mirror->current->label.name;
-		check_unit(setup, name, mirror->uuid);
+		check_units(setup, name, mirror->uuid);
 		check_start_timeout(setup, resource, &mirror->current->label);
 	} else if (setup->has_all_disks) {
 		report_add(
@@ -219,7 +249,7 @@ static void check_mirror(struct setup *setup, const struct element *resource)
 			.help = "correct the name, or present the disks to this node: mirrorlogctl scan",
 		    });
 	}
-	check_unit(setup, name, name);
+	check_units(setup, name, name);
 	FOR_PRIMITIVES (user, setup->cib) {
 		if (user == resource || !uses_mirror(setup, user, name))
 			continue;
@@ -230,12 +260,12 @@ static void check_mirror(struct setup *setup, const struct element *resource)
 
 static void check_daemon(struct setup *setup, const struct element *daemon)
 {
-	const struct element *dlm = find_service(setup->cib, "pacemaker", "controld", "dlm");
+	const struct element *dlm = find_service(setup, "pacemaker", "controld", "dlm");
 
 	if (daemon != NULL && dlm != NULL && setup->fencing == FENCING_DLM)
 		check_follows(setup, daemon, dlm);
 	if (daemon != NULL ? cib_clone_of(daemon) != NULL
-			   : unit_is(setup, "is-enabled", "mirrorlogd.service"))
+			   : unit_is(setup, "is-enabled", "mirrorlogd.service", "enabled", true))
 		return;
 	report_add(setup->report, (struct finding){
 				      .code = "daemon-resource",
@@ -249,7 +279,7 @@ static void check_daemon(struct setup *setup, const struct element *daemon)
 
 void check_resources(struct setup *setup)
 {
-	const struct element *daemon = find_service(setup->cib, "mirrorlog", "daemon", "mirrorlogd");
+	const struct element *daemon = find_service(setup, "mirrorlog", "daemon", "mirrorlogd");
 	bool has_mirror = false;
 
 	FOR_PRIMITIVES (resource, setup->cib) {
