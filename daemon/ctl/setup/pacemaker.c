@@ -100,6 +100,18 @@ static bool lists_device(const struct element *answer)
 	return false;
 }
 
+/* If corosync has only an address, Pacemaker uses the host name. DLM finds that by the ID; a fence program gets corosync's name. */
+static const char *target_name(struct setup *setup, const struct setup_node *peer)
+{
+	const char *id = report_format(setup->report, "%u", peer->id);
+
+	FOR_ELEMENTS (node, cib_section(setup->cib, "nodes"), "node")
+		if (setup->fencing != FENCING_PROGRAM && xml_has(node, "id", id) &&
+		    !xml_has(node, "uname", ""))
+			return xml_get(node, "uname");
+	return peer->name;
+}
+
 static void check_peer(struct setup *setup, const char *name)
 {
 	struct report *report = setup->report;
@@ -219,5 +231,5 @@ void check_pacemaker(struct setup *setup)
 		check_watchdog(setup);
 	else
 		FOR_PEERS (peer, setup)
-			check_peer(setup, peer->name);
+			check_peer(setup, target_name(setup, peer));
 }
