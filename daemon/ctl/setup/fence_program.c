@@ -7,16 +7,6 @@
 #include "daemon/ctl/setup/setup.h"
 #include "daemon/port/system/defaults_file.h"
 
-/* Under systemd, the program inherits this from the daemon. */
-static void export_directory(void)
-{
-	char *directory = defaults_file_get(DEFAULTS_FILE, "MIRRORLOGD_FENCE_DIR");
-
-	if (*directory != '\0')
-		(void)setenv("MIRRORLOGD_FENCE_DIR", directory, 1);
-	free(directory);
-}
-
 static void export_peers(const struct setup *setup)
 {
 	char names[NODE_LIST_MAX * NODE_NAME_BYTES + 1] = "";
@@ -73,10 +63,10 @@ static void run_check(struct setup *setup)
 {
 	struct query check;
 
-	export_directory();
 	export_peers(setup);
-	check = QUERY(setup->fence_program, "check", setup->own.name,
-		      report_format(setup->report, "%u", setup->own.id));
+	/* Under systemd, the program inherits these variables from the daemon. */
+	check = QUERY_WITH(DEFAULTS_FILE, setup->fence_program, "check", setup->own.name,
+			   report_format(setup->report, "%u", setup->own.id));
 	if (check.status == QUERY_NO_ANSWER)
 		report_unchecked(setup->report, "fence-program", "%s", check.why);
 	else if (check.status != 0)

@@ -16,6 +16,7 @@
 
 #include "common/memory.h"
 #include "daemon/port/system/clock.h"
+#include "daemon/port/system/defaults_file.h"
 
 #define CALL_LIMIT_S	 30
 #define TOTAL_LIMIT_S	 90
@@ -64,7 +65,7 @@ bool program_is_installed(const char *program)
 }
 
 /* A process that hangs on a disk must not keep our own output open. */
-static _Noreturn void execute(const char *const *words, int output, int errors)
+static _Noreturn void execute(const char *const *words, const char *environment_file, int output, int errors)
 {
 	(void)setpgid(0, 0);
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -72,12 +73,14 @@ static _Noreturn void execute(const char *const *words, int output, int errors)
 	(void)dup2(errors, STDERR_FILENO);
 	(void)!freopen("/dev/null", "r", stdin);
 	(void)close_range(STDERR_FILENO + 1, ~0u, 0);
+	if (environment_file != NULL)
+		defaults_file_export(environment_file);
 	(void)execvp(words[0], (char *const *)words);
 	perror(words[0]);
 	_exit(EXEC_FAILED);
 }
 
-static int run(const char *const *words, int output, int errors)
+static int run(const char *const *words, const char *environment_file, int output, int errors)
 {
 	time_t now_s = clock_s(CLOCK_MONOTONIC), end_s = MIN(now_s + CALL_LIMIT_S, total_end_s);
 	pid_t process = now_s < end_s && output >= 0 && errors >= 0 ? fork() : -1;
@@ -86,7 +89,7 @@ static int run(const char *const *words, int output, int errors)
 	if (process < 0)
 		return QUERY_NO_ANSWER;
 	if (process == 0)
-		execute(words, output, errors);
+		execute(words, environment_file, output, errors);
 	(void)setpgid(process, process);
 	while (waitpid(process, &status, WNOHANG) != process) {
 		if (clock_s(CLOCK_MONOTONIC) >= end_s) {
@@ -127,11 +130,12 @@ static void explain(struct query *query, const char *program)
 			       query->status, *said != '\0' ? ": " : "", last != NULL ? last + 1 : said);
 }
 
-struct query query_run(const char *const *words)
+struct query query_run(const char *const *words, const char *environment_file)
 {
 	int output = memfd_create("output", 0), errors = memfd_create("errors", 0);
-	struct query query = {.status = program_is_installed(words[0]) ? run(words, output, errors)
-								       : QUERY_NOT_RUN};
+	struct query query = {.status = program_is_installed(words[0])
+					    ? run(words, environment_file, output, errors)
+					    : QUERY_NOT_RUN};
 
 	query.output = read_and_close(output);
 	query.errors = read_and_close(errors);

@@ -17,9 +17,10 @@ struct query {
 /* Starts the time for all calls, and prepares the environment of the programs. */
 void queries_begin(void);
 
-/* `words` ends with NULL. The caller calls query_free(). */
-struct query query_run(const char *const *words);
-#define QUERY(...) query_run((const char *const[]){__VA_ARGS__, NULL})
+/* `words` ends with NULL. The program also gets the variables of `environment_file`, if any. The caller calls query_free(). */
+struct query query_run(const char *const *words, const char *environment_file);
+#define QUERY_WITH(file, ...) query_run((const char *const[]){__VA_ARGS__, NULL}, file)
+#define QUERY(...)	      QUERY_WITH(NULL, __VA_ARGS__)
 
 void query_free(struct query *query);
 

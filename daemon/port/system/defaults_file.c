@@ -192,6 +192,21 @@ char *defaults_file_get(const char *path, const char *name)
 	return value;
 }
 
+void defaults_file_export(const char *path)
+{
+	struct reader reader = {.path = path};
+	const char *start;
+
+	reader_open(&reader);
+	start = reader.next;
+	while (next_assignment(&reader))
+		continue; /* any line can cause the file to be rejected */
+	reader.next = start;
+	while (!reader.is_rejected && next_assignment(&reader))
+		(void)setenv(reader.name, reader.value, 1);
+	reader_close(&reader);
+}
+
 /* Other variables are allowed, because a fence program inherits them. */
 static void check_other_name(const struct reader *reader)
 {

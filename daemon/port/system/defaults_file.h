@@ -8,6 +8,9 @@
 /* The value of a variable, or "" if it is not set. The caller frees it. */
 char *defaults_file_get(const char *path, const char *name);
 
+/* Puts all variables into the environment. */
+void defaults_file_export(const char *path);
+
 /* `text` is printable, and has the path, the line, the cause and the fix. `line` is 0 for a fault of the whole file. */
 typedef void defaults_fault_fn(void *context, unsigned line, const char *text);
 
