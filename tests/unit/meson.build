@@ -68,6 +68,9 @@ if build_daemon
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), trace_sources,
       dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   endforeach
+  test('setup_host', executable('test_setup_host', 'test_setup_host.c', '../../daemon/ctl/setup/kernel.c',
+    '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, json_dep, cmocka_dep,
+    qb_dep.partial_dependency(compile_args: true)]), suite: 'unit', protocol: 'exitcode')
   # Without libsystemd there is nobody to tell.
   if systemd_dep.found()
     test('watchdog', executable('test_watchdog', 'test_watchdog.c', dependencies: [port_dep, cmocka_dep],

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Managed mirrors on SCSI disks with multipath."""
 
+import json
 import time
 
 from umlcluster.checks import CheckError
@@ -80,13 +81,25 @@ def queue_for_ever(node: QemuNode) -> None:
     node.paths_wait()
 
 
+def endless_queues(node: QemuNode) -> int:
+    """How many disks check-setup reports with --hang-timeout=0. It does not see the daemon, which has other options."""
+    script = """mount -n -t tmpfs none /etc/default
+        echo MIRRORLOGD_OPTIONS=--cluster=none --hang-timeout=0 >/etc/default/mirrorlogd
+        mirrorlogctl check-setup --json --run-dir=/run/no-daemon || true"""
+    report = json.loads(node.run("unshare", "--mount", "sh", "-ec", script))
+    return sum(finding["code"] == "endless-queueing" for finding in report["findings"])
+
+
 @test
 def multipath_queues(lab):
     """Both nodes write; a leg loses all paths with `no_path_retry queue`, goes out and is replaced; the data is compared."""
     busy = QemuBusy(lab)
     source, other = busy.mirror.source_and_other()
+    queueing_wait(busy.nodes[0], source)
+    expect_equal("endless queues with a limited no_path_retry", endless_queues(busy.nodes[0]), 0)
     on_each(queue_for_ever, busy.nodes)
     on_each(lambda node: queueing_wait(node, source), busy.nodes)
+    state_wait("check-setup reports both legs", lambda: endless_queues(busy.nodes[0]), lambda count: count == 2)
     busy.write(*busy.nodes)
 
     since = time.time()

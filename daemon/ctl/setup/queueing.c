@@ -19,19 +19,28 @@ struct walk {
 	struct query maps; /* `output` is NULL until multipathd has been asked */
 };
 
-/* The table is the same for any no_path_retry. If that is a number, multipathd shows it, or the time that is left. */
+/* A busy multipathd prints a complaint such as "timeout", with status 0 or 1. */
+static bool is_busy(const struct query *maps)
+{
+	return maps->status == QUERY_NO_ANSWER ||
+	       (strchr(maps->output, '/') == NULL &&
+		(strstr(maps->output, "timeout") != NULL || strstr(maps->output, "packet") != NULL));
+}
+
+/* The table is the same for any no_path_retry. If that is a number, multipathd shows it, the time that is left, or "off". */
 static bool has_no_limit(struct walk *walk, const char *map)
 {
 	const char *queueing;
 
 	if (walk->maps.output == NULL)
 		walk->maps = QUERY("multipathd", "show", "maps", "raw", "format", "%n/%Q");
-	if (walk->maps.status == QUERY_NO_ANSWER) {
+	if (is_busy(&walk->maps)) {
 		report_unchecked(walk->setup->report, "endless-queueing", "%s: %s", map, walk->maps.why);
 		return false;
 	}
 	queueing = line_after_prefix(walk->maps.output, report_format(walk->setup->report, "%s/", map));
-	return queueing == NULL || !isdigit((unsigned char)*queueing);
+	return queueing == NULL ||
+	       (!isdigit((unsigned char)*queueing) && after_prefix(queueing, "off") == NULL);
 }
 
 static void check_stack(void *context, dev_t device)

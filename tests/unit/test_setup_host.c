@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What check-setup finds on a made-up host with one disk: kernel defects, and endless queueing. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/utsname.h>
+
+#include <cmocka.h>
+
+#include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/setup.h"
+#include "daemon/port/system/kernel_modules.h"
+#include "daemon/port/system/multipath_map.h"
+#include "daemon/port/system/sysfs.h"
+
+static const struct host {
+	const char *findings, *release;
+	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
+	bool panics, has_large_sectors, is_nvme;
+} HOSTS[] = {
+    {"", .release = "6.8.0"},
+    {"kernel-defect:hung-task ", "6.8.0", .panics = true},
+    {"kernel-defect:large-sectors ", "6.8.0", .has_large_sectors = true},
+    {"", "6.12.0", .panics = true, .has_large_sectors = true},
+    {"kernel-defect:misaligned-io ", .release = "6.18.1"},
+    {"", .release = "7.3.0"},
+    {"nvme-multipath:disk ", "6.1", .is_nvme = true},
+    {"endless-queueing:disk ", "6.1", .multipathd = "echo map2/5 chk; echo map/on"},
+    {"endless-queueing:disk ", "6.1", .multipathd = "echo map/-"},
+    {"endless-queueing:disk ", "6.1", .multipathd = "exit 1"},
+    {"", "6.1", .multipathd = "echo map2/on; echo map/5 chk"},
+    {"", "6.1", .multipathd = "echo map/9 sec"},
+    {"", "6.1", .multipathd = "echo map/off"},
+    {"", "6.1", .multipathd = "echo timeout"},
+    {"", "6.1", .multipathd = "echo error -104 receiving packet; exit 1"},
+};
+
+static const struct host *host;
+static char findings[256], programs[] = "/tmp/setup-host-XXXXXX";
+
+int uname(struct utsname *name)
+{
+	(void)snprintf(name->release, sizeof(name->release), "%s", host->release);
+	return 0;
+}
+
+const char *kernel_module_name(enum kernel_module module)
+{
+	(void)module;
+	return "module";
+}
+
+enum module_state kernel_module_state(const char *root, enum kernel_module module)
+{
+	(void)root, (void)module;
+	return MODULE_PRESENT;
+}
+
+bool sysfs_any_reads(const char *pattern, const char *text)
+{
+	return host->panics && strcmp(pattern, "/proc/sys/kernel/hung_task_panic") == 0 &&
+	       strcmp(text, "1") == 0;
+}
+
+bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
+{
+	(void)device, (void)name;
+	return snprintf(ret_text, size, "map") > 0;
+}
+
+void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, void *context)
+{
+	(void)device, (void)directory, (void)visit, (void)context;
+}
+
+dev_t sysfs_whole_disk(dev_t device)
+{
+	return device;
+}
+
+bool sysfs_is_nvme_multipath(dev_t device)
+{
+	(void)device;
+	return host->is_nvme;
+}
+
+bool multipath_is_map_uuid(const char *uuid)
+{
+	(void)uuid;
+	return false;
+}
+
+bool multipath_map_queues(dev_t device)
+{
+	(void)device;
+	return host->multipathd != NULL;
+}
+
+enum disk_role inventory_role(const struct found_mirror *mirror, const struct labelled_disk *disk)
+{
+	(void)mirror, (void)disk;
+	return ROLE_MEMBER;
+}
+
+const char *report_format(struct report *report, const char *format, ...)
+{
+	static char text[512];
+	va_list arguments;
+
+	(void)report;
+	va_start(arguments, format);
+	(void)vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	return text;
+}
+
+void report_add(struct report *report, struct finding finding)
+{
+	size_t used = strlen(findings);
+
+	(void)report;
+	(void)snprintf(findings + used, sizeof(findings) - used, "%s:%s ", finding.code, finding.subject);
+}
+
+void report_unchecked(struct report *report, const char *code, const char *format, ...)
+{
+	(void)report, (void)code, (void)format;
+}
+
+static int make_multipathd(void **state)
+{
+	(void)state;
+	if (mkdtemp(programs) == NULL || setenv("PROGRAMS", programs, 1) != 0 ||
+	    setenv("PATH", programs, 1) != 0)
+		return -1;
+	queries_begin();
+	return system(
+	    "cd \"$PROGRAMS\" && printf '#!/bin/sh\\neval \"$ANSWER\"' >multipathd && chmod +x multipathd");
+}
+
+static int remove_multipathd(void **state)
+{
+	(void)state;
+	return system("rm -r \"$PROGRAMS\"");
+}
+
+static void each_host_has_its_findings(void **state)
+{
+	static struct labelled_disk disk = {.major = 1, .path = "disk"};
+	const struct labelled_disk *disks[] = {&disk, NULL};
+	struct found_mirror mirror = {.disks = {disks, 1}};
+	struct setup setup = {.found = {.mirrors = &mirror, .mirror_count = 1}};
+
+	(void)state;
+	for (host = HOSTS; host < HOSTS + sizeof(HOSTS) / sizeof(HOSTS[0]); host++) {
+		findings[0] = '\0';
+		disk.traits.sector_bytes = host->has_large_sectors ? 4096 : 512;
+		assert_int_equal(setenv("ANSWER", host->multipathd != NULL ? host->multipathd : "", 1), 0);
+		check_kernel(&setup);
+		check_queueing(&setup);
+		assert_string_equal(findings, host->findings);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(each_host_has_its_findings)};
+
+	return cmocka_run_group_tests(tests, make_multipathd, remove_multipathd);
+}
