@@ -12,7 +12,7 @@ from umlcluster.guest import BUILD
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.metadata import HEADERS_BLOCK
 from umlcluster.mirror import SECTOR_BYTES
-from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, Mixed, release_dir
+from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASES_OF_FORMAT_1, Mixed, release_dir
 from umlcluster.torn import check_torn, start_torn_writes
 from umlcluster.writer import BLOCK_BYTES
 
@@ -234,7 +234,7 @@ def expect_upkeep_refused(busy, reasons):
 
 
 def expect_not_converted(busy, commit):
-    if commit != RELEASE_0_4:
+    if commit in RELEASES_OF_FORMAT_1:
         expect_equal("the epoch while an older daemon runs", busy.mirror.newest_areas()[0].epoch, 0)
 
 
@@ -297,7 +297,7 @@ def upgrade_in_order(lab, commit):
     busy.upgrade_by_reload(third)
     busy.mirror.converted_wait()
     busy.in_time("the conversion", since)
-    if commit != RELEASE_0_4:
+    if commit in RELEASES_OF_FORMAT_1:
         expect_older_daemon_refuses(busy, third)
     finish(busy)
 
@@ -360,6 +360,12 @@ def release_0_4_upgrade_reversed(lab: Lab) -> None:
     upgrade_reversed(lab, RELEASE_0_4)
 
 
+@test
+def release_0_5_upgrade(lab: Lab) -> None:
+    """As release_upgrade, from release 0.5."""
+    upgrade_in_order(lab, RELEASE_0_5)
+
+
 def compare_commands(lab: Lab, commit: str, disk_version: str) -> None:
     """disk_version: the oldest tool that reads the superblocks of the new daemon."""
     busy = Mixed(lab, release_dir(lab, commit), node_count=1)
@@ -385,3 +391,9 @@ def release_commands(lab: Lab) -> None:
 def release_0_4_commands(lab: Lab) -> None:
     """The same for release 0.4."""
     compare_commands(lab, RELEASE_0_4, OLD)
+
+
+@test
+def release_0_5_commands(lab: Lab) -> None:
+    """The same for release 0.5."""
+    compare_commands(lab, RELEASE_0_5, OLD)
