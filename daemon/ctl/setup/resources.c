@@ -206,7 +206,7 @@ static void check_start_timeout(struct setup *setup, const struct element *resou
 
 	if (delay_s == 0)
 		return;
-	if (!duration_parse(timeout, &timeout_s))
+	if (!duration_parse_seconds(timeout, UINT32_MAX, &timeout_s))
 		report_unchecked(report, "start-timeout", "the start timeout of %s has an unknown form: %s",
 				 id, timeout);
 	else if (timeout_s < delay_s + START_MARGIN_S)
