@@ -117,8 +117,8 @@ def expect_facts(node: Node, disk: str, *facts: str) -> None:
 
 
 def expect_resolved(node: Node, wwid: str, path: str) -> None:
-    by_wwid, by_path = (node.shell(f"! {BUILD}/mirrorlogctl examine {word} 2>&1") for word in (wwid, path))
-    expect(f"the refusal of the blank disk {wwid}", by_wwid, by_path)
+    by_wwid, by_path = (node.shell(f"{BUILD}/mirrorlogctl examine {word}") for word in (wwid, path))
+    expect(f"the examination of the blank disk {wwid}", by_wwid, by_path)
 
 
 @test
