@@ -4,6 +4,7 @@ common_sources = files(
   'bitmap.c',
   'bytes.c', 'duration.c',
   'disk_name.c',
+  'invariant.c',
   'memory.c',
   'node_name.c',
   'number.c',
