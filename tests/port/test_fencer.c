@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/duration.h"
@@ -43,6 +44,13 @@ static bool is_unlocked(const struct port_test *test)
 
 	close(fd);
 	return is_free;
+}
+
+static bool has_no_child(void)
+{
+	siginfo_t info;
+
+	return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0;
 }
 
 static bool trouble_has(const char *words)
@@ -185,6 +193,49 @@ static void a_node_that_returns_ends_the_program_and_its_children(void **state)
 	assert_int_equal(test->event_count, 0);
 }
 
+/* The higher of two nodes. Its request ends with this status when the file `answer` appears. */
+static void ask_arbiter(struct port_test *test, bool is_inherited, const char *status)
+{
+	begin(test, (struct fencer_config){.rank_ns = 600 * NS_PER_S, .is_checked = is_inherited}, 2);
+	install(test, "echo arbiter=test; touch checked");
+	perform(EFFECT_FENCE_HOLD, 0);
+	run_until(test, exists(test, "checked") && has_no_child());
+	port_test_write(test, "status", status, strlen(status));
+	install(test, "touch asked; until [ -e answer ]; do sleep 0.01; done; exit $(cat status)");
+	lose_node();
+	run_until(test, exists(test, "asked"));
+	assert_int_equal(test->event_count, 1);
+}
+
+static void an_arbiters_success_counts_after_the_node_has_returned(void **state)
+{
+	struct port_test *test = *state;
+
+	ask_arbiter(test, false, "0");
+	fencer_set_lost(fencer, 0);
+	port_test_write(test, "answer", "", 0);
+	port_test_run(test, 2);
+	assert_int_equal(test->events[1].event.type, EVENT_NODE_DEAD);
+}
+
+static void an_arbiter_is_not_asked_again_after_the_node_has_returned(void **state)
+{
+	struct port_test *test = *state;
+
+	ask_arbiter(test, false, "1");
+	fencer_set_lost(fencer, 0);
+	assert_int_equal(unlink(port_test_path(test, "ran")), 0);
+	port_test_write(test, "answer", "", 0);
+	run_until(test, fencer_trouble(fencer) == NULL && has_no_child());
+	assert_nothing_runs(test);
+	assert_int_equal(test->event_count, 1);
+}
+
+static void a_restarted_daemon_asks_the_arbiter_without_waiting(void **state)
+{
+	ask_arbiter(*state, true, "0");
+}
+
 static void a_node_without_a_name_is_reported(void **state)
 {
 	begin(*state, (struct fencer_config){0}, 3);
@@ -248,6 +299,9 @@ int main(void)
 	    TEST(a_program_can_extend_its_time_limit),
 	    TEST(an_invalid_time_limit_is_ignored),
 	    TEST(a_node_that_returns_ends_the_program_and_its_children),
+	    TEST(an_arbiters_success_counts_after_the_node_has_returned),
+	    TEST(an_arbiter_is_not_asked_again_after_the_node_has_returned),
+	    TEST(a_restarted_daemon_asks_the_arbiter_without_waiting),
 	    TEST(a_node_without_a_name_is_reported),
 	    TEST(only_inherited_mirrors_need_no_check),
 	    TEST(modes_outlive_the_daemon),

@@ -99,11 +99,13 @@ def server_dies(hosts: FailoverHosts) -> None:
     expect("legs in sync", list(hosts.mirror.legs()), ["leg1"])
     expect("the dlm module is loaded", "dlm" in new.run("cat", "/proc/modules").split(), False)
 
+    booted = time.time()
     hosts.start_again(old)
     hosts.running_wait([old], STORAGE)
     type_in(new, "crm_resource --wait")
     expect("the server after the return", hosts.server_wait().name, new.name)
     expect_no_second_mount(old, new)
+    expect("fenced after the return", [name for when, name in hosts.switch.cuts if when > booted], [])
 
 
 @test

@@ -20,6 +20,7 @@
 
 /* The beginnings of the lines with which a program addresses the daemon. */
 #define TIME_LIMIT_PREFIX "time-limit="
+#define ARBITER_PREFIX	  "arbiter="
 #define WARNING_PREFIX	  "warning: "
 
 struct fence_call {
@@ -29,6 +30,7 @@ struct fence_call {
 	char name[NODE_NAME_BYTES];
 	struct child *attempt;
 	uint64_t begun_ns;
+	bool has_arbiter;
 	qb_loop_timer_handle timer; /* of the next attempt, or of this one's timeout; 0: none */
 	char outcome[PRINTABLE_BYTES(REMARK_BYTES) + 64]; /* of the last failure */
 	char trouble[1024];
@@ -89,6 +91,8 @@ static void retry_later(struct fence_call *call, const char *outcome, const char
 	}
 	(void)snprintf(call->outcome, sizeof(call->outcome), "%s", outcome);
 	set_timer(call, call->program.retry_ns);
+	if (call->request.failed_fn != NULL)
+		call->request.failed_fn(call->request.context);
 }
 
 static void last_line(const char *output, char ret_line[PRINTABLE_BYTES(REMARK_BYTES)])
@@ -132,6 +136,7 @@ static void on_ended(void *context, int status, int number, const char *output)
 		return;
 	}
 	log_warnings(output);
+	call->has_arbiter = find_line(output, ARBITER_PREFIX) != NULL;
 	call->request.succeeded_fn(call->request.context);
 }
 
@@ -215,6 +220,16 @@ void fence_call_free(struct fence_call *call)
 		abandon_attempt(call);
 	stop_timer(call);
 	free(call);
+}
+
+bool fence_call_is_running(const struct fence_call *call)
+{
+	return call != NULL && call->attempt != NULL;
+}
+
+bool fence_call_has_arbiter(const struct fence_call *call)
+{
+	return call->has_arbiter;
 }
 
 const char *fence_call_trouble(struct fence_call *call)

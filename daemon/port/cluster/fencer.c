@@ -27,6 +27,7 @@ struct fencer {
 	size_t listed_count;
 	LIST_HEAD(, target) targets;
 	bool wants_check;
+	bool has_arbiter; /* by the last check */
 	uint64_t hold_token;
 	struct fence_call *check;
 	struct deferred hold_call;
@@ -46,16 +47,24 @@ static void end_check(struct fencer *fencer)
 	fence_call_free(fencer->check);
 	fencer->check = NULL;
 	fencer->wants_check = false;
-	deferred_cancel(&fencer->hold_call);
+}
+
+static void report_held(void *context)
+{
+	struct fencer *fencer = context;
+
+	event_sink_post(&fencer->port.sink,
+			&(struct event){.type = EVENT_FENCE_HELD, .token = fencer->hold_token});
 }
 
 static void on_checked(void *context)
 {
 	struct fencer *fencer = context;
 
+	fencer->has_arbiter = fence_call_has_arbiter(fencer->check);
 	end_check(fencer);
-	event_sink_post(&fencer->port.sink,
-			&(struct event){.type = EVENT_FENCE_HELD, .token = fencer->hold_token});
+	if (!fencer->config.is_checked)
+		report_held(fencer);
 }
 
 static void advance_check(struct fencer *fencer)
@@ -67,13 +76,13 @@ static void advance_check(struct fencer *fencer)
 									  .context = fencer});
 }
 
+/* Inherited mirrors do not wait for the check, which then only tells of an arbiter. */
 static void hold(struct fencer *fencer, uint64_t token)
 {
 	fencer->hold_token = token;
 	if (fencer->config.is_checked)
-		deferred_schedule(&fencer->hold_call, fencer->port.loop, QB_LOOP_MED, on_checked, fencer);
-	else
-		fencer->wants_check = true;
+		deferred_schedule(&fencer->hold_call, fencer->port.loop, QB_LOOP_MED, report_held, fencer);
+	fencer->wants_check = true;
 }
 
 /* --- other nodes --- */
@@ -102,7 +111,23 @@ static uint64_t delay_ns(const struct fencer *fencer, const struct target *targe
 {
 	unsigned rank = target->rank + (fencer->listed_count == 2 && target->node < fencer->node);
 
-	return fencer->config.delay_ns + rank * fencer->config.rank_ns;
+	return fencer->config.delay_ns + (fencer->has_arbiter ? 0 : rank * fencer->config.rank_ns);
+}
+
+static bool is_lost(const struct target *target)
+{
+	return node_set_has(target->fencer->lost & target->fencer->named, target->node);
+}
+
+/* An arbiter carries out a request even if the program is killed. Without its result, the node would be fenced once more. */
+static void withdraw_unless_lost(void *context)
+{
+	struct target *target = context;
+
+	if (is_lost(target) || (target->fencer->has_arbiter && fence_call_is_running(target->call)))
+		return;
+	fence_call_free(target->call);
+	target->call = NULL;
 }
 
 static void advance(struct fencer *fencer)
@@ -111,15 +136,14 @@ static void advance(struct fencer *fencer)
 
 	advance_check(fencer);
 	LIST_FOREACH (target, &fencer->targets, entry) {
-		if (!node_set_has(fencer->lost & fencer->named, target->node)) {
-			fence_call_free(target->call);
-			target->call = NULL;
-		} else if (target->call == NULL) {
+		withdraw_unless_lost(target);
+		if (is_lost(target) && target->call == NULL) {
 			target->call = start_call(fencer,
 						  (struct fence_request){.action = "fence",
 									 .node = target->node,
 									 .delay_ns = delay_ns(fencer, target),
 									 .succeeded_fn = on_fenced,
+									 .failed_fn = withdraw_unless_lost,
 									 .context = target});
 		}
 	}
@@ -158,6 +182,7 @@ void fencer_perform(struct fencer *fencer, const struct effect *effect)
 	case EFFECT_FENCE_RELEASE:
 		fencer->config.is_checked = false;
 		end_check(fencer);
+		deferred_cancel(&fencer->hold_call);
 		break;
 	case EFFECT_FENCE_WATCH: watch(fencer, effect); break;
 	default: unwatch(fencer, effect); break;
@@ -197,7 +222,8 @@ static const char *trouble_with(struct fencer *fencer, node_id_t node, struct fe
 
 const char *fencer_trouble(struct fencer *fencer)
 {
-	const char *trouble = fencer->wants_check ? trouble_with(fencer, fencer->node, fencer->check) : NULL;
+	bool awaits_check = fencer->wants_check && !fencer->config.is_checked;
+	const char *trouble = awaits_check ? trouble_with(fencer, fencer->node, fencer->check) : NULL;
 	const struct target *target;
 
 	LIST_FOREACH (target, &fencer->targets, entry)
@@ -222,6 +248,7 @@ void fencer_free(struct fencer *fencer)
 	if (fencer == NULL)
 		return;
 	end_check(fencer);
+	deferred_cancel(&fencer->hold_call);
 	for (struct target *target = LIST_FIRST(&fencer->targets), *next; target != NULL; target = next) {
 		next = LIST_NEXT(target, entry);
 		target_free(target);
