@@ -66,28 +66,6 @@ static enum topic managed_topic(const struct record *record)
 }
 
 /* NULL for a record about nodes. */
-static const struct uuid *mirror_of(const struct record *record)
-{
-	switch (record->type) {
-	case RECORD_MIRROR: return &record->mirror.mirror;
-	case RECORD_GONE: return &record->gone;
-	case RECORD_MARKS:
-	case RECORD_RESYNC: return &record->regions.mirror;
-	case RECORD_HEARTBEAT: return &record->heartbeat.mirror;
-	case RECORD_VISIBILITY: return &record->visibility.mirror;
-	case RECORD_SURVIVOR: return &record->survivor.mirror;
-	case RECORD_UPKEEP: return &record->upkeep.mirror;
-	case RECORD_ENDED: return &record->ended.mirror;
-	case RECORD_RESERVATION: return &record->reservation.mirror;
-	case RECORD_DRAINED: return &record->drained.mirror;
-	case RECORD_PROGRESS: return &record->draining.mirror;
-	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
-	case RECORD_FROZEN: return &record->frozen.mirror;
-	case RECORD_OUTAGE: return &record->outage.mirror;
-	default: return NULL;
-	}
-}
-
 static void add_mirror_state(struct line *line, const struct core *core, const struct record_mirror *state)
 {
 	const struct outline mirror = outline_by_id(core, &state->mirror);
@@ -110,7 +88,7 @@ static void add_mirror_state(struct line *line, const struct core *core, const s
 
 static void show_managed(const struct core *core, node_id_t sender, const struct record *record)
 {
-	const struct uuid *id = mirror_of(record);
+	const struct uuid *id = record_mirror(record);
 	struct line line = {0};
 
 	if (id != NULL)

@@ -542,6 +542,28 @@ static bool read_more_legs(struct bytes_reader *reader, struct record *record)
 
 /* --- frames --- */
 
+const struct uuid *record_mirror(const struct record *record)
+{
+	switch (record->type) {
+	case RECORD_MIRROR: return &record->mirror.mirror;
+	case RECORD_GONE: return &record->gone;
+	case RECORD_MARKS:
+	case RECORD_RESYNC: return &record->regions.mirror;
+	case RECORD_HEARTBEAT: return &record->heartbeat.mirror;
+	case RECORD_VISIBILITY: return &record->visibility.mirror;
+	case RECORD_SURVIVOR: return &record->survivor.mirror;
+	case RECORD_UPKEEP: return &record->upkeep.mirror;
+	case RECORD_ENDED: return &record->ended.mirror;
+	case RECORD_RESERVATION: return &record->reservation.mirror;
+	case RECORD_DRAINED: return &record->drained.mirror;
+	case RECORD_PROGRESS: return &record->draining.mirror;
+	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
+	case RECORD_FROZEN: return &record->frozen.mirror;
+	case RECORD_OUTAGE: return &record->outage.mirror;
+	default: return NULL;
+	}
+}
+
 const char *record_name(enum record_type type)
 {
 	static const char *const names[RECORD_END] = {

@@ -258,6 +258,9 @@ int frame_open(struct frame_reader *reader, const uint8_t *bytes, size_t size_by
 int frame_next(struct frame_reader *reader, struct record *ret_record);
 void record_fini(struct record *record);
 
+/* The mirror that a record is about; NULL: no single one. */
+const struct uuid *record_mirror(const struct record *record);
+
 const char *record_name(enum record_type type);
 
 #endif

@@ -313,28 +313,6 @@ static void on_node_dead(struct core *core, const struct event *event)
 		host_take_verdict(&core->host, event->node_dead.node, event->node_dead.boot);
 }
 
-/* The mirror that a record is about; NULL: no single one. */
-static const struct uuid *record_mirror(const struct record *record)
-{
-	switch (record->type) {
-	case RECORD_MIRROR: return &record->mirror.mirror;
-	case RECORD_GONE: return &record->gone;
-	case RECORD_HEARTBEAT: return &record->heartbeat.mirror;
-	case RECORD_VISIBILITY: return &record->visibility.mirror;
-	case RECORD_SURVIVOR: return &record->survivor.mirror;
-	case RECORD_UPKEEP: return &record->upkeep.mirror;
-	case RECORD_ENDED: return &record->ended.mirror;
-	case RECORD_RESERVATION: return &record->reservation.mirror;
-	case RECORD_DRAINED: return &record->drained.mirror;
-	case RECORD_OUTAGE: return &record->outage.mirror;
-	case RECORD_PROGRESS: return &record->draining.mirror;
-	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
-	case RECORD_MARKS:
-	case RECORD_RESYNC: return &record->regions.mirror;
-	default: return NULL;
-	}
-}
-
 /* Most records are about one mirror, and the others have nothing to do. Returns false when a record concerns all. */
 static bool record_take(struct core *core, node_id_t node, const struct record *record)
 {
