@@ -17,10 +17,6 @@
 #define COMMAND_BYTES 1536
 #define RESULT_BYTES  512
 
-static const char *const QUERIES[] = {"check",	    "check-setup", "check-site", "dump",    "events",
-				      "examine",    "help",	   "identify",	 "metrics", "scan",
-				      "spare list", "status",	   "wait"};
-
 static const int SIGNALS[] = {SIGHUP, SIGINT, SIGQUIT, SIGPIPE, SIGTERM};
 
 static char line[COMMAND_BYTES + RESULT_BYTES];
@@ -28,14 +24,11 @@ static struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = SYSLOG_S
 static volatile sig_atomic_t
     writer_pid; /* 0: the line was written. Child processes inherit the signal handler */
 
-static bool is_query(const char *name, const struct arguments *arguments)
+static bool is_query(const struct command *command, const struct arguments *arguments)
 {
-	for (size_t i = 0; i < sizeof(QUERIES) / sizeof(QUERIES[0]); i++)
-		if (strcmp(name, QUERIES[i]) == 0)
-			return true;
-	if (strcmp(name, "set") == 0)
+	if (strcmp(command->name, "set") == 0)
 		return memchr(arguments->settings.given, true, sizeof(arguments->settings.given)) == NULL;
-	return arguments->dry_run;
+	return command->is_query || arguments->dry_run;
 }
 
 void journal_remember(int argc, char *argv[])
@@ -101,11 +94,12 @@ static void write_failure(void)
 	write_line(result[used] == '\0' ? ": failed" : result);
 }
 
-enum exit_status journal_run(const char *name, command_fn *run_fn, const struct arguments *arguments)
+enum exit_status journal_run(const struct command *command, command_fn *run_fn,
+			     const struct arguments *arguments)
 {
 	enum exit_status status;
 
-	if (is_query(name, arguments))
+	if (is_query(command, arguments))
 		return run_fn(arguments);
 	/* What a test does to its files is no part of the host's history. */
 	if (arguments->disks_dir != NULL)

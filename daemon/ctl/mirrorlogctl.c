@@ -21,8 +21,7 @@ static enum exit_status run(const struct command *command, const struct argument
 		return complain("only root may use mirrorlogctl");
 	if (!disk_words_resolve(command, &arguments, &disks))
 		return STATUS_FAILED;
-	return journal_run(command->name, arguments.adopted != NULL ? command_adopt : command->run_fn,
-			   &arguments);
+	return journal_run(command, arguments.adopted != NULL ? command_adopt : command->run_fn, &arguments);
 }
 
 int main(int argc, char *argv[])

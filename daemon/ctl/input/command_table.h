@@ -43,8 +43,9 @@ struct command {
 	const char *summary;
 	const char *details; /* or NULL */
 	const char *example; /* what follows the name; or NULL */
-	bool
-	    is_check; /* it has the exit statuses of a monitoring plugin, and reports a lack of privileges itself */
+	bool is_query;	     /* it changes nothing, and leaves no line in the journal */
+	/* It has the exit statuses of a monitoring plugin, and reports a lack of privileges itself. */
+	bool is_check;
 };
 
 /* The last row has no name. */
