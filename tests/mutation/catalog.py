@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The default tests of the suites unit and sim, divided into single seeds and stories."""
+
+import json
+import os
+import re
+import zlib
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+from place import Refusal
+from programs import Build
+
+EARLY_SEEDS = 30  # of each set of options
+
+
+@dataclass(frozen=True)
+class Test:
+    name: str
+    command: list[str]
+    directory: str
+    environment: dict[str, str]
+    programs: list[str]  # relative to the build directory
+    timeout: int
+    stage: str  # quick, shared, seeds, waiting or serial; see search.py
+    limits_memory: bool
+    seed: int = 0
+
+
+def divided(test: Test) -> Iterator[Test]:
+    if seeds := re.search(r" --seeds=(\d+)\.\.(\d+)", " ".join(test.command)):
+        options = [word for word in test.command[1:] if not word.startswith(("--seeds=", "--jobs="))]
+        for seed in range(int(seeds[1]), int(seeds[2]) + 1):
+            words = [*options, f"--seed={seed}"]
+            yield replace(test, name=" ".join([Path(test.command[0]).name, *words]), command=[test.command[0], *words],
+                          stage="quick" if seed <= EARLY_SEEDS and not options else "seeds", seed=seed)
+    elif test.command[0].endswith("/stories/check"):
+        for story in sorted(Path(test.command[0]).parent.glob("[0-9]*-*")):
+            yield replace(test, name=f"story {story.name}", command=[test.command[1], f"--script={story}"], stage="quick")
+    else:
+        yield test
+
+
+def stage_of(program: str, is_compiled: bool, suites: set[str]) -> str:
+    if "sim" in suites:
+        return "shared"
+    return "quick" if is_compiled and "slow" not in suites and not program.startswith("tests/port/") else "waiting"
+
+
+def all_tests(build: Build, target: Path) -> Iterator[tuple[str, Test]]:
+    """Yields each test with the name that meson has for it. A test that runs no compiled program is left out."""
+    links = build.commands("c_LINKER")
+    leak_sanitizer = {"LD_PRELOAD": build.run(["gcc", "-print-file-name=liblsan.so"]).strip(),
+                      "LSAN_OPTIONS": "hard_rss_limit_mb=4096"}
+    for entry in json.loads((build.directory / "meson-info/intro-tests.json").read_bytes()):
+        name, suites = entry["name"], {suite.partition(":")[2] for suite in entry["suite"]}
+        directory = entry["workdir"] or str(build.directory)
+        paths = [os.path.relpath(os.path.join(directory, word), build.directory) for word in entry["cmd"]]
+        programs = [path for path in paths if path in links]
+        if not programs or "source" in suites or not suites & {"unit", "sim"}:
+            continue
+        stage = stage_of(programs[0], paths[0] in links, suites) if entry["is_parallel"] else "serial"
+        environment = {"MALLOC_PERTURB_": str(1 + zlib.crc32(name.encode()) % 255), "UBSAN_OPTIONS": "halt_on_error=1",
+                       **entry["env"]}
+        test = Test(name, [str(target / path) if path in links else word for word, path in zip(entry["cmd"], paths)], directory,
+                    environment, programs, entry["timeout"], stage, not build.has_sanitizers)
+        yield from ((name, part) for part in divided(test))
+        if paths[0] in links and not suites & {"sim", "slow"} and not build.has_sanitizers:
+            yield name, replace(test, name=f"{name} (leaks)", environment=environment | leak_sanitizer, limits_memory=False,
+                                stage="shared" if stage == "quick" else stage)
+
+
+def selected(build: Build, target: Path, patterns: list[str]) -> list[Test]:
+    tests, found = list(all_tests(build, target)), {}
+    for pattern in patterns or ["*"]:
+        matches = {test.name: test for name, test in tests if fnmatchcase(name, pattern) or fnmatchcase(test.name, pattern)}
+        if not matches:
+            raise Refusal(f"no such test: {pattern}")
+        found.update(matches)
+    return sorted(found.values(), key=lambda test: (test.seed, test.timeout))

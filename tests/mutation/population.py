@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Decides which places of the tree can be drawn, and draws them."""
+
+import hashlib
+import pickle
+import re
+from collections.abc import Collection
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from pathlib import Path
+
+import syntax
+from place import Place, Refusal
+from programs import Build
+
+PRODUCT = ("common", "daemon", "protocol")
+WHOLE = ("daemon/core/", "protocol/disk/", "daemon/state_files.c")
+# Elsewhere, only the functions that use one of these.
+DURABLE = {*syntax.FLUSHES, "RWF_DSYNC", "block_device_write_durably", "block_device_write_extents"}
+
+Key = tuple[str, str]  # the file of a static function, or nothing; the name
+
+
+def parse_cached(root: Path, cache: Path, file: str, options: list[str]) -> list[syntax.Function]:
+    path = cache / hashlib.sha256(Path(syntax.__file__).read_bytes() + file.encode() + (root / file).read_bytes()).hexdigest()
+    if not path.exists():
+        cache.mkdir(exist_ok=True)
+        path.with_suffix(".new").write_bytes(pickle.dumps(syntax.parse(root, file, options)))
+        path.with_suffix(".new").replace(path)
+    return list(pickle.loads(path.read_bytes()))
+
+
+class CallGraph:
+    def __init__(self, files: dict[str, list[syntax.Function]]) -> None:
+        self.functions = {(file if function.is_static or not function.name else "", function.name): (file, function)
+                          for file, functions in files.items() for function in functions}
+
+    def key(self, file: str, name: str) -> Key:
+        return (file, name) if (file, name) in self.functions else ("", name)
+
+    def reachable(self, roots: set[Key], barred: set[Key]) -> set[Key]:
+        found: set[Key] = set()
+        while roots := (roots & self.functions.keys()) - found - barred:
+            found |= roots
+            roots = {self.key(self.functions[key][0], name) for key in roots for name in self.functions[key][1].uses}
+        return found
+
+    def only_for_checks(self, used_elsewhere: set[str]) -> set[Key]:
+        checks = {key for key, (_, function) in self.functions.items() if function.is_check}
+        asserted = {self.key(file, name) for file, function in self.functions.values() for name in function.uses_in_checks}
+        for_checks = self.reachable(checks | asserted, set())
+        return for_checks - self.reachable((self.functions.keys() - for_checks) | {("", name) for name in used_elsewhere}, checks)
+
+
+def all_places(build: Build, jobs: int) -> list[Place]:
+    files, used_elsewhere = [], set()
+    for path in sorted(path for folder in PRODUCT for path in (build.root / folder).rglob("*.[ch]")):
+        file, code = str(path.relative_to(build.root)), syntax.code_of(syntax.read_source(path))
+        names = syntax.identifiers(code if path.suffix == ".c" else "".join(re.findall(r"^\{.*?^\}", code, re.M | re.S)))
+        if file in build.compilations and (file.startswith(WHOLE) or names & DURABLE):
+            files.append(file)
+        else:
+            used_elsewhere |= names
+    with ProcessPoolExecutor(jobs) as pool:
+        parsed = dict(zip(files, pool.map(partial(parse_cached, build.root, build.directory / "mutation-cache"),
+                                          files, map(build.parser_options, files))))
+    graph = CallGraph(parsed)
+    excluded = graph.only_for_checks(used_elsewhere)
+    return [place for file in files for function in parsed[file]
+            if graph.key(file, function.name) not in excluded and (file.startswith(WHOLE) or function.uses & DURABLE)
+            for place in function.places if graph.key(file, place.text.partition("(")[0]) not in excluded]
+
+
+def draw(places: list[Place], seed: int, count: int) -> list[Place]:
+    """Ordering by a hash is uniform, and keeps most of a sample when the tree changes."""
+    if not 0 < count <= len(places):
+        raise Refusal(f"cannot draw {count} of {len(places)} places")
+    return sorted(places, key=lambda place: hashlib.sha256(f"{seed} {place.name}".encode()).digest())[:count]
+
+
+def named(build: Build, names: Collection[str]) -> list[Place]:
+    """Parses only what the names refer to. FILE:FUNCTION stands for all places of that function."""
+    functions: dict[str, set[str]] = {}
+    for name in names:
+        file, function, *_ = f"{name}:".split(":")
+        functions.setdefault(file, set()).add(function)
+    return matching([place for file, only in functions.items() if file in build.compilations
+                     for function in syntax.parse(build.root, file, build.parser_options(file), only)
+                     for place in function.places], names)
+
+
+def matching(places: list[Place], names: Collection[str]) -> list[Place]:
+    found = {name: [place for place in places if f"{place.name}:".startswith(f"{name}:")] for name in names}
+    if unknown := [name for name in names if not found[name]]:
+        raise Refusal("no such place: " + " ".join(unknown))
+    return list(dict.fromkeys(place for name in names for place in found[name]))

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Finds the places in one C file, with libclang."""
+
+import hashlib
+import re
+from collections import Counter
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from clang.cindex import Cursor, CursorKind as Kind, Diagnostic, Index, StorageClass, TypeKind
+
+from place import Place, Refusal
+
+FLUSHES = ("fsync", "fdatasync", "sync_directory", "disk_flush")
+ASSERTION = re.compile(r"(assert|INVARIANT|\w*check_invariants)\(")
+COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S)
+CALL_OR_ASSIGNMENT = re.compile(r"[\w)\]]\(|\+\+|--|(?<![=!<>])=(?!=)|<<=|>>=")
+JUMPS = (Kind.RETURN_STMT, Kind.BREAK_STMT, Kind.CONTINUE_STMT, Kind.GOTO_STMT)
+WITH_ONE_BODY = (Kind.FOR_STMT, Kind.WHILE_STMT, Kind.SWITCH_STMT, Kind.CASE_STMT, Kind.DEFAULT_STMT, Kind.LABEL_STMT)
+
+
+@dataclass
+class Function:
+    name: str  # empty for the initializers outside of functions
+    is_static: bool = False
+    is_check: bool = False
+    uses: set[str] = field(default_factory=set)
+    uses_in_checks: set[str] = field(default_factory=set)
+    places: list[Place] = field(default_factory=list)
+
+
+def read_source(path: Path) -> str:
+    """With one character for each byte, because libclang counts bytes."""
+    return path.read_bytes().decode("latin-1")
+
+
+def code_of(source: str) -> str:
+    return COMMENT_OR_LITERAL.sub(lambda match: (" " if match[0][0] == "/" else '"') * len(match[0]), source)
+
+
+def identifiers(code: str) -> set[str]:
+    """Except for the members of structures."""
+    return set(re.findall(r"(?<!\.)(?<!->)\b[A-Za-z_]\w*", code))
+
+
+def span(node: Cursor) -> tuple[int, int]:
+    return node.extent.start.offset, node.extent.end.offset
+
+
+def statements(node: Cursor, children: list[Cursor]) -> range:
+    """Which of the children are statements."""
+    if node.kind in WITH_ONE_BODY:
+        return range(len(children) - 1, len(children))
+    ranges = {Kind.COMPOUND_STMT: range(len(children)), Kind.IF_STMT: range(1, len(children)), Kind.DO_STMT: range(1)}
+    return ranges.get(node.kind, range(0))
+
+
+def ends_with_jump(node: Cursor) -> bool:
+    if node.kind == Kind.COMPOUND_STMT:
+        return any(child.kind in JUMPS for child in node.get_children())
+    return node.kind in JUMPS
+
+
+class FunctionReader:
+    """What a macro expands to has the position of the macro. So each node is compared with the text at its position."""
+
+    def __init__(self, source: str, code: str) -> None:
+        self.source, self.code = source, code
+        self.found: list[tuple[int, int, str, int]] = []
+        self.checks: list[tuple[int, int]] = []
+
+    def text(self, node: Cursor) -> str:
+        return self.code[slice(*span(node))]
+
+    def add(self, node: Cursor, kind: str, value: int) -> None:
+        text = self.text(node)
+        is_dropped_already = any(other[:2] == span(node) and other[2] != "guard" for other in self.found)
+        if text and text.count("(") == text.count(")") and not is_dropped_already:
+            self.found.append((*span(node), kind, value))
+
+    def operator(self, node: Cursor) -> str:
+        if node.kind != Kind.BINARY_OPERATOR:
+            return ""
+        left, right = node.get_children()
+        return self.code[span(left)[1]:span(right)[0]].strip()
+
+    def only_checks(self, node: Cursor) -> bool:
+        if ASSERTION.match(self.code, span(node)[0]):
+            return True
+        if not re.search("assert|INVARIANT|invariants", self.text(node)):
+            return False
+        children = list(node.get_children())
+        bodies = [children[i] for i in statements(node, children) if children[i].kind != Kind.DECL_STMT]
+        return bool(bodies) and ("invariants_are_checked" in self.code[span(node)[0]:span(bodies[0])[0]]
+                                 or all(map(self.only_checks, bodies)))
+
+    def visit_expression(self, node: Cursor) -> None:
+        if not any(word in self.text(node) for word in ("&&", "||", *FLUSHES)):
+            return
+        if node.kind == Kind.CALL_EXPR and node.spelling in FLUSHES and self.text(node).startswith(node.spelling):
+            self.add(node, "flush", node.type.get_canonical().kind == TypeKind.BOOL)
+        operator = self.operator(node)
+        for child in node.get_children():
+            if operator in ("&&", "||") and self.operator(child) != operator:
+                self.add(child, "operand", operator == "&&")
+            self.visit_expression(child)
+
+    def visit_statement(self, node: Cursor) -> None:
+        if self.only_checks(node):
+            self.checks.append(span(node))
+            return
+        text, children = self.text(node), list(node.get_children())
+        bodies = statements(node, children)
+        is_macro = node.kind == Kind.DO_STMT and not re.match(r"do\b", text)
+        if (is_macro or node.kind in (Kind.CALL_EXPR, Kind.CSTYLE_CAST_EXPR)) and self.code.startswith(");", span(node)[1] - 1):
+            self.add(node, "call", 0)
+        elif node.kind == Kind.IF_STMT and len(children) == 2 and re.match(r"if\b", text):
+            self.add(children[0], "guard", not ends_with_jump(children[1]))
+        if is_macro or not bodies:
+            if not text.startswith(("static", "_Static_assert")):
+                self.visit_expression(node)
+            return
+        for index, child in enumerate(children):
+            if self.text(child).startswith("if (!invariants_are_checked()"):
+                self.checks.append((span(child)[0], span(node)[1]))
+                break
+            (self.visit_statement if index in bodies else self.visit_expression)(child)
+
+    def read(self, file: str, node: Cursor) -> Function:
+        body = next(child for child in node.get_children() if child.kind == Kind.COMPOUND_STMT)
+        self.visit_statement(body)
+        function = Function(node.spelling, node.storage_class == StorageClass.STATIC)
+        position, last = span(body)
+        for start, end in [*self.checks, (last, last)]:
+            function.uses |= identifiers(self.code[position:start])
+            function.uses_in_checks |= identifiers(self.code[start:end])
+            position = end
+        seen: Counter[str] = Counter()
+        for start, end, kind, value in sorted(self.found):
+            key = kind + "".join(self.source[start:end].split())
+            seen[key] += 1
+            digest = hashlib.sha256(f"{key} {seen[key]}".encode()).hexdigest()[:6]
+            has_effects = kind != "guard" and bool(CALL_OR_ASSIGNMENT.search(self.code, start, end))
+            function.places.append(
+                Place(f"{file}:{function.name}:{kind}:{digest}", start, end, self.source[start:end], int(value), has_effects))
+        has_no_output = node.result_type.kind == TypeKind.VOID and (self.checks == [span(body)] or all(
+            argument.type.spelling.startswith("const ") or not re.search(r"[*[]", argument.type.spelling)
+            for argument in node.get_arguments()))
+        function.is_check = function.name.endswith("check_invariants") or (
+            bool(self.checks) and has_no_output and all(place.kind != "call" for place in function.places))
+        return function
+
+
+def parse(root: Path, file: str, options: list[str], only: Collection[str] = ()) -> list[Function]:
+    """Reads all functions, or only those that are named."""
+    unit = Index.create().parse(str(root / file), ["-w", *options])
+    for diagnostic in unit.diagnostics:
+        if diagnostic.severity >= Diagnostic.Error:
+            raise Refusal(f"cannot parse {file}: {diagnostic}")
+    source = read_source(root / file)
+    code, functions = code_of(source), [Function("")]
+    for node in unit.cursor.get_children():
+        if node.kind not in (Kind.FUNCTION_DECL, Kind.VAR_DECL) or not node.is_definition():
+            continue
+        if node.location.file.name != str(root / file) or (only and node.spelling not in only):
+            continue
+        if node.kind == Kind.VAR_DECL:
+            functions[0].uses |= identifiers(code[slice(*span(node))])
+        else:
+            functions.append(FunctionReader(source, code).read(file, node))
+    return functions
