@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The default tests of the suites unit and sim, divided into single seeds and stories."""
+"""The default tests of the suites unit and sim, divided into single seeds, stories and scenarios."""
 
 import json
 import os
@@ -13,7 +13,7 @@ from pathlib import Path
 from place import Refusal
 from programs import Build
 
-EARLY_SEEDS = 30  # of each set of options
+EARLY_SEEDS = 30  # of each simulator; they count as quick tests
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,17 @@ class Test:
     seed: int = 0
 
 
-def divided(test: Test) -> Iterator[Test]:
+def scenarios(build: Build, program: str) -> list[str]:
+    """The test cases, if the program has a plain list of scenarios."""
+    for file, objects in build.compilations.items():
+        if "/scenarios/test_" in file and any(output.startswith(f"{program}.p/") for output in objects):
+            entries = "".join(re.findall(r"CMUnitTest \w+\[\] = \{(.*?)\};", (build.root / file).read_text(), re.S))
+            if re.fullmatch(r"(\s*\w+\(\w+\),)+\s*", entries):
+                return re.findall(r"\((\w+)\)", entries)
+    return []
+
+
+def divided(build: Build, test: Test) -> Iterator[Test]:
     if seeds := re.search(r" --seeds=(\d+)\.\.(\d+)", " ".join(test.command)):
         options = [word for word in test.command[1:] if not word.startswith(("--seeds=", "--jobs="))]
         for seed in range(int(seeds[1]), int(seeds[2]) + 1):
@@ -39,6 +49,9 @@ def divided(test: Test) -> Iterator[Test]:
     elif test.command[0].endswith("/stories/check"):
         for story in sorted(Path(test.command[0]).parent.glob("[0-9]*-*")):
             yield replace(test, name=f"story {story.name}", command=[test.command[1], f"--script={story}"], stage="quick")
+    elif cases := scenarios(build, test.programs[0]):
+        for case in cases:
+            yield replace(test, name=f"{test.name}/{case}", environment={**test.environment, "TEST_FILTER": case})
     else:
         yield test
 
@@ -66,7 +79,7 @@ def all_tests(build: Build, target: Path) -> Iterator[tuple[str, Test]]:
                        **entry["env"]}
         test = Test(name, [str(target / path) if path in links else word for word, path in zip(entry["cmd"], paths)], directory,
                     environment, programs, entry["timeout"], stage, not build.has_sanitizers)
-        yield from ((name, part) for part in divided(test))
+        yield from ((name, part) for part in divided(build, test))
         if paths[0] in links and not suites & {"sim", "slow"} and not build.has_sanitizers:
             yield name, replace(test, name=f"{name} (leaks)", environment=environment | leak_sanitizer, limits_memory=False,
                                 stage="shared" if stage == "quick" else stage)

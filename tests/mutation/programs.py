@@ -80,8 +80,15 @@ def build_programs(build: Build, places: list[Place], programs: set[str], target
     inputs.update(*archives.values())
     objects = {output: command for output, command in compilations(build, places, target).items() if output in inputs}
     archives = {output: members for output, members in archives.items() if objects.keys() & members}
-    switch, example = str(target / "switch.o"), next(iter(build.compilations[places[0].file].values()))
-    run_all({**objects, switch: [*compiler(example), "-fPIC", "-fno-sanitize=all", "-c", str(HERE / "switch.c"), "-o", switch]})
+    example = compiler(next(iter(build.compilations[places[0].file].values())))
+    switch, case_filter = str(target / "switch.o"), str(target / "test_filter.o")
+    for output, source in (switch, HERE / "switch.c"), (case_filter, HERE.parent / "sim/mutants/test_filter.c"):
+        objects[output] = [*example, "-fPIC", "-fno-sanitize=all", "-c", str(source), "-o", output]
+    for words in links.values():
+        words[1:1] = [switch, case_filter] if any("cmocka" in word for word in words) else [switch]
+    run_all(objects)
+    for output in archives:
+        (target / output).unlink(missing_ok=True)  # ar would keep the members of an interrupted build
     run_all({output: ["ar", "csrT", str(target / output), *(str(build.directory / member) for member in redirected(members))]
              for output, members in archives.items()})
-    run_all({output: [*redirected(words), switch, *LINKER, "-Wl,--strip-debug"] for output, words in links.items()})
+    run_all({output: [*redirected(words), *LINKER, "-Wl,--strip-debug"] for output, words in links.items()})

@@ -37,7 +37,11 @@ class Search:
         return [mutant for mutant in self.mutants if not mutant.detection]
 
     def tests(self, stage: str) -> list[Test]:
-        return [test for test in self.sample.tests.values() if test.stage == stage]
+        def rank(test: Test) -> tuple[int, float]:
+            baseline = self.sample.baselines.get(test.name)
+            return test.seed, baseline.cpu_seconds if baseline else test.timeout
+
+        return sorted((test for test in self.sample.tests.values() if test.stage == stage), key=rank)
 
     def show_progress(self, step: str) -> None:
         if not stop.is_set():
@@ -91,11 +95,12 @@ class Search:
 
     def candidates(self, mutant: Mutant) -> list[Test]:
         """The likeliest and cheapest first. Seeds keep their order, because little happens in the cheapest."""
-        def rank(test: Test) -> tuple[bool, int, bool, float]:
+        def rank(test: Test) -> tuple[bool, int, float]:
             baseline = self.sample.baselines[test.name]
-            return not baseline.decisive >> mutant.number & 1, test.seed, topic not in test.name, baseline.cpu_seconds
+            likelihood = 4 ** sum(word in test.name for word in topic)
+            return not baseline.decisive >> mutant.number & 1, test.seed, baseline.cpu_seconds / likelihood
 
-        topic = Path(mutant.place.file).stem
+        topic = {word for word in f"{Path(mutant.place.file).stem}_{mutant.place.function}".split("_") if len(word) > 3}
         return sorted((test for name, test in self.sample.tests.items()
                        if name in self.sample.baselines and name not in mutant.settled and test.stage not in WAITING), key=rank)
 

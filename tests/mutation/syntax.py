@@ -144,11 +144,10 @@ class FunctionReader:
             has_effects = kind != "guard" and bool(CALL_OR_ASSIGNMENT.search(self.code, start, end))
             function.places.append(
                 Place(f"{file}:{function.name}:{kind}:{digest}", start, end, self.source[start:end], int(value), has_effects))
-        has_no_output = node.result_type.kind == TypeKind.VOID and (self.checks == [span(body)] or all(
-            argument.type.spelling.startswith("const ") or not re.search(r"[*[]", argument.type.spelling)
-            for argument in node.get_arguments()))
+        is_named_check = "check" in function.name.split("_") and bool(self.checks) and all(
+            "check" in place.text.partition("(")[0] for place in function.places if place.kind == "call")
         function.is_check = function.name.endswith("check_invariants") or (
-            bool(self.checks) and has_no_output and all(place.kind != "call" for place in function.places))
+            node.result_type.kind == TypeKind.VOID and (is_named_check or self.checks == [span(body)]))
         return function
 
 
