@@ -80,7 +80,7 @@ def all_tests(build: Build, target: Path) -> Iterator[tuple[str, Test]]:
         test = Test(name, [str(target / path) if path in links else word for word, path in zip(entry["cmd"], paths)], directory,
                     environment, programs, entry["timeout"], stage, not build.has_sanitizers)
         yield from ((name, part) for part in divided(build, test))
-        if paths[0] in links and not suites & {"sim", "slow"} and not build.has_sanitizers:
+        if "leaks" in suites and not build.has_sanitizers:
             yield name, replace(test, name=f"{name} (leaks)", environment=environment | leak_sanitizer, limits_memory=False,
                                 stage="shared" if stage == "quick" else stage)
 

@@ -59,7 +59,7 @@ foreach name : [
     'wrong_disks',
   ]
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: scenario_dep),
-    suite: 'unit', protocol: 'exitcode')
+    suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
 if build_daemon
   test('readme', executable('test_readme', 'test_readme.c', watch_sources, say_sources, dependencies: [scenario_dep, status_dep]),

@@ -8,6 +8,7 @@ import runpy
 import subprocess
 import zlib
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import inputs
@@ -17,9 +18,8 @@ from step import Step, Test
 # The cluster tests of the default run. The longest come first, so that both clusters end at about the same time.
 NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".split()
 QEMU_TESTS = ["path_and_leg_fail"]
-UML_TESTS = """external_sync shortcut_hazards site_lost three_legs site_with_data_wins devices_are_changed unrelated_device_hangs
-    disks_that_do_not_fit lone_node foreign_listener foreign_mirror_of_one_name reload_beside_discarded_disk findings_and_restart
-    mixed_fencing fence_program metadata_sectors conversion adopted_offsets trace""".split()
+UML_TESTS = """external_sync site_lost shortcut_hazards three_legs devices_are_changed metadata_sectors trace disks_that_do_not_fit
+    lone_node findings_and_restart conversion""".split()
 # The tests of --rest that need all processors. They run without sanitizers, and beside no other cluster.
 NETNS_REST_HEAVY = ["many_nodes"]
 # The tests of --rest that have one node and mostly wait, so that two can share a processor.
@@ -83,7 +83,14 @@ def meson_tests(build: str, suite: str, at_a_time: int, without: Sequence[str] =
                    seconds=TIMEOUT_FACTOR * test["timeout"] if has_deadlines else None)
 
 
-def netns_tests(names: list[str], build: str = SANITIZE, clusters: int = CLUSTERS) -> Iterator[Step]:
+def leak_tests(at_a_time: int) -> Iterator[Step]:
+    """The tests of the pure layers under LeakSanitizer, which needs no build of its own."""
+    library, = output_of("gcc", "-print-file-name=liblsan.so")
+    for step in meson_tests(GCC, "leaks", at_a_time, has_deadlines=False):
+        yield replace(step, command=[*step.command[:3], f"LD_PRELOAD={library}", *step.command[3:]])
+
+
+def netns_tests(names: list[str], build: str, clusters: int = CLUSTERS) -> Iterator[Step]:
     for name in names:
         yield Step(["cluster-tests/netns/run", f"--build={build}", name], [Test(name, inputs.netns(build))], at_a_time=clusters)
 
@@ -150,18 +157,18 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
     return [
         ("default", "build", single("build-gcc", FOREGROUND, [], f"tests/suite/compile gcc {jobs}")),
         ("default", "unit", Group("unit", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit", waiting))),
-        ("default", "unit", Group("unit-sanitize", FOREGROUND, sanitize,
-                                  lambda: meson_tests(SANITIZE, "unit", waiting, ["slow", "source"]))),
-        ("default", "netns", Group("netns", FOREGROUND, sanitize, lambda: netns_tests(NETNS_TESTS))),
+        ("default", "netns", Group("netns", FOREGROUND, gcc, lambda: netns_tests(NETNS_TESTS, GCC))),
         ("default", "uml", Group("uml", FOREGROUND, gcc, lambda: uml_tests(UML_TESTS))),
         ("default", "uml", Group("sequences", FOREGROUND, gcc, lambda: sequences(
             range(1, 4), sorted(glob.glob("cluster-tests/sequences/written/*")), f"--jobs={CLUSTERS}"))),
         ("default", "qemu", Group("qemu", FOREGROUND, image, lambda: qemu_tests(QEMU_TESTS))),
         # A fuzzer runs for a fixed time, and would do next to nothing in the background.
-        ("default", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
+        ("rest", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
+        ("rest", "unit", Group("unit-sanitize", FOREGROUND, sanitize,
+                               lambda: meson_tests(SANITIZE, "unit", waiting, ["slow", "source"]))),
         ("rest", "unit", Group("unit-rest", FOREGROUND, sanitize, lambda: meson_tests(SANITIZE, "slow", waiting, ["source"]))),
         ("rest", "netns", Group("netns-rest", FOREGROUND, sanitize,
-                                lambda: netns_tests(other_tests("netns", NETNS_TESTS + NETNS_REST_HEAVY)))),
+                                lambda: netns_tests(other_tests("netns", NETNS_REST_HEAVY), SANITIZE))),
         ("rest", "netns", Group("netns-heavy", FOREGROUND, gcc, lambda: netns_tests(NETNS_REST_HEAVY, GCC, clusters=1))),
         ("rest", "uml", Group("uml-light", FOREGROUND, gcc, lambda: uml_tests(UML_REST_LIGHT, clusters=LIGHT_CLUSTERS))),
         ("rest", "uml", Group("uml-rest", FOREGROUND, gcc + package, lambda: uml_tests(
@@ -179,10 +186,10 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("rest", "qemu", single("buffered-writers", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} buffered_writers",
                                 [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/buffered-writers"])),
 
-        ("default", "build", single("build-sanitize", BUILD, [], f"tests/suite/compile sanitize {jobs}")),
+        ("rest", "build", single("build-sanitize", BUILD, [], f"tests/suite/compile sanitize {jobs}")),
         ("default", "package", single("build-package", BUILD, [], f"tests/suite/compile package {jobs}")),
         ("default", "qemu", single("qemu-image", BUILD, package, f"cluster-tests/qemu/image build/qemu {inputs.PACKAGE}")),
-        ("default", "build", single("build-clang", BUILD, [], f"tests/suite/compile clang {jobs}")),
+        ("rest", "build", single("build-clang", BUILD, [], f"tests/suite/compile clang {jobs}")),
         (widest, "counts", single("counts", BACKGROUND, gcc, f"tests/counts/check --build={GCC} {short}",
                                   [*inputs.netns(GCC), f"{GCC}/tests/counts/core_work", "tests/counts"])),
         ("default", "package", single("package-files", BACKGROUND, package, f"tests/cli/installed {inputs.PACKAGE}")),
@@ -194,6 +201,7 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("default", "uml", single("sequences-selftest", BACKGROUND, [], "cluster-tests/sequences/selftest")),
         (widest, "lint", Group("lint", BACKGROUND, gcc, lambda: linters(jobs, *shallow))),
         ("default", "sim", Group("sim", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim", jobs, has_deadlines=False))),
+        ("default", "unit", Group("leaks", BACKGROUND, gcc, lambda: leak_tests(jobs))),
         ("default", "model", Group("model", BACKGROUND, [], lambda: searches("--short", jobs))),
         ("rest", "sim", Group("mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/mutants", jobs, "--no-rebuild"))),
         ("rest", "sim", Group("external-mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/external/mutants", jobs))),

@@ -33,7 +33,7 @@ if json_dep.found()
 endif
 foreach name, dep : unit_tests
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep]),
-    suite: 'unit', protocol: 'exitcode')
+    suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
 test('io_wait', executable('test_io_wait', 'test_io_wait.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')

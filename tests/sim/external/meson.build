@@ -25,7 +25,7 @@ test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit
 
 foreach name : ['access', 'busy_region', 'fencing', 'formats', 'operation', 'recovery', 'requests', 'tenure', 'widening']
   test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
-    dependencies: [external_world_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+    dependencies: [external_world_dep, cmocka_dep]), suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
 
 benchmark('external join cost', executable('join-cost', 'join_cost.c', dependencies: core_dep))
