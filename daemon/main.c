@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "common/invariant.h"
 #include "daemon/loop.h"
 #include "daemon/options.h"
 #include "daemon/port/cluster/fencing_files.h"
@@ -149,7 +150,8 @@ static int serve(const struct options *options)
 		return STATUS_HOPELESS;
 	if (loop_open(options, &config, &loop) != 0)
 		return STATUS_FAILED;
-	log_write(LOG_DEBUG, "mirrorlogd " MIRRORLOGD_VERSION " started as process %d", (int)getpid());
+	log_write(LOG_DEBUG, "mirrorlogd " MIRRORLOGD_VERSION " started as process %d%s", (int)getpid(),
+		  invariants_are_checked() ? ", and checks all invariants" : "");
 	if (config.fencing == FENCING_ASSUME && !config.alone)
 		log_write(LOG_WARNING, "--fencing=assume: every node that leaves corosync is assumed to be "
 				       "dead. Data is lost if it is still running");

@@ -43,7 +43,8 @@ if build_tests
   if build_daemon
     test('check-setup', find_program('cli/check-setup'), args: [mirrorlogctl, 'short'], suite: ['unit', 'slow'], timeout: 600)
     test('check-setup-rest', find_program('cli/check-setup'), args: [mirrorlogctl, 'rest'], suite: 'slow', timeout: 600)
-    test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: mirrorlogctl, suite: ['unit', 'slow'], timeout: 600)
+    check_invariants = {'MIRRORLOGD_CHECK_INVARIANTS': '1'}
+    test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: mirrorlogctl, env: check_invariants, suite: ['unit', 'slow'], timeout: 600)
     faulty_disk = shared_module('faulty_disk', 'cli/faulty_disk.c', include_directories: root_include, override_options: ['b_sanitize=none'])
     test('adoption', find_program('cli/adoption'), args: [mirrorlogctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
@@ -58,7 +59,8 @@ if build_tests
       timeout: 600)
     test('sos', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Sos'], suite: 'slow', timeout: 600)
     test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
-    test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], env: check_invariants,
+      suite: 'unit', timeout: 120)
     subdir('port')
   endif
   subdir('model')

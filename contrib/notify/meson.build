@@ -2,6 +2,7 @@
 # The notifier asks and judges with the code of mirrorlogctl. From an archive the linker takes only what is used.
 ctl_lib = static_library('ctl', objects: mirrorlogctl.extract_all_objects(recursive: false))
 mirrorlog_notify = executable('mirrorlog-notify', 'delivery.c', 'main.c', 'problems.c', 'program.c', 'state.c', 'survey.c',
+  invariant_switch,
   link_with: ctl_lib,
   dependencies: [disk_scan_dep, control_dep],
   install: true,

@@ -104,7 +104,7 @@ command_sources = files(
   'online/wait.c',
 )
 mirrorlogctl = executable('mirrorlogctl', command_sources, adoption_sources, metadata_sources, scsi_fencing_sources,
-  watch_sources, say_sources, setup_sources,
+  watch_sources, say_sources, setup_sources, invariant_switch,
   dependencies: [disk_scan_dep, control_dep, recorder_dep, blkid_dep, sgutils_dep, expat_dep,
     qb_dep.partial_dependency(compile_args: true), have_corosync ? cpg_dep : []],
   install: true,

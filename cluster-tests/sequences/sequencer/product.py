@@ -87,7 +87,8 @@ class Daemon:
 
     def start(self) -> None:
         with LOG.open("ab") as log:
-            self._process = subprocess.Popen([PROGRAMS / "mirrorlogd", "--foreground", "--cluster=none"], stdout=log, stderr=log)
+            self._process = subprocess.Popen([PROGRAMS / "mirrorlogd", "--foreground", "--cluster=none"], stdout=log, stderr=log,
+                                             env={**os.environ, "MIRRORLOGD_CHECK_INVARIANTS": "1"})
         self._await_answer()
 
     def _await_answer(self) -> None:

@@ -247,7 +247,8 @@ def main():
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
         write_whole(f"{SHARE}/boot-{config['boot']}", file.read())
-    commands_serve({"DM_DISABLE_UDEV": "1"})  # no udev here: dmsetup makes the nodes in /dev/mapper itself
+    # no udev here: dmsetup makes the nodes in /dev/mapper itself
+    commands_serve({"DM_DISABLE_UDEV": "1", "MIRRORLOGD_CHECK_INVARIANTS": config["check_invariants"]})
 
 
 if __name__ == "__main__":

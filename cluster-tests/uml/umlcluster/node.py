@@ -136,6 +136,7 @@ class Node:
             "machine_id": uuid.uuid5(uuid.NAMESPACE_DNS, self.name).hex,
             "boot": self.boots,
             "build": self._programs,
+            "check_invariants": os.environ.get("MIRRORLOGD_CHECK_INVARIANTS", "0"),
             "module_dir": MODULE_DIR,
             "idle_disk": f"/dev/ubd{chr(ord('a') + len(self._disks) - 1)}",
         }

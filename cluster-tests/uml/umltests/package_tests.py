@@ -40,6 +40,7 @@ rm -f /usr/sbin/policy-rc.d # with which containers forbid packages to start ser
 for target in test sysinit basic shutdown umount final multi-user remote-fs-pre; do
 	printf '[Unit]\nDescription=%s\nDefaultDependencies=no\n' $target >/run/units/$target.target
 done
+echo DefaultEnvironment=MIRRORLOGD_CHECK_INVARIANTS=1 >>/etc/systemd/system.conf
 echo 'MIRRORLOGD_OPTIONS=--cluster=none' >/etc/default/mirrorlogd
 export container=test SYSTEMD_UNIT_PATH=/run/units:/lib/systemd/system
 exec /lib/systemd/systemd --system --unit=test.target
