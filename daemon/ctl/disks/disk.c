@@ -335,14 +335,14 @@ bool disk_wipe_range(struct disk *disk, struct disk_range range)
 	bool good = true;
 	int fd;
 
-	probe = probe_open(disk, range, O_RDWR, &fd);
+	/* libblkid may ignore a failure of its own fsync(2), and a second call would not report it again. */
+	probe = probe_open(disk, range, O_RDWR | O_DSYNC, &fd);
 	if (probe == NULL)
 		return false;
 	while (good && blkid_do_probe(probe) == 0) {
 		region_set_add(&disk->wiped, (region_t)((range.offset_bytes + probe_offset(probe)) / MIB));
 		good = blkid_do_wipe(probe, 0) == 0;
 	}
-	good = good && fsync(fd) == 0;
 	if (!good)
 		(void)complain("%s: cannot wipe it: %s", disk->path, strerror(errno));
 	probe_close(probe, fd);
