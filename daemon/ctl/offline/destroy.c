@@ -11,6 +11,8 @@ static bool erase_claimed(const struct guard *guard)
 
 	for (size_t i = 0; i < guard->claimed_count; i++)
 		good = metadata_clear_label(&guard->disks[i].disk) && good;
+	if (!good)
+		return false; /* a disk that may still be a leg needs its bitmaps */
 	for (size_t i = 0; i < guard->claimed_count; i++)
 		good = metadata_clear_slots(&guard->disks[i].disk, &guard->disks[i].found->label) && good;
 	return good;
