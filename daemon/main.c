@@ -12,6 +12,8 @@
 #include <xxhash.h>
 
 #include "common/invariant.h"
+#include "daemon/abort_handler.h"
+#include "daemon/abort_limit.h"
 #include "daemon/loop.h"
 #include "daemon/options.h"
 #include "daemon/port/cluster/fencing_files.h"
@@ -181,7 +183,8 @@ static int run(const struct options *options)
 		log_record(record);
 		defaults_file_check(DEFAULTS_FILE, log_defaults_fault, NULL);
 		process_protect();
-		status = serve(options);
+		abort_handler_install(options);
+		status = abort_limit_admit(options) ? serve(options) : STATUS_HOPELESS;
 	}
 	/* Until the next program takes the files over, they name this process, which lives. */
 	while (taken > 0 && status != STATUS_RELOAD)

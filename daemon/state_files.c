@@ -124,7 +124,7 @@ static int sync_directory(int dir_fd, const char *name)
 }
 
 /* In place, so that a full file system does not matter. A file gets content only when its path is durable. */
-static int overwrite(int dir_fd, int fd, const struct file_write *request)
+static int overwrite(int dir_fd, int fd, const void *bytes, size_t size)
 {
 	int error = 0;
 	ssize_t written;
@@ -136,27 +136,31 @@ static int overwrite(int dir_fd, int fd, const struct file_write *request)
 	}
 	if (error != 0)
 		return error;
-	written = pwrite(fd, request->bytes, request->size, 0);
-	if (written != (ssize_t)request->size)
+	written = pwrite(fd, bytes, size, 0);
+	if (written != (ssize_t)size)
 		return written < 0 ? -errno : -ENOSPC;
 	return fdatasync(fd) == 0 ? 0 : -errno;
+}
+
+int state_file_write(const char *dir, const char *name, const void *bytes, size_t size)
+{
+	int dir_fd = mkdir(dir, 0700) == 0 || errno == EEXIST ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC)
+							      : -1;
+	int fd = dir_fd < 0 ? -1 : openat(dir_fd, name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	int error = fd < 0 ? -errno : overwrite(dir_fd, fd, bytes, size);
+
+	if (fd >= 0)
+		close(fd);
+	if (dir_fd >= 0)
+		close(dir_fd);
+	return error;
 }
 
 static void write_run(struct job *job)
 {
 	struct file_write *request = (struct file_write *)job;
-	const char *dir = request->files->dir;
-	int dir_fd = mkdir(dir, 0700) == 0 || errno == EEXIST ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC)
-							      : -1;
-	int fd = dir_fd < 0
-		     ? -1
-		     : openat(dir_fd, request->name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
-	request->error = fd < 0 ? -errno : overwrite(dir_fd, fd, request);
-	if (fd >= 0)
-		close(fd);
-	if (dir_fd >= 0)
-		close(dir_fd);
+	request->error = state_file_write(request->files->dir, request->name, request->bytes, request->size);
 }
 
 static void write_finish(struct job *job)

@@ -4,6 +4,6 @@ ctl_lib = static_library('ctl', objects: mirrorlogctl.extract_all_objects(recurs
 mirrorlog_notify = executable('mirrorlog-notify', 'delivery.c', 'main.c', 'problems.c', 'program.c', 'state.c', 'survey.c',
   invariant_switch,
   link_with: ctl_lib,
-  dependencies: [disk_scan_dep, control_dep],
+  dependencies: [disk_scan_dep, control_dep, recorder_dep],
   install: true,
   install_dir: get_option('sbindir'))

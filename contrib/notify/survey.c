@@ -148,7 +148,7 @@ static const char *daemon_trouble(const struct answer *answer)
 {
 	bool has_mirror = false;
 
-	if (!answer->is_absent)
+	if (!answer->is_absent || answer->has_given_up)
 		return answer->error;
 	sysfs_visit_all(find_mirror, &has_mirror);
 	if (has_mirror)

@@ -9,8 +9,8 @@ disk_scan_lib = static_library('disk_scan',
   dependencies: disk_scan_deps)
 disk_scan_dep = declare_dependency(link_with: disk_scan_lib, dependencies: disk_scan_deps)
 
-# The flight recorder: the daemon writes it, mirrorlogctl prints it.
-recorder_lib = static_library('recorder', files('system/recorder.c'), include_directories: root_include)
+# The flight recorder and the list of aborts: the daemon writes them, mirrorlogctl prints them.
+recorder_lib = static_library('recorder', files('system/abort_file.c', 'system/recorder.c'), include_directories: root_include)
 recorder_dep = declare_dependency(link_with: recorder_lib)
 
 # One file a library; each is built only where its library is.

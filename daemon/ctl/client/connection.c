@@ -12,10 +12,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/printable.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/old_answer.h"
 #include "daemon/ctl/client/progress.h"
+#include "daemon/port/system/abort_file.h"
 
 #define PATIENCE_MS  10000
 #define RETRY_MS     100
@@ -188,15 +190,27 @@ static struct answer failure(enum exit_status status, const char *format, ...)
 	return answer;
 }
 
+static struct answer explain_absence(const char *run_dir)
+{
+	struct abort_file aborts;
+	struct answer answer =
+	    failure(STATUS_NO_DAEMON,
+		    "mirrorlogd does not run here (%s). Next: pcs status, or without Pacemaker: "
+		    "systemctl start mirrorlogd",
+		    run_dir);
+
+	answer.is_absent = true;
+	answer.has_given_up = abort_file_read(run_dir, &aborts) && abort_file_has_refusal(&aborts);
+	if (answer.has_given_up)
+		(void)printable(aborts.last_line, answer.error, sizeof(answer.error));
+	return answer;
+}
+
 static struct answer ask_failure(const char *run_dir, int error)
 {
 	switch (-error) {
 	case ENOENT:
-	case ECONNREFUSED:
-		return failure(STATUS_NO_DAEMON,
-			       "mirrorlogd does not run here (%s). Next: pcs status, or without Pacemaker: "
-			       "systemctl start mirrorlogd",
-			       run_dir);
+	case ECONNREFUSED: return explain_absence(run_dir);
 	case EACCES:
 	case EPERM: return failure(STATUS_FAILED, "only root may use mirrorlogctl");
 	case ETIMEDOUT:
@@ -241,11 +255,8 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 	struct answer answer = {.status = STATUS_GOOD};
 	int error = ask_patiently(run_dir, request, &answer.object);
 
-	if (error != 0) {
-		answer = ask_failure(run_dir, error);
-		answer.is_absent = error == -ENOENT || error == -ECONNREFUSED;
-		return answer;
-	}
+	if (error != 0)
+		return ask_failure(run_dir, error);
 	old_answer_complete(request->type, answer.object);
 	answer.result = result_decode(answer.object);
 	if (!member_flag(answer.object, "ok")) {

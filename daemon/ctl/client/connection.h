@@ -14,6 +14,7 @@ struct answer {
 	struct json_object *object; /* with STATUS_GOOD; the caller frees it with json_object_put() */
 	char error[1024];	    /* with any other status: what went wrong, for people */
 	bool is_absent;		    /* no daemon runs, as opposed to one that does not answer */
+	bool has_given_up;	    /* none will start, because it has aborted too often */
 };
 
 /*

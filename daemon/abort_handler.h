@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reports why the daemon aborts. The C library would write a failed assertion to stderr, which is often /dev/null. */
+#ifndef DAEMON_ABORT_HANDLER_H
+#define DAEMON_ABORT_HANDLER_H
+
+#include "daemon/options.h"
+
+/* From now on each abort of this process is logged, and added to the abort file. Without this call, as in a table helper, failed
+ * assertions go to syslog. `options` must outlive the daemon's work. */
+void abort_handler_install(const struct options *options);
+
+#endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * After five aborts in one boot, the daemon refuses to start until the administrator removes its abort files. The rule is here
+ * because systemd and the resource agent restart it without a limit, which is right after a kill.
+ *
+ * Aborts are counted in the run directory, so a restart waits for no disk. The refusal is also stored in the state directory:
+ * Pacemaker fences a node whose daemon does not start, and would otherwise do so again after each reboot.
+ */
+#ifndef DAEMON_ABORT_LIMIT_H
+#define DAEMON_ABORT_LIMIT_H
+
+#include "daemon/options.h"
+
+/* Call it with the daemon's locks held. On false, the refusal is logged and recorded, and the keeper has the kernel's socket. */
+bool abort_limit_admit(const struct options *options);
+
+#endif
