@@ -50,6 +50,9 @@ if build_tests
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
     test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('mirrorlogd', find_program('cli/mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    failed_assertion = shared_module('failed_assertion', 'cli/failed_assertion.c', override_options: ['b_sanitize=none'])
+    test('aborts', find_program('cli/aborts'), args: [mirrorlogd, mirrorlogctl, mirrorlog_notify, failed_assertion],
+      suite: ['unit', 'slow'], timeout: 300)
     test('completion', find_program('cli/completion'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
     test('input', find_program('cli/input'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
     test('journal', find_program('cli/journal'), args: mirrorlogctl, suite: 'unit', timeout: 120)
@@ -62,6 +65,8 @@ if build_tests
     test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], env: check_invariants,
       suite: 'unit', timeout: 120)
     subdir('port')
+    test('durability', find_program('cli/durability'), args: [one_effect, faulty_disk, mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'],
+      timeout: 600)
   endif
   subdir('model')
   if build_daemon
