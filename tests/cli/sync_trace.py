@@ -59,7 +59,8 @@ class Trace:
             self._change(Change(Path(path), "cache"))
         inject = ["-P", str(failing.path), "-e", f"inject={failing.call}:error=EIO:when={failing.nth}"] if failing else []
         with tempfile.NamedTemporaryFile("r", encoding="utf-8") as log:
-            done = subprocess.run(["strace", "-fy", "--seccomp-bpf", "-s1", "-o", log.name, "-e", f"trace={CALLS}", *inject, *command],
+            done = subprocess.run(["strace", "-fy", "--seccomp-bpf", "-s1", "-o", log.name, "-e", f"trace={CALLS}",
+                                   *inject, *command],
                                   env={**os.environ, "ASAN_OPTIONS": "detect_leaks=0:verify_asan_link_order=0"},
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
             for line in completed_calls(log):
@@ -115,5 +116,6 @@ class Trace:
             self._change(Change(path, self._describe(extent), extent) if has_offset else Change(path, "bytes"))
             if "RWF_DSYNC" in arguments or self._is_synchronous.get(words[0]):
                 self._sync(call, path, self.pending[:-1])
-        elif any(change.path == path and change.extent.start < extent.stop and offset < change.extent.stop for change in self.pending):
+        elif any(change.path == path and change.extent.start < extent.stop and offset < change.extent.stop
+                 for change in self.pending):
             self.faults.append(f"reads {extent} of {path} back from the cache")

@@ -39,7 +39,8 @@ if $first; then
 	cp /run/machine-id /run/share/hosts /etc
 	hostname >/etc/hostname
 	find /etc/init.d -type f ! -name corosync-qdevice -delete
-	{ echo DefaultTimeoutStartSec=600; echo DefaultEnvironment=DM_DISABLE_UDEV=1 MIRRORLOGD_CHECK_INVARIANTS=1; } >>/etc/systemd/system.conf
+	echo DefaultTimeoutStartSec=600 >>/etc/systemd/system.conf
+	echo DefaultEnvironment=DM_DISABLE_UDEV=1 MIRRORLOGD_CHECK_INVARIANTS=1 >>/etc/systemd/system.conf
 fi
 settings=/usr/lib/python3/dist-packages/pcs/settings.py
 { cat $settings; echo default_request_timeout = 600; } >/run/settings.py
