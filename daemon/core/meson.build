@@ -105,6 +105,7 @@ core_sources = files(
   'managed/activate.c',
   'managed/serve.c',
   'managed/deactivate.c',
+  'managed/invariants.c',
   'managed/mirror.c',
   'managed/drain.c',
   'managed/reporter.c',

@@ -7,11 +7,13 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/managed/activate.h"
 #include "daemon/core/managed/deactivate.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/finding.h"
+#include "daemon/core/managed/invariants.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/request.h"
 #include "daemon/core/managed/legs/sites.h"
@@ -409,12 +411,18 @@ void mirror_advance(struct mirror *mirror)
 	while (context_phase(&mirror->context) != PHASE_ENDED && step(mirror)) {
 		steps++;
 		assert(steps < STEPS_MAX);
+		if (invariants_are_checked())
+			mirror_check_invariants(mirror);
 	}
 	/* After the steps, which begin the I/O that these watch. */
 	if (context_phase(&mirror->context) == PHASE_ENDED)
 		return;
 	hang_advance(&mirror->hang);
 	progress_advance(&mirror->context, devices_applying(&mirror->devices) != NULL);
+	if (invariants_are_checked()) {
+		mirror_check_invariants(mirror);
+		mirror_check_waits(mirror);
+	}
 }
 
 uint64_t mirror_wake_ns(const struct mirror *mirror)
