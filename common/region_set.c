@@ -331,6 +331,11 @@ bool region_set_is_subset(const struct region_set *part, const struct region_set
 	return whole->bits && roaring_bitmap_is_subset(part->bits, whole->bits);
 }
 
+bool region_set_meets(const struct region_set *a, const struct region_set *b)
+{
+	return a->bits && b->bits && roaring_bitmap_intersect(a->bits, b->bits);
+}
+
 bool region_set_equal(const struct region_set *a, const struct region_set *b)
 {
 	if (region_set_is_empty(a) || region_set_is_empty(b))

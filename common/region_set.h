@@ -74,6 +74,7 @@ void region_set_subtract(struct region_set *set, const struct region_set *other)
 void region_set_intersect(struct region_set *set, const struct region_set *other);
 
 bool region_set_is_subset(const struct region_set *part, const struct region_set *whole);
+bool region_set_meets(const struct region_set *a, const struct region_set *b);
 bool region_set_equal(const struct region_set *a, const struct region_set *b);
 
 /* dst := what `set` has and `other` has not: the first runs of it, `runs_max` at most. Returns true when that is all. Where

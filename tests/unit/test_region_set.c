@@ -268,6 +268,7 @@ static void test_two_sets(void **state)
 			c->has[r] = a->has[r] & b->has[r];
 		region_set_copy(&set_c, &set_a);
 		region_set_intersect(&set_c, &set_b);
+		assert_int_equal(region_set_meets(&set_a, &set_b), !region_set_is_empty(&set_c));
 		check(&set_c, c, &seed);
 
 		uint64_t first = unit_random(&seed) % SPACE,
@@ -307,6 +308,7 @@ static void test_empty_and_same(void **state)
 	region_set_add_range(&set, 40, 35);
 	assert_true(region_set_count(&set) == 10);
 	assert_false(region_set_equal(&set, &empty));
+	assert_false(region_set_meets(&set, &empty) || region_set_meets(&emptied, &set));
 	assert_false(region_set_is_subset(&set, &empty));
 	assert_true(region_set_is_subset(&empty, &set));
 	assert_true(region_set_is_subset(&emptied, &empty));
