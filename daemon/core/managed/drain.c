@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/reservation.h"
@@ -47,6 +48,8 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 	if (drain->disk.major == 0 || host->config.hang_timeout_ns == NEVER_NS ||
 	    host->now_ns < drain->fail_queued_ns)
 		return;
+	INVARIANT(drain->disk.major != 0 && host->config.hang_timeout_ns != NEVER_NS &&
+		  host->now_ns >= drain->fail_queued_ns);
 	uuid_format(&drain->reply.mirror, id);
 	effect_fail_queued(&host->effects, mirror == NULL ? id : mirror_context(mirror)->name, drain->disk,
 			   (struct device_number){0});
@@ -71,6 +74,8 @@ static uint64_t advance(struct drains *drains, struct drain *drain, struct host 
 	}
 	if (host->now_ns < drain->poll_ns)
 		return drain->poll_ns;
+	INVARIANT(drain->token == 0 && drain->reply.state != DRAIN_DONE);
+	INVARIANT(state == DRAIN_DONE && host->now_ns >= drain->poll_ns);
 	fail_queued(drain, host, mirror);
 	drain->token = drains->last_token = drains->last_token % UINT32_MAX + 1;
 	effect = effect_add(&host->effects, EFFECT_CHECK_IDLE, drain->token);
@@ -97,6 +102,7 @@ uint64_t drains_advance(struct drains *drains, struct host *host, const struct m
 		if (due_ns < wake_ns)
 			wake_ns = due_ns;
 	}
+	INVARIANT(wake_ns > host->now_ns);
 	return wake_ns;
 }
 

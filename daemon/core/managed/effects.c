@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 
 #define TEXT_BYTES 512
@@ -36,6 +37,7 @@ struct effect *effect_add(struct effect_list *list, enum effect_type type, uint6
 {
 	struct effect *effect;
 
+	INVARIANT(IMPLIES(type == EFFECT_ANSWER, token != 0));
 	if (list->count == list->room) {
 		size_t room = list->room == 0 ? 16 : 2 * list->room;
 		struct effect *items = realloc(list->items, room * sizeof(*items));

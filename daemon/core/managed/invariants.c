@@ -2,16 +2,60 @@
 #include "daemon/core/managed/invariants.h"
 
 #include "common/invariant.h"
+#include "daemon/core/managed/metadata/service.h"
+#include "daemon/core/managed/metadata/slot_io.h"
 #include "daemon/core/managed/private.h"
+
+/* Other nodes fail legs without the vote of a node that reports a freeze, and ignore its range lock. */
+static void check_freeze(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	INVARIANT(context->devices.now != DEVICES_LIVE && context->devices.now != DEVICES_UNVERIFIED &&
+		  context->devices.now != DEVICES_PARTIAL);
+	INVARIANT(devices_applying(&mirror->devices) == NULL && context->service->state == SERVICE_FROZEN);
+	INVARIANT(context->incarnation == INCARNATION_NONE || context_phase(context) == PHASE_STOPPED);
+}
+
+static void check_no_data_io(const struct mirror *mirror)
+{
+	INVARIANT(copier_is_idle(&mirror->copier) && slot_recovery_is_idle(&mirror->recovery));
+	INVARIANT(!shortcut_is_busy(&mirror->shortcut) && mirror->context.devices.now != DEVICES_LIVE);
+}
 
 static void check_data_path(const struct mirror *mirror)
 {
-	INVARIANT(IMPLIES(context_is_active(&mirror->context), context_has_superblock(&mirror->context)));
+	const struct context *context = &mirror->context;
+
+	slot_check_invariants(&mirror->slot, disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS));
+	disk_io_check_invariants(context);
+	linger_check_invariants(&mirror->linger);
+	reconnect_check_invariants(&mirror->reconnect);
+	shortcut_check_invariants(&mirror->shortcut);
+	devices_check_invariants(&mirror->devices);
+	copier_check_invariants(&mirror->copier);
+	if (mirror_is_frozen(mirror))
+		check_freeze(mirror);
+	if (phase_has(context, TRAIT_ACTIVATING) || context->incarnation == INCARNATION_RELEASED)
+		check_no_data_io(mirror);
+	/* Other nodes recover a released slot only if it says that work is left. */
+	INVARIANT(IMPLIES(context->incarnation == INCARNATION_RELEASED,
+			  region_set_is_empty(slot_marks(&mirror->slot)) ||
+			      slot_header(&mirror->slot)->state == SLOT_LEFT));
 }
 
 static void check_data_path_waits(const struct mirror *mirror)
 {
-	INVARIANT(context_phase(&mirror->context) != PHASE_ENDED);
+	service_check_waits(&mirror->context);
+	slot_io_check_waits(&mirror->context);
+	yield_check_waits(&mirror->yield);
+	linger_check_waits(&mirror->linger);
+	devices_check_waits(&mirror->devices);
+	copier_check_waits(&mirror->copier);
+	slot_recovery_check_waits(&mirror->recovery);
+	heal_check_waits(mirror->upkeep.heal);
+	scrub_check_waits(mirror->upkeep.scrub);
+	requests_check_waits(mirror);
 }
 
 /* --- the whole mirror --- */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -121,6 +122,7 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 			   context->name);
 		return reply(mirror, request, -ESTALE);
 	}
+	INVARIANT(devices_applying(&mirror->devices) != NULL);
 	tables_construct(&mirror->tables, request->luid,
 			 (size_bytes + context->superblock.region_bytes - 1) /
 			     context->superblock.region_bytes);
@@ -207,6 +209,7 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 
 	if (!status_is_read(devices, queued))
 		return false;
+	INVARIANT(queued->health_ticket != 0 && devices_health_is_known(devices, queued->health_ticket));
 	if (table_is_ending(table))
 		table_postsuspend(table, devices_have_no_errors(devices));
 	/* PRESUSPEND may have gone to the previous daemon, and RESUME is lost if the log is not connected. */
@@ -287,6 +290,12 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 	}
 	if (!write_admit(&mirror->writes, &queued->write, table_holder(table)))
 		return false;
+	for (size_t i = 0; invariants_are_checked() && i < ulog_region_count(&queued->request); i++) {
+		region_t region = (region_t)ulog_region(&queued->request, i);
+
+		INVARIANT(region_set_contains(&table_holder(table)->regions, region) &&
+			  linger_is_checked(&mirror->linger, region));
+	}
 	shortcut_note_write(&mirror->shortcut, &queued->write);
 	return reply(mirror, &queued->request, 0);
 }
@@ -504,6 +513,7 @@ void requests_fini(struct mirror *mirror)
 		next = TAILQ_NEXT(queued, entry);
 		dequeue(mirror, queued);
 	}
+	INVARIANT(mirror->requests.count == 0 && TAILQ_EMPTY(active_writes(&mirror->active)));
 }
 
 /*
@@ -599,4 +609,42 @@ struct request_summary requests_summary(const struct requests *requests)
 	return (struct request_summary){.count = requests->count,
 					.oldest_ns = oldest->arrived_ns,
 					.blocked_by = oldest->write.blocked_by};
+}
+
+/* --- invariants --- */
+
+static void check_wait(const struct mirror *mirror, const struct queued_request *queued)
+{
+	const struct context *context = &mirror->context;
+
+	switch (queued->request.type) {
+	case ULOG_FLUSH:
+	case ULOG_MARK_REGION:
+		/* The suspend would wait for it (hazard K8). */
+		INVARIANT(context_phase(context) != PHASE_HOLDING);
+		if (!context_superblock_is_old(context))
+			write_check_waits(&mirror->writes, &queued->write);
+		break;
+	case ULOG_RESUME:
+		INVARIANT(context_awaits(context, queued->arrived_ns + SYNC_COUNT_NS) ||
+			  context->superblock.proposal.wanted);
+		break;
+	case ULOG_POSTSUSPEND:
+		INVARIANT(!devices_health_is_known(&mirror->devices, queued->health_ticket));
+		break;
+	default: INVARIANT(queued->request.type == ULOG_CTR);
+	}
+}
+
+void requests_check_waits(const struct mirror *mirror)
+{
+	const struct queued_request *queued;
+	unsigned count = 0;
+
+	TAILQ_FOREACH (queued, &mirror->requests.queue, entry) {
+		count++;
+		if (phase_has(&mirror->context, TRAIT_JOINED))
+			check_wait(mirror, queued);
+	}
+	INVARIANT(count == mirror->requests.count && count <= 2 * mirror->context.host->config.waiting_max);
 }

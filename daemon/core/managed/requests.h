@@ -27,4 +27,6 @@ struct request_summary requests_summary(const struct requests *requests);
 /* Answer a request for a mirror that this node does not have. */
 void requests_refuse(struct host *host, const struct ulog_request *request, int error);
 
+void requests_check_waits(const struct mirror *mirror);
+
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
@@ -48,6 +49,8 @@ static void poll_metadata(struct mirror *mirror)
 	}
 	lifecycle->members = members;
 	context_wake(context, lifecycle->poll_ns);
+	INVARIANT(context_awaits(context, lifecycle->poll_ns));
+	INVARIANT(lifecycle->poll_ns <= now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS));
 }
 
 /* The kernel may have written to the source alone. The flag is cleared once its table is gone and the other leg is rebuilding. */
@@ -66,6 +69,9 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 		return false;
 	if (!devices_are_current(&mirror->devices) || !change_request_rebuild(context))
 		return false;
+	INVARIANT(!devices_reload_is_pending(&mirror->devices) && devices_applying(&mirror->devices) == NULL);
+	INVARIANT(!context_is_redundant(context) &&
+		  !(context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD));
 	reconnect_repaired(&mirror->reconnect);
 	return true;
 }
@@ -129,6 +135,11 @@ static bool hold(struct mirror *mirror)
 		return false;
 	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
 	slot_add_resync(mirror->context.slot, slot_marks(mirror->context.slot));
+	/* Other nodes now continue without this one. */
+	assert(devices_applying(&mirror->devices) == NULL && mirror->context.devices.now != DEVICES_LIVE &&
+	       !copier_is_writing(&mirror->copier));
+	INVARIANT(region_set_is_subset(slot_marks(mirror->context.slot),
+				       slot_resync_bits(mirror->context.slot)));
 	return lifecycle_move(mirror, PHASE_STOPPED);
 }
 

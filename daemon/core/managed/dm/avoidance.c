@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/dm/avoidance.h"
 
+#include "common/invariant.h"
+
 #define AVOID_NS (2 * CORE_NS_PER_S) /* a zone stays out of the route for this long after a yield request */
 
 /* At first a zone reaches that many requests ahead, but at most that part of the mirror. */
@@ -48,6 +50,7 @@ void avoidance_update(struct avoidance *avoidance)
 			continue;
 		follow_request(avoidance->context, &avoidance->zones[node - 1], request);
 		avoidance->zones[node - 1].until_ns = avoidance->context->host->now_ns + AVOID_NS;
+		INVARIANT(window_contains(avoidance->zones[node - 1].window, request.first));
 		avoidance->nodes |= node_bit(node);
 	}
 }

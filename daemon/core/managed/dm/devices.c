@@ -6,6 +6,7 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 #define RETRY_NS CORE_NS_PER_S
@@ -281,11 +282,44 @@ static bool is_backing_off(const struct devices *devices)
 	       !context_is_due(devices->context, devices->retry_ns);
 }
 
+static void check_plan(const struct devices *devices, const struct table_plan *plan)
+{
+	const struct context *context = devices->context;
+
+	INVARIANT(uuid_equal(&plan->mirror, &context->id) && strcmp(plan->name, context->name) == 0);
+	INVARIANT(IMPLIES(plan->fail_held, plan->replace && devices->fail_queued));
+	INVARIANT(IMPLIES(devices->process.now == PROCESS_BACKING_OFF && !plan->remove,
+			  context->host->now_ns >= devices->retry_ns));
+	if (plan->stop) {
+		INVARIANT(context_devices_exist(context) && !context_devices_are_halted(context));
+		INVARIANT(devices->stop == STOP_FREEZING
+			      ? !phase_has(context, TRAIT_DEACTIVATING)
+			      : devices->stop == STOP_PENDING && context->devices.now == DEVICES_UNVERIFIED);
+	} else if (plan->remove) {
+		INVARIANT(context_phase(context) == PHASE_REMOVING
+			      ? devices->health_replies >= devices->removal_ticket
+			      : !phase_has(context, TRAIT_LOADED) && devices->stop == STOP_DONE);
+	} else if (plan->restack_s > 0) {
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			INVARIANT(!plan->legs[leg].suspended && !disks_is_rejected(context, leg) &&
+				  !devices_leg_fails_writes(devices, leg));
+	} else {
+		INVARIANT(plan->replace || !context_devices_are_known(context) ||
+			  !plans_are_equal(plan, &devices->applied));
+		INVARIANT(IMPLIES(context_devices_are_halted(context), plan->suspended || plan->replace));
+		plan_check(context, &devices->applied, plan);
+	}
+}
+
 static bool apply(struct devices *devices, const struct table_plan *plan)
 {
 	const struct context *context = devices->context;
 	struct table_plan *copy = effect_memory(&context->host->effects, sizeof(*copy));
 
+	/* Two helpers would undo each other's changes. */
+	assert(!is_applying(devices) && !shortcut_is_busy(devices->shortcut));
+	if (invariants_are_checked())
+		check_plan(devices, plan);
 	devices->plan = *copy = *plan;
 	devices->begun_ns = context->host->now_ns;
 	move_process(devices, PROCESS_APPLYING);
@@ -467,6 +501,10 @@ static void plan_succeeded(struct devices *devices, const struct route_result *r
 	}
 	if (!plan->remove)
 		(void)devices_request_health(devices);
+	INVARIANT(IMPLIES(plan->replace || plan->remove,
+			  shortcut_regions(devices->shortcut) == 0 &&
+			      region_set_is_empty(&table_holder(tables_inherited(devices->tables))
+						       ->regions)));
 }
 
 void devices_applied(struct devices *devices, const struct event *event)
@@ -474,6 +512,7 @@ void devices_applied(struct devices *devices, const struct event *event)
 	const char *text = event->tables.text;
 	int error = event->tables.error;
 
+	INVARIANT(is_applying(devices));
 	if (devices->plan.restack_s > 0) {
 		move_process(devices, PROCESS_IDLE);
 		top_restack_ended(&devices->top, &devices->plan, error, text);
@@ -641,4 +680,40 @@ uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)
 
 	/* The kernel reports only the first error of each leg, and fails reads until the table is reloaded. */
 	return failed != 0 && failed == legs_in_status(devices) ? now_ns : devices->errors_ns;
+}
+
+/* --- invariants --- */
+
+void devices_check_invariants(const struct devices *devices)
+{
+	const struct table_plan *applied = &devices->applied;
+	unsigned state = devices->context->devices.now;
+
+	INVARIANT(!(is_applying(devices) && shortcut_is_busy(devices->shortcut)));
+	INVARIANT((devices->error != 0) == (devices->failures > 0));
+	INVARIANT(IMPLIES(devices->process.now == PROCESS_BACKING_OFF, devices->error != 0));
+	INVARIANT(IMPLIES(devices->process.now == PROCESS_IDLE,
+			  devices->error == 0 && devices->error_text[0] == '\0'));
+	INVARIANT(devices->health_replies <= devices->health_requests);
+	INVARIANT(IMPLIES(devices->fail_queued, devices->reload));
+	INVARIANT(IMPLIES(state == DEVICES_LIVE, !applied->suspended));
+	INVARIANT(IMPLIES(state == DEVICES_SUSPENDED, applied->suspended));
+	INVARIANT(IMPLIES(state == DEVICES_REMOVED, applied->remove));
+	/* Unknown tables are replaced before anything relies on them. */
+	INVARIANT(IMPLIES(state == DEVICES_PARTIAL || state == DEVICES_UNVERIFIED || state == DEVICES_FROZEN,
+			  applied->listed == 0 && devices->reload));
+}
+
+void devices_check_waits(const struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	INVARIANT(IMPLIES(context_devices_exist(context) && phase_has(context, TRAIT_JOINED),
+			  devices->health_requests > 0 || is_applying(devices)));
+	/* Other nodes wait for a stop, so it is under way or about to be retried. */
+	if (devices->stop == STOP_FREEZING ||
+	    (context_phase(context) == PHASE_HOLDING && context_devices_exist(context) &&
+	     !context_devices_are_halted(context)))
+		INVARIANT(is_applying(devices) || shortcut_is_busy(devices->shortcut) ||
+			  context_awaits(context, devices->retry_ns));
 }

@@ -150,4 +150,7 @@ bool devices_leg_fails_writes(const struct devices *devices, unsigned leg);
 /* When the kernel last returned errors to applications; 0 if it never has. */
 uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns);
 
+void devices_check_invariants(const struct devices *devices);
+void devices_check_waits(const struct devices *devices);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -349,4 +350,45 @@ bool plans_are_equal(const struct table_plan *a, const struct table_plan *b)
 		if (a->legs[leg].suspended != b->legs[leg].suspended)
 			return false;
 	return plans_have_same_legs(a, b) && a->remove == b->remove && a->suspended == b->suspended;
+}
+
+static void check_leg(const struct context *context, const struct table_plan *plan, unsigned leg)
+{
+	enum leg_state state = plan->legs[leg].state, recorded = context->superblock.legs[leg].state;
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	/* Only a leg in sync is read. While the mirror runs, each member gets the writes. */
+	INVARIANT(IMPLIES(state == LEG_GOOD, recorded == LEG_GOOD));
+	INVARIANT(plan->suspended || state == recorded);
+	if (state == LEG_OUT || table_plan_fails_io(plan, leg))
+		return;
+	INVARIANT(leg_set_has(plan->listed, leg) && !disks_is_rejected(context, leg));
+	INVARIANT(disk->handle != 0 && disk->mapped);
+	INVARIANT(plan->legs[leg].major == disk->major && plan->legs[leg].minor == disk->minor);
+}
+
+/* For a plan that is about to change the devices below NAME. */
+void plan_check(const struct context *context, const struct table_plan *applied,
+		const struct table_plan *plan)
+{
+	bool is_idle = !context_devices_exist(context) || context_devices_are_halted(context);
+
+	INVARIANT(context_is_active(context) || context_phase(context) == PHASE_HOLDING);
+	INVARIANT(IMPLIES(plan->suspended, context_phase(context) == PHASE_HOLDING && !plan->replace));
+	INVARIANT(IMPLIES(plan->shortcut, context_is_converted(context)));
+	INVARIANT(plan->size_bytes <= context->superblock.size_bytes &&
+		  leg_set_has(plan->listed, plan->source));
+	/* Frozen legs resume only in a new incarnation, and halted devices only under the decided superblock. */
+	INVARIANT(IMPLIES(service_is_frozen(context), context_is_active(context)));
+	INVARIANT(IMPLIES(is_idle && !plan->suspended, context_is_active(context) &&
+							   !context->superblock.proposal.wanted &&
+							   !context_superblock_is_old(context)));
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		/* A reload would wait for ever for the writes in such a leg. */
+		INVARIANT(!(plan->replace && plan->legs[leg].suspended && applied->legs[leg].suspended));
+		/* A plan that only stops a rejected leg leaves the others as they were, whatever the superblock says. */
+		if (!plan->legs[leg].suspended &&
+		    !(disks_any_has_rejection(context) && plans_have_same_legs(plan, applied)))
+			check_leg(context, plan, leg);
+	}
 }

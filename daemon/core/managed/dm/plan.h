@@ -35,4 +35,7 @@ bool plans_have_same_fallbacks(const struct table_plan *a, const struct table_pl
 
 bool plans_are_equal(const struct table_plan *a, const struct table_plan *b);
 
+void plan_check(const struct context *context, const struct table_plan *applied,
+		const struct table_plan *plan);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 
@@ -216,7 +217,28 @@ bool reconnect_is_interrupted(const struct reconnect *reconnect)
 
 void reconnect_repaired(struct reconnect *reconnect)
 {
+	INVARIANT(reconnect->state.now == RECONNECT_INTERRUPTED &&
+		  reconnect->distrust.state != DOUBT_AWAITS_RELOAD);
+	INVARIANT(slot_resync_is_durable(reconnect->context->slot));
+	INVARIANT(region_set_count(slot_resync_bits(reconnect->context->slot)) >=
+		  context_regions(reconnect->context));
 	reconnect->distrust.state = DOUBT_NONE;
 	move(reconnect, RECONNECT_CLOSED);
 	(void)store_flag(reconnect);
+}
+
+void reconnect_check_invariants(const struct reconnect *reconnect)
+{
+	const struct context *context = reconnect->context;
+	unsigned state = reconnect->state.now;
+
+	if (context->incarnation == INCARNATION_NONE)
+		return;
+	/* The flag covers each table that may write without a mark (hazards K2 and K21). */
+	INVARIANT(slot_header(context->slot)->reconnect_open == (state != RECONNECT_CLOSED));
+	INVARIANT(IMPLIES(state == RECONNECT_CLOSED, tables_reconnected_ns(reconnect->tables) == NEVER_NS));
+	INVARIANT(IMPLIES(state == RECONNECT_OPEN, tables_reconnected_ns(reconnect->tables) != NEVER_NS));
+	INVARIANT(IMPLIES(reconnect->distrust.state != DOUBT_NONE,
+			  state == RECONNECT_INTERRUPTED && reconnect->distrust.version != 0));
+	INVARIANT(IMPLIES(reconnect->suspicion.state != DOUBT_NONE, reconnect->suspicion.version != 0));
 }

@@ -62,4 +62,6 @@ bool reconnect_is_interrupted(const struct reconnect *reconnect);
 /* That rebuild has begun. */
 void reconnect_repaired(struct reconnect *reconnect);
 
+void reconnect_check_invariants(const struct reconnect *reconnect);
+
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/dm/plan.h"
@@ -157,12 +158,32 @@ static void choose_route(struct shortcut *shortcut, struct region_set *ret_route
 
 /* --- the table helper --- */
 
+/* The helper waits for all writes in flight, so nothing may hold them up (hazard S4). */
+static void check_helper(const struct shortcut *shortcut, const struct table_plan *tables)
+{
+	const struct context *context = shortcut->context;
+
+	INVARIANT(shortcut->state.now == SHORTCUT_IDLE && context->host->now_ns >= shortcut->retry_ns);
+	INVARIANT(context_is_active(context) && context->devices.now == DEVICES_LIVE);
+	INVARIANT(context_is_converted(context) && !context->host->config.no_shortcut);
+	INVARIANT(!context->superblock.proposal.wanted && !change_failure_is_pending(context) &&
+		  !context_superblock_is_old(context));
+	INVARIANT(!slot_header(context->slot)->reconnect_open && !active_has_waiting_write(shortcut->active));
+	INVARIANT(table_plan_members(tables) == superblock_members(&context->superblock) &&
+		  disks_all_work(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(!tables->legs[leg].suspended);
+}
+
 static struct route_plan *start_helper(struct shortcut *shortcut, const struct table_plan *tables,
 				       enum shortcut_state state)
 {
 	const struct context *context = shortcut->context;
 	struct route_plan *plan = effect_memory(&context->host->effects, sizeof(*plan));
 
+	check_helper(shortcut, tables);
+	INVARIANT(IMPLIES(state == SHORTCUT_POLLING, !region_set_is_empty(&shortcut->routed.regions) &&
+							 context->host->now_ns >= shortcut->poll_ns));
 	plan->tables = *tables;
 	plan->is_first = region_set_is_empty(&shortcut->routed.regions);
 	effect_add(&context->host->effects, EFFECT_ROUTE, disks_token(context, FOR_ROUTE))->route = plan;
@@ -184,17 +205,27 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 	pays = traffic_is_heavy(&shortcut->traffic) &&
 	       traffic_justifies(&shortcut->traffic, &shortcut->adding);
 	if ((pays || must_shrink(shortcut)) && !region_set_equal(&route, &shortcut->routed.regions)) {
+		/* The kernel writes there without asking. */
+		assert(region_set_is_subset(&route, slot_marks(shortcut->context->slot)));
+		INVARIANT(!region_set_is_empty(&shortcut->adding) ||
+			  !region_set_is_empty(&shortcut->leaving));
+		INVARIANT(!region_set_meets(&shortcut->adding, &shortcut->routed.regions) &&
+			  !region_set_meets(&shortcut->leaving, &route));
+		INVARIANT(!avoidance_meets(&shortcut->avoidance, &route) &&
+			  !region_set_meets(&shortcut->idle, &route));
 		plan = start_helper(shortcut, tables, SHORTCUT_ROUTING);
 		plan->patience_ms = shortcut->patience_ms;
 		for (uint64_t first = 0, end = 0; region_set_next_run(&route, end, &first, &end);)
 			route_runs_append(&plan->runs,
 					  (struct window){(region_t)first, (uint32_t)(end - first)});
+		INVARIANT(plan->runs.count <= shortcut->context->host->config.route_runs);
 		if (plan->is_first)
 			shortcut->poll_ns = now_ns(shortcut) + POLL_NS;
 		region_set_union_with(&shortcut->routed.regions, &shortcut->adding);
 	} else {
 		region_set_clear(&shortcut->adding);
 	}
+	INVARIANT(IMPLIES(plan != NULL, region_set_is_subset(&route, &shortcut->routed.regions)));
 	region_set_fini(&route);
 	return plan != NULL;
 }
@@ -263,6 +294,7 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 	const struct route_result *result = event->tables.shortcut;
 	bool is_clean = event->tables.error == 0 && result != NULL && result->is_clean;
 
+	INVARIANT(shortcut_is_busy(shortcut));
 	/* A swap that is given up once is normal under load. */
 	if (event->tables.error != 0 &&
 	    (event->tables.error != -EAGAIN || 2 * shortcut->patience_ms == PATIENCE_MAX_MS))
@@ -290,10 +322,27 @@ void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *re
 {
 	if (result == NULL || !result->is_clean)
 		slot_add_resync(shortcut->context->slot, &shortcut->routed.regions);
+	INVARIANT((result != NULL && result->is_clean) ||
+		  region_set_is_subset(&shortcut->routed.regions, slot_resync_bits(shortcut->context->slot)));
 	linger_begin_all(shortcut->linger, &shortcut->routed.regions);
 	region_set_clear(&shortcut->adding);
 	region_set_clear(&shortcut->fresh);
 	region_set_clear(&shortcut->idle);
 	traffic_restart(&shortcut->traffic);
 	move(shortcut, SHORTCUT_IDLE);
+}
+
+/* --- invariants --- */
+
+void shortcut_check_invariants(const struct shortcut *shortcut)
+{
+	unsigned state = shortcut->state.now;
+
+	INVARIANT(IMPLIES(state == SHORTCUT_IDLE || state == SHORTCUT_POLLING,
+			  region_set_is_empty(&shortcut->adding)));
+	/* Regions are active from before the helper starts until it has ended. */
+	INVARIANT(IMPLIES(state == SHORTCUT_ROUTING,
+			  region_set_is_subset(&shortcut->adding, &shortcut->routed.regions) &&
+			      region_set_is_subset(&shortcut->leaving, &shortcut->routed.regions)));
+	INVARIANT(region_set_is_subset(&shortcut->idle, &shortcut->routed.regions));
 }

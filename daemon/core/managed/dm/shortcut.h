@@ -56,4 +56,6 @@ void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *re
 
 uint64_t shortcut_regions(const struct shortcut *shortcut);
 
+void shortcut_check_invariants(const struct shortcut *shortcut);
+
 #endif

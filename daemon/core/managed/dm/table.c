@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 
 enum table_state { TABLE_CONSTRUCTED, TABLE_LIVE, TABLE_SUSPENDING, TABLE_SUSPENDED };
@@ -86,6 +87,7 @@ void tables_construct(struct tables *tables, luid_t luid, uint64_t regions)
 	table_init(tables, table, TABLE_CONSTRUCTED);
 	table->luid = luid;
 	table->regions = regions;
+	INVARIANT(tables_find(tables, luid) == &tables->inherited);
 	LIST_INSERT_HEAD(&tables->constructed, table, entry);
 }
 
@@ -93,7 +95,10 @@ void tables_destroy(struct tables *tables, struct table *table)
 {
 	if (!table->without_errors)
 		slot_add_resync(tables->context->slot, &table->holder.regions);
+	INVARIANT(table->without_errors ||
+		  region_set_is_subset(&table->holder.regions, slot_resync_bits(tables->context->slot)));
 	writes_release_all(tables->writes, &table->holder);
+	INVARIANT(region_set_is_empty(&table->holder.regions));
 	active_remove_holder(&table->holder);
 	if (table == &tables->inherited) {
 		table_init(tables, table, TABLE_LIVE);
@@ -173,6 +178,7 @@ bool table_is_ending(const struct table *table)
 
 void table_reconnect_begin(struct table *table)
 {
+	INVARIANT(slot_header(table->context->slot)->reconnect_open);
 	table->resumes_owed++;
 	table->reconnected_ns = table->context->host->now_ns;
 }

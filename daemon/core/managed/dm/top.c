@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/disks.h"
 
@@ -61,6 +62,10 @@ struct table_plan top_restack_begin(struct top *top)
 {
 	struct table_plan plan = *top->applied;
 
+	INVARIANT(context_is_active(top->context) && top->context->devices.now == DEVICES_LIVE);
+	INVARIANT(!(top->context->superblock.proposal.wanted &&
+		    top->context->superblock.proposal.state == LEG_OUT));
+	INVARIANT(top->context->superblock.proposal.wanted || top->context->host->now_ns >= top->restack_ns);
 	plan.replace = plan.fail_held = false;
 	plan.restack_s = top->restack_s;
 	plan.shortcut = plan_has_shortcut(top->context);

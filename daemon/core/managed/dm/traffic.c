@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/dm/traffic.h"
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 
 #define SAMPLE_MIN_NS (100 * NS_PER_MS)
@@ -92,6 +93,8 @@ bool traffic_is_promising(struct traffic *traffic)
 
 bool traffic_justifies(struct traffic *traffic, const struct region_set *added)
 {
+	INVARIANT(traffic->misses <= traffic->writes &&
+		  region_set_count(&traffic->regions) <= traffic->writes);
 	if (!would_be_halved(traffic, added) && !is_overdue(traffic)) {
 		(void)decline(traffic);
 		traffic->next_ns = now_ns(traffic) + (now_ns(traffic) - traffic->declined_ns) / RETRY_DIVISOR;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/active.h"
 
+#include "common/invariant.h"
+
 void active_init(struct active *active)
 {
 	TAILQ_INIT(&active->writes);
@@ -103,4 +105,29 @@ void active_among(const struct active *active, const struct region_set *regions,
 		region_set_union_with(ret_active, &write->widened);
 	}
 	region_set_intersect(ret_active, regions);
+}
+
+/* Each active region has a mark, which is not being cleared. */
+void active_check_invariants(const struct active *active, const struct region_set *marks,
+			     const struct region_set *clearing)
+{
+	const struct pending_write *write;
+	const struct holder *holder;
+
+	LIST_FOREACH (holder, &active->holders, entry)
+		INVARIANT(region_set_is_subset(&holder->regions, marks) &&
+			  !region_set_meets(&holder->regions, clearing));
+	TAILQ_FOREACH (write, &active->writes, entry) {
+		if (write->stage.now == WRITE_ARRIVED)
+			continue;
+		for (size_t i = 0; i < ulog_region_count(write->request); i++) {
+			region_t region = (region_t)ulog_region(write->request, i);
+
+			INVARIANT(region_set_contains(marks, region) &&
+				  !region_set_contains(clearing, region));
+		}
+		INVARIANT(region_set_is_subset(&write->widened, marks) &&
+			  !region_set_meets(&write->widened, clearing));
+		INVARIANT(!window_meets(write->ahead, clearing));
+	}
 }

@@ -70,4 +70,7 @@ void active_among(const struct active *active, const struct region_set *regions,
 /* Add those that a logged table has marked. */
 void active_add_logged(const struct active *active, struct region_set *regions);
 
+void active_check_invariants(const struct active *active, const struct region_set *marks,
+			     const struct region_set *clearing);
+
 #endif

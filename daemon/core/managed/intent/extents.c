@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/extents.h"
 
+#include "common/invariant.h"
+
 #define IDLE_NS	 (30 * CORE_NS_PER_S) /* an extent is given up after one to two such periods without a write */
 #define PAUSE_NS CORE_NS_PER_S	      /* without any write, after which a resync gets all extents */
 
@@ -97,6 +99,8 @@ struct window extents_span(const struct extents *extents, region_t region)
 
 void extents_add(struct extents *extents, struct window span)
 {
+	INVARIANT(extents->size > 1 && span.count > 0 &&
+		  window_limit(span) <= context_regions(extents->context));
 	if (aging_set_is_empty(&extents->used))
 		extents->used.begun_ns = extents->context->host->now_ns;
 	widening_note_write(&extents->widening, extents->context->host->now_ns);
@@ -170,4 +174,6 @@ void extents_take_due(struct extents *extents, struct region_set *regions)
 	while (!aging_set_is_empty(&extents->used) &&
 	       (resync_goes_first(extents) || context_is_due(context, extents->used.begun_ns + IDLE_NS)))
 		take_older(extents, regions);
+	INVARIANT(aging_set_is_empty(&extents->used) ||
+		  context_awaits(context, extents->used.begun_ns + IDLE_NS));
 }

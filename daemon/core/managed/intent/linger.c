@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/linger.h"
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disk_io.h"
@@ -138,6 +139,8 @@ void linger_select_routable(const struct linger *linger, struct region_set *regi
 	region_set_fini(&used);
 	region_set_intersect(regions, &linger->checked);
 	region_set_subtract(regions, &linger->clearing);
+	INVARIANT(region_set_is_subset(regions, &linger->checked) &&
+		  !region_set_meets(regions, &linger->clearing));
 }
 
 void linger_restart(struct linger *linger)
@@ -244,6 +247,10 @@ static bool clearing_begin(struct linger *linger)
 		return false;
 	if (context_retains_bits(linger->context))
 		slot_retain(linger->context->slot, &linger->clearing);
+	INVARIANT(!region_set_is_empty(&linger->clearing) &&
+		  linger->context->host->now_ns >= linger->retry_ns);
+	INVARIANT(phase_has(linger->context, TRAIT_CLEARING_MARKS) &&
+		  !linger->context->superblock.proposal.wanted);
 	disk_io_flush(linger->context, FOR_CLEARING_FLUSH, superblock_members(&linger->context->superblock));
 	machine_move(&linger->state, CLEARING_FLUSHING);
 	return true;
@@ -271,6 +278,20 @@ void linger_flushed(struct linger *linger, bool success)
 	linger->retry_ns = backoff_retry_ns(&linger->failing_since_ns, linger->context->host->now_ns);
 }
 
+/* The third safety rule of protocol/DATA-PATH, for marks. */
+static void check_clearing(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+	const struct superblock *superblock = &context->superblock;
+
+	assert(linger->state.now == CLEARING_CONFIRMING && !disk_io_is_flushing(context));
+	INVARIANT(peers_answered(context->peers, linger->ticket));
+	INVARIANT(phase_has(context, TRAIT_CLEARING_MARKS) && !superblock->proposal.wanted);
+	INVARIANT(IMPLIES(superblock_failed(superblock) != 0, slot_covers(context->slot, &linger->clearing)));
+	INVARIANT(IMPLIES(nodes_self_is_declared_dead(context),
+			  region_set_is_subset(&linger->clearing, slot_resync_bits(context->slot))));
+}
+
 static bool clearing_finish(struct linger *linger)
 {
 	const struct context *context = linger->context;
@@ -287,6 +308,7 @@ static bool clearing_finish(struct linger *linger)
 		clearing_abort(linger);
 		return true;
 	}
+	check_clearing(linger);
 	machine_move(&linger->state, CLEARING_IDLE);
 	slot_unmark(context->slot, &linger->clearing);
 	cleared_add(context, &linger->clearing);
@@ -296,6 +318,9 @@ static bool clearing_finish(struct linger *linger)
 		linger->recent_count = region_set_count(&linger->idle.current);
 	region_set_subtract(&linger->idle.previous, &linger->clearing);
 	yield_cleared(linger->yield, &linger->clearing);
+	cleared_check_added(context, &linger->clearing);
+	INVARIANT(!region_set_meets(&linger->clearing, &linger->idle.current) &&
+		  !region_set_meets(&linger->clearing, &linger->idle.previous));
 	region_set_clear(&linger->clearing);
 	return true;
 }
@@ -310,4 +335,27 @@ bool linger_advance(struct linger *linger)
 	case CLEARING_CONFIRMING: return clearing_finish(linger);
 	default: return false;
 	}
+}
+
+/* --- invariants --- */
+
+void linger_check_invariants(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+
+	INVARIANT((linger->state.now == CLEARING_FLUSHING) ==
+		  disk_io_is_pending(context, FOR_CLEARING_FLUSH, ALL_LEGS));
+	INVARIANT(IMPLIES(linger->state.now == CLEARING_IDLE, region_set_is_empty(&linger->clearing)));
+	INVARIANT(region_set_is_subset(&linger->checked, slot_marks(context->slot)));
+	active_check_invariants(linger->active, slot_marks(context->slot), &linger->clearing);
+}
+
+void linger_check_waits(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+
+	if (linger->state.now == CLEARING_CONFIRMING)
+		INVARIANT(peers_are_awaited(context->peers) || disk_io_is_flushing(context) ||
+			  (context_retains_bits(context) && !slot_resync_is_durable(context->slot) &&
+			   disks_all_work(context) && !context->superblock.proposal.wanted));
 }

@@ -82,4 +82,7 @@ bool linger_is_idle(const struct linger *linger);
 bool linger_advance(struct linger *linger);
 void linger_flushed(struct linger *linger, bool success);
 
+void linger_check_invariants(const struct linger *linger);
+void linger_check_waits(const struct linger *linger);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/write.h"
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -85,6 +86,7 @@ static void mark_ahead(struct writes *writes, struct pending_write *write)
 	       !is_closed(writes, (region_t)writes->sequential);
 	     ahead->count++)
 		mark(writes, (region_t)writes->sequential++);
+	INVARIANT(ahead->count <= AHEAD_MAX && window_limit(*ahead) <= context_regions(writes->context));
 }
 
 static void mark_extents(struct writes *writes, struct pending_write *write)
@@ -105,6 +107,7 @@ static void mark_all(struct writes *writes, struct pending_write *write)
 {
 	struct slot *slot = writes->context->slot;
 
+	INVARIANT(write->misses > 0);
 	for (size_t i = 0; i < region_count(write); i++)
 		mark(writes, region_of(write, i));
 	extents_note_misses(writes->extents, write->misses);
@@ -120,6 +123,7 @@ static void mark_all(struct writes *writes, struct pending_write *write)
 
 static void read_locks(struct writes *writes, struct pending_write *write)
 {
+	assert(slot_is_durable(writes->context->slot, write->version));
 	write->ticket = peers_ask(writes->context->peers);
 	machine_move(&write->stage, WRITE_CHECKING);
 }
@@ -213,6 +217,29 @@ static void hold_all(struct writes *writes, const struct pending_write *write, s
 	}
 }
 
+/* The first safety rule of protocol/DATA-PATH. A write that has needed no I/O relies on the check of an earlier one. */
+static void check_admission(const struct writes *writes, const struct pending_write *write)
+{
+	const struct context *context = writes->context;
+	bool has_read_locks = write->stage.now == WRITE_CHECKING;
+
+	assert(has_read_locks || write->stage.now == WRITE_ARRIVED);
+	assert(IMPLIES(has_read_locks, slot_is_durable(context->slot, write->version) &&
+					   peers_answered(context->peers, write->ticket)));
+	if (!invariants_are_checked())
+		return;
+	INVARIANT(phase_has(context, TRAIT_JOINED) && context_phase(context) != PHASE_HOLDING);
+	INVARIANT(!context_superblock_is_old(context));
+	for (size_t i = 0; i < region_count(write); i++) {
+		region_t region = region_of(write, i);
+
+		INVARIANT(region < context_regions(context) &&
+			  region_set_contains(slot_marks(context->slot), region));
+		INVARIANT(has_read_locks ? locked_by(writes, region) == NODE_NONE
+					 : linger_is_checked(writes->linger, region));
+	}
+}
+
 bool write_admit(struct writes *writes, struct pending_write *write, struct holder *holder)
 {
 	const struct context *context = writes->context;
@@ -246,6 +273,7 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 		if (write->blocked_by == NODE_NONE)
 			extents_note_wait(writes->extents, context->host->now_ns - write->marked_ns);
 	}
+	check_admission(writes, write);
 	hold_all(writes, write, holder);
 	hold_extents(writes, write);
 	return true;
@@ -275,4 +303,24 @@ void writes_release_all(struct writes *writes, struct holder *holder)
 			if (!active_contains(writes->active, (region_t)region))
 				linger_begin(writes->linger, (region_t)region);
 	region_set_fini(&released);
+}
+
+/* --- invariants --- */
+
+void write_check_waits(const struct writes *writes, const struct pending_write *write)
+{
+	const struct context *context = writes->context;
+
+	switch (write->stage.now) {
+	case WRITE_MARKED: INVARIANT(!slot_is_durable(context->slot, write->version)); break;
+	case WRITE_CHECKING:
+		INVARIANT(slot_is_durable(context->slot, write->version) &&
+			  peers_are_awaited(context->peers));
+		break;
+	case WRITE_BLOCKED:
+		INVARIANT(write->blocked_by != NODE_NONE && write->blocked_by != context->node);
+		INVARIANT(context_awaits(context, write->retry_ns));
+		break;
+	default: INVARIANT(slot_header(context->slot)->lock.count > 0 || yield_is_requested(writes->yield));
+	}
 }

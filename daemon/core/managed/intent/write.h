@@ -37,4 +37,6 @@ void writes_restart(struct writes *writes);
 void writes_release(struct writes *writes, struct holder *holder, region_t region);
 void writes_release_all(struct writes *writes, struct holder *holder);
 
+void write_check_waits(const struct writes *writes, const struct pending_write *write);
+
 #endif

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/yield.h"
 
+#include "common/invariant.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
 #define YIELD_NS  (250 * NS_PER_MS) /* resync goes first for this long after the bits were cleared */
 #define ACTIVE_NS (500 * NS_PER_MS) /* a region may stay active for this long before the table is reloaded */
 #define RELOAD_NS (2 * CORE_NS_PER_S) /* new writes wait for this long for that reload */
@@ -137,4 +140,19 @@ void yield_reload_begins(struct yield *yield)
 {
 	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		yield->requests[i].until_ns = yield->context->host->now_ns + RELOAD_NS;
+}
+
+void yield_check_waits(const struct yield *yield)
+{
+	unsigned count = 0;
+
+	NODE_FOREACH (node, nodes_using(yield->context)) {
+		const struct yield_request *request = &yield->requests[node - 1];
+		struct window wanted = context_report(yield->context, node)->record.wanted;
+
+		INVARIANT(request->window.first == wanted.first && request->window.count == wanted.count);
+		INVARIANT(IMPLIES(request->is_urgent || request->active_ns != 0, wanted.count > 0));
+		count += wanted.count > 0;
+	}
+	INVARIANT(yield->request_count == count);
 }

@@ -53,4 +53,6 @@ bool yield_needs_reload(struct yield *yield);
 /* Keep new writes out of the urgent windows until the bits that the reload releases are cleared. */
 void yield_reload_begins(struct yield *yield);
 
+void yield_check_waits(const struct yield *yield);
+
 #endif

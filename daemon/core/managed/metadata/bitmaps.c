@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -55,6 +56,7 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
 		bitmaps->scope = peers_header(context->peers, bitmaps->node)->scope;
 	if (peers_leg(context->peers) != leg)
 		bitmaps->scope = (struct resync_scope){.is_recorded = false};
+	INVARIANT(bitmaps->next < blocks_needed(superblock) && host->now_ns >= bitmaps->retry_ns);
 	bitmaps->reading = true;
 	bitmaps->legs |= leg_bit(leg);
 	bitmaps->is_being_checked = false;
@@ -71,6 +73,7 @@ bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context)
 {
 	unsigned leg = disks_read_leg(context);
 
+	INVARIANT(!bitmaps->reading && bitmaps->next == blocks_needed(&context->superblock));
 	if (leg_set_count(superblock_members(&context->superblock)) <= LEGS_MIN &&
 	    (bitmaps->legs & ~superblock_members(&context->superblock)) == 0)
 		return true;
@@ -95,6 +98,7 @@ void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct slot *slot)
 	slot_add_rebuild(slot, &rebuild_only);
 	region_set_fini(&for_all);
 	region_set_fini(&rebuild_only);
+	INVARIANT(region_set_is_subset(&bitmaps->resync_bits, slot_resync_bits(slot)));
 }
 
 void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *superblock,
@@ -102,6 +106,7 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 {
 	uint64_t blocks = blocks_at_once(bitmaps, superblock), regions = superblock_regions(superblock);
 
+	INVARIANT(bitmaps->reading);
 	bitmaps->reading = false;
 	if (bytes == NULL || size != 2 * blocks * BLOCK_BYTES) {
 		bitmaps->retry_ns = backoff_retry_ns(&bitmaps->failing_since_ns, host->now_ns);
@@ -121,4 +126,5 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 		region_set_remove_range(&bitmaps->beyond, 0, regions);
 	}
 	bitmaps->failing_since_ns = 0;
+	INVARIANT(region_set_count_range(&bitmaps->beyond, 0, regions) == 0);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/cleared.h"
 
+#include "common/invariant.h"
+
 /* Every node knows of a disk failure within this time. */
 #define PERIOD_NS (60 * CORE_NS_PER_S)
 
@@ -89,4 +91,12 @@ void cleared_invalidate(const struct context *context, leg_set_t legs)
 	slot_add_resync(context->slot, slot_marks(context->slot));
 	add(context->slot, &set->current);
 	add(context->slot, &set->previous);
+	INVARIANT(region_set_is_subset(slot_marks(context->slot), slot_resync_bits(context->slot)));
+	INVARIANT(region_set_is_subset(&set->current, slot_resync_bits(context->slot)));
+	INVARIANT(region_set_is_subset(&set->previous, slot_resync_bits(context->slot)));
+}
+
+void cleared_check_added(const struct context *context, const struct region_set *regions)
+{
+	INVARIANT(region_set_is_subset(regions, &context->cleared->regions.current));
 }

@@ -36,4 +36,6 @@ void cleared_inherit(const struct context *context, uint64_t incarnation);
  */
 void cleared_invalidate(const struct context *context, leg_set_t legs);
 
+void cleared_check_added(const struct context *context, const struct region_set *regions);
+
 #endif

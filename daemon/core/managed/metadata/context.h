@@ -84,6 +84,12 @@ void context_wake(const struct context *context, uint64_t at_ns);
 /* True once that time has come. Until then it arms the timer. */
 bool context_is_due(const struct context *context, uint64_t at_ns);
 
+/* That time has not come yet, and the timer is armed for it or for an earlier one. */
+static inline bool context_awaits(const struct context *context, uint64_t at_ns)
+{
+	return context->host->now_ns < at_ns && *context->wake_ns <= at_ns;
+}
+
 /* Log with the mirror's name in front. */
 void log_mirror(const struct context *context, int priority, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/invariant.h"
+
 #define REQUEST_FOREACH(each, io)                                                                            \
 	for (struct disk_request * (each) = (io)->requests; (each) < (io)->requests + (io)->count; (each)++)
 
@@ -15,6 +17,7 @@ static struct effect *begin(const struct context *context, enum effect_type type
 {
 	struct disk_io *io = context->disk_io;
 
+	INVARIANT(legs != 0 && !disk_io_is_pending(context, TOKEN_PURPOSE(token), legs));
 	assert(io->count < sizeof(io->requests) / sizeof(io->requests[0]));
 	io->requests[io->count++] = (struct disk_request){.token = token,
 							  .begun_ns = context->host->now_ns,
@@ -29,6 +32,7 @@ static struct effect *begin_on_leg(const struct context *context, enum effect_ty
 	struct effect *effect = begin(context, type, disks_leg_token(context, purpose, leg), leg_bit(leg));
 
 	effect->disks[0] = disks_get(context, leg)->handle;
+	INVARIANT(effect->disks[0] != 0);
 	return effect;
 }
 
@@ -114,6 +118,7 @@ bool disk_io_flush_ended(const struct context *context, const struct disk_reques
 {
 	bool success = true;
 
+	INVARIANT(flush->type == EFFECT_FLUSH);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (errors[leg] != 0 && leg_set_has(flush->legs & ~flush->replaced, leg))
 			disks_fail_write(context, leg, "its write cache could not be flushed");
@@ -245,4 +250,15 @@ bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t fo
 		    !context_is_due(context, request->begun_ns + for_ns))
 			return true;
 	return false;
+}
+
+/* --- invariants --- */
+
+void disk_io_check_invariants(const struct context *context)
+{
+	REQUEST_FOREACH (request, context->disk_io) {
+		INVARIANT(IMPLIES(request->type == EFFECT_READ, (request->legs & request->closed) == 0));
+		INVARIANT(IMPLIES(TOKEN_PURPOSE(request->token) == FOR_HEARTBEAT,
+				  (request->legs & request->replaced) == 0));
+	}
 }

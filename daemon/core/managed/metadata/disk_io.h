@@ -88,4 +88,6 @@ leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint
 /* A heartbeat or superblock request is about to show whether the disk works, and is younger than this. It arms the timer. */
 bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t for_ns);
 
+void disk_io_check_invariants(const struct context *context);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "protocol/disk/salvage.h"
 
@@ -33,6 +34,18 @@ void peers_begin_read(struct peers *peers, unsigned leg)
 	peers->reading[leg] = ++peers->begun;
 }
 
+static void check_node_sets(const struct peers *peers)
+{
+	for (node_id_t node = 1; node <= peers->count; node++) {
+		const struct slot_header *header = &peers->headers[node - 1];
+
+		INVARIANT(node_set_has(peers->in_use, node) == (header->state == SLOT_IN_USE));
+		INVARIANT(node_set_has(peers->released, node) == (header->state == SLOT_LEFT));
+		INVARIANT(node_set_has(peers->reconnecting, node) == header->reconnect_open);
+		INVARIANT(IMPLIES(node_set_has(peers->recovered, node), header->life != 0));
+	}
+}
+
 void peers_update(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
 		  size_t size)
 {
@@ -59,6 +72,8 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 	for (node_id_t node = 1; changed && node <= peers->count; node++)
 		node_set_put(&peers->recovered, node,
 			     peers_recovered_incarnation(peers, node, peers->headers[node - 1].life));
+	if (changed && invariants_are_checked())
+		check_node_sets(peers);
 }
 
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes, size_t size)
@@ -75,6 +90,7 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 		return;
 	}
 	peers_update(peers, host, leg, bytes, size);
+	INVARIANT(peers->finished < number && number <= peers->begun);
 	peers->finished = number;
 	peers->failing_since_ns = 0;
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
 bool service_is_frozen(const struct context *context)
@@ -49,4 +50,23 @@ void service_update(const struct context *context)
 		return;
 	*stored = note;
 	heartbeat_remember(context, true);
+}
+
+/* The next daemon relies on the note, so it is up to date whenever this one waits. */
+void service_check_waits(const struct context *context)
+{
+	const struct service_note *note = context->service;
+	unsigned devices = context->devices.now;
+	uint64_t life = slot_header(context->slot)->life;
+
+	INVARIANT(IMPLIES(devices == DEVICES_NONE || devices == DEVICES_REMOVED,
+			  note->state == SERVICE_UNKNOWN));
+	INVARIANT(IMPLIES(devices == DEVICES_FROZEN, note->state == SERVICE_FROZEN));
+	INVARIANT(IMPLIES(devices == DEVICES_LIVE,
+			  note->state == (context_is_active(context) ? SERVICE_RUNNING : SERVICE_UNKNOWN)));
+	INVARIANT(IMPLIES(phase_has(context, TRAIT_ENDING_WRITES), note->state != SERVICE_RUNNING));
+	INVARIANT(IMPLIES(context_participates(context),
+			  note->incarnations[0] == life && note->incarnations[1] == 0));
+	INVARIANT(IMPLIES(context_is_in_use(context),
+			  note->incarnations[0] == life || note->incarnations[1] == life));
 }

@@ -11,4 +11,6 @@ void service_update(const struct context *context);
 /* The devices were frozen, perhaps by a previous daemon, and have not run since. */
 bool service_is_frozen(const struct context *context);
 
+void service_check_waits(const struct context *context);
+
 #endif

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/peers.h"
 
@@ -28,6 +29,18 @@ void slot_fini(struct slot *slot)
 	blocks_fini(&slot->changed);
 	blocks_fini(&slot->missed);
 	blocks_fini(&slot->writing);
+}
+
+bool slot_covers(const struct slot *slot, const struct region_set *regions)
+{
+	struct region_set rest = REGION_SET_EMPTY;
+	bool covers;
+
+	region_set_copy(&rest, regions);
+	region_set_subtract(&rest, &slot->retained);
+	covers = region_set_is_subset(&rest, &slot->resync_bits);
+	region_set_fini(&rest);
+	return covers;
 }
 
 /* --- changes of the header --- */
@@ -81,6 +94,8 @@ void slot_record_alarm(struct slot *slot, struct loss_alarm alarm)
 
 uint64_t slot_lock(struct slot *slot, struct window window)
 {
+	INVARIANT(IMPLIES(window.count > 0,
+			  slot->header.lock.count == 0 && slot->header.state == SLOT_IN_USE));
 	slot->header.lock = window;
 	slot->dirty_again = false;
 	return slot_rewrite_header(slot);
@@ -91,6 +106,7 @@ uint64_t slot_release(struct slot *slot, struct host *host, bool was_recovered)
 	bool leaves_work = !region_set_is_empty(&slot->resync_bits) ||
 			   !region_set_is_empty(&slot->retained) || slot->header.reconnect_open;
 
+	INVARIANT(region_set_is_subset(&slot->marks, &slot->resync_bits) && slot->header.lock.count == 0);
 	/* Other nodes recover each incarnation once, and may have done so after an earlier release. */
 	if (was_recovered || slot->header.state != SLOT_IN_USE)
 		slot->header.life = host_random(host);
@@ -113,6 +129,7 @@ static void blocks_add_set(struct region_set *blocks, const struct region_set *r
 
 void slot_mark(struct slot *slot, region_t region)
 {
+	assert(!window_contains(slot->header.lock, region));
 	if (!region_set_add(&slot->marks, region))
 		return;
 	blocks_add(&slot->changed.marks, region, (uint64_t)region + 1);
@@ -124,6 +141,7 @@ void slot_mark_all(struct slot *slot, struct window window)
 {
 	uint64_t end = (uint64_t)window.first + window.count;
 
+	assert(!windows_overlap(slot->header.lock, window));
 	if (region_set_count_range(&slot->marks, window.first, end) == window.count)
 		return;
 	region_set_add_range(&slot->marks, window.first, end);
@@ -134,6 +152,8 @@ void slot_mark_all(struct slot *slot, struct window window)
 
 void slot_unmark(struct slot *slot, const struct region_set *regions)
 {
+	/* A resync bit that replaces a mark must reach the disks first. */
+	assert(slot->durable >= slot->resync_version);
 	region_set_subtract(&slot->marks, regions);
 	blocks_add_set(&slot->changed.marks, regions);
 	slot->version++;
@@ -179,6 +199,9 @@ void slot_add_resync(struct slot *slot, const struct region_set *regions)
 	if (region_set_count(&slot->rebuild_only) != rebuild_only)
 		store_urgently(slot, regions);
 	add_work(slot, regions);
+	INVARIANT(region_set_is_subset(regions, &slot->resync_bits));
+	INVARIANT(!region_set_meets(regions, &slot->rebuild_only) &&
+		  !region_set_meets(regions, &slot->copied));
 }
 
 void slot_resync_all(struct slot *slot, uint64_t regions)
@@ -199,6 +222,8 @@ void slot_add_rebuild(struct slot *slot, const struct region_set *regions)
 	add_work(slot, regions);
 	region_set_union_with(&slot->rebuild_only, regions);
 	region_set_subtract(&slot->rebuild_only, &for_all);
+	INVARIANT(region_set_is_subset(regions, &slot->resync_bits) &&
+		  !region_set_meets(&for_all, &slot->rebuild_only));
 	region_set_fini(&for_all);
 }
 
@@ -229,6 +254,7 @@ void slot_note_copied(struct slot *slot)
 {
 	struct window lock = slot->header.lock;
 
+	INVARIANT(lock.count > 0);
 	if (!slot->dirty_again)
 		region_set_add_range(&slot->copied, lock.first, window_end(lock));
 }
@@ -475,6 +501,9 @@ struct slot_round slot_begin_round(struct slot *slot, struct host *host, const s
 	node_id_t node = host->config.node;
 	struct slot_round round = {0};
 
+	/* A sector has one write at a time (hazard R8). */
+	assert(blocks_are_empty(&slot->writing));
+	INVARIANT(slot->urgent && host->now_ns >= slot->retry_ns);
 	if (slot->changed.header || !region_set_is_empty(&slot->changed.resync_bits))
 		update_scope(slot, superblock);
 	if (from->header) {
@@ -500,6 +529,7 @@ struct slot_round slot_begin_round(struct slot *slot, struct host *host, const s
 		slot_header_encode(&slot->header, node, round_block(&round, superblock_header_offset(node)));
 	round_resync_bits(&round, slot, superblock, node);
 	round_bitmap(&round, &slot->writing.marks, &slot->marks, superblock_marks_offset(superblock, node));
+	INVARIANT(taken <= room);
 	assert(round.blocks == taken);
 
 	round.wants_headers = slot->wants_headers;
@@ -546,4 +576,18 @@ void slot_retry_soon(struct slot *slot, const struct host *host)
 	slot->failing_since_ns = 0;
 	if (slot->retry_ns > host->now_ns + BACKOFF_RETRY_NS)
 		slot->retry_ns = host->now_ns;
+}
+
+/* --- invariants --- */
+
+void slot_check_invariants(const struct slot *slot, bool is_writing)
+{
+	INVARIANT(slot->durable <= slot->reached && slot->reached <= slot->version);
+	INVARIANT(is_writing == !blocks_are_empty(&slot->writing));
+	INVARIANT(region_set_is_subset(&slot->rebuild_only, &slot->resync_bits));
+	if (slot->urgent)
+		return;
+	/* Each change has scheduled its write. */
+	INVARIANT(blocks_are_empty(&slot->changed) && blocks_are_empty(&slot->missed));
+	INVARIANT(slot->version == (is_writing ? slot->round_version : slot->durable));
 }

@@ -81,6 +81,9 @@ static inline const struct region_set *slot_copied(const struct slot *slot)
 	return &slot->copied;
 }
 
+/* All of them are in the resync bitmap, as work or retained. */
+bool slot_covers(const struct slot *slot, const struct region_set *regions);
+
 /* --- changes of the header. Each returns the version to wait for --- */
 
 /* The legs may differ wherever the previous incarnation has left a mark, so those regions enter the resync bitmap. */
@@ -228,5 +231,7 @@ void slot_end_round(struct slot *slot, const struct host *host, const struct sup
 
 /* The legs may have changed, so end the back-off. */
 void slot_retry_soon(struct slot *slot, const struct host *host);
+
+void slot_check_invariants(const struct slot *slot, bool is_writing);
 
 #endif

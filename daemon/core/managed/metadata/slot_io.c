@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/slot_io.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 
 bool slot_io_write_is_due(const struct context *context)
@@ -15,6 +16,7 @@ bool slot_io_write(const struct context *context, leg_set_t legs)
 	struct slot_round round;
 	struct effect *effect;
 
+	INVARIANT((legs & ~(superblock_members(&context->superblock) & disks_present(context))) == 0);
 	if (legs == 0)
 		return false;
 	round = slot_begin_round(context->slot, context->host, &context->superblock);
@@ -60,7 +62,23 @@ void slot_io_read_headers(const struct context *context)
 	leg = disks_read_leg(context);
 	if (disks_get(context, leg)->handle == 0 || disk_io_is_pending(context, FOR_HEADERS, leg_bit(leg)))
 		return;
+	INVARIANT(peers_are_awaited(context->peers) &&
+		  context->host->now_ns >= peers_retry_ns(context->peers));
 	peers_begin_read(context->peers, leg);
 	context->host->header_reads++;
 	disk_io_read(context, FOR_HEADERS, leg, &extent, 1);
+}
+
+void slot_io_check_waits(const struct context *context)
+{
+	if (!context_is_active(context))
+		return;
+	if (slot_is_awaited(context->slot))
+		INVARIANT(disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS) ||
+			  context_awaits(context, slot_retry_ns(context->slot)) ||
+			  disks_for_slot(context) == 0 || peers_all_unreadable(context->peers) != 0);
+	if (peers_are_awaited(context->peers))
+		INVARIANT(disk_io_is_pending(context, FOR_HEADERS, ALL_LEGS) ||
+			  context_awaits(context, peers_retry_ns(context->peers)) ||
+			  disks_read_handle(context) == 0);
 }

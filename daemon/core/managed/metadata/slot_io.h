@@ -18,4 +18,6 @@ bool slot_io_write_ended(const struct context *context, const struct disk_reques
 /* Begin a read if somebody waits for one. */
 void slot_io_read_headers(const struct context *context);
 
+void slot_io_check_waits(const struct context *context);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -70,6 +71,7 @@ void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t 
 		window = region_at(bad, disk_offset_bytes);
 	bad_blocks_add(bad, window);
 	region_set_add_range(&bad->lost, window.first, window_limit(window));
+	INVARIANT(window_meets(window, &bad->regions) && window_meets(window, &bad->lost));
 	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
 	bad->written_retry_ns = bad->context->host->now_ns + WRITTEN_NS;
 	if (bad->lost_bytes != 0)

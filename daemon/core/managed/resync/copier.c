@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/copier.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -97,6 +98,8 @@ static void flush(struct copier *copier)
 
 static void confirm(struct copier *copier)
 {
+	/* The third safety rule, for resync bits. */
+	assert(IMPLIES(copier->job->clears_bits, copier->state.now == COPIER_FLUSHING));
 	copier->ticket = peers_ask(copier->context->peers);
 	machine_move(&copier->state, COPIER_CONFIRMING);
 }
@@ -116,6 +119,22 @@ static struct window choose_window(struct copier *copier)
 	read_repair_check_legs(&copier->read_repair);
 	copier->job = first_job_with_work(copier);
 	return copier->job == NULL ? (struct window){0} : copier->job->choose(copier->job);
+}
+
+/* No window begins, is copied or counts as done otherwise. */
+static void check_conditions(const struct copier *copier)
+{
+	const struct context *context = copier->context;
+	leg_set_t members = superblock_members(&context->superblock);
+
+	INVARIANT(context_is_active(context) && !copier->inhibited);
+	INVARIANT(!context->superblock.proposal.wanted && !change_failure_is_pending(context));
+	INVARIANT(leg_set_count(members) > 1 && (members & ~disks_working(context)) == 0);
+	INVARIANT(!disks_any_is_too_small(context) &&
+		  !leg_set_has(disks_suspects(context), context->superblock.source));
+	INVARIANT(replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context));
+	INVARIANT(!slot_header(context->slot)->reconnect_open &&
+		  !devices_may_write_unmarked(copier->devices));
 }
 
 static bool begin(struct copier *copier)
@@ -146,6 +165,8 @@ static bool begin(struct copier *copier)
 		schedule_wait_for_writers(&copier->schedule);
 		return false;
 	}
+	check_conditions(copier);
+	INVARIANT(copier->context->host->now_ns >= start_ns);
 	schedule_start_clock(&copier->schedule);
 	copier->lock_generation = copier->context->superblock.generation;
 	range_lock_acquire(&copier->lock, copier->window, copier->job->merges);
@@ -155,6 +176,25 @@ static bool begin(struct copier *copier)
 
 /* --- copying it --- */
 
+/* The second safety rule of protocol/DATA-PATH. range_lock.c states what a granted lock means. */
+static void check_copy(const struct copier *copier)
+{
+	const struct context *context = copier->context;
+	const struct superblock *superblock = &context->superblock;
+	struct window lock = slot_header(context->slot)->lock;
+
+	assert(range_lock_is_granted(&copier->lock) && range_lock_is_durable(&copier->lock));
+	assert(lock.first == copier->window.first && lock.count == copier->window.count);
+	assert(!window_meets(lock, slot_marks(context->slot)));
+	check_conditions(copier);
+	INVARIANT(context_shares_epoch(context, copier->lock_generation));
+	INVARIANT(superblock->legs[superblock->source].state == LEG_GOOD);
+	if (copier->job->merges)
+		return;
+	INVARIANT(copier->targets != 0 && !leg_set_has(copier->targets, superblock->source));
+	INVARIANT((copier->targets & ~superblock_members(superblock)) == 0);
+}
+
 static void copy(struct copier *copier)
 {
 	const struct context *context = copier->context;
@@ -162,6 +202,7 @@ static void copy(struct copier *copier)
 					   disks_token(context, FOR_COPY));
 	struct byte_range bytes = window_on_disk(context, copier->window);
 
+	check_copy(copier);
 	if (copier->job->merges) {
 		merger_begin(&copier->merger, copier->job, copier->window, effect);
 	} else {
@@ -250,6 +291,7 @@ static void copy_ended(struct copier *copier, const struct event *event)
 
 void copier_copied(struct copier *copier, const struct event *event)
 {
+	INVARIANT(copier->state.now == COPIER_COPYING);
 	if (copier->job->merges)
 		merge_ended(copier, event->io.merge);
 	else
@@ -258,6 +300,7 @@ void copier_copied(struct copier *copier, const struct event *event)
 
 void copier_flushed(struct copier *copier, bool success)
 {
+	INVARIANT(copier->state.now == COPIER_FLUSHING);
 	if (copier->job->clears_bits)
 		schedule_count_flush(&copier->schedule);
 	if (success) {
@@ -267,6 +310,7 @@ void copier_flushed(struct copier *copier, bool success)
 	/* The next flush may succeed although this one has lost data. */
 	slot_forget_copied(copier->context->slot);
 	(void)unlock(copier);
+	INVARIANT(region_set_is_empty(slot_copied(copier->context->slot)));
 }
 
 static bool finish(struct copier *copier)
@@ -279,6 +323,9 @@ static bool finish(struct copier *copier)
 	/* Another flush may be the one that reports the loss of what was written. */
 	if ((copier->job->merges || copier->job->clears_bits) && disk_io_is_flushing(copier->context))
 		return false;
+	check_conditions(copier);
+	INVARIANT(peers_answered(copier->context->peers, copier->ticket));
+	INVARIANT(IMPLIES(copier->job->merges, !disk_io_is_flushing(copier->context)));
 	merger_keep_findings(&copier->merger, copier->window);
 	copier->job->finish(copier->job, copier->window);
 	return unlock(copier);
@@ -305,4 +352,41 @@ bool copier_advance(struct copier *copier)
 	case COPIER_CONFIRMING: return finish(copier);
 	default: return false; /* I/O is in flight */
 	}
+}
+
+/* --- invariants --- */
+
+void copier_check_invariants(const struct copier *copier)
+{
+	const struct context *context = copier->context;
+	unsigned state = copier->state.now;
+
+	INVARIANT((state == COPIER_FLUSHING) == disk_io_is_pending(context, FOR_COPY_FLUSH, ALL_LEGS));
+	INVARIANT(IMPLIES(state == COPIER_IDLE, range_lock_is_free(&copier->lock)));
+	INVARIANT(IMPLIES(state == COPIER_LOCKING,
+			  !range_lock_is_free(&copier->lock) && !range_lock_is_granted(&copier->lock)));
+	INVARIANT(IMPLIES(state == COPIER_COPYING, range_lock_is_granted(&copier->lock)));
+	range_lock_check_invariants(&copier->lock);
+	schedule_check_invariants(&copier->schedule);
+	verify_check_invariants(&copier->verify);
+}
+
+void copier_check_waits(const struct copier *copier)
+{
+	const struct context *context = copier->context;
+	unsigned state = copier->state.now;
+
+	INVARIANT(IMPLIES(state == COPIER_CONFIRMING,
+			  peers_are_awaited(context->peers) || disk_io_is_flushing(context)));
+	/* Copies do not stay unflushed, and count only while the legs stay as they are. */
+	if (!region_set_is_empty(slot_copied(context->slot))) {
+		INVARIANT(state != COPIER_IDLE && context_is_active(context) &&
+			  !context->superblock.proposal.wanted);
+		INVARIANT(region_set_is_subset(slot_copied(context->slot), slot_resync_bits(context->slot)));
+	}
+	/* No writer yields in vain. */
+	if (state == COPIER_IDLE && schedule_yield_request(&copier->schedule).count > 0)
+		INVARIANT(context_is_active(context) && !context->superblock.proposal.wanted &&
+			  first_job_with_work(copier) != NULL);
+	range_lock_check_waits(&copier->lock);
 }

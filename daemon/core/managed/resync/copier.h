@@ -58,4 +58,7 @@ void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size)
 void copier_copied(struct copier *copier, const struct event *event);
 void copier_flushed(struct copier *copier, bool success);
 
+void copier_check_invariants(const struct copier *copier);
+void copier_check_waits(const struct copier *copier);
+
 #endif

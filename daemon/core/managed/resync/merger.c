@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
@@ -30,6 +31,10 @@ void merger_begin(struct merger *merger, const struct job *job, struct window wi
 	}
 	if (job->plan != NULL)
 		job->plan(job, window, plan);
+	INVARIANT(merger->legs == 0);
+	INVARIANT(leg_set_has(plan->inputs, superblock->source) &&
+		  (plan->inputs & ~superblock_in_sync(superblock)) == 0);
+	INVARIANT((plan->targets & ~superblock_members(superblock)) == 0);
 	merger->legs = plan->inputs | plan->targets;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		effect->disks[leg] = leg_set_has(merger->legs, leg) ? disks_get(context, leg)->handle : 0;

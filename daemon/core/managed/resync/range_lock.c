@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -59,6 +60,8 @@ static void store(struct range_lock *lock, struct window window)
 
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs)
 {
+	INVARIANT(window.count > 0 && window.count <= REGIONS_IN_BLOCK &&
+		  window_limit(window) <= context_regions(lock->context));
 	lock->window = window;
 	lock->reads_all_legs = reads_all_legs;
 	/* A rival that has outlasted all attempts is stuck, and gets only one more each time. */
@@ -106,6 +109,7 @@ static void read_slots(struct range_lock *lock)
 	struct extent extents[1 + SLOTS_MAX] = {peers_extent(context->superblock.slots)};
 	size_t count = 1;
 
+	assert(slot_is_durable(context->slot, lock->version));
 	lock->read_leg = disks_read_leg(context);
 	lock->nodes_read = other_nodes_in_use(context);
 	NODE_FOREACH (node, lock->nodes_read)
@@ -114,6 +118,7 @@ static void read_slots(struct range_lock *lock)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(legs_to_read(lock), leg))
 			heartbeat_verify(context, leg);
+	INVARIANT(!heartbeat_is_verified(context, context->superblock.source));
 	machine_move(&lock->state, LOCK_CHECKING);
 }
 
@@ -200,6 +205,7 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 	size_t headers = peers_extent(context->superblock.slots).size_bytes;
 	node_id_t on_disk, broadcast, rival;
 
+	INVARIANT(lock->state.now == LOCK_CHECKING);
 	if (bytes == NULL || size < headers || !allowed) {
 		schedule_delay(lock->schedule, ERROR_RETRY_NS);
 		range_lock_release(lock);
@@ -220,6 +226,8 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 	} else if (nodes_self_is_declared_dead(context)) {
 		range_lock_release(lock);
 	} else {
+		INVARIANT(allowed && on_disk == NODE_NONE && broadcast == NODE_NONE && rival == NODE_NONE);
+		INVARIANT((peers_in_use(context->peers) & ~lock->nodes_read & ~node_bit(context->node)) == 0);
 		lock->incoherent = false;
 		schedule_window_was_free(lock->schedule);
 		machine_move(&lock->state, LOCK_VERIFYING);
@@ -249,8 +257,40 @@ bool range_lock_advance(struct range_lock *lock, bool allowed)
 			if (leg_set_has(legs_to_read(lock), leg) &&
 			    !heartbeat_is_verified(lock->context, leg))
 				return false;
+		INVARIANT(allowed && heartbeat_is_verified(lock->context, lock->context->superblock.source));
 		machine_move(&lock->state, LOCK_GRANTED);
 		return true;
 	default: return false;
 	}
+}
+
+/* --- invariants --- */
+
+void range_lock_check_invariants(const struct range_lock *lock)
+{
+	const struct context *context = lock->context;
+	struct window stored = slot_header(context->slot)->lock;
+
+	if (lock->state.now == LOCK_FREE) {
+		INVARIANT(stored.count == 0);
+		return;
+	}
+	INVARIANT(stored.first == lock->window.first && stored.count == lock->window.count);
+	INVARIANT(!window_meets(stored, slot_marks(context->slot)));
+	INVARIANT(lock->state.now == LOCK_PERSISTING || slot_is_durable(context->slot, lock->version));
+	INVARIANT(lock->state.now == LOCK_CHECKING || !disk_io_is_pending(context, FOR_RANGE_LOCK, ALL_LEGS));
+}
+
+/* Writers wait for a lock, so it is given up as soon as no copy can follow. */
+void range_lock_check_waits(const struct range_lock *lock)
+{
+	const struct context *context = lock->context;
+	unsigned state = lock->state.now;
+
+	INVARIANT(IMPLIES(state == LOCK_PERSISTING || state == LOCK_WAITING || state == LOCK_VERIFYING,
+			  context_is_active(context) && !context->superblock.proposal.wanted));
+	INVARIANT(IMPLIES(state == LOCK_PERSISTING, !slot_is_durable(context->slot, lock->version)));
+	INVARIANT(IMPLIES(state == LOCK_WAITING,
+			  lock->rival_waits <= RIVAL_WAITS &&
+			      context_awaits(context, schedule_retry_ns(lock->schedule))));
 }

@@ -51,4 +51,7 @@ bool range_lock_is_durable(const struct range_lock *lock);
 /* The disks do not show write-intent bits that another node has broadcast long ago. */
 bool range_lock_is_incoherent(const struct range_lock *lock);
 
+void range_lock_check_invariants(const struct range_lock *lock);
+void range_lock_check_waits(const struct range_lock *lock);
+
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/read_repair.h"
 
+#include "common/invariant.h"
+
 #define READS_NS    (60 * CORE_NS_PER_S) /* a disk may retry for half a minute before it reports an error */
 #define INTERVAL_NS (10 * CORE_NS_PER_S) /* between repairs, because each reload pauses writes */
 
@@ -45,6 +47,7 @@ static struct window choose(struct job *job)
 {
 	struct read_repair *repair = (struct read_repair *)job;
 
+	INVARIANT(context_is_redundant(repair->context));
 	return schedule_choose(repair->schedule, &repair->pending, 0,
 			       context_window_regions(repair->context));
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/resync.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "protocol/disk/ranking.h"
 
 #define FLUSH_WINDOWS 8
@@ -75,6 +77,18 @@ static bool must_merge(const struct resync *resync, struct window window)
 	       ranking_are_needed(superblock, leg_set_except(superblock->source));
 }
 
+static void check_window(const struct resync *resync, struct window window)
+{
+	const struct context *context = resync->context;
+	uint64_t rebuild_only = region_set_count_range(slot_rebuild_only(context->slot), window.first,
+						       window_limit(window));
+
+	INVARIANT(!context->host->copying.paused && !window_meets(window, bad_blocks_postponed(resync->bad)));
+	INVARIANT(rebuild_only == 0 ||
+		  (rebuild_only == window.count && superblock_rebuilding(&context->superblock) != 0));
+	INVARIANT(resync->job.merges || !known_flaws_meet(resync->flaws, window));
+}
+
 static struct window choose(struct job *job)
 {
 	struct resync *resync = (struct resync *)job;
@@ -97,6 +111,8 @@ static struct window choose(struct job *job)
 	region_set_fini(&rest);
 	window = cut_where_targets_change(context->slot, window);
 	job->merges = must_merge(resync, window);
+	if (invariants_are_checked())
+		check_window(resync, window);
 	return window;
 }
 
@@ -156,8 +172,11 @@ static void finish(struct job *job, struct window window)
 {
 	const struct context *context = ((struct resync *)job)->context;
 
+	assert(!disk_io_is_flushing(context));
+	INVARIANT(((struct resync *)job)->unflushed_windows == 0);
 	(void)window;
 	cleared_add(context, slot_copied(context->slot));
+	cleared_check_added(context, slot_copied(context->slot));
 	slot_clean_copied(context->slot, context_retains_bits(context));
 }
 

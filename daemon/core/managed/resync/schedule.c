@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/schedule.h"
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -114,6 +115,8 @@ static void begin_yield(struct schedule *schedule, region_t region)
 {
 	uint32_t count = choose_stride(schedule);
 
+	INVARIANT(schedule->slides ||
+		  (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns));
 	schedule->has_priority = region_set_contains(slot_resync_bits(schedule->context->slot), region);
 	schedule->slides = count > 0;
 	if (!schedule->has_priority && (schedule->slides || rate_limit(schedule) == 0))
@@ -316,6 +319,12 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 	}
 	if (window.count > max_regions)
 		window.count = max_regions;
+	INVARIANT(window.count <= max_regions &&
+		  region_set_count_range(work, window.first, window_limit(window)) == window.count);
+	INVARIANT(!window_meets(window, slot_copied(schedule->context->slot)));
+	INVARIANT(nodes_marking(schedule->context, window) == NODE_NONE ||
+		  (windows_overlap(window, schedule->yield) &&
+		   now_ns(schedule) >= schedule->yield_renewed_ns + OVERDUE_NS));
 	plan_ahead(schedule, work, window);
 	return window;
 }
@@ -392,6 +401,7 @@ void schedule_wait(struct schedule *schedule, uint64_t start_ns)
 	if (now_ns(schedule) < schedule->rate_until_ns)
 		schedule_withdraw_yield(schedule);
 	context_wake(schedule->context, start_ns);
+	INVARIANT(context_awaits(schedule->context, start_ns));
 }
 
 void schedule_stop(struct schedule *schedule)
@@ -410,6 +420,7 @@ void schedule_wait_for_writers(struct schedule *schedule)
 	if (schedule->yield.count == 0 && schedule->rest_until_ns < schedule->retry_ns)
 		schedule->retry_ns = schedule->rest_until_ns;
 	context_wake(schedule->context, schedule->retry_ns);
+	INVARIANT(context_awaits(schedule->context, schedule->retry_ns));
 }
 
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
@@ -491,4 +502,18 @@ void schedule_count_flush(struct schedule *schedule)
 uint64_t schedule_copied_bytes(const struct schedule *schedule)
 {
 	return schedule->copied_bytes;
+}
+
+/* --- invariants --- */
+
+void schedule_check_invariants(const struct schedule *schedule)
+{
+	INVARIANT(IMPLIES(schedule->slides, schedule->yield.count > 0));
+	INVARIANT(IMPLIES(schedule->yield.count > 0,
+			  window_limit(schedule->yield) <= context_regions(schedule->context)));
+	INVARIANT(IMPLIES(schedule->ahead.count > 0,
+			  schedule->slides && schedule->has_priority &&
+			      schedule->ahead.first == window_limit(schedule->yield)));
+	INVARIANT(schedule->busy_windows <= BLOCKED_WINDOWS &&
+		  (schedule->busy_windows == 0) == (schedule->busy_pause_ns == 0));
 }

@@ -95,4 +95,6 @@ void schedule_limit_rate(struct schedule *schedule, struct window window); /* fo
 void schedule_count_flush(struct schedule *schedule);
 uint64_t schedule_copied_bytes(const struct schedule *schedule);
 
+void schedule_check_invariants(const struct schedule *schedule);
+
 #endif

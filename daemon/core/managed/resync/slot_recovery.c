@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -135,6 +136,7 @@ static bool check_header(struct slot_recovery *recovery)
 		return false;
 	if (!is_abandoned(context, recovery->node))
 		return move(recovery, RECOVERY_IDLE);
+	INVARIANT(peers_answered(context->peers, recovery->ticket));
 	recovery->incarnation = peers_header(context->peers, recovery->node)->life;
 	recovery->ticket = superblock_read(context);
 	return move(recovery, RECOVERY_SIZING);
@@ -146,6 +148,7 @@ static bool check_size(struct slot_recovery *recovery)
 	if (superblock_read_result(recovery->context, recovery->ticket, ALL_LEGS) == SUPERBLOCK_PENDING ||
 	    superblock_has_grown(recovery->context))
 		return false;
+	INVARIANT(!superblock_has_grown(recovery->context));
 	bitmaps_begin(&recovery->bitmaps, recovery->node);
 	return move(recovery, RECOVERY_READING);
 }
@@ -179,6 +182,10 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	region_set_union_with(&bitmaps->resync_bits, &bitmaps->marks);
 	bitmaps_take_over_resync(bitmaps, context->slot);
 	slot_add_resync(context->slot, &bitmaps->marks);
+	INVARIANT(!bitmaps->reading && bitmaps->node == recovery->node);
+	INVARIANT(region_set_is_subset(&bitmaps->marks, slot_resync_bits(context->slot)) &&
+		  !region_set_meets(&bitmaps->marks, slot_rebuild_only(context->slot)));
+	INVARIANT(region_set_is_subset(&bitmaps->resync_bits, slot_resync_bits(context->slot)));
 	recovery->version = slot_hurry(context->slot);
 	return move(recovery, RECOVERY_STORING);
 }
@@ -196,6 +203,22 @@ static void log_recovery(const struct slot_recovery *recovery)
 		log_mirror(context, LOG_INFO, "taking on a pending resync; regions: %llu", regions);
 }
 
+/* After the record, all nodes ignore the marks and the lock of that slot. */
+static void check_record(const struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+	const struct slot_header *header = peers_header(context->peers, recovery->node);
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	assert(recovery->node != context->node && slot_is_durable(context->slot, recovery->version));
+	INVARIANT(header->state == SLOT_LEFT ||
+		  (header->state == SLOT_IN_USE && nodes_is_dead(context, recovery->node)));
+	INVARIANT(!nodes_is_recovered(context, recovery->node));
+	INVARIANT(context_is_active(context) && context->host->quorate &&
+		  replica_is_complete(&context->host->replica));
+	INVARIANT(!(proposal->wanted && proposal->state == LEG_GOOD) && !disks_any_is_too_small(context));
+}
+
 /* A node that has come back meanwhile has already read the headers, so its slot must not be recovered any more. */
 static bool record(struct slot_recovery *recovery)
 {
@@ -206,6 +229,7 @@ static bool record(struct slot_recovery *recovery)
 	if (!slot_is_durable(context->slot, recovery->version) ||
 	    (died_in_reconnect(recovery) && !change_request_rebuild(context)))
 		return false;
+	check_record(recovery);
 	log_recovery(recovery);
 	recovery->version = slot_record_recovery(context->slot, recovery->node, recovery->incarnation);
 	return move(recovery, RECOVERY_RECORDING);
@@ -217,6 +241,8 @@ static bool finish(struct slot_recovery *recovery)
 		return false;
 	/* This node, like the others, goes by the headers on the disks. */
 	(void)peers_ask(recovery->context->peers);
+	INVARIANT(slot_is_durable(recovery->context->slot, recovery->version) &&
+		  peers_are_awaited(recovery->context->peers));
 	bitmaps_fini(&recovery->bitmaps);
 	return move(recovery, RECOVERY_IDLE);
 }
@@ -235,4 +261,22 @@ bool slot_recovery_advance(struct slot_recovery *recovery)
 	case RECOVERY_STORING: return record(recovery);
 	default: return finish(recovery);
 	}
+}
+
+/* --- invariants --- */
+
+void slot_recovery_check_waits(const struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+	unsigned state = recovery->state.now;
+
+	INVARIANT(recovery->bitmaps.reading ? state == RECOVERY_READING
+					    : state == RECOVERY_IDLE || context_is_active(context));
+	INVARIANT(IMPLIES(state == RECOVERY_CHECKING, peers_are_awaited(context->peers)));
+	INVARIANT(IMPLIES(state == RECOVERY_READING && context->host->now_ns < recovery->bitmaps.retry_ns,
+			  context_awaits(context, recovery->bitmaps.retry_ns)));
+	INVARIANT(IMPLIES(state == RECOVERY_RECORDING,
+			  !slot_is_durable(context->slot, recovery->version) &&
+			      slot_header(context->slot)->adopted[recovery->node - 1] ==
+				  recovery->incarnation));
 }

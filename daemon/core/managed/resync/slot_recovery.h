@@ -32,4 +32,6 @@ bool slot_recovery_is_recording(const struct slot_recovery *recovery);
 bool slot_recovery_advance(struct slot_recovery *recovery);
 void slot_recovery_bitmaps_read(struct slot_recovery *recovery, const uint8_t *bytes, size_t size);
 
+void slot_recovery_check_waits(const struct slot_recovery *recovery);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 void verify_start(struct verify *verify, bool repair)
@@ -86,6 +87,7 @@ static struct window choose(struct job *job)
 	struct region_set next = REGION_SET_EMPTY;
 	struct window window;
 
+	INVARIANT(verify->progress.running && !verify->is_held && context_is_redundant(verify->context));
 	region_set_add_range(&next, first, first + max_regions);
 	region_set_truncate(&next, context_regions(verify->context));
 	window = schedule_choose(verify->schedule, &next, (region_t)first, max_regions);
@@ -141,10 +143,13 @@ static void plan(const struct job *job, struct window window, struct merge_plan 
 	merge->accepts_equal = verify->repair;
 	merge->votes = verify->step != VERIFY_OVERWRITING;
 	merge->targets = merge->votes ? 0 : superblock_members(&verify->context->superblock);
+	/* Only the administrator may have a readable block overwritten. */
+	assert(merge->targets == 0 || verify->repair);
 }
 
 static void count_unreadable(struct verify *verify, struct window window, uint64_t disk_offset_bytes)
 {
+	INVARIANT(window.count == 1);
 	if (verify->progress.unreadable_regions == 0)
 		verify->progress.unreadable_bytes = disk_offset_bytes -
 						    verify->context->superblock.data_offset_bytes;
@@ -155,6 +160,7 @@ static void count_unreadable(struct verify *verify, struct window window, uint64
 
 static void count_different(struct verify *verify, struct window window, leg_set_t outvoted)
 {
+	INVARIANT(window.count == 1);
 	verify->step = leg_set_has(outvoted, verify->context->superblock.source) ? VERIFY_SOURCE_OUTVOTED
 										 : VERIFY_DIFFERENT;
 	if (!region_set_add(&verify->differences, window.first))
@@ -223,6 +229,8 @@ static void finish(struct job *job, struct window window)
 	findings_update(&verify->findings.different, window, verify->step != VERIFY_EQUAL);
 	if (begin_repair(verify, window))
 		return;
+	INVARIANT(verify->progress.running && window.first == verify->progress.verified_regions &&
+		  verify->step != VERIFY_COMPARING);
 	verify->progress.verified_regions = window_limit(window);
 	if (verify->progress.verified_regions >= context_regions(verify->context))
 		complete(verify);
@@ -252,4 +260,18 @@ void verify_fini(struct verify *verify)
 	region_set_fini(&verify->unreadable);
 	findings_fini(&verify->findings.different);
 	findings_fini(&verify->findings.unreadable);
+}
+
+/* --- invariants --- */
+
+void verify_check_invariants(const struct verify *verify)
+{
+	const struct verify_progress *progress = &verify->progress;
+
+	if (!progress->running)
+		return;
+	INVARIANT(progress->verified_regions < context_regions(verify->context));
+	INVARIANT(progress->different_regions == region_set_count(&verify->differences));
+	INVARIANT(progress->unreadable_regions == region_set_count(&verify->unreadable));
+	INVARIANT(IMPLIES(progress->postponed_regions > 0, verify->repair));
 }

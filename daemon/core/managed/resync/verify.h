@@ -72,4 +72,6 @@ struct verify_findings *verify_findings(struct verify *verify);
 uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max);
 uint64_t verify_unreadable_regions(const struct verify *verify);
 
+void verify_check_invariants(const struct verify *verify);
+
 #endif

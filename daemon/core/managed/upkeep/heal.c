@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -217,6 +218,27 @@ static bool watch(struct heal *heal)
 
 /* --- one attempt --- */
 
+/* One node at a time heals, only if the administrator has allowed it, and never a leg that was failed by a command. */
+static void check_attempt(const struct heal *heal)
+{
+	const struct context *context = heal->context;
+	const struct superblock *superblock = &context->superblock;
+	bool re_adds = heal->method == HEAL_RE_ADD;
+
+	INVARIANT(leg_set_has(superblock_failed(superblock) & superblock->upkeep.failed_by_error, heal->leg));
+	INVARIANT(superblock->upkeep.settings.values[re_adds ? SETTING_RE_ADD_AFTER : SETTING_SPARE_AFTER] !=
+		  0);
+	INVARIANT(context->host->now_ns >= heal->outage->retry_ns[heal->method] &&
+		  IMPLIES(re_adds, heal->outage->is_steady));
+	INVARIANT(context_is_active(context) && context->host->quorate &&
+		  nodes_leader(context) == context->node);
+	INVARIANT(claim_is_delivered(context, TASK_HEAL) &&
+		  claim_other_node(context, TASK_HEAL) == NODE_NONE);
+	INVARIANT(peers_answered(context->peers, heal->headers_ticket) && nodes_unreachable(context) == 0);
+	INVARIANT(!superblock->proposal.wanted && !change_request(context)->wanted);
+	INVARIANT(!context_superblock_is_old(context) && disks_all_work(context));
+}
+
 static bool start(struct heal *heal)
 {
 	const struct context *context = heal->context;
@@ -228,6 +250,7 @@ static bool start(struct heal *heal)
 	/* Older slot headers may not show a node that has activated the mirror and is unreachable now. */
 	if (verdict == CLAIM_PENDING || !peers_answered(context->peers, heal->headers_ticket))
 		return false;
+	check_attempt(heal);
 	log_mirror(context, LOG_NOTICE,
 		   heal->method == HEAL_RE_ADD ? "all nodes reach the disk of leg %u again: re-adding it"
 					       : "leg %u is still out: replacing it with a spare",
@@ -284,6 +307,7 @@ void heal_ended(struct heal *heal, int error, const char *text)
 {
 	uint64_t *pause_ns = &heal->outage->pause_ns[heal->method];
 
+	INVARIANT(heal->state.now == HEAL_RUNNING || heal->state.now == HEAL_STOPPING);
 	*pause_ns = backoff_double(*pause_ns, RETRY_MIN_NS, RETRY_MAX_NS);
 	heal->outage->retry_ns[heal->method] = heal->context->host->now_ns + *pause_ns;
 	if (heal->method == HEAL_RE_ADD)
@@ -308,4 +332,13 @@ bool heal_advance(struct heal *heal)
 	case HEAL_RUNNING: return stop_if_needed(heal);
 	default: return false;
 	}
+}
+
+/* --- invariants --- */
+
+void heal_check_waits(const struct heal *heal)
+{
+	INVARIANT(heal->outage == &heal->outages[heal->leg]);
+	INVARIANT(IMPLIES(heal->state.now == HEAL_CLAIMING || heal->state.now == HEAL_RUNNING,
+			  context_is_active(heal->context) && heal->context->host->quorate));
 }

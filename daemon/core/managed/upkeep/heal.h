@@ -20,4 +20,6 @@ const char *heal_failure(const struct heal *heal, enum heal_method method);
 bool heal_advance(struct heal *heal);
 void heal_ended(struct heal *heal, int error, const char *text);
 
+void heal_check_waits(const struct heal *heal);
+
 #endif

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -283,6 +284,10 @@ static const char *reason_to_skip(const struct scrub *scrub)
 
 static bool run(struct scrub *scrub)
 {
+	INVARIANT(context_is_active(scrub->context) && context_is_redundant(scrub->context));
+	INVARIANT(IMPLIES(scrub->age_s != 0, claim_is_delivered(scrub->context, TASK_VERIFY) &&
+						 claim_other_node(scrub->context, TASK_VERIFY) == NODE_NONE &&
+						 !context_superblock_is_old(scrub->context)));
 	verify_start(scrub->verify, scrub->repair);
 	scrub->verified_ns = scrub->resynced_ns = scrub->context->host->now_ns;
 	scrub->has_stalled = false;
@@ -309,6 +314,7 @@ const char *scrub_start(struct scrub *scrub, const struct control_request *comma
 	}
 	if (command->age_s == 0 && (!context_is_active(context) || !context_is_redundant(context)))
 		return "only two good legs can be compared";
+	INVARIANT(scrub->command == 0);
 	scrub->command = token;
 	scrub->repair = command->repair;
 	scrub->age_s = (uint64_t)command->age_s;
@@ -409,6 +415,7 @@ const char *scrub_cancel(struct scrub *scrub, uint64_t token)
 		effect_answer(&context->host->effects, &token, 0, "no verify is running");
 		return NULL;
 	}
+	INVARIANT(scrub->cancel_command == 0);
 	scrub->cancel_command = token;
 	scrub->cancel_begun_ns = context->host->now_ns;
 	return NULL;
@@ -511,4 +518,22 @@ const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)
 			     RESULT(RESULT_DIFFERENCES, .ranges = listing.ranges,
 				    .range_count = listing.count));
 	return NULL;
+}
+
+/* --- invariants --- */
+
+void scrub_check_waits(const struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	unsigned state = scrub->state.now;
+
+	INVARIANT((state == SCRUB_IDLE) == (scrub->command == 0));
+	INVARIANT((state == SCRUB_RUNNING) == verify_progress(scrub->verify)->running);
+	INVARIANT(IMPLIES(scrub->cancel_command != 0, context_is_active(context) && state != SCRUB_RUNNING));
+	if (state == SCRUB_RUNNING)
+		INVARIANT(context_is_redundant(context) &&
+			  scrub->compared == superblock_in_sync(&context->superblock) &&
+			  !phase_has(context, TRAIT_PAST_REMOVAL));
+	else if (state != SCRUB_IDLE)
+		INVARIANT(context_is_active(context) && context->host->quorate);
 }

@@ -27,4 +27,6 @@ const struct flaws *scrub_flaws_to_record(const struct scrub *scrub);
 
 bool scrub_advance(struct scrub *scrub);
 
+void scrub_check_waits(const struct scrub *scrub);
+
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
@@ -69,6 +70,8 @@ const char *settings_start(struct settings *settings, const struct control_reque
 		       "all nodes";
 	if (settings->command != 0)
 		return "the settings are being changed already. Repeat the command";
+	INVARIANT(settings->command == 0 && context_is_active(settings->context) &&
+		  settings->context->host->quorate);
 	settings->command = token;
 	settings->begun_ns = settings->context->host->now_ns;
 	settings->change = command->settings;
@@ -122,5 +125,6 @@ bool settings_advance(struct settings *settings)
 		 progress_has_timed_out(context, settings->begun_ns, TIMEOUT_NS))
 		effect_answer(&context->host->effects, &settings->command, -EAGAIN,
 			      "the settings were not recorded in time. Next: mirrorlogctl status");
+	INVARIANT(settings->command == 0 || context_is_active(context));
 	return settings->command == 0;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 #include "common/shell_word.h"
 #include "daemon/core/managed/discovery/fitting.h"
@@ -62,6 +63,7 @@ bool spares_advance(struct spares *spares)
 	if (spares->searching || !context_is_active(context) || (spares->count == 0 && expected == 0) ||
 	    (!spares->hurried && expected == spares->expected && !context_is_due(context, spares->next_ns)))
 		return false;
+	INVARIANT(!spares->searching && context_is_active(context) && (spares->count > 0 || expected > 0));
 	spares->searching = true;
 	spares->hurried = false;
 	spares->generation = context->superblock.generation;
@@ -136,6 +138,7 @@ static void own_search_ended(struct spares *spares)
 {
 	const struct context *context = spares->context;
 
+	INVARIANT(spares->searching && spares->steady == 0);
 	spares->searching = false;
 	for (size_t i = 0; i < spares->count && spares->steady < UINT8_MAX; i++)
 		if (context->host->now_ns >= spares->items[i].since_ns + STEADY_NS &&
