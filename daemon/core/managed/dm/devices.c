@@ -68,6 +68,13 @@ static bool is_applying(const struct devices *devices)
 	return devices->process.now == PROCESS_APPLYING;
 }
 
+/* NAME cannot be reloaded over a suspended leg. But a member runs only on a disk that is open and has passed the heartbeat check. */
+static leg_set_t legs_to_run_for_restack(const struct context *context)
+{
+	return plan_legs_to_suspend(context) &
+	       (disks_for_slot(context) | ~superblock_members(&context->superblock));
+}
+
 static bool make_plan(const struct devices *devices, struct table_plan *ret_plan)
 {
 	const struct context *context = devices->context;
@@ -75,7 +82,7 @@ static bool make_plan(const struct devices *devices, struct table_plan *ret_plan
 	if (!plan_make(context, &devices->applied, devices->error != 0, ret_plan))
 		return false;
 	for (unsigned leg = 0; leg < LEGS && top_delays_proposal(&devices->top); leg++)
-		if (!disks_is_rejected(context, leg) && leg_set_has(plan_legs_to_suspend(context), leg) &&
+		if (!disks_is_rejected(context, leg) && leg_set_has(legs_to_run_for_restack(context), leg) &&
 		    (leg == context->superblock.proposal.leg || !plan_has_voted(context)))
 			ret_plan->legs[leg].suspended = false;
 	return !ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket);
