@@ -589,6 +589,33 @@ static void a_start_that_loses_quorum_can_be_repeated(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 3 has begun to give up the other disk. Its record arrives while node 1 prepares its vote. */
+static void a_start_ends_when_a_record_turns_against_it(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct node_record record = {.mirror = superblock.mirror,
+					   .decision = superblock.generation +
+						       DEGRADED_EPOCHS * GENERATION_EPOCH,
+					   .disk_count = 1,
+					   .disks = {{.id = superblock.legs[0].disk, .is_leaving = true}}};
+
+	(void)state;
+	power_fails(cluster, leg_bit(0));
+	flushes_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 40000);
+	assert_failure_proposed(cluster, leg_bit(1));
+	node_sends(cluster, 3, &(struct record){.type = RECORD_REMEMBERED, .remembered.record = record});
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 15000);
+	assert_contains(last_answer_of(cluster, 1), "was given up");
+	assert_int_equal(table_of(cluster, 1), 0);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
 static void a_second_power_cut_during_the_start_does_no_harm(void **state)
 {
 	struct small_cluster *cluster = with_setting(cluster_active_on(2));
@@ -656,6 +683,7 @@ int main(void)
 	    cmocka_unit_test(a_discarded_disk_does_not_start_by_itself),
 	    cmocka_unit_test(the_status_withdraws_a_verdict_that_is_overtaken),
 	    cmocka_unit_test(a_start_that_loses_quorum_can_be_repeated),
+	    cmocka_unit_test(a_start_ends_when_a_record_turns_against_it),
 	    cmocka_unit_test(a_second_power_cut_during_the_start_does_no_harm),
 	    cmocka_unit_test(foreign_data_on_a_copy_does_not_condemn_the_original),
 	};
