@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
@@ -132,6 +133,15 @@ static bool begin_incarnation(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	/* Hazard A9: the others must be able to learn of this node's death. */
+	assert(context->host->quorate && context->host->fence_held);
+	INVARIANT(devices_are_quiesced(&mirror->devices) && copier_is_idle(&mirror->copier));
+	INVARIANT(IMPLIES(context_is_in_use(context), !context_superblock_is_old(context)));
+	INVARIANT(IMPLIES(context_is_in_use(context) && !degraded_is_allowed(context),
+			  disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock)));
+	INVARIANT(context_is_in_use(context) || mirror->lifecycle.freshness == DISKS_FRESH);
+	INVARIANT(IMPLIES(degraded_forces(context),
+			  nodes_unreachable(context) == 0 && replica_is_complete(&context->host->replica)));
 	if (reconnect_is_interrupted(&mirror->reconnect))
 		slot_resync_all(context->slot, context_regions(context));
 	mirror->lifecycle.slot_version = slot_begin_incarnation(context->slot, context->host);
@@ -287,6 +297,10 @@ static bool enter(struct mirror *mirror)
 	/* They may know of a newer superblock that this node's disks do not show. */
 	if (!lifecycle_group_is_complete(context) || !nodes_self_is_announced(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
+	INVARIANT(slot_is_durable(context->slot, mirror->lifecycle.slot_version));
+	INVARIANT(replica_is_complete(&context->host->replica) &&
+		  node_set_has(nodes_running(context), context->node));
+	INVARIANT(context_report(context, context->node)->record.life == slot_header(context->slot)->life);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
 	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again, unlike those in frozen legs. */
@@ -334,6 +348,29 @@ static bool waits_for_rival(struct mirror *mirror)
 	return true;
 }
 
+/* Rule 7 of LEG-CHANGES: the slot is on every member, and all of them were read after that. */
+static void check_survey(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const struct lifecycle *lifecycle = &mirror->lifecycle;
+	leg_set_t members = superblock_members(&context->superblock);
+
+	assert(peers_answered(context->peers, lifecycle->headers_ticket) &&
+	       superblock_newer(context) == NULL);
+	INVARIANT(!disks_data_is_rejected(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(IMPLIES(leg_set_has(members & disks_working(context), leg),
+				  heartbeat_is_verified(context, leg)));
+	if (context->incarnation == INCARNATION_CONTINUED)
+		return;
+	INVARIANT(slot_is_durable(context->slot, lifecycle->slot_version) && heartbeat_is_settled(context));
+	INVARIANT((members & ~disks_present(context)) == 0 &&
+		  lifecycle->rereads == superblock_forcers(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(IMPLIES(leg_set_has(members, leg), slot_stored_incarnation(context->slot, leg) ==
+								 slot_header(context->slot)->life));
+}
+
 /* A disk that a newer superblock has brought in may have an old copy of this node's slot (hazard M11), so it is written again. */
 static bool become_active(struct mirror *mirror)
 {
@@ -348,6 +385,7 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (context->incarnation == INCARNATION_CONTINUED ||
 	    context_shares_epoch(context, lifecycle->slot_generation)) {
+		check_survey(mirror);
 		slot_drop_beyond(context->slot, context_regions(context));
 		return lifecycle_move_with(mirror, PHASE_ACTIVE, INCARNATION_VOTING);
 	}

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/commands.h"
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/legs/reservation.h"
@@ -63,6 +64,7 @@ void core_free(struct core *core)
 	records_fini(&core->host);
 	refusals_fini(&core->host);
 	replica_fini(&core->host.replica);
+	INVARIANT(LIST_EMPTY(&core->host.replica.mirrors) && LIST_EMPTY(&core->host.replica.draining));
 	effects_fini(&core->host.effects);
 	free(core);
 }
@@ -222,6 +224,7 @@ static void on_io(struct core *core, const struct event *event)
 {
 	struct mirror *mirror = mirror_by_token(&core->mirrors, event->token);
 
+	INVARIANT(IMPLIES(TOKEN_PURPOSE(event->token) == FOR_HEARTBEAT, core->host.heartbeat_writes > 0));
 	core->host.heartbeat_writes -= TOKEN_PURPOSE(event->token) == FOR_HEARTBEAT;
 	if (mirror == NULL)
 		return;
@@ -401,6 +404,25 @@ static bool handle(struct core *core, const struct event *event)
 	return false;
 }
 
+static void check_invariants(const struct core *core, const struct event *event)
+{
+	const struct host *host = &core->host;
+	const struct mirror *mirror;
+
+	INVARIANT(core->fencing == (!LIST_EMPTY(&core->mirrors) || host->heartbeat_writes > 0));
+	INVARIANT(core_deadline_ns(core) <= host->records.due_ns);
+	records_check_invariants(host);
+	/* The rest costs more, and a violation lasts, so it is checked only after events of the group. */
+	if (event->type != EVENT_DELIVER && event->type != EVENT_VIEW)
+		return;
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		INVARIANT(context_phase(mirror_context(mirror)) != PHASE_ENDED &&
+			  core->wake_ns <= mirror_wake_ns(mirror));
+	replica_check_invariants(&host->replica);
+	host_check_invariants(host);
+	probes_check_invariants(host);
+}
+
 void core_step(struct core *core, const struct event *event, struct effects *ret_effects)
 {
 	effects_clear(&core->host.effects);
@@ -418,6 +440,8 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 			core->report_ns = drain_ns;
 		if (store_ns < core->report_ns)
 			core->report_ns = store_ns;
+		if (invariants_are_checked())
+			check_invariants(core, event);
 	}
 	ret_effects->items = core->host.effects.items;
 	ret_effects->count = core->host.effects.count;

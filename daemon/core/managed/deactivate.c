@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/lifecycle.h"
@@ -197,6 +198,16 @@ static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	/* Other nodes no longer wait for this one, so it must have stopped writing. */
+	assert(copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot));
+	INVARIANT(!context_devices_exist(context) && slot_recovery_is_idle(&mirror->recovery));
+	INVARIANT(!reservation_has_tool(&mirror->reservation) &&
+		  (disk_io_legs(context, FOR_HEARTBEAT) & ~superblock_members(&context->superblock)) == 0);
+	INVARIANT(region_set_is_subset(slot_marks(context->slot), slot_resync_bits(context->slot)));
+	INVARIANT(IMPLIES(context_participates(context),
+			  region_set_is_empty(slot_marks(context->slot)) && disks_all_work(context) &&
+			      linger_is_idle(&mirror->linger) &&
+			      peers_answered(context->peers, mirror->lifecycle.headers_ticket)));
 	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,
 						      nodes_self_is_declared_dead(context));
 	return lifecycle_move_with(mirror, PHASE_LEAVING, INCARNATION_RELEASED);
@@ -257,6 +268,9 @@ static bool leave(struct mirror *mirror)
 	if (context->incarnation == INCARNATION_RELEASED &&
 	    slot_resync_version(slot) > lifecycle->slot_version)
 		return lifecycle_move(mirror, PHASE_DROPPING);
+	INVARIANT(IMPLIES(context->incarnation == INCARNATION_RELEASED,
+			  slot_is_on_a_leg_in_sync(slot, lifecycle->slot_version) ||
+			      context_superblock_is_old(context)));
 	heartbeat_stop(context);
 	return lifecycle_move(mirror, PHASE_FINISHING);
 }
@@ -268,6 +282,8 @@ static bool finish(struct mirror *mirror)
 	grow_cancel(&mirror->grow, DEACTIVATED);
 	change_end(&mirror->context, DEACTIVATED);
 	lifecycle_answer(mirror, 0, "");
+	INVARIANT(!disk_io_is_pending(&mirror->context, FOR_HEARTBEAT, ALL_LEGS) &&
+		  !reservation_has_tool(&mirror->reservation));
 	lifecycle_end(mirror);
 	return true;
 }

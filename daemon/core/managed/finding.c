@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
@@ -54,6 +55,10 @@ static bool begin_loading(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	INVARIANT(context_is_identified(context) && context->node <= context->superblock.slots);
+	INVARIANT(context->inherited || degraded_is_allowed(context) ||
+		  (superblock_members(&context->superblock) & ~disks_present(context)) == 0);
+	INVARIANT((superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
 	refusals_forget(context->host, &context->id);
 	search_hurry(context);
 	mirror->lifecycle.found_ns = context->host->now_ns;

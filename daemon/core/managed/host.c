@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/duration.h"
+#include "common/invariant.h"
 
 /* The generator "splitmix64". */
 uint64_t host_random(struct host *host)
@@ -63,6 +64,7 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 
 static void declare_dead(struct host *host, struct fence_watch *watch)
 {
+	assert(!has_reported(host, watch->node, watch->boot));
 	host_unwatch(host, watch);
 	host->has_new_death |= watch->state != WATCH_DEAD;
 	watch->state = WATCH_DEAD;
@@ -112,6 +114,9 @@ void host_watch(struct host *host, struct fence_watch *watch, unsigned rank)
 {
 	if (watch->state != WATCH_SUSPECTED)
 		return;
+	INVARIANT(watch->node != host->config.node && host_proof_for(host, watch->node) != FENCING_NONE);
+	INVARIANT(!has_reported(host, watch->node, watch->boot) &&
+		  !replica_says_dead(&host->replica, watch->node, watch->boot));
 	watch->state = WATCH_ASKED;
 	add_effect(host, EFFECT_FENCE_WATCH, watch)->fence.rank = rank;
 }
@@ -184,4 +189,15 @@ struct record_options host_options(const struct host *host)
 		(void)snprintf(options.fence_program, sizeof(options.fence_program), "%s",
 			       config->fence_program);
 	return options;
+}
+
+void host_check_invariants(const struct host *host)
+{
+	for (unsigned i = 0; i < host->watch_count; i++) {
+		const struct fence_watch *watch = &host->watches[i];
+
+		INVARIANT(watch_find(host, watch->node, watch->boot) == watch);
+		INVARIANT(IMPLIES(watch->state != WATCH_SUSPECTED,
+				  !has_reported(host, watch->node, watch->boot)));
+	}
 }

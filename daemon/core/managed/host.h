@@ -113,4 +113,6 @@ bool host_node_reports(struct host *host, node_id_t node);
 /* The options in effect, as this node reports them. */
 struct record_options host_options(const struct host *host);
 
+void host_check_invariants(const struct host *host);
+
 #endif

@@ -4,6 +4,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/slot_io.h"
+#include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/private.h"
 
 /* Other nodes fail legs without the vote of a node that reports a freeze, and ignore its range lock. */
@@ -58,6 +59,43 @@ static void check_data_path_waits(const struct mirror *mirror)
 	requests_check_waits(mirror);
 }
 
+/* --- the life cycle, the disks and the legs --- */
+
+static void check_control(const struct mirror *mirror)
+{
+	lifecycle_check_invariants(mirror);
+	change_check_invariants(&mirror->context);
+	own_blocks_check_invariants(&mirror->context);
+	ballot_check_invariants(&mirror->ballot);
+	participant_check_invariants(&mirror->participant);
+	grow_check_invariants(&mirror->grow);
+}
+
+static void check_control_waits(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	lifecycle_check_waits(mirror);
+	disks_check_waits(context);
+	heartbeat_check_waits(context);
+	superblock_check_waits(context);
+	liveness_check_waits(context);
+	search_check_waits(context);
+	admission_check_waits(context);
+	degraded_check_waits(context);
+	recording_check_waits(context);
+	safe_start_check_waits(&mirror->safe_start, context);
+	follow_check_waits(&mirror->follow);
+	ballot_check_waits(&mirror->ballot);
+	participant_check_waits(&mirror->participant);
+	survivor_check_waits(&mirror->survivor);
+	visibility_check_waits(&mirror->visibility);
+	reservation_check_waits(&mirror->reservation);
+	local_reads_check_waits(&mirror->local_reads);
+	blocker_check_waits(&mirror->blocker);
+	hang_check_waits(&mirror->hang);
+}
+
 /* --- the whole mirror --- */
 
 void mirror_check_invariants(const struct mirror *mirror)
@@ -65,9 +103,11 @@ void mirror_check_invariants(const struct mirror *mirror)
 	if (context_phase(&mirror->context) == PHASE_ENDED)
 		return;
 	check_data_path(mirror);
+	check_control(mirror);
 }
 
 void mirror_check_waits(const struct mirror *mirror)
 {
 	check_data_path_waits(mirror);
+	check_control_waits(mirror);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -71,6 +72,11 @@ void lifecycle_begin_removal(struct mirror *mirror)
 
 void lifecycle_end(struct mirror *mirror)
 {
+	INVARIANT(mirror->lifecycle.command == 0 && mirror->lifecycle.deferred_token == 0);
+	INVARIANT(!change_has_command(&mirror->context) && !reservation_is_awaited(&mirror->reservation));
+	INVARIANT(!context_devices_exist(&mirror->context) && devices_applying(&mirror->devices) == NULL);
+	INVARIANT(!disk_io_is_pending(&mirror->context, FOR_SLOT_WRITE, ALL_LEGS) &&
+		  copier_is_idle(&mirror->copier));
 	visibility_end(&mirror->visibility);
 	recording_end(&mirror->context);
 	heartbeat_remember(&mirror->context, false);
@@ -113,4 +119,54 @@ void lifecycle_refuse(struct mirror *mirror, const char *why)
 	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
 	lifecycle_answer(mirror, -EINVAL, why);
 	lifecycle_end(mirror);
+}
+
+void lifecycle_check_invariants(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const struct slot_header *header = slot_header(context->slot);
+
+	switch (context->incarnation) {
+	case INCARNATION_NONE:
+		INVARIANT(ballot_is_idle(&mirror->ballot) && copier_is_idle(&mirror->copier));
+		break;
+	case INCARNATION_NEW:
+	case INCARNATION_CONTINUED:
+	case INCARNATION_VOTING:
+		INVARIANT(header->state == SLOT_IN_USE && header->life != 0 &&
+			  header->boot == context->host->config.boot);
+		break;
+	case INCARNATION_RELEASED: INVARIANT(header->state != SLOT_IN_USE && header->lock.count == 0); break;
+	case INCARNATION_ENDED: break;
+	}
+	/* The others ignore the marks and the range lock of a stopped node. */
+	INVARIANT(IMPLIES(context->phase == PHASE_STOPPED || context->incarnation == INCARNATION_NEW,
+			  copier_is_idle(&mirror->copier) && slot_recovery_is_idle(&mirror->recovery) &&
+			      context->devices.now != DEVICES_LIVE));
+	INVARIANT(IMPLIES(phase_has(context, TRAIT_PAST_REMOVAL), !context_devices_exist(context)));
+	INVARIANT(IMPLIES(context->phase == PHASE_FINISHING,
+			  !disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS)));
+}
+
+void lifecycle_check_waits(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	INVARIANT(IMPLIES(lifecycle->deferred_token != 0, context->phase == PHASE_HOLDING));
+	INVARIANT(IMPLIES(context->phase == PHASE_ACTIVE, lifecycle->wait.code == CONDITION_NONE &&
+							      !context_needs_upgrade(context) &&
+							      lifecycle->stranded_ns == 0));
+	INVARIANT(IMPLIES(context->phase == PHASE_SETTLING || context->phase == PHASE_STOPPED ||
+			      context->phase == PHASE_ENTERING,
+			  lifecycle->wait.code != CONDITION_NONE));
+	if (context->phase == PHASE_ABANDONING) {
+		INVARIANT(devices_applying(&mirror->devices) != NULL);
+		return;
+	}
+	INVARIANT(IMPLIES(lifecycle->stranded_ns != 0,
+			  context_devices_exist(context) && nodes_others_can_serve(context)));
+	INVARIANT(IMPLIES(lifecycle->freeze_ns != 0, !phase_has(context, TRAIT_LOADED) &&
+							 context_devices_exist(context) &&
+							 nodes_others_gain_by_stop(context)));
 }

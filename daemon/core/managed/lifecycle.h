@@ -44,4 +44,7 @@ void lifecycle_end(struct mirror *mirror);
 /* Every member has broadcast its whole state, so each slot recovery that it has recorded is on the disks (reporter.c). */
 bool lifecycle_group_is_complete(const struct context *context);
 
+void lifecycle_check_invariants(const struct mirror *mirror);
+void lifecycle_check_waits(const struct mirror *mirror);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/loading.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/unreadable.h"
@@ -143,6 +144,8 @@ static bool take_over_slot(struct mirror *mirror)
 	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
 	struct slot_header header = *peers_header(context->peers, context->node);
 
+	INVARIANT(!own->reading && own->node == context->node &&
+		  peers_answered(context->peers, mirror->lifecycle.headers_ticket));
 	header.lock = (struct window){0};
 	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
 				 context_devices_exist(context);
@@ -163,6 +166,10 @@ static bool take_over_slot(struct mirror *mirror)
 		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
 	mirror->lifecycle.slot_generation = context->superblock.generation;
 	if (incarnation_continues(context, &header)) {
+		INVARIANT(context->inherited && context_devices_exist(context) && !context->was_suspended &&
+			  !service_is_frozen(context));
+		INVARIANT(slot_header(context->slot)->boot == context->host->config.boot &&
+			  !peers_is_recovered(context->peers, context->node));
 		pledge_inherit(context, context->legs_ran);
 		return lifecycle_move_with(mirror, PHASE_SURVEYING, INCARNATION_CONTINUED);
 	}

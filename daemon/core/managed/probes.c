@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/probes.h"
 
+#include "common/invariant.h"
+
 static bool lacks_proof(const struct host *host, node_id_t node)
 {
 	return fencing_idle_proof(host->config.fencing, host_modes_of(host, node)) == FENCING_NONE;
@@ -40,6 +42,7 @@ void probes_start(struct host *host, node_id_t node)
 
 	if (!host->quorate || replica_is_member(&host->replica, node) || probe->idle || probe->serial != 0)
 		return;
+	INVARIANT(probe->serial == 0);
 	probe->serial = host_random(host);
 	probe->started_ns = host->now_ns;
 	add_effect(host, EFFECT_FENCE_WATCH, node);
@@ -86,4 +89,15 @@ void probes_add_modes(struct host *host, node_id_t node, struct known_modes foun
 	host->modes[node - 1].former |= found.former;
 	if (lacks_proof(host, node) != lacked_proof)
 		finish(host, node, false);
+}
+
+void probes_check_invariants(const struct host *host)
+{
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct probe_state *probe = &host->probes[node - 1];
+		bool is_member = node_set_has(host->replica.members, node);
+
+		INVARIANT(is_member ? !probe->idle && probe->serial == 0 : probe->joined_ns == 0);
+		INVARIANT(IMPLIES(probe->serial != 0, host->quorate && !probe->idle));
+	}
 }

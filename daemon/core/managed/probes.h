@@ -29,4 +29,6 @@ void probes_add_modes(struct host *host, node_id_t node, struct known_modes foun
 
 bool probes_is_pending(const struct host *host, node_id_t node);
 
+void probes_check_invariants(const struct host *host);
+
 #endif

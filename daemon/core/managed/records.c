@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 
 #define RETRY_NS (2 * CORE_NS_PER_S)
@@ -121,6 +122,9 @@ static void store(struct host *host, struct own_record *own)
 	uint8_t *sector = effect_memory(&host->effects, SECTOR_BYTES);
 	struct effect *effect;
 
+	/* Two stores could land in either order. */
+	assert(own->token == 0);
+	INVARIANT(own->is_changed && host->now_ns >= own->retry_ns);
 	node_record_encode(&own->record, host->config.node, host->config.machine, sector);
 	own->is_changed = false;
 	own->was_written = true;
@@ -197,4 +201,20 @@ struct record_remembered records_take_unsent(struct host *host)
 	/* The previous daemon may have died before its flush, so a record that was only loaded does not count as stored. */
 	return (struct record_remembered){.is_stored = records_is_stored(own) && own->was_written,
 					  .record = own->record};
+}
+
+/* --- invariants --- */
+
+void records_check_invariants(const struct host *host)
+{
+	const struct own_record *own;
+	unsigned unsent = 0;
+
+	LIST_FOREACH (own, &host->records.list, entry) {
+		unsent += own->is_unsent;
+		INVARIANT((own->unwritable_ns != NEVER_NS) == (own->is_changed || own->token != 0));
+		INVARIANT(IMPLIES(own->is_changed && own->token == 0,
+				  host->now_ns < own->retry_ns && host->records.due_ns <= own->retry_ns));
+	}
+	INVARIANT(unsent == host->records.unsent);
 }

@@ -40,4 +40,6 @@ bool records_are_sent(const struct host *host);
 /* The next one to send, which then counts as sent. There must be one. */
 struct record_remembered records_take_unsent(struct host *host);
 
+void records_check_invariants(const struct host *host);
+
 #endif

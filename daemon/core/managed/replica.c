@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/invariant.h"
 #include "common/memory.h"
 
 void replica_mirror_end(struct mirror_reports *all)
@@ -523,4 +524,67 @@ const struct record_remembered *replica_remembered(const struct replica *replica
 						   const struct uuid *mirror)
 {
 	return find_remembered(&replica->nodes[node - 1], mirror);
+}
+
+/* --- invariants --- */
+
+static void check_report(const struct mirror_reports *all, node_id_t node)
+{
+	const struct report *report = all->nodes[node - 1];
+	const struct record_visibility *visibility = &report->visibility;
+
+	INVARIANT(report->all == all && report->node == node);
+	INVARIANT(node_set_has(all->leg_requests, node) == report->record.request.wanted);
+	INVARIANT(node_set_has(all->visibility_requests, node) == (visibility->request != 0));
+	for (enum member_role role = 0; role < MEMBER_ROLES_END; role++)
+		INVARIANT(node_set_has(all->by_role[role], node) == (role == report->record.role));
+}
+
+/* The sets and the count are derived from the reports. */
+static void check_mirror(const struct replica *replica, const struct mirror_reports *all)
+{
+	unsigned references = node_set_count(all->users) + node_set_count(all->joining | all->admitted);
+
+	INVARIANT(all->references > 0 && all->references >= references);
+	/* This daemon has each mirror once, except that all searching activations share the zero UUID. */
+	INVARIANT(all->references <= references + 1 || uuid_is_zero(&all->mirror));
+	INVARIANT((replica_announced(all) & ~replica->members) == 0);
+	INVARIANT(((all->leg_requests | all->visibility_requests) & ~all->users) == 0);
+	for (enum member_role role = 0; role < MEMBER_ROLES_END; role++)
+		INVARIANT((all->by_role[role] & ~all->users) == 0);
+	NODE_FOREACH (node, replica->members) {
+		enum heartbeat_role role = all->heartbeats[node - 1].record.role;
+
+		INVARIANT(node_set_has(all->joining, node) == (role == HEARTBEAT_JOINING));
+		INVARIANT(node_set_has(all->admitted, node) == (role == HEARTBEAT_ADMITTED));
+		INVARIANT(node_set_has(all->users, node) == (all->nodes[node - 1] != NULL));
+		if (all->nodes[node - 1] != NULL)
+			check_report(all, node);
+	}
+}
+
+void replica_check_invariants(const struct replica *replica)
+{
+	const struct mirror_reports *all;
+	const struct report *draining;
+	unsigned reports = 0, heartbeats = 0;
+
+	LIST_FOREACH (all, &replica->mirrors, entry) {
+		check_mirror(replica, all);
+		reports += node_set_count(all->users);
+		heartbeats += node_set_count(all->joining | all->admitted);
+	}
+	NODE_FOREACH (id, replica->members) {
+		const struct node_report *node = &replica->nodes[id - 1];
+
+		INVARIANT(!node->unsupported || !node->complete);
+		INVARIANT(LIST_EMPTY(&node->dead) == (node->dead_count == 0));
+		INVARIANT(LIST_EMPTY(&node->remembered) == (node->remembered_count == 0));
+		INVARIANT(LIST_EMPTY(&node->frozen) == (node->frozen_count == 0));
+		reports -= node->mirror_count;
+		heartbeats -= node->heartbeat_count;
+	}
+	INVARIANT(reports == 0 && heartbeats == 0);
+	LIST_FOREACH (draining, &replica->draining, draining_entry)
+		INVARIANT(draining->reservation.drain != 0);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/discovery/admission.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -227,6 +228,11 @@ static bool twin_is_possible(const struct context *context)
 
 static void verify_begin(const struct context *context)
 {
+	INVARIANT(IMPLIES(context->admission->state.now == CHALLENGING,
+			  replica_is_complete(&context->host->replica) &&
+			      node_set_has(context->reports->joining, context->node) &&
+			      context->reports->heartbeats[context->node - 1].record.challenge ==
+				  context->admission->challenge));
 	context->admission->verify_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		/* A fresh clone has passed the checks before the challenge. */
@@ -304,7 +310,26 @@ enum admission_result admission_request(const struct context *context, struct co
 		context_wake(context, admission->verify_ns + WATCH_POLL_NS);
 		return ADMISSION_PENDING;
 	}
+	INVARIANT(admission->challenge != 0 || context_devices_exist(context));
+	INVARIANT(context->inherited || admission->vouched ||
+		  !heartbeat_shows_active(context, context->node) ||
+		  context->host->now_ns >= admission->begun_ns + WATCH_NS);
 	machine_move(&admission->state, ADMITTED);
 	heartbeat_start(context);
 	return ADMISSION_GRANTED;
+}
+
+/* --- invariants --- */
+
+void admission_check_waits(const struct context *context)
+{
+	const struct admission *admission = context->admission;
+
+	INVARIANT(IMPLIES(context->incarnation != INCARNATION_NONE, admission->state.now == ADMITTED));
+	INVARIANT(IMPLIES(context_phase(context) == PHASE_FINDING,
+			  admission->state.now == NOT_BEGUN || admission->state.now == ADMITTED));
+	INVARIANT(IMPLIES(admission->state.now != ADMITTED, admission->answering == 0));
+	INVARIANT(IMPLIES(admission->answered != admission->answering,
+			  !heartbeat_round_is_over(context, admission->round) ||
+			      context_awaits(context, admission->round_ns + CATCH_UP_NS)));
 }

@@ -46,4 +46,6 @@ bool admission_advance(const struct context *context);
 /* What this node broadcasts. */
 struct record_heartbeat admission_record(const struct context *context);
 
+void admission_check_waits(const struct context *context);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/discovery/degraded.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/probes.h"
@@ -26,6 +27,15 @@ void degraded_allow(const struct context *context, bool allowed)
 
 void degraded_allow_proven(const struct context *context)
 {
+	/* No administrator has agreed to a loss. */
+	assert(context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
+	       evidence_legs(context) != 0);
+	INVARIANT(evidence_judge(context, evidence_legs(context), true).kind == EVIDENCE_CURRENT);
+	INVARIANT((context->host->configured & nodes_with_slot(context) & ~nodes_members(context)) == 0);
+	INVARIANT(context->degraded->state == DEGRADED_OFF && !context_devices_exist(context));
+	INVARIANT(context->host->quorate && !nodes_others_are_running(context) &&
+		  !context_superblock_is_old(context));
+	INVARIANT(!disks_all_work(context) && !disks_any_has_rejection(context));
 	degraded_allow(context, true);
 	context->degraded->proven = evidence_legs(context);
 }
@@ -337,4 +347,30 @@ bool degraded_is_outranked(const struct context *context, bool is_isolated)
 		return is_isolated;
 	return degraded_forces(context) && context_superblock_is_old(context) &&
 	       nodes_others_are_running(context);
+}
+
+void degraded_check_waits(const struct context *context)
+{
+	const struct degraded *degraded = context->degraded;
+
+	INVARIANT(IMPLIES(degraded->state == DEGRADED_OFF,
+			  degraded->proven == 0 && degraded->lapses_ns == 0));
+	if (degraded->state == DEGRADED_OFF || context_needs_upgrade(context) ||
+	    context_phase(context) == PHASE_ABANDONING)
+		return;
+	INVARIANT(IMPLIES(context_is_active(context), !disks_all_work(context)));
+	INVARIANT(IMPLIES(context->incarnation != INCARNATION_NONE, degraded->generation != 0));
+	if (degraded->state == DEGRADED_LAPSED || !context_has_superblock(context) || disks_all_work(context))
+		return;
+	INVARIANT(IMPLIES(degraded->proven != 0, evidence_legs(context) == degraded->proven &&
+						     evidence_against(context).kind == EVIDENCE_CURRENT));
+	if (context->host->config.alone)
+		return;
+	INVARIANT(context->host->quorate ? degraded->lapses_ns == 0
+					 : context->host->now_ns < degraded->lapses_ns);
+	INVARIANT((degraded->state == DEGRADED_WATCHING) ==
+		  peers_answered(context->peers, degraded->headers_ticket));
+	NODE_FOREACH (node, nodes_unaccounted(context))
+		INVARIANT(degraded->nodes[node - 1].was_absent &&
+			  probes_is_pending(context->host, node) == context->host->quorate);
 }

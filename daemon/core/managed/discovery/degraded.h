@@ -96,4 +96,6 @@ node_id_t degraded_winner(const struct context *context);
  */
 bool degraded_is_outranked(const struct context *context, bool is_isolated);
 
+void degraded_check_waits(const struct context *context);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/discovery/recording.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -51,12 +52,29 @@ static void record_leg(const struct superblock *superblock, unsigned leg, struct
 		disk->since_s = superblock->legs[leg].since_s;
 }
 
+static void check_epoch(const struct superblock *superblock, const struct node_record *record)
+{
+	unsigned in_sync = 0;
+
+	for (unsigned i = 0; i < record->disk_count; i++) {
+		INVARIANT(!record->disks[i].is_leaving);
+		in_sync += record->disks[i].is_in_sync;
+	}
+	INVARIANT(in_sync == leg_set_count(superblock_in_sync(superblock)));
+}
+
 static void record_epoch(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
 	struct recording *recording = context->recording;
 	struct node_record *record = records_change(context->host, recording->own);
 
+	/* Only a participant knows that no later epoch exists. */
+	assert(context_participates(context) && !superblock->proposal.wanted);
+	INVARIANT((superblock_in_sync(superblock) & ~disks_present(context)) == 0);
+	INVARIANT(IMPLIES(recording->generation == superblock->generation,
+			  is_relied_on(context) &&
+			      context->host->now_ns >= recording->renewed_ns + RENEW_NS));
 	record->stamp = context->host->wall_s > record->stamp ? context->host->wall_s : record->stamp + 1;
 	record->generation = superblock->generation;
 	record->decision = 0;
@@ -69,6 +87,7 @@ static void record_epoch(const struct context *context)
 	*recording = (struct recording){.own = recording->own,
 					.generation = superblock->generation,
 					.renewed_ns = context->host->now_ns};
+	check_epoch(superblock, record);
 }
 
 /* A restarted daemon that lacks a disk may know less than its record. */
@@ -177,4 +196,35 @@ bool recording_is_awaited(const struct context *context)
 		if (is_witness(context, node, legs))
 			return false;
 	return true;
+}
+
+/* --- invariants --- */
+
+void recording_check_waits(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	const struct recording *recording = context->recording;
+	leg_set_t in_sync = superblock_in_sync(superblock);
+	const struct node_record *record;
+
+	if (!context_is_in_use(context) || !context_has_superblock(context))
+		return;
+	record = records_read(recording->own);
+	INVARIANT(IMPLIES(recording->generation != 0,
+			  record->generation == recording->generation && record->stamp != 0));
+	if (context_participates(context) && !superblock->proposal.wanted &&
+	    (in_sync & ~disks_present(context)) == 0) {
+		INVARIANT(record->generation == superblock->generation);
+		INVARIANT(IMPLIES(is_relied_on(context),
+				  context_awaits(context, recording->renewed_ns + RENEW_NS)));
+	}
+	/* A disk that may miss writes must not pass as current after a power cut. */
+	for (leg_set_t legs =
+		 (in_sync & leg_change_legs(&superblock->proposal)) | disks_without_cache(context);
+	     legs != 0; legs &= legs - 1) {
+		const struct recorded_disk
+		    *disk = node_record_disk(record, &superblock->legs[leg_set_first(legs)].disk);
+
+		INVARIANT(disk != NULL && disk->is_leaving && record->decision > superblock->generation);
+	}
 }

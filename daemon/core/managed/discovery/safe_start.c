@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -35,6 +36,7 @@ static void set_evidence(struct safe_start *start, struct evidence evidence)
 
 void safe_start_begin(struct safe_start *start, const struct context *context)
 {
+	INVARIANT(context_phase(context) == PHASE_FINDING && !context_devices_exist(context));
 	start->found_ns = context->host->now_ns;
 	start->headers_ticket = 0;
 }
@@ -118,6 +120,7 @@ struct evidence safe_start_evidence(const struct safe_start *start)
 
 struct condition safe_start_wait(const struct safe_start *start, const struct context *context)
 {
+	INVARIANT(missing_legs(context) != 0 && delay_s(context) != 0 && !degraded_is_allowed(context));
 	return CONDITION(WAIT_START_DELAY, .leg = leg_set_first(missing_legs(context)),
 			 .count = delay_s(context),
 			 .detail = nodes_others_are_running(context) ? "Another node uses the mirror"
@@ -157,4 +160,12 @@ const char *safe_start_take_loss(struct safe_start *start, const struct context 
 		return "";
 	return effect_text(&context->host->effects, "%s is active without leg %u. %s", context->name,
 			   context_number(context, leg_set_first(legs)), start->sentence.text);
+}
+
+void safe_start_check_waits(const struct safe_start *start, const struct context *context)
+{
+	if (start->found_ns == 0 || context_phase(context) != PHASE_FINDING || context_needs_upgrade(context))
+		return;
+	INVARIANT(start->evidence.kind == EVIDENCE_UNREAD && !nodes_others_are_running(context));
+	INVARIANT(peers_are_awaited(context->peers) && context_awaits(context, start->found_ns + HEADERS_NS));
 }

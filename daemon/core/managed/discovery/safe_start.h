@@ -37,4 +37,6 @@ void safe_start_note_loss(struct safe_start *start, const struct context *contex
 /* That sentence for the answer, once. It is empty if no disk was given up. */
 const char *safe_start_take_loss(struct safe_start *start, const struct context *context);
 
+void safe_start_check_waits(const struct safe_start *start, const struct context *context);
+
 #endif

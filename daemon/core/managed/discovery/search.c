@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/fitting.h"
@@ -64,6 +65,7 @@ static void open_leg(const struct context *context, const struct screened_disk *
 {
 	unsigned leg = disk->superblock.self;
 
+	INVARIANT(is_needed(context, leg, &disk->superblock.legs[leg].disk));
 	close_leg(context, leg);
 	disks_assign(context, leg, disk->disk, &disk->superblock.legs[leg].disk, disk->fault, fit, forgives);
 	if (disks_get(context, leg)->handle == 0)
@@ -139,6 +141,7 @@ bool search_start(const struct context *context, const char *name)
 	}
 	if (search->running || !context_is_due(context, search->next_ns))
 		return false;
+	INVARIANT(!search->running && context->host->now_ns >= search->next_ns);
 	search->running = true;
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SEARCH));
 	effect->find.mirror = context->id;
@@ -154,6 +157,7 @@ static void back_off(struct search *search)
 	bool is_urgent = (context_is_in_use(context) || context->inherited) &&
 			 (!context_is_active(context) || disks_lack_usable_data(context));
 
+	INVARIANT(search->running);
 	search->running = search->rescan = false;
 	search->pause_ns = backoff_double(search->pause_ns, PAUSE_NS,
 					  is_urgent ? PAUSE_URGENT_NS : PAUSE_MAX_NS);
@@ -389,4 +393,18 @@ void search_check_inherited(const struct context *context, const struct event *e
 		if (is_overwritten)
 			disks_reject_inherited(context, leg);
 	}
+}
+
+/* --- invariants --- */
+
+void search_check_waits(const struct context *context)
+{
+	const struct search *search = context->search;
+	leg_set_t open = disks_present(context), members = superblock_members(&context->superblock);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(IMPLIES(leg_set_has(open, leg),
+				  is_needed(context, leg, &disks_get(context, leg)->id)));
+	INVARIANT(IMPLIES(context_is_in_use(context) && (search->rescan || (members & ~open) != 0),
+			  search->running || context_awaits(context, search->next_ns)));
 }

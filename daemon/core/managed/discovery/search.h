@@ -55,4 +55,6 @@ void search_close_broken(const struct context *context);
 void search_close_rejected(const struct context *context);
 void search_close_all(const struct context *context);
 
+void search_check_waits(const struct context *context);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/recording.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
@@ -152,6 +153,10 @@ static void expel(struct blocker *blocker, const char *what)
 	struct host *host = context->host;
 	struct effect *effect;
 
+	INVARIANT(host->now_ns - blocker->since_ns >= host->config.fence_timeout_ns &&
+		  host->now_ns >= host->expel_ns);
+	INVARIANT(blocker->view_ticket != 0 &&
+		  context_report(context, context->node)->record.stamp >= blocker->view_ticket);
 	log_mirror(context, LOG_ERR, "writes have waited for node %u for %llu s, because it %s",
 		   blocker->node, (unsigned long long)((host->now_ns - blocker->since_ns) / CORE_NS_PER_S),
 		   what);
@@ -202,4 +207,20 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 		blocker->view_ticket = nodes_check_view(context);
 	if (nodes_view_is_checked(context, blocker->view_ticket))
 		expel(blocker, by_lock ? lock_text(context, node) : "holds up a leg change");
+}
+
+/* --- invariants --- */
+
+/* Only a node that could continue blames another (LEG-CHANGES 6.3). */
+void blocker_check_waits(const struct blocker *blocker)
+{
+	const struct context *context = blocker->context;
+
+	if (blocker->node == NODE_NONE || !context_is_in_use(context))
+		return;
+	INVARIANT(blocker->node != context->node && context->host->config.fence_timeout_ns != NEVER_NS);
+	INVARIANT(context_is_active(context) && context->host->quorate);
+	INVARIANT(disks_serving(context) != 0 && !nodes_are_ahead(context));
+	INVARIANT(context->superblock.proposal.wanted || nodes_requesting(context) != 0 ||
+		  peers_header(context->peers, blocker->node)->lock.count > 0);
 }

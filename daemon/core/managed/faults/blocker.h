@@ -19,4 +19,6 @@ struct blocker {
 /* `locked_by` is the node whose range lock has blocked the oldest waiting write, or NODE_NONE. */
 void blocker_advance(struct blocker *blocker, node_id_t locked_by);
 
+void blocker_check_waits(const struct blocker *blocker);
+
 #endif

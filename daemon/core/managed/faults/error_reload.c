@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/faults/error_reload.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 #define FAIL_RELOAD_NS	   CORE_NS_PER_S	/* between reloads while all I/O fails */
@@ -88,6 +89,9 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 		return false;
 	if (!context_is_due(context, devices_reloaded_ns(devices) + pause_ns))
 		return false;
+	INVARIANT(context_devices_exist(context) && !context_devices_are_halted(context));
+	INVARIANT(!context->superblock.proposal.wanted && devices_applying(devices) == NULL);
+	INVARIANT(context->host->now_ns >= devices_reloaded_ns(devices) + SECTOR_RELOAD_NS);
 	devices_reload(devices, writes_fail);
 	return true;
 }

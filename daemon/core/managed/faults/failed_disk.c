@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "protocol/disk/selection.h"
 
@@ -34,6 +35,8 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 	}
 	if (!context_is_due(context, failed->next_ns))
 		return;
+	INVARIANT(context_is_active(context) && superblock_failed(&context->superblock) != 0);
+	INVARIANT(!failed->has_seen_all_legs && failed->next_ns <= context->host->now_ns);
 	failed->next_ns = NEVER_NS;
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_FAILED_DISK));
 	effect->find.mirror = context->id;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/faults/failure.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/rules.h"
@@ -178,5 +179,9 @@ void failure_request_change(struct failure *failure)
 		return;
 	if (request->wanted)
 		change_end(context, "a disk has failed during the command. Next: mirrorlogctl status");
+	INVARIANT((legs & ~superblock_members(&context->superblock)) == 0);
+	INVARIANT(IMPLIES(leg_set_has(legs, context->superblock.source) &&
+			      peers_reconnect_open(context->peers),
+			  degraded_is_allowed(context)));
 	change_set(context, &out);
 }

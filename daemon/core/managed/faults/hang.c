@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/faults/hang.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
@@ -125,5 +126,27 @@ void hang_advance(struct hang *hang)
 		watch_leg(hang, leg);
 		if (hang->legs[leg].inherited.major != 0 && !keeps_inherited_disk(hang->context, leg))
 			hang->legs[leg].inherited = (struct device_number){0};
+	}
+}
+
+void hang_check_waits(const struct hang *hang)
+{
+	const struct context *context = hang->context;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct suspect *suspect = &hang->legs[leg];
+
+		if (suspect->suspicion == SUSPICION_NONE)
+			continue;
+		INVARIANT(context->host->config.hang_timeout_ns != NEVER_NS &&
+			  context_awaits(context, suspect->due_ns));
+		if (suspect->suspicion == SUSPICION_OUT)
+			continue;
+		/* The last leg keeps queueing (LEG-CHANGES 6.5). */
+		INVARIANT(context->host->quorate);
+		INVARIANT(((context_has_superblock(context)
+				? superblock_in_sync(&context->superblock) & disks_working(context)
+				: context->legs_ran) &
+			   leg_set_except(leg)) != 0);
 	}
 }

@@ -35,4 +35,6 @@ void hang_inherit(struct hang *hang, const struct device_number disks[LEGS]);
 
 void hang_advance(struct hang *hang);
 
+void hang_check_waits(const struct hang *hang);
+
 #endif

@@ -3,9 +3,11 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/legs/conversion.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -158,6 +160,12 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	if (ballot->state.now == BALLOT_PUBLISHING || is_backing_off(ballot, kept))
 		return false;
 	ballot_abandon(ballot);
+	INVARIANT(ballot->state.now == BALLOT_IDLE);
+	INVARIANT(context->host->quorate && replica_is_complete(&context->host->replica));
+	INVARIANT(!context_superblock_is_old(context) && !nodes_self_is_declared_dead(context));
+	INVARIANT(context->host->now_ns >= ballot->blocked_until_ns);
+	INVARIANT(conversion_obstacle(context) == NODE_NONE && !conversion_yields_lead(context));
+	INVARIANT(uuid_equal(&wanted->mirror, &context->id));
 	ballot->wanted = *wanted;
 	ballot->basis = context->superblock.generation;
 	ballot->kept = kept;
@@ -202,6 +210,24 @@ static bool survey_admits(const struct ballot *ballot)
 	struct ballots ballots = superblock_ballots(context, superblock_members(&context->superblock));
 
 	return (ballots.kept & pledge_voted(context) & ballot->kept) != 0;
+}
+
+static bool kept_legs_have_record(const struct ballot *ballot)
+{
+	return (ballot->kept & ~own_blocks_legs(ballot->context, STORE_DONE)) == 0;
+}
+
+/* Rule 3: each phase ends with a read of the kept legs, which must show this ballot as the highest. */
+static void check_read_back(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	assert(kept_legs_have_record(ballot));
+	INVARIANT(superblock_ballots(context, ballot->kept).highest <= ballot->generation);
+	INVARIANT(context->superblock.generation <= ballot->generation && superblock_newer(context) == NULL);
+	INVARIANT(nodes_highest_ballot(context, nodes_using(context)) <= ballot->generation);
+	INVARIANT((ballot->kept & ~disks_present(context)) == 0);
+	INVARIANT(IMPLIES(ballot->is_forced, degraded_is_allowed(context)));
 }
 
 /* A kept leg is awaited for as long as it takes. */
@@ -272,6 +298,11 @@ static bool propose(struct ballot *ballot)
 		ballot->blocked_until_ns = context->host->now_ns + BLOCKED_NS;
 		return lose(ballot);
 	}
+	INVARIANT(context->superblock.generation == ballot->basis && superblock_newer(context) == NULL);
+	INVARIANT(generation_of_ballot(ballot->basis, round, ballot->kept, context->node) >
+		  ballot->generation);
+	INVARIANT(IMPLIES(ballot->slot_version != 0,
+			  (ballot->kept & ~slot_legs_with_header(context->slot, ballot->slot_version)) == 0));
 	ballot->generation = generation_of_ballot(ballot->basis, round, ballot->kept, context->node);
 	proposal = proposal_of(ballot);
 	return store(context, ballot->kept, &proposal) == ballot->kept ? move(ballot, BALLOT_PROPOSING)
@@ -296,6 +327,7 @@ static bool proposed(struct ballot *ballot)
 	const struct context *context = ballot->context;
 	struct superblock proposal = proposal_of(ballot);
 
+	assert(kept_legs_have_record(ballot));
 	if (proposal.proposal.wanted) {
 		(void)store(context,
 			    superblock_members(&proposal) & ~ballot->kept & legs_with_history(context) &
@@ -318,6 +350,7 @@ static bool repeats_accepted(const struct ballot *ballot)
 /* The disks that an administrator gives up may have decided otherwise, so no other choice of legs is adopted then. */
 static bool collect(struct ballot *ballot)
 {
+	check_read_back(ballot);
 	ballot->accepted = superblock_ballots(ballot->context, ballot->kept).accepted;
 	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
@@ -331,10 +364,27 @@ static bool collect(struct ballot *ballot)
 
 /* --- deciding --- */
 
+/* Rules 2 and 5: no ballot on other legs can have been decided in this epoch. */
+static void check_right_to_decide(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	leg_set_t members = superblock_members(&context->superblock);
+
+	INVARIANT(context->host->quorate && !nodes_self_is_declared_dead(context));
+	if (ballot->is_forced || ballot->kept == superblock_in_sync(&context->superblock))
+		return;
+	INVARIANT((ballot->kept & pledge_voted(context)) != 0);
+	INVARIANT(IMPLIES(context_participates(context), (ballot->kept & pledge_legs(context)) != 0));
+	INVARIANT(IMPLIES(!context_participates(context),
+			  ballot->state.now == BALLOT_SURVEYING && (members & ~disks_present(context)) == 0 &&
+			      (superblock_ballots(context, members).kept & ballot->kept) != 0));
+}
+
 static bool accept(struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
 
+	check_right_to_decide(ballot);
 	if ((ballot->kept & ~disks_present(context)) != 0)
 		return fail(ballot);
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -345,6 +395,14 @@ static bool accept(struct ballot *ballot)
 
 void ballot_accept(struct ballot *ballot, const struct superblock *next)
 {
+	/* Rule 3: a value that may have been decided is the only one allowed. */
+	assert(IMPLIES(ballot->accepted.ballot != 0,
+		       next->generation == ballot->accepted.next.generation &&
+			   superblock_in_sync(next) == superblock_in_sync(&ballot->accepted.next)));
+	INVARIANT(IMPLIES(ballot->wanted.proposal.wanted,
+			  ballot->context->superblock.generation == ballot->generation &&
+			      peers_answered(ballot->context->peers, ballot->headers_ticket) &&
+			      leg_set_has(ballot->kept, peers_leg(ballot->context->peers))));
 	ballot->accepted.next = *next;
 	ballot->accepted.ballot = ballot->generation;
 	(void)(needs_survey(ballot) ? read_and_move(ballot, BALLOT_SURVEYING) : accept(ballot));
@@ -365,6 +423,8 @@ static bool publish(struct ballot *ballot)
 	const struct accept_record decided = ballot->accepted;
 	struct superblock *next = &ballot->accepted.next;
 
+	assert(decided.ballot == ballot->generation);
+	check_read_back(ballot);
 	next->proposal = (struct leg_change){.wanted = false};
 	ballot->publishing = store(ballot->context,
 				   superblock_members(next) &
@@ -396,6 +456,10 @@ void ballot_spread(const struct ballot *ballot)
 			 slot_legs_with_growth(context->slot);
 	struct superblock decided;
 
+	INVARIANT(ballot->state.now == BALLOT_IDLE);
+	INVARIANT(IMPLIES(!context_participates(context), phase_has(context, TRAIT_ACTIVATING) &&
+							      !degraded_is_allowed(context) &&
+							      !context_superblock_is_old(context)));
 	if (legs == 0)
 		return;
 	decided = superblock_decided(&context->superblock);
@@ -487,4 +551,64 @@ uint64_t ballot_next_generation(const struct ballot *ballot)
 uint64_t ballot_blocked_until_ns(const struct ballot *ballot)
 {
 	return ballot->blocked_until_ns;
+}
+
+/* --- invariants --- */
+
+void ballot_check_invariants(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	const struct superblock *next = &ballot->accepted.next;
+
+	if (ballot->state.now == BALLOT_IDLE)
+		return;
+	INVARIANT(ballot->kept != 0 && ballot->basis <= context->superblock.generation);
+	INVARIANT(IMPLIES(context_shares_epoch(context, ballot->basis),
+			  ballot->kept == superblock_kept(&context->superblock, &ballot->wanted.proposal)));
+	INVARIANT(IMPLIES(ballot->is_forced, ballot->wanted.proposal.wanted));
+	INVARIANT(IMPLIES(ballot->state.now == BALLOT_WITHDRAWING, !generation_has_epoch(ballot->basis)));
+	if (ballot->state.now < BALLOT_PROPOSING)
+		return;
+	/* Rule 1: a proposal raises only the round, and a decision begins an epoch. */
+	INVARIANT(ballot->generation > ballot->basis &&
+		  generation_decided(ballot->generation) == generation_base(ballot->basis));
+	INVARIANT(generation_node(ballot->generation) == context->node &&
+		  generation_kept(ballot->generation) == ballot->kept);
+	INVARIANT(generation_round_is_forced(generation_round(ballot->generation)) == ballot->is_forced);
+	if (ballot->state.now < BALLOT_SURVEYING)
+		return;
+	INVARIANT(ballot->accepted.ballot == ballot->generation);
+	INVARIANT(next->generation > ballot->generation &&
+		  next->generation == generation_decided(next->generation));
+	INVARIANT(leg_set_has(superblock_in_sync(next), next->source));
+	INVARIANT(IMPLIES(ballot->state.now == BALLOT_PUBLISHING,
+			  !next->proposal.wanted && (ballot->publishing & ~superblock_members(next)) == 0));
+}
+
+void ballot_check_waits(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	if (!context_is_in_use(context))
+		return;
+	INVARIANT(IMPLIES(context->host->now_ns < ballot->blocked_until_ns,
+			  context_awaits(context, ballot->blocked_until_ns)));
+	switch (ballot->state.now) {
+	case BALLOT_IDLE: return;
+	case BALLOT_PUBLISHING:
+		INVARIANT((own_blocks_legs(context, STORE_PENDING) & ballot->publishing) != 0);
+		INVARIANT(context->superblock.generation < ballot->accepted.next.generation);
+		return;
+	case BALLOT_PROPOSING:
+	case BALLOT_ACCEPTING:
+		INVARIANT((own_blocks_legs(context, STORE_PENDING) & ballot->kept) != 0);
+		INVARIANT((own_blocks_legs(context, STORE_FAILED) & ballot->kept) == 0);
+		break;
+	case BALLOT_WITHDRAWING:
+	case BALLOT_COLLECTING: break;
+	default: INVARIANT(disk_io_is_pending(context, FOR_SUPERBLOCKS, ALL_LEGS));
+	}
+	INVARIANT(context->host->quorate && replica_is_complete(&context->host->replica));
+	INVARIANT(context->superblock.generation <=
+		  (ballot->state.now <= BALLOT_READING ? ballot->basis : ballot->generation));
 }

@@ -68,4 +68,7 @@ void ballot_spread(const struct ballot *ballot);
 
 bool ballot_advance(struct ballot *ballot);
 
+void ballot_check_invariants(const struct ballot *ballot);
+void ballot_check_waits(const struct ballot *ballot);
+
 #endif

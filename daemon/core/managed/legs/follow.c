@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/rules.h"
@@ -120,6 +121,8 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	bool ends = context->superblock.proposal.wanted && !next->proposal.wanted;
 	node_id_t late = ends ? rules_missing_node(context) : NODE_NONE;
 
+	assert(next->generation >= context->superblock.generation);
+	INVARIANT(uuid_equal(&next->mirror, &context->id));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (next->legs[leg].state != context->superblock.legs[leg].state ||
 		    !uuid_equal(&next->legs[leg].disk, &context->superblock.legs[leg].disk))
@@ -145,6 +148,9 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	follow->polling_since_ns = 0;
 	slot_retry_soon(context->slot, context->host);
 	search_hurry(context);
+	INVARIANT(superblock_newer(context) == NULL && change_proposal_ns(context) == context->host->now_ns);
+	INVARIANT(IMPLIES(ends, !change_request(context)->wanted && !change_has_command(context)));
+	INVARIANT(IMPLIES(context->superblock.proposal.wanted, peers_are_awaited(context->peers)));
 }
 
 bool follow_advance(struct follow *follow)
@@ -161,4 +167,18 @@ bool follow_advance(struct follow *follow)
 	else if (superblock_is_spread(context))
 		heartbeat_note_spread(context);
 	return newer != NULL;
+}
+
+void follow_check_waits(const struct follow *follow)
+{
+	const struct context *context = follow->context;
+
+	if (!context_is_in_use(context) || context_needs_upgrade(context))
+		return;
+	INVARIANT(superblock_newer(context) == NULL);
+	INVARIANT(IMPLIES(context->superblock.proposal.wanted || context_superblock_is_old(context) ||
+			      !superblock_is_spread(context),
+			  context_awaits(context, follow->poll_ns)));
+	INVARIANT(IMPLIES(context_participates(context) && !pledge_is_known(context),
+			  (superblock_members(&context->superblock) & ~disks_present(context)) != 0));
 }

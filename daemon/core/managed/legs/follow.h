@@ -17,4 +17,6 @@ void follow_poll(struct follow *follow);
 /* Switch to a newer superblock if one was read or written. */
 bool follow_advance(struct follow *follow);
 
+void follow_check_waits(const struct follow *follow);
+
 #endif

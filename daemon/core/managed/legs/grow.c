@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -52,6 +53,7 @@ const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 		return "--size must be larger than the mirror, which cannot shrink";
 	if (size_bytes % context->superblock.region_bytes != 0)
 		return "--size must be a multiple of the region size, which `mirrorlogctl examine` shows";
+	INVARIANT(grow->command == 0 && context_is_active(context) && !context->superblock.proposal.wanted);
 	grow->command = command;
 	grow->wanted_bytes = size_bytes;
 	search_rescan(context);
@@ -174,4 +176,13 @@ bool grow_prepare_superblock(const struct context *context, struct superblock *n
 		return true;
 	}
 	return false;
+}
+
+void grow_check_invariants(const struct grow *grow)
+{
+	INVARIANT(IMPLIES(grow->state.now == GROW_IDLE, grow->command == 0 && grow->slot_version == 0));
+	INVARIANT(IMPLIES(grow->state.now == GROW_RESCANNING, grow->command != 0));
+	INVARIANT((grow->regions != 0) == (grow->state.now >= GROW_REQUESTED));
+	INVARIANT(IMPLIES(grow->state.now == GROW_RELOADING,
+			  context_regions(grow->context) >= grow->regions));
 }

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/discovery/recording.h"
@@ -14,6 +15,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/evidence.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/progress.h"
@@ -172,6 +174,14 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 			      leg_change_failing(&context->superblock.proposal);
 	struct superblock wanted = superblock_converted(&context->superblock);
 
+	INVARIANT(change->wanted && superblock_kept(&context->superblock, change) != 0);
+	INVARIANT(context_participates(context) || change->state == LEG_OUT);
+	INVARIANT(IMPLIES(change->state == LEG_BUILDING && !context->superblock.proposal.wanted,
+			  nodes_unreachable(context) == 0 && nodes_frozen(context) == 0));
+	INVARIANT(IMPLIES(change->state == LEG_GOOD && !context->superblock.proposal.wanted,
+			  !rules_resync_is_pending(context) && peers_released(context->peers) == 0 &&
+			      !peers_reconnect_open(context->peers) &&
+			      leg_set_has(disks_present(context), change->leg)));
 	wanted.proposal = *change;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		enum failure_cause cause = rules_failure_cause(context, leg);
@@ -183,6 +193,7 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	if (!ballot_begin(leader->ballot, &wanted))
 		return false;
 	if (nodes_are_ahead(context)) {
+		INVARIANT(disks_without_cache(context) != 0 && context_participates(context));
 		leader->outbids = outbids(leader) + 1;
 		leader->outbid = context->superblock.generation;
 		leader->outbid_ns = context->host->now_ns + OUTBID_NS;
@@ -205,6 +216,7 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 	const struct leg_change *open = &context->superblock.proposal;
 	struct superblock wanted = superblock_converted(&context->superblock);
 
+	INVARIANT(open->wanted);
 	if (!ballot_is_possible(leader->ballot, superblock_in_sync(&wanted)) || abort_would_hang(context) ||
 	    !ballot_begin(leader->ballot, &wanted))
 		return false;
@@ -289,6 +301,8 @@ static bool prepare_update(struct leader *leader, struct superblock *next)
 {
 	const struct context *context = leader->context;
 
+	INVARIANT((superblock_members(next) & ~disks_working(context)) == 0 &&
+		  !leg_change_is_failure(change_request(context)));
 	return grow_prepare_superblock(context, next) || prepare_upkeep(context, next) ||
 	       reservation_prepare_superblock(context, next) || conversion_is_due(context) ||
 	       superblock_is_unfinished(context) || fitting_fix_sector_size(context, next);
@@ -301,6 +315,8 @@ static bool start_work(struct leader *leader)
 	struct leg_change removal = due_removal(context);
 	node_id_t requester = node_set_last(rules_requesting(context));
 
+	INVARIANT(context_participates(context) && ballot_is_idle(leader->ballot) &&
+		  !context->superblock.proposal.wanted);
 	/* A disk that does not work is failed first. */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next))
 		return ballot_begin(leader->ballot, &next);
@@ -355,6 +371,63 @@ static struct superblock own_value(const struct leader *leader)
 	return next;
 }
 
+/* Rule 4. A leg becomes in sync only with the votes of all slots in use, and a frozen node consents only to a failure. */
+static void check_votes(const struct context *context)
+{
+	enum leg_state proposed = context->superblock.proposal.state;
+
+	NODE_FOREACH (node, peers_in_use(context->peers) | node_bit(context->node)) {
+		if (peers_header(context->peers, node)->vote == context->superblock.generation)
+			continue;
+		INVARIANT(node != context->node && proposed != LEG_GOOD);
+		INVARIANT(nodes_is_dead(context, node) || nodes_has_stopped(context, node) ||
+			  (proposed == LEG_OUT && (nodes_is_frozen(context, node) ||
+						   (peers_unreadable(context->peers, node) &&
+						    !node_set_has(nodes_running(context), node)))));
+	}
+	NODE_FOREACH (node, peers_released(context->peers))
+		INVARIANT(IMPLIES(proposed == LEG_GOOD, nodes_is_recovered(context, node)));
+}
+
+/* The transitions of LEG-CHANGES 1. */
+static void check_successor(const struct superblock *current, const struct superblock *next)
+{
+	leg_set_t changed = leg_change_legs(&next->proposal),
+		  same_disks = superblock_common_disks(current, next);
+
+	INVARIANT(next->size_bytes >= current->size_bytes);
+	INVARIANT((superblock_in_sync(next) & superblock_in_sync(current)) != 0);
+	INVARIANT((superblock_in_sync(next) & ~(superblock_members(current) & same_disks)) == 0);
+	INVARIANT((superblock_members(next) & superblock_members(current) & ~same_disks) == 0);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(next->legs[leg].state ==
+			  (leg_set_has(changed, leg) ? next->proposal.state : current->legs[leg].state));
+}
+
+static void check_decision(const struct leader *leader, const struct superblock *next)
+{
+	const struct context *context = leader->context;
+	const struct leg_change *change = &ballot_wanted(leader->ballot)->proposal;
+
+	check_successor(&context->superblock, next);
+	if (change->wanted)
+		check_votes(context);
+	INVARIANT(context_participates(context) || phase_has(context, TRAIT_ACTIVATING) ||
+		  degraded_is_allowed(context));
+	INVARIANT(context_phase(context) != PHASE_STOPPED);
+	/* Hazard K2. */
+	INVARIANT(IMPLIES(leg_set_has(leg_change_failing(change), context->superblock.source) &&
+			      peers_reconnect_open(context->peers),
+			  degraded_is_allowed(context)));
+	if (!degraded_forces(context))
+		return;
+	/* Rule 8: no other node can be using the missing disk. */
+	INVARIANT(!degraded_has_lapsed(context));
+	INVARIANT(context->host->config.alone || (nodes_unaccounted(context) == 0 &&
+						  node_set_has(nodes_requesting(context), context->node)));
+	INVARIANT(degraded_is_commanded(context) || evidence_against(context).kind == EVIDENCE_CURRENT);
+}
+
 static bool decide(struct leader *leader)
 {
 	const struct superblock *adopted = ballot_adopted(leader->ballot);
@@ -368,6 +441,8 @@ static bool decide(struct leader *leader)
 		return false;
 	if (next.proposal.wanted)
 		rebuild_check_reset(leader->check);
+	if (invariants_are_checked())
+		check_decision(leader, &next);
 	ballot_accept(leader->ballot, &next);
 	return true;
 }

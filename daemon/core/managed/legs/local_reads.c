@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/legs/sites.h"
@@ -207,4 +208,23 @@ const char *read_reason_name(enum read_reason reason)
 	};
 
 	return NAMES[reason];
+}
+
+/* --- invariants --- */
+
+void local_reads_check_waits(const struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	const struct host *host = context->host;
+
+	if (reads->reason != READ_LOCAL)
+		return;
+	INVARIANT(context->superblock.upkeep.settings.values[SETTING_LOCAL_READS] != 0);
+	INVARIANT(context_is_active(context) && !host->is_stopping && !reads->has_read_error);
+	INVARIANT(host->quorate && replica_is_complete(&host->replica));
+	INVARIANT(!context->superblock.proposal.wanted && nodes_requesting(context) == 0);
+	INVARIANT(superblock_rebuilding(&context->superblock) == 0 && disks_all_work(context));
+	INVARIANT(host->now_ns >= reads->calm_from_ns &&
+		  host->now_ns >= reads->error_ns + reads->error_pause_ns);
+	INVARIANT(context_awaits(context, reads->probe_ns + SILENCE_NS));
 }

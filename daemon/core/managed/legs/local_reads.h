@@ -29,4 +29,6 @@ bool local_reads_advance(struct local_reads *reads);
 
 enum read_reason local_reads_reason(const struct local_reads *reads);
 
+void local_reads_check_waits(const struct local_reads *reads);
+
 #endif

@@ -3,6 +3,8 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/conversion.h"
@@ -121,6 +123,7 @@ static bool disks_are_flushed(struct participant *participant)
 	if (legs == 0 || disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS) ||
 	    (legs & ~disks_working(context)) != 0)
 		return false;
+	INVARIANT(!participant->flushed && (legs & ~disks_working(context)) == 0);
 	disk_io_flush(context, FOR_LEG_FLUSH, legs);
 	participant->flush_generation = context->superblock.generation;
 	if (participant->state.now == PARTICIPANT_QUIESCING)
@@ -183,11 +186,39 @@ static bool prepare_slot(struct participant *participant)
 	return true;
 }
 
+/* The table of LEG-CHANGES 1, and rules 5 and 10. */
+static void check_vote(const struct participant *participant)
+{
+	const struct context *context = participant->context;
+	const struct superblock *superblock = &context->superblock;
+	const struct leg_change *proposal = &superblock->proposal;
+
+	assert(proposal->wanted && participant->generation == superblock->generation);
+	assert(participant->flushed || proposal->state == LEG_BUILDING);
+	assert(slot_is_durable(context->slot, participant->slot_version));
+	INVARIANT(participant->flushed || !disks_works(context, superblock->source));
+	INVARIANT(slot_header(context->slot)->vote != superblock->generation);
+	INVARIANT(!copier_is_writing(participant->copier) && devices_allow_vote(participant->devices));
+	INVARIANT(context_is_converted(context) ||
+		  (ballot_is_idle(participant->ballot) && !conversion_is_writing(context)));
+	INVARIANT(IMPLIES(generation_node(superblock->generation) == context->node,
+			  (own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) == 0));
+	INVARIANT(IMPLIES(context_participates(context) && pledge_voted(context) != 0 &&
+			      kept_legs(context) != superblock_in_sync(superblock),
+			  (kept_legs(context) & pledge_voted(context)) != 0));
+	INVARIANT(IMPLIES(proposal->state == LEG_BUILDING,
+			  uuid_equal(&disks_get(context, proposal->leg)->id, &proposal->disk) &&
+			      heartbeat_is_verified(context, proposal->leg)));
+	INVARIANT(IMPLIES(proposal->state == LEG_GOOD, region_set_is_empty(slot_resync_bits(context->slot)) &&
+							   slot_recovery_is_idle(participant->recovery)));
+}
+
 static void acknowledge(struct participant *participant)
 {
 	const struct context *context = participant->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
+	check_vote(participant);
 	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s",
 		   context_number(context, proposal->leg), leg_change_name(proposal->state));
 	pledge_vote(context, kept_legs(context));
@@ -220,4 +251,35 @@ bool participant_advance(struct participant *participant)
 		return false;
 	acknowledge(participant);
 	return true;
+}
+
+/* --- invariants --- */
+
+void participant_check_invariants(const struct participant *participant)
+{
+	const struct context *context = participant->context;
+	unsigned state = participant->state.now;
+
+	INVARIANT(IMPLIES(participant->flushed, participant->flush_generation == participant->generation));
+	INVARIANT(IMPLIES(state == PARTICIPANT_FLUSHING,
+			  !participant->flushed && disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS)));
+	if (participant->generation != context->superblock.generation ||
+	    participant->incarnation != slot_header(context->slot)->life)
+		return;
+	INVARIANT((state != PARTICIPANT_IDLE) == context->superblock.proposal.wanted);
+	if (state != PARTICIPANT_ACKNOWLEDGED || !context_is_converted(context) ||
+	    !context_participates(context))
+		return;
+	INVARIANT(slot_header(context->slot)->vote == participant->generation);
+	INVARIANT(degraded_is_allowed(context) || (pledge_voted(context) & ~kept_legs(context)) == 0);
+	INVARIANT(!copier_is_writing(participant->copier));
+}
+
+void participant_check_waits(const struct participant *participant)
+{
+	const struct context *context = participant->context;
+
+	INVARIANT(IMPLIES(context_is_in_use(context),
+			  participant->generation == context->superblock.generation &&
+			      participant->incarnation == slot_header(context->slot)->life));
 }

@@ -43,4 +43,7 @@ struct leg_change participant_objection(const struct context *context, const str
 bool participant_advance(struct participant *participant);
 void participant_flushed(struct participant *participant, bool success);
 
+void participant_check_invariants(const struct participant *participant);
+void participant_check_waits(const struct participant *participant);
+
 #endif

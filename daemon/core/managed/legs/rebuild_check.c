@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rebuild_check.h"
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -98,6 +99,9 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	const struct context *context = check->context;
 	node_id_t node = check->bitmaps.node;
 
+	INVARIANT(check->generation == context->superblock.generation &&
+		  peers_answered(context->peers, check->ticket));
+	INVARIANT(!check->bitmaps.reading && node_set_has(nodes_with_slot(context), node));
 	if (!all_slots_are_accounted_for(context))
 		return move(check, CHECK_IDLE);
 	/* Bits stay on the disk for a leg that is out. Then only the broadcasts and the votes show that no work is left. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rebuild_work.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -47,6 +48,11 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 		return true;
 	if (!bitmaps_advance(&work->proposer, context, FOR_REBUILD_WORK))
 		return false;
+	/* The proposer has stored these bits under this proposal, and will copy them. */
+	assert(proposer != context->node && !work->is_unreadable);
+	INVARIANT(work->proposer.node == proposer &&
+		  peers_header(context->peers, proposer)->vote == work->generation);
+	INVARIANT(!nodes_is_finished(context, proposer) && !nodes_is_recovered(context, proposer));
 	slot_drop_resync(context->slot, &work->proposer.resync_bits);
 	bitmaps_fini(&work->proposer);
 	return true;

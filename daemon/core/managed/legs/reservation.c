@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -150,6 +151,23 @@ static const char *obstacle(const struct reservation *reservation)
 
 /* --- for mirrorlogctl on this node --- */
 
+/* Rule 9: mirrorlogctl writes to the disk as soon as it has this answer. */
+static void check_grant(const struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+
+	assert(reservation->record.request == context->superblock.reservation);
+	INVARIANT(reservation->record.drain != 0 &&
+		  reservation->record.generation == generation_decided(context->superblock.generation));
+	INVARIANT(context_is_active(context) && context->host->quorate &&
+		  !context_superblock_is_old(context));
+	INVARIANT(replica_is_complete(&context->host->replica) && nodes_unreachable(context) == 0);
+	INVARIANT(peers_answered(context->peers, reservation->headers_ticket));
+	INVARIANT(context_report(context, context->node)->reservation.drain == reservation->record.drain);
+	NODE_FOREACH (node, replica_supporting(&context->host->replica, FEATURE_BALLOTS))
+		INVARIANT(context_report(context, context->node)->drained[node - 1] == DRAIN_DONE);
+}
+
 static bool answer(struct reservation *reservation, int error, const char *text, struct control_result result)
 {
 	effect_answer_result(&reservation->context->host->effects, &reservation->command, error, text,
@@ -228,10 +246,12 @@ static bool serve_command(struct reservation *reservation)
 	NODE_FOREACH (node, possibly_activating(context))
 		probes_start(context->host, node);
 	why = obstacle(reservation);
-	if (why == NULL)
+	if (why == NULL) {
+		check_grant(reservation);
 		return answer(reservation, 0,
 			      effect_text(&context->host->effects, "%u", numbers_of_members(context)),
 			      RESULT(RESULT_RESERVED, .member_legs = numbers_of_members(context)));
+	}
 	return progress_has_timed_out(context, reservation->begun_ns, TIMEOUT_NS) &&
 	       answer(reservation, -EBUSY, why, RESULT(RESULT_NONE));
 }
@@ -286,6 +306,7 @@ bool reservation_advance(struct reservation *reservation)
 
 void reservation_polled(struct reservation *reservation, bool tool_runs)
 {
+	INVARIANT(reservation->poll != POLL_NONE);
 	if (reservation->poll == POLL_PENDING && !tool_runs)
 		reservation->record.request = 0;
 	reservation->inherits_tool &= tool_runs;
@@ -313,4 +334,23 @@ enum drain_state reservation_drain_state(const struct reservation *reservation, 
 	    brings_in_disk(context, &context->superblock.proposal))
 		return DRAIN_SUPERBLOCK;
 	return devices_map_only_members(reservation->devices) ? DRAIN_DONE : DRAIN_TABLES;
+}
+
+/* --- invariants --- */
+
+void reservation_check_waits(const struct reservation *reservation)
+{
+	const struct record_reservation *record = &reservation->record;
+
+	INVARIANT((record->drain != 0) == (record->generation != 0));
+	if (reservation->command != 0) {
+		INVARIANT(record->request != 0 && reservation->poll != POLL_PENDING &&
+			  context_is_active(reservation->context));
+		return;
+	}
+	INVARIANT(record->drain == 0);
+	INVARIANT(record->request == 0 || record->request == reservation->context->superblock.reservation);
+	INVARIANT(IMPLIES(record->request != 0 || reservation->inherits_tool,
+			  reservation->poll != POLL_NONE ||
+			      context_awaits(reservation->context, reservation->poll_ns)));
 }

@@ -64,4 +64,6 @@ struct record_reservation reservation_record(const struct reservation *reservati
 /* DRAIN_DONE if this node will start no more I/O to a disk that is not a member at that generation. */
 enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation);
 
+void reservation_check_waits(const struct reservation *reservation);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/survivor.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -235,4 +236,28 @@ struct leg_change survivor_choose_failure(const struct survivor *survivor)
 		return (struct leg_change){.wanted = false};
 	return failure_besides(context, or_own_leg(survivor,
 						   verdict == SITE_NEEDS_LEG ? favoured : best_leg(context)));
+}
+
+/* --- invariants --- */
+
+void survivor_check_waits(const struct survivor *survivor)
+{
+	const struct context *context = survivor->context;
+
+	if (!context_is_in_use(context))
+		return;
+	INVARIANT(survivor->generation == context->superblock.generation);
+	INVARIANT(IMPLIES(survivor->requested_ns != 0,
+			  nodes_requesting(context) != 0 &&
+			      !leg_change_is_failure(&context->superblock.proposal)));
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (survivor->checks[leg].now == CHECK_NONE)
+			continue;
+		INVARIANT(survivor->requested_ns != 0 && context->superblock.legs[leg].state == LEG_GOOD &&
+			  disks_works(context, leg));
+		INVARIANT((survivor->checks[leg].now == CHECK_FLUSHING) ==
+			  disk_io_is_pending(context, FOR_SURVIVOR_FLUSH, leg_bit(leg)));
+		INVARIANT(IMPLIES(survivor->checks[leg].now == CHECK_READING,
+				  !heartbeat_is_verified(context, leg)));
+	}
 }

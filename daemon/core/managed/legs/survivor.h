@@ -30,4 +30,6 @@ struct record_survivor survivor_record(const struct survivor *survivor);
 /* For the leader: the failure to propose; no change if none is requested, or if checks are still expected. */
 struct leg_change survivor_choose_failure(const struct survivor *survivor);
 
+void survivor_check_waits(const struct survivor *survivor);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -56,6 +57,10 @@ static bool search_begin(struct visibility *visibility)
 		context_wake(context, visibility->retry_ns);
 		return false;
 	}
+	INVARIANT(context_is_in_use(context) && !visibility->searching &&
+		  visibility->searches < SEARCHES_MAX);
+	INVARIANT(IMPLIES(visibility->searches > 0, visibility->result != MISFIT_NONE &&
+							context->host->now_ns >= visibility->retry_ns));
 	visibility->searching = true;
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_VISIBILITY));
 	effect->find.mirror = context->id;
@@ -67,6 +72,7 @@ void visibility_found(struct visibility *visibility, const struct found_disk *di
 {
 	const struct context *context = visibility->context;
 
+	INVARIANT(visibility->searching);
 	visibility->searching = false;
 	visibility->searches++;
 	visibility->retry_ns = context->host->now_ns + RETRY_NS;
@@ -264,4 +270,18 @@ bool visibility_advance(struct visibility *visibility)
 {
 	return check_finish(visibility) ||
 	       (context_is_in_use(visibility->context) && search_begin(visibility));
+}
+
+/* --- invariants --- */
+
+void visibility_check_waits(const struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+
+	INVARIANT(visibility->command == 0 || visibility->probe == PROBE_NONE);
+	INVARIANT(IMPLIES(visibility->command != 0 || visibility->probe == PROBE_PENDING,
+			  visibility->request != 0 && context_awaits(context, visibility->deadline_ns)));
+	INVARIANT(IMPLIES(context_is_in_use(context) && context->reports->visibility_requests != 0,
+			  visibility->searching || result_is_final(visibility) ||
+			      context_awaits(context, visibility->retry_ns)));
 }

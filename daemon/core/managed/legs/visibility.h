@@ -51,4 +51,6 @@ struct record_visibility visibility_record(const struct visibility *visibility);
 /* Fail a command that still waits, because the mirror is deactivated. */
 void visibility_end(struct visibility *visibility);
 
+void visibility_check_waits(const struct visibility *visibility);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 const struct leg_change *change_request(const struct context *context)
@@ -12,11 +13,16 @@ const struct leg_change *change_request(const struct context *context)
 
 void change_set(const struct context *context, const struct leg_change *request)
 {
+	INVARIANT(request->wanted && superblock_kept(&context->superblock, request) != 0);
+	INVARIANT(!context->change->request.wanted);
 	context->change->request = *request;
 }
 
 void change_set_command(const struct context *context, uint64_t command)
 {
+	INVARIANT(context->change->command == 0);
+	INVARIANT(context_is_active(context) && context->host->quorate &&
+		  !context->superblock.proposal.wanted);
 	context->change->command = command;
 }
 
@@ -121,4 +127,16 @@ uint64_t change_first_round_ns(const struct context *context)
 uint64_t change_proposal_ns(const struct context *context)
 {
 	return context->change->proposal_ns;
+}
+
+void change_check_invariants(const struct context *context)
+{
+	const struct change *change = context->change;
+
+	INVARIANT(IMPLIES(change->command != 0, change->request.wanted));
+	INVARIANT(change->first_round_ns <= change->proposal_ns &&
+		  change->proposal_ns <= context->host->now_ns);
+	INVARIANT(IMPLIES(change->request.wanted && change->request.others != 0,
+			  change->request.state == LEG_OUT &&
+			      !leg_set_has(change->request.others, change->request.leg)));
 }

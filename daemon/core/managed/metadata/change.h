@@ -57,4 +57,6 @@ uint64_t change_proposal_ns(const struct context *context);
 /* The same for the first proposal of this epoch. */
 uint64_t change_first_round_ns(const struct context *context);
 
+void change_check_invariants(const struct context *context);
+
 #endif

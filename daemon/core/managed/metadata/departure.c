@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/departure.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 #define RELEASE_NS (CORE_NS_PER_S / 2) /* a slot that was released is read as such by then */
@@ -41,6 +42,11 @@ static void watch_node(const struct context *context, node_id_t node)
 						.since_ns = context->host->now_ns};
 	if (!context_is_due(context, departure->since_ns + RELEASE_NS))
 		return;
+	INVARIANT(node_set_has(nodes_members(context) & ~nodes_announced(context), node) &&
+		  node != context->node);
+	INVARIANT(replica_is_complete(&context->host->replica) &&
+		  !context->host->replica.nodes[node - 1].standing.loading);
+	INVARIANT(context->host->now_ns >= departure->since_ns + RELEASE_NS);
 	if (departure->view_ticket == 0)
 		departure->view_ticket = nodes_check_view(context);
 	if (nodes_view_is_checked(context, departure->view_ticket))

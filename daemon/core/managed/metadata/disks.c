@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/disk/selection.h"
@@ -40,6 +41,7 @@ void disks_assign(const struct context *context, unsigned leg, const struct foun
 	struct leg_disk *disk = disk_of(context, leg);
 	bool opens = fault == DISK_INTACT && (fit.misfit == MISFIT_NONE || found->in_mirror);
 
+	INVARIANT(disk->handle == 0);
 	disk_health_found(&disk->health, uuid_equal(&disk->id, id));
 	if (forgives)
 		disk_health_forget_error(&disk->health);
@@ -510,4 +512,25 @@ uint64_t disks_token(const struct context *context, enum purpose purpose)
 bool disks_token_is_current(const struct context *context, uint64_t token)
 {
 	return token == disks_leg_token(context, TOKEN_PURPOSE(token), TOKEN_LEG(token));
+}
+
+/* --- invariants --- */
+
+void disks_check_waits(const struct context *context)
+{
+	uint64_t now_ns = context->host->now_ns;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_disk *disk = disk_of(context, leg);
+		enum disk_access access = disk_health_access(&disk->health, now_ns);
+
+		INVARIANT((disk->handle == 0) == (access == ACCESS_CLOSED || access == ACCESS_REJECTED));
+		INVARIANT(IMPLIES(disk_health_cache(&disk->health) != CACHE_TRUSTED &&
+				      context_is_in_use(context),
+				  context->superblock.legs[leg].state == LEG_GOOD &&
+				      context_is_redundant(context)));
+		INVARIANT(IMPLIES((access == ACCESS_FAILED || access == ACCESS_GIVEN_UP) &&
+				      context_is_in_use(context),
+				  context_awaits(context, disk_health_failed_until_ns(&disk->health))));
+	}
 }

@@ -210,4 +210,6 @@ uint64_t disks_leg_token(const struct context *context, enum purpose purpose, un
 /* False if the token's leg has another disk by now. A disk that hung can complete its reads that late. */
 bool disks_token_is_current(const struct context *context, uint64_t token);
 
+void disks_check_waits(const struct context *context);
+
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
@@ -180,6 +181,7 @@ static void owe_two_rounds(const struct context *context)
 
 void heartbeat_start(const struct context *context)
 {
+	INVARIANT(context->heartbeat->state != WRITER_STOPPED && context_phase(context) == PHASE_LOADING);
 	context->heartbeat->state = WRITER_RUNNING;
 	owe_two_rounds(context);
 }
@@ -462,6 +464,16 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
 	struct effect *effect;
 
+	/* A node writes only its own blocks, and only straight after a read that has passed the check. */
+	assert(offset_bytes / HEARTBEAT_NODE_BYTES == context->node - 1);
+	assert(cycle->read_passed == cycle->reads_begun && cycle->suspected.kind == DISK_INTACT);
+	INVARIANT(cycle->open && context->heartbeat->state != WRITER_NEW);
+	INVARIANT(has_record(context, leg) ||
+		  (cycle->round_ended < context->heartbeat->round && disks_works(context, leg) &&
+		   !context_superblock_is_old(context) &&
+		   leg_set_has(superblock_members(&context->superblock) &
+				   ~leg_change_failing(&context->superblock.proposal),
+			       leg)));
 	context->host->heartbeat_writes++;
 	cycle->writes_placeholder = false;
 	cycle->round_writing = context->heartbeat->round;
@@ -581,4 +593,44 @@ void heartbeat_write_ended(const struct context *context, const struct disk_requ
 	cycle->own.is_unstamped = cycle->own.last.stamp == 0;
 	cycle->own.acknowledged += cycle->own.acknowledged < BLOCKS_PER_NODE;
 	heartbeat_remember(context, true);
+}
+
+/* --- invariants --- */
+
+static void check_cycle(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	INVARIANT(cycle->open == (disk->handle != 0));
+	if (!cycle->open)
+		return;
+	INVARIANT(cycle->disk.leg == leg && uuid_equal(&cycle->disk.disk, &disk->id));
+	INVARIANT(cycle->read_passed <= cycle->reads_begun &&
+		  cycle->round_ended <= context->heartbeat->round);
+	INVARIANT(IMPLIES(cycle->own.acknowledged > 0,
+			  cycle->own.known && uuid_equal(&cycle->own.last.disk, &disk->id)));
+	INVARIANT(IMPLIES(cycle->own.is_unstamped,
+			  cycle->own.last.stamp == 0 && cycle->own.tried.stamp == 0));
+	INVARIANT(IMPLIES(cycle->suspected.kind != DISK_INTACT, cycle->read_passed < cycle->read_required));
+	INVARIANT(IMPLIES(cycle->is_polled || cycle->read_required > cycle->reads_begun ||
+			      awaits_round(context, leg, context->heartbeat->round) ||
+			      has_record(context, leg),
+			  disk_io_silence_ns(context, leg) != 0));
+	INVARIANT(IMPLIES(cycle->read_passed < cycle->read_required && disks_works(context, leg),
+			  disk_io_silence_ns(context, leg) != 0 || context_awaits(context, cycle->retry_ns)));
+}
+
+void heartbeat_check_waits(const struct context *context)
+{
+	const struct heartbeat_writer *writer = context->heartbeat;
+
+	INVARIANT(IMPLIES(context->incarnation != INCARNATION_NONE,
+			  writer->state ==
+			      (context_phase(context) == PHASE_FINISHING ? WRITER_STOPPED : WRITER_RUNNING)));
+	INVARIANT(IMPLIES(writer->state == WRITER_NEW, writer->round == 0));
+	INVARIANT(IMPLIES(writer->state == WRITER_RUNNING,
+			  context_awaits(context, writer->round_ns + INTERVAL_NS)));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		check_cycle(context, leg);
 }

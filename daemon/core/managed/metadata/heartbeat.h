@@ -121,4 +121,6 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 			  const uint8_t *bytes, size_t size);
 void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error);
 
+void heartbeat_check_waits(const struct context *context);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/probes.h"
 
@@ -40,6 +41,7 @@ static void refute_verdict(const struct context *context, node_id_t node, uint64
 
 	if (watch->state != WATCH_ANSWERED || written_ns < watch->verdict_ns + INTERVAL_NS)
 		return;
+	INVARIANT(watch->verdict_ns != 0 && watch->verdict_ns < written_ns);
 	watch->state = WATCH_REFUTED;
 	log_mirror(context, LOG_ERR, "fencing has not worked: node %u was reported dead, but still writes",
 		   node);
@@ -183,6 +185,27 @@ static bool is_silent(const struct context *context, const struct fence_watch *w
 	return false;
 }
 
+/* Rules 1 and 6 of FENCING. */
+static void check_death(const struct context *context, const struct fence_watch *watch)
+{
+	const struct liveness *liveness = context->liveness;
+	leg_set_t witnesses = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t read_ns = liveness->legs[leg].reading.begun_ns;
+
+		if (read_ns > watch->verdict_ns && read_ns >= liveness->legs[leg].since_ns + SILENCE_NS &&
+		    read_ns >= liveness->advanced_ns[watch->node - 1] + SILENCE_NS)
+			witnesses |= leg_bit(leg);
+	}
+	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
+	INVARIANT((witnesses & disks_present(context)) != 0);
+	INVARIANT((host_modes_of(context->host, watch->node) & ~fencing_bit(context->host->config.fencing)) ==
+		  0);
+	INVARIANT(watch->node != context->node &&
+		  peers_header(context->peers, watch->node)->boot == watch->boot);
+}
+
 static void judge(const struct context *context, node_id_t node)
 {
 	struct fence_watch *watch = watch_of(context, node);
@@ -198,6 +221,7 @@ static void judge(const struct context *context, node_id_t node)
 	if (may_ask(context, node))
 		host_watch(context->host, watch, rank(context));
 	if (watch->state == WATCH_ANSWERED && is_silent(context, watch)) {
+		check_death(context, watch);
 		host_set_dead(context->host, node, watch->boot);
 		context_wake(context, context->host->now_ns + 1);
 		return;
@@ -244,4 +268,29 @@ struct condition liveness_explain(const struct context *context, struct conditio
 	else if (host_proof_for(host, wait.node) != host->config.fencing)
 		wait.advice = ADVICE_OTHER_FENCING;
 	return wait;
+}
+
+/* --- invariants --- */
+
+void liveness_check_waits(const struct context *context)
+{
+	const struct liveness *liveness = context->liveness;
+	const struct host *host = context->host;
+
+	INVARIANT((liveness->confirmed & ~liveness->unreachable) == 0 &&
+		  !node_set_has(liveness->unreachable, context->node));
+	if (context_needs_upgrade(context) || context_phase(context) == PHASE_ABANDONING)
+		return;
+	NODE_FOREACH (node, liveness->unreachable) {
+		enum watch_state state = host_watch_state(host, node,
+							  peers_header(context->peers, node)->boot);
+		enum fencing proof = host_proof_for(host, node);
+
+		INVARIANT(IMPLIES(state == WATCH_SUSPECTED,
+				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
+		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
+				  proof != FENCING_NONE &&
+				      context_awaits(context, liveness->polled_ns + INTERVAL_NS)));
+		INVARIANT(IMPLIES(state == WATCH_DEAD, context_awaits(context, host->now_ns + 1)));
+	}
 }

@@ -39,4 +39,6 @@ bool liveness_awaits_own_mode(const struct context *context);
 /* Replaces a condition that waits for an unreachable node, if fencing has answered or cannot. */
 struct condition liveness_explain(const struct context *context, struct condition wait);
 
+void liveness_check_waits(const struct context *context);
+
 #endif

@@ -3,10 +3,15 @@
 
 #include <string.h>
 
+#include "common/invariant.h"
+#include "daemon/core/managed/metadata/disks.h"
+
 static uint8_t *replace(const struct context *context, unsigned leg, uint64_t generation)
 {
 	struct own_blocks *own = &context->own_blocks[leg];
 
+	INVARIANT(generation_has_epoch(generation) && context_is_in_use(context));
+	INVARIANT(disks_get(context, leg)->handle != 0);
 	*own = (struct own_blocks){.state = STORE_PENDING,
 				   .generation = generation,
 				   .stored = own->stored,
@@ -19,7 +24,10 @@ void own_blocks_store(const struct context *context, unsigned leg, const struct 
 {
 	struct superblock copy = *superblock;
 
+	/* Another disk would take on the identity of this leg. */
+	assert(uuid_equal(&disks_get(context, leg)->id, &superblock->legs[leg].disk));
 	copy.self = leg;
+	INVARIANT(copy.legs[leg].state != LEG_OUT);
 	superblock_encode(&copy, replace(context, leg, copy.generation));
 }
 
@@ -28,6 +36,7 @@ void own_blocks_attach_accept(const struct context *context, unsigned leg,
 {
 	struct accept_record copy = *accepted;
 
+	INVARIANT(context->own_blocks[leg].state == STORE_PENDING && context->own_blocks[leg].copies == 0);
 	copy.next.self = leg;
 	accept_encode(&copy, context->own_blocks[leg].block);
 }
@@ -123,4 +132,17 @@ void own_blocks_write_ended(const struct context *context, unsigned leg, int err
 	own->in_flight = own->is_writing = false;
 	if (error != 0 || own->state == STORE_DONE)
 		own->stored = error != 0 ? 0 : own->generation;
+}
+
+void own_blocks_check_invariants(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct own_blocks *own = &context->own_blocks[leg];
+
+		INVARIANT(IMPLIES(own->in_flight, own->is_writing && own->state == STORE_PENDING));
+		INVARIANT(IMPLIES(own->state == STORE_PENDING,
+				  own->copies < BLOCKS_PER_NODE && disks_get(context, leg)->handle != 0));
+		INVARIANT(IMPLIES(own->state == STORE_DONE, own->copies == BLOCKS_PER_NODE));
+		INVARIANT(IMPLIES(own->state == STORE_FAILED, own->stored == 0));
+	}
 }

@@ -59,4 +59,6 @@ void own_blocks_write_begins(const struct context *context, unsigned leg, const 
 /* An error also stands for a disk that could not be read, or was closed. */
 void own_blocks_write_ended(const struct context *context, unsigned leg, int error);
 
+void own_blocks_check_invariants(const struct context *context);
+
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/pledge.h"
 
+#include "common/invariant.h"
+
 void pledge_reset(const struct context *context)
 {
 	*context->pledge = (struct pledge){.voted = ALL_LEGS};
@@ -13,6 +15,7 @@ void pledge_inherit(const struct context *context, leg_set_t running)
 
 void pledge_learn(const struct context *context, leg_set_t kept)
 {
+	INVARIANT(context_participates(context) && context->pledge->proven != ALL_LEGS);
 	context->pledge->voted &= kept | context->pledge->proven;
 	context->pledge->proven = ALL_LEGS;
 }

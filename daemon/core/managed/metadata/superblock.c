@@ -5,6 +5,7 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
@@ -231,6 +232,7 @@ void superblock_read_ended(const struct context *context, const struct disk_requ
 	struct superblock found;
 	struct ballots ballots;
 
+	INVARIANT(read->begun > read->ended);
 	read->ended = read->begun;
 	read->failed = bytes == NULL || size < (size_t)SUPERBLOCK_AREA_BYTES ||
 		       superblock_decode_ballots(bytes, &found, &ballots) != SUPERBLOCK_GOOD ||
@@ -271,4 +273,23 @@ void superblock_disk_opened(const struct context *context, unsigned leg, const u
 	     !uuid_equal(&found.legs[leg].disk, &read->disk)))
 		read->ballots = ballots;
 	read->disk = disks_get(context, leg)->id;
+}
+
+/* --- invariants --- */
+
+void superblock_check_waits(const struct context *context)
+{
+	const struct superblock_reader *reader = context->reader;
+	leg_set_t reading = disk_io_legs(context, FOR_SUPERBLOCKS);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_read *read = &reader->reads[leg];
+
+		INVARIANT(read->ended <= read->begun && read->begun <= reader->last_ticket);
+		INVARIANT((read->begun > read->ended) == leg_set_has(reading, leg));
+		/* Under version 1, the last ticket may be for the read-back of one leg only. */
+		INVARIANT(IMPLIES(read->ended < reader->last_ticket && context_is_in_use(context) &&
+				      context_is_converted(context),
+				  leg_set_has(reading, leg) == (disks_get(context, leg)->handle != 0)));
+	}
 }

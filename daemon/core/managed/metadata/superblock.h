@@ -101,4 +101,6 @@ void superblock_advance(const struct context *context);
 /* Each member's disk is open, and the last read of its superblocks has not failed. */
 bool superblock_members_are_readable(const struct context *context);
 
+void superblock_check_waits(const struct context *context);
+
 #endif
