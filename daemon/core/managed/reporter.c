@@ -3,9 +3,11 @@
 
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
+#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/records.h"
@@ -584,6 +586,47 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 		reporter->due_ns = regions_ns;
 }
 
+static void check_reported_mirror(const struct frame *frame, const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct report *report = own_report(mirror);
+	const struct leg_change *request = change_request(context);
+
+	INVARIANT(report != NULL && report->record.generation == context->superblock.generation);
+	INVARIANT(report->record.life == (mirror_is_frozen(mirror) ? 0 : slot_header(context->slot)->life));
+	INVARIANT(leg_change_legs(&report->record.request) == leg_change_legs(request));
+	INVARIANT(IMPLIES(context_participates(context),
+			  node_set_has(nodes_running(context), context->node)));
+	if (report->record.stamp == slot_version(context->slot))
+		INVARIANT(region_set_equal(&report->marks, slot_marks(context->slot)));
+	else if (report->record.stamp != 0)
+		INVARIANT(frame->regions_ns != NEVER_NS &&
+			  report->record.stamp >= slot_resync_version(context->slot));
+}
+
+/* Nothing is left to send, so the group knows this node as it is. Only marks may lag behind, until a timer expires. */
+static void check_reported(const struct frame *frame, const struct mirror_list *mirrors)
+{
+	const struct host *host = frame->host;
+	const struct node_report *own = &host->replica.nodes[host->config.node - 1];
+	const struct mirror *mirror;
+	unsigned in_use = 0;
+
+	MIRROR_FOREACH (mirror, mirrors) {
+		if (context_is_in_use(mirror_context(mirror))) {
+			check_reported_mirror(frame, mirror);
+			in_use++;
+		} else if (context_devices_exist(mirror_context(mirror))) {
+			INVARIANT(own->standing.loading || own->standing.blocked_count > 0);
+		}
+	}
+	INVARIANT(own->mirror_count == in_use && own->boot != 0);
+	for (unsigned i = 0; i < host->watch_count; i++)
+		INVARIANT(IMPLIES(host->watches[i].state == WATCH_DEAD,
+				  replica_says_dead(&host->replica, host->watches[i].node,
+						    host->watches[i].boot)));
+}
+
 uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
 			  const struct drains *drains)
 {
@@ -605,6 +648,8 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
 	reporter->due_ns = frame.regions_ns;
+	if (frame.records == 0 && invariants_are_checked())
+		check_reported(&frame, mirrors);
 	if (frame.records == 0)
 		return reporter->due_ns;
 	size = bytes_writer_size(&reporter->frame);
