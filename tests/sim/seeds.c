@@ -14,9 +14,26 @@
 /* Shared between a worker and its parent. */
 struct progress {
 	uint64_t seed, done, steps, failed;
+	uint64_t failures[FAILURE_CLASSES];
 	uint64_t reached[SEEDS_SITUATIONS_MAX];
 	uint64_t excuse_uses[SEEDS_EXCUSES_MAX], excused_seeds[SEEDS_EXCUSES_MAX];
 };
+
+const char *failure_class_name(enum failure_class which)
+{
+	static const char *const names[FAILURE_CLASSES] = {[FAILURE_OTHER] = "other",
+							   [FAILURE_DATA] = "wrong data",
+							   [FAILURE_HANG] = "hang",
+							   [FAILURE_STATUS] = "wrong status"};
+
+	return names[which];
+}
+
+static void count_failure(struct progress *progress, enum failure_class which)
+{
+	progress->failed++;
+	progress->failures[which]++;
+}
 
 static double now_seconds(void)
 {
@@ -38,7 +55,8 @@ static pid_t worker_start(const struct seeds *seeds, struct progress *progress)
 	for (; progress->seed <= seeds->last; progress->seed += seeds->jobs) {
 		struct seed_result result = {0};
 
-		progress->failed += !seeds->run(seeds->context, progress->seed, &result);
+		if (!seeds->run(seeds->context, progress->seed, &result))
+			count_failure(progress, result.failure);
 		fflush(stdout);
 		progress->done++;
 		progress->steps += result.steps;
@@ -60,7 +78,7 @@ static bool worker_crashed(const struct seeds *seeds, struct progress *progress,
 	printf("seed %" PRIu64 ": crashed, %s %d\n", progress->seed,
 	       WIFSIGNALED(status) ? "signal" : "status",
 	       WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
-	progress->failed++;
+	count_failure(progress, FAILURE_OTHER);
 	progress->done++;
 	progress->seed += seeds->jobs;
 	return !seeds->fail_fast && progress->seed <= seeds->last;
@@ -91,6 +109,21 @@ static void print_excuses(const struct seeds *seeds, const struct progress *prog
 		printf("%-20s %9" PRIu64 " %7" PRIu64 "  %s\n", seeds->excuses[i].name, uses, excused,
 		       seeds->excuses[i].text);
 	}
+}
+
+static void print_failures(const struct seeds *seeds, const struct progress *progress)
+{
+	static const enum failure_class order[FAILURE_CLASSES] = {FAILURE_DATA, FAILURE_HANG, FAILURE_STATUS,
+								  FAILURE_OTHER};
+
+	for (unsigned i = 0; i < FAILURE_CLASSES; i++) {
+		uint64_t count = 0;
+
+		for (unsigned job = 0; job < seeds->jobs; job++)
+			count += progress[job].failures[order[i]];
+		printf("%s%s %" PRIu64, i == 0 ? " (" : ", ", failure_class_name(order[i]), count);
+	}
+	puts(")");
 }
 
 int seeds_run(const struct seeds *seeds)
@@ -131,8 +164,9 @@ int seeds_run(const struct seeds *seeds)
 	print_excuses(seeds, progress);
 	printf("%" PRIu64 " seeds, ", done);
 	print_situations(seeds, progress);
-	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", steps,
+	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed", steps,
 	       (double)steps / (now_seconds() - start), failed);
+	print_failures(seeds, progress);
 	munmap(progress, seeds->jobs * sizeof(*progress));
 	return failed ? 1 : 0;
 }

@@ -15,7 +15,18 @@ struct seed_excuse {
 	const char *name, *text;
 };
 
+enum failure_class {
+	FAILURE_OTHER,	/* a crash, a failed assertion, a broken contract, or needless work */
+	FAILURE_DATA,	/* data is wrong or lost, or a rule that prevents this is broken */
+	FAILURE_HANG,	/* I/O or a repair does not end, or I/O fails although it could be served */
+	FAILURE_STATUS, /* a status, an alarm or an advice is wrong or missing */
+	FAILURE_CLASSES
+};
+
+const char *failure_class_name(enum failure_class which);
+
 struct seed_result {
+	enum failure_class failure; /* if the seed has failed */
 	uint64_t steps;
 	bool reached[SEEDS_SITUATIONS_MAX];
 	uint64_t excuses[SEEDS_EXCUSES_MAX]; /* how often each was used */
