@@ -288,7 +288,7 @@ void availability_expect_stopped(struct sim *sim, node_mask_t nodes, unsigned mi
 			continue;
 		status = status_of(sim, node, mirror);
 		if (status.active || !names_command(&status))
-			sim_fail(sim, 9, "node %u has not stopped with advice: %s", node,
-				 status.trouble.text);
+			sim_fail_as(sim, FAILURE_STATUS, 9, "node %u has not stopped with advice: %s", node,
+				    status.trouble.text);
 	}
 }

@@ -453,6 +453,16 @@ static void check_waits(struct sim *sim, unsigned mirror)
 
 /* --- guarantee 6 --- */
 
+static const char LEGS_DIFFER[] = "has legs that differ", WRONG_DISK[] = "still uses a wrong disk";
+static const char NO_ALARM[] = "has lost writes with a cache, and not every node reports that";
+
+static enum failure_class class_of(const char *trouble)
+{
+	if (trouble == LEGS_DIFFER || trouble == WRONG_DISK)
+		return FAILURE_DATA;
+	return trouble == NO_ALARM ? FAILURE_STATUS : FAILURE_HANG;
+}
+
 static const char *node_trouble(const struct sim *sim, const struct sim_node *node)
 {
 	if (!node->up || !node->core)
@@ -503,7 +513,7 @@ static const char *mirror_trouble(const struct truth *truth)
 		return "has not grown to its full size";
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(truth->label->listed, leg) && truth->disks[leg] == NULL)
-			return "still uses a wrong disk";
+			return WRONG_DISK;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
 			const struct slot_header *header = disk_header(truth->disks[leg], node);
@@ -516,7 +526,7 @@ static const char *mirror_trouble(const struct truth *truth)
 		}
 	for (unsigned watched = 0; watched < truth->mirror->watched_count; watched++)
 		if (holds_for_a_pair(truth, watched, pair_differs))
-			return "has legs that differ";
+			return LEGS_DIFFER;
 	return NULL;
 }
 
@@ -533,7 +543,7 @@ static void check_well(struct sim *sim)
 		what = "mirror";
 		trouble = mirror_trouble(&truth);
 		if (!trouble && alarm_is_missing(sim, i))
-			trouble = "has lost writes with a cache, and not every node reports that";
+			trouble = NO_ALARM;
 	}
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
 		if (!sim_has_faults_in_force(sim))
@@ -544,7 +554,7 @@ static void check_well(struct sim *sim)
 	if (sim->finished)
 		alarm_run_ends(sim);
 	if (trouble && sim->now_ns > sim->settle_until_ns)
-		sim_fail(sim, 6, "%s %u %s", what, which, trouble);
+		sim_fail_as(sim, class_of(trouble), 6, "%s %u %s", what, which, trouble);
 }
 
 void check_look(struct sim *sim)

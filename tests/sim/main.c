@@ -77,9 +77,9 @@ static int run_one(const struct sim_options *options)
 		       options->seed, sim->node_count, sim->steps, sim->routed_writes, sim->writes,
 		       sim->trace_hash);
 	else
-		printf("seed %" PRIu64 ": guarantee %d broken at %.6f s, event %" PRIu64 ": %s\n",
-		       options->seed, sim->failure_guarantee, (double)sim->now_ns / 1e9, sim->steps,
-		       sim->failure_text);
+		printf("seed %" PRIu64 ": guarantee %d broken (%s) at %.6f s, event %" PRIu64 ": %s\n",
+		       options->seed, sim->failure_guarantee, failure_class_name(sim->failure_class),
+		       (double)sim->now_ns / 1e9, sim->steps, sim->failure_text);
 	if (options->mixed)
 		print_command(&sim->options);
 	if (sim->options.sites)
@@ -103,11 +103,12 @@ static bool run_quietly(const void *context, uint64_t seed, struct seed_result *
 	options.seed = seed;
 	good = sim_run(&options, sim);
 	if (!good)
-		printf("seed %" PRIu64 ": guarantee %d broken: %s\n", seed, sim->failure_guarantee,
-		       sim->failure_text);
+		printf("seed %" PRIu64 ": guarantee %d broken (%s): %s\n", seed, sim->failure_guarantee,
+		       failure_class_name(sim->failure_class), sim->failure_text);
 	if (!good && options.mixed)
 		print_command(&sim->options);
-	*ret_result = (struct seed_result){.steps = sim->steps,
+	*ret_result = (struct seed_result){.failure = sim->failure_class,
+					   .steps = sim->steps,
 					   .reached = {sim->routed_writes > 0,
 						       sim->degraded_routed_writes > 0}};
 	memcpy(ret_result->excuses, sim->excuses, sizeof(sim->excuses));

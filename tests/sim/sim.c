@@ -188,18 +188,52 @@ const char *sim_legs_text(const struct superblock *label, char ret_text[64])
 	return ret_text;
 }
 
-_Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
+static enum failure_class class_of(int guarantee)
 {
-	va_list arguments;
+	switch (guarantee) {
+	case 1:
+	case 2:
+	case 3:
+	case 4:
+	case 7:
+	case 13: return FAILURE_DATA;
+	case 5:
+	case 6:
+	case 9: return FAILURE_HANG;
+	case 8:
+	case 12: return FAILURE_STATUS;
+	default: return FAILURE_OTHER;
+	}
+}
 
-	va_start(arguments, format);
-	vsnprintf(sim->failure_text, sizeof(sim->failure_text), format, arguments);
-	va_end(arguments);
+static _Noreturn void end_run(struct sim *sim, enum failure_class kind, int guarantee)
+{
+	sim->failure_class = kind;
 	sim->failure_guarantee = guarantee;
 	if (sim->options.trace)
 		check_dump(sim);
 	sim_trace(sim, 0, "GUARANTEE %d BROKEN: %s", guarantee, sim->failure_text);
 	longjmp(*sim->failure, 1);
+}
+
+_Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(sim->failure_text, sizeof(sim->failure_text), format, arguments);
+	va_end(arguments);
+	end_run(sim, class_of(guarantee), guarantee);
+}
+
+_Noreturn void sim_fail_as(struct sim *sim, enum failure_class kind, int guarantee, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(sim->failure_text, sizeof(sim->failure_text), format, arguments);
+	va_end(arguments);
+	end_run(sim, kind, guarantee);
 }
 
 /* --- one run --- */

@@ -642,6 +642,7 @@ struct sim {
 	char failure_text[1024];
 	char told[SIM_NODES + 1][160]; /* last line of the story, by node (script.c) */
 	int failure_guarantee;
+	enum failure_class failure_class;
 	uint64_t trace_hash;
 	bool seeks_route;     /* see sim_is_in_lull() */
 	uint64_t least_steps; /* before the faults end, so that they meet the first route */
@@ -679,6 +680,9 @@ const char *sim_legs_text(const struct superblock *label, char ret_text[64]);
 /* Guarantee 0: the contract of core.h, or the simulator itself. */
 _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The same, for a failure that is not of the usual class of its guarantee. */
+_Noreturn void sim_fail_as(struct sim *sim, enum failure_class kind, int guarantee, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 uint64_t sim_before(uint64_t at_ns, uint64_t ns); /* at least 1 */
 bool sim_is_in_lull(const struct sim *sim);
 bool sim_has_faults_in_force(const struct sim *sim);

@@ -135,7 +135,8 @@ static bool agrees_with(struct sim *sim, const struct sim_disk *returning, const
 	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
 		return true;
 	if (!returning->wrong && !source->wrong)
-		sim_fail(sim, 7, "re-add refuses disk %u, which is healthy", returning->number);
+		sim_fail_as(sim, FAILURE_OTHER, 7, "re-add refuses disk %u, which is healthy",
+			    returning->number);
 	return false;
 }
 
@@ -146,8 +147,8 @@ static bool may_return(struct sim *sim, const struct tool *tool, const struct st
 
 	if (!superblock_source_saw_failure(&tool->label, status->legs[tool->number].index)) {
 		if (!sim->options.legs)
-			sim_fail(sim, 7, "re-add refuses disk %u, which is the only other leg",
-				 returning->number);
+			sim_fail_as(sim, FAILURE_OTHER, 7,
+				    "re-add refuses disk %u, which is the only other leg", returning->number);
 		return false;
 	}
 	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {

@@ -93,7 +93,7 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
 	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner))
-		sim_fail(sim, 7, "node %u rejects a healthy disk: %s", node, text);
+		sim_fail_as(sim, FAILURE_OTHER, 7, "node %u rejects a healthy disk: %s", node, text);
 	incident->informed |= mask_of(node);
 	if (strstr(text, "is no longer used") != NULL)
 		incident->rejected_by[node] = sim->nodes[node].daemon;
