@@ -44,7 +44,6 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	node->commands[i].degraded = command.degraded;
 	node->commands[i].lost_disks = truth_lost_disks(sim, number, mirror);
 	(void)snprintf(command.name, sizeof(command.name), "%s", sim->mirrors[mirror].name);
-	replacement_note_command(sim, mirror, &command);
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
 	if (command.change.wanted && sim->options.legs)
 		sim_trace(sim, number, "leg number %u %s%s, replaces %#x", command.change.leg,

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/sim/causes.h"
 #include "tests/sim/sim.h"
 
 #define CALM_NS	     (35 * SECOND) /* corosync, fencing and the daemons have drawn their conclusions */
@@ -135,6 +136,17 @@ static bool reaches_all_disks(const struct advice *advice)
 	return true;
 }
 
+/* A daemon that only reads a disk cannot know that its flushes would fail, so its advice is for a disk that works. */
+static void mend_unknown_faults(struct sim *sim)
+{
+	for (struct sim_disk *disk = &sim->disks[1]; disk <= &sim->disks[sim_disk_count(sim)]; disk++)
+		for (unsigned node = 1; node <= sim->node_count; node++)
+			if (!causes_has_fresh_error(sim, disk, node)) {
+				disk->unflushable &= ~mask_of(node);
+				disk->flush_fails_once &= ~mask_of(node);
+			}
+}
+
 static void activate(struct advice *advice)
 {
 	char text[ADVICE_BYTES], option[16] = "";
@@ -145,6 +157,7 @@ static void activate(struct advice *advice)
 			give(advice, (struct control_request){.type = CONTROL_ACTIVATE});
 		return;
 	}
+	mend_unknown_faults(advice->sim);
 	give(advice, (struct control_request){.type = CONTROL_ACTIVATE, .degraded = true});
 	if (advice->sim->nodes[advice->node].reply.awaited != 0 && read_status(advice, text) &&
 	    strstr(text, "--degraded") != NULL)

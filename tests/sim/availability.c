@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "tests/sim/causes.h"
 #include "tests/sim/sim.h"
 
 #define RESUME_NS    (60 * SECOND) /* corosync, fencing, --hang-timeout and the leg change */
@@ -95,13 +96,23 @@ static bool has_only_rebuilding_disk(struct sim *sim, unsigned node, unsigned mi
 	return legs != 0;
 }
 
-/* A node suspends a leg before it votes against it, and all legs when it stops. So a leg that runs has every write. */
+static bool has_stopped(const struct sim_node *node, unsigned mirror)
+{
+	const struct sim_device *device = &node->devices[mirror];
+	int writer = tables_are_single(node, mirror) ? device->number : device->logged;
+	struct kernel_device info;
+
+	return writer >= 0 && kernel_device_info(node->kernel, (unsigned)writer, &info) == 0 &&
+	       info.suspended && (device->helpers == NULL || !device->helpers->reloads);
+}
+
+/* A node suspends a leg before it votes against it, and the mirror or all legs when it stops. So a leg that runs has every write. */
 static bool runs_leg(const struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
 {
 	const struct sim_device *device = &sim->nodes[node].devices[mirror];
 	struct kernel_device info;
 
-	return device->number >= 0 && device->legs[leg] >= 0 &&
+	return device->number >= 0 && device->legs[leg] >= 0 && !has_stopped(&sim->nodes[node], mirror) &&
 	       !kernel_device_info(sim->nodes[node].kernel, (unsigned)device->legs[leg], &info) &&
 	       info.live && !info.suspended && !info.linear.fails && info.linear.reads == info.linear.writes;
 }
@@ -111,9 +122,9 @@ static bool has_cause_for_doubt(struct sim *sim, unsigned number, const struct s
 {
 	const struct sim_node *node = &sim->nodes[number];
 	const struct sim_device *device = &node->devices[disk->mirror];
-	uint64_t since_ns = disturbance_horizon_ns(sim, disk->mirror);
+	uint64_t since_ns = sim_before(sim->mirrors[disk->mirror].causes.rest_ns, 0);
 
-	return disturbance_may_fail_leg(sim, disk) || disk->may_leave || disk->behind_ns >= since_ns ||
+	return causes_may_fail_leg(disk) || disk->may_leave || disk->behind_ns >= since_ns ||
 	       device->number < 0 || device->closed || node->started_ns >= device->served_ns ||
 	       node->table_error_ns >= since_ns;
 }

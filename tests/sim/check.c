@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "protocol/cluster/frame.h"
+#include "tests/sim/causes.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -238,6 +239,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 	cache_judge(sim, number);
 	alarm_judge_errors(sim, number);
 	replacement_judge(sim, number);
+	causes_judge(sim, number);
 	if (truth_kept(sim, number) == truth_label(sim, number)->listed)
 		sim->mirrors[number].in_sync_ns = sim->now_ns;
 
@@ -561,6 +563,7 @@ void check_look(struct sim *sim)
 {
 	sim_plan(sim, SIM_LOOK, 0, SECOND);
 	for (unsigned i = 0; i < sim->mirror_count; i++) {
+		causes_look(sim, i);
 		check_waits(sim, i);
 		availability_look(sim, i);
 	}
@@ -584,6 +587,7 @@ void check_frame(struct sim *sim, unsigned node, const uint8_t *bytes, size_t si
 		sim_fail(sim, 0, "node %u sends what is no frame", node);
 	while ((more = frame_next(&reader, &record)) > 0) {
 		sim_trace(sim, node, "sends %s", record_name(record.type));
+		causes_note_record(sim, node, &record);
 		story_record(sim, node, &record);
 		record_fini(&record);
 	}

@@ -11,6 +11,7 @@
 #include "common/bytes.h"
 #include "protocol/disk/salvage.h"
 #include "protocol/disk/superblock_v1.h"
+#include "tests/sim/causes.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -452,6 +453,8 @@ void disk_kernel_land(struct sim *sim, const struct sim_event *event)
 	int error = kernel_io_do(sim, event->node, io, &value);
 
 	kernel_io_end(sim, io);
+	if (error != 0 && io->leg.disk != 0)
+		causes_note_error(sim, &sim->disks[io->leg.disk], event->node);
 	if (io->type == KERNEL_LEG_WRITE) {
 		sim_trace(sim, event->node, "write of region %u block %u, value %llu, on disk %u: %d",
 			  io->leg.region, io->leg.block, (unsigned long long)io->leg.tag, io->leg.disk,
@@ -913,6 +916,16 @@ static void note_result(struct sim *sim, const struct disk_io *io, struct sim_di
 		disk->flush_error_ns = disk->write_error_ns[io->node];
 }
 
+static uint32_t bad_disks_of(const struct disk_io *io)
+{
+	uint32_t disks = 0;
+
+	for (unsigned i = 0; i < LEGS; i++)
+		if (io->disks[i] != NULL && (io->errors[i] != 0 || (i == 0 && io->salvaged)))
+			disks |= 1U << io->disks[i]->number;
+	return disks;
+}
+
 static void io_end(struct sim *sim, struct disk_io *io)
 {
 	story_io(sim, io);
@@ -931,6 +944,7 @@ static void io_end(struct sim *sim, struct disk_io *io)
 		struct input *input = io->input ? io->input : host_input(EVENT_IO, io->token, 0);
 
 		io->input = NULL;
+		input->bad_disks = bad_disks_of(io);
 		if (!io->reads_after)
 			memcpy(input->event.io.errors, io->errors, sizeof(io->errors));
 		input->event.io.different_bytes = io->different_bytes;
@@ -1254,6 +1268,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		request_rate_note_search(sim, event->node, disk);
 		(void)note_error(sim, disk, event->node,
 				 disk->sightings[event->node] != SEEN_WHOLE ? -EIO : 0);
+		input->bad_disks |= (uint32_t)(disk->sightings[event->node] != SEEN_WHOLE || disk->wrong)
+				    << i;
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
 			hangs = true;
 			continue;

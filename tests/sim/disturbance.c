@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which faults have touched a node or a disk lately. The checks excuse a wait, an error or an expulsion only by these. */
+/* Which faults have touched a node or a disk lately. The checks excuse a wait or an expulsion only by these. */
 #include "tests/sim/sim.h"
-
-#define REMEMBERED_NS (30 * SECOND) /* for which a daemon may act on an error */
 
 static bool is_member(struct sim *sim, const struct sim_disk *disk)
 {
@@ -31,31 +29,6 @@ bool disturbance_of_mirror(struct sim *sim, unsigned mirror, unsigned node, uint
 		    (is_member(sim, disk) || disk->hang_ns[node] >= since_ns))
 			return true;
 	return sim->nodes[node].hung_until_ns >= since_ns;
-}
-
-/* Earlier faults have been dealt with, because each node that writes has completed a write well after them. */
-uint64_t disturbance_horizon_ns(const struct sim *sim, unsigned mirror)
-{
-	uint64_t oldest_ns = NEVER;
-
-	for (unsigned node = 1; node <= sim->node_count; node++) {
-		uint64_t served_ns = sim->nodes[node].devices[mirror].served_ns;
-
-		if (served_ns != 0 && served_ns < oldest_ns)
-			oldest_ns = served_ns;
-	}
-	return sim_before(oldest_ns == NEVER ? 0 : oldest_ns, REMEMBERED_NS);
-}
-
-/* Some node has a reason to request the failure of this disk. */
-bool disturbance_may_fail_leg(const struct sim *sim, const struct sim_disk *disk)
-{
-	uint64_t since_ns = disturbance_horizon_ns(sim, disk->mirror);
-
-	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (disturbance_of_disk(sim, disk, node, since_ns) || disk->shown_ns[node] >= since_ns)
-			return true;
-	return disk->broken_ns >= since_ns || disk->salvaged_ns >= since_ns || disk->dismissed_ns >= since_ns;
 }
 
 bool disturbance_of_daemon(const struct sim_node *node, uint64_t since_ns)

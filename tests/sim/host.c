@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/causes.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -17,6 +18,7 @@ struct input *host_input(enum event_type type, uint64_t token, size_t more_bytes
 	if (!input)
 		abort();
 	input->event = (struct event){.type = type, .token = token};
+	input->bad_disks = 0;
 	return input;
 }
 
@@ -169,6 +171,7 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 	if (input->event.type == EVENT_STORED)
 		node_records_stored(node, &input->event);
 	cache_note_input(sim, planned->node, &input->event);
+	causes_note_input(sim, planned->node, input);
 	trace_input(sim, planned->node, &input->event);
 	host_step(sim, planned->node, &input->event);
 }

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Gives the cores samples of the I/O statistics, and checks guarantee 8: the status shows what users experience. */
+#include <string.h>
+
 #include "daemon/core/managed/status.h"
 #include "tests/sim/sim.h"
+
+#define NOTICE_NS (3 * SECOND) /* until the next heartbeat has failed */
+
+static const char HAS_WAITED[] = "has waited for 11 s";
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)
 {
@@ -60,6 +66,36 @@ static bool has_inherited_table(const struct sim_node *node, unsigned mirror)
 	return node->devices[mirror].built_by != node->daemon;
 }
 
+static bool lacks_only_leg(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+	const struct sim_disk *disk = truth_disk(sim, mirror, label->source);
+
+	return leg_set_count(superblock_in_sync(label)) == 1 && disk != NULL && disk_is_broken(disk, node) &&
+	       !disk_hangs(sim, disk, node);
+}
+
+/* No table shows a failed read from the only leg. But if the whole disk fails, the daemon's own I/O shows that. */
+static void track_lost_read(struct sim *sim, struct sim_node *node, unsigned mirror)
+{
+	struct sim_device *device = &node->devices[mirror];
+
+	if (device->lost_read_ns == 0 ||
+	    (device->number >= 0 && !device->closed && lacks_only_leg(sim, node->id, mirror)))
+		return;
+	(void)excuse_if(sim, EXCUSE_UNREPORTED_READ, sim->now_ns < device->lost_read_ns + NOTICE_NS);
+	device->lost_read_ns = 0;
+}
+
+static bool must_report_read(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+{
+	uint64_t read_ns = node->devices[mirror].lost_read_ns;
+
+	return read_ns != 0 &&
+	       at_ns >= later(later(read_ns, node->hung_until_ns), watching_since_ns(node)) + NOTICE_NS &&
+	       !excuse_if(sim, EXCUSE_INHERITED_ERROR, has_inherited_table(node, mirror));
+}
+
 /* Why the mirror must be reported as failed; NULL if it need not be. */
 static const char *find_outage(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
@@ -69,11 +105,13 @@ static const char *find_outage(struct sim *sim, const struct sim_node *node, uns
 	    at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS && !node->devices[mirror].closed &&
 	    !excuse_if(sim, EXCUSE_INHERITED_ERROR, has_inherited_table(node, mirror)))
 		return "has failed";
+	if (must_report_read(sim, node, mirror, at_ns))
+		return "has failed to read the only leg";
 	since_ns = later(since_ns, node->devices[mirror].false_drain_ns);
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
 		if (bio->id && bio->mirror == mirror &&
 		    at_ns >= later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS)
-			return "has waited for 11 s";
+			return HAS_WAITED;
 	return NULL;
 }
 
@@ -158,6 +196,32 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 		 disturbance_of_mirror(sim, mirror, node->id, sim_before(device->served_ns, 0)));
 }
 
+static bool names_command(const struct status_trouble *trouble)
+{
+	static const char *const COMMANDS[] = {"mirrorlogctl ", "dmesg",       "dmsetup ",
+					       "systemctl ",	"journalctl ", "corosync-quorumtool ",
+					       "reboot "};
+
+	for (size_t i = 0; i < sizeof(COMMANDS) / sizeof(COMMANDS[0]); i++)
+		if (strstr(trouble->help, COMMANDS[i]) != NULL || strstr(trouble->text, COMMANDS[i]) != NULL)
+			return true;
+	return false;
+}
+
+/* The status names the command for corosync or quorum once, for the whole node. */
+static bool has_advice(const struct sim_node *node, const struct status_mirror *mirror, uint64_t at_ns)
+{
+	struct core_status *status;
+	bool advises;
+
+	if (names_command(&mirror->trouble))
+		return true;
+	status = core_status_new(node->core, at_ns);
+	advises = names_command(&status->trouble);
+	core_status_free(status);
+	return advises;
+}
+
 static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const char *outage = find_outage(sim, node, mirror, at_ns);
@@ -173,6 +237,9 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 		sim_fail(sim, 8, "node %u: I/O on %s %s, but the status is %s, %s", node->id,
 			 sim->mirrors[mirror].name, outage, mirror_state_name(status.state),
 			 status_reason_name(status.trouble.reason));
+	if (outage == HAS_WAITED && !has_advice(node, &status, at_ns))
+		sim_fail(sim, 8, "node %u: I/O on %s waits, but the status names no command: %s", node->id,
+			 status.name, status.trouble.text);
 	if (!outage && is_false_alarm(sim, node, mirror, &status, at_ns))
 		sim_fail(sim, 8, "node %u: false alarm for %s: %s", node->id, status.name,
 			 status.trouble.text);
@@ -197,6 +264,7 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 			for (unsigned i = 0;
 			     i < sim->mirror_count && node->core && node->paused_until_ns < at_ns; i++) {
 				take_sample(sim, node, i, at_ns);
+				track_lost_read(sim, node, i);
 				/* The statistics may count a completion that the users' record does not have yet. */
 				if (node->kernel_soon_ns == NEVER)
 					check_status(sim, node, i, at_ns);
@@ -214,8 +282,6 @@ void monitoring_health(struct sim *sim, struct sim_node *node, const struct even
 
 		if (letter != 0 && letter != 'A')
 			node->devices[mirror].reported_error_ns = sim->now_ns;
-		if ((letter == 'D' || letter == 'F') && truth_disk(sim, mirror, leg) != NULL)
-			truth_disk(sim, mirror, leg)->shown_ns[node->id] = sim->now_ns;
 	}
 }
 
@@ -235,14 +301,24 @@ static bool is_failed_by_orphan(const struct sim_node *node, unsigned mirror)
 	return helper != NULL && helper->plan.fail_held && helper->daemon != node->daemon;
 }
 
+/* The kernel keeps no record of a failed discard, or of a failed read that no mirror target has seen. */
+static void note_error(struct sim *sim, struct sim_node *node, const struct user_bio *ended,
+		       const struct kernel_output *out)
+{
+	struct sim_device *device = &node->devices[ended->mirror];
+
+	if (ended->type == KERNEL_READ && was_read_directly(node, out))
+		device->lost_read_ns = earlier(device->lost_read_ns, sim->now_ns);
+	else if (!excuse_if(sim, EXCUSE_UNREPORTED_ERROR,
+			    ended->type == KERNEL_DISCARD || is_failed_by_orphan(node, ended->mirror)))
+		device->error_ns = sim->now_ns;
+}
+
 void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct user_bio *ended,
 			 const struct kernel_output *out)
 {
-	/* The kernel keeps no record of a failed discard, or of a failed read that no mirror target has seen. */
-	if (out->bio.error && !excuse_if(sim, EXCUSE_UNREPORTED_ERROR,
-					 ended->type == KERNEL_DISCARD || was_read_directly(node, out) ||
-					     is_failed_by_orphan(node, ended->mirror)))
-		node->devices[ended->mirror].error_ns = sim->now_ns;
+	if (out->bio.error != 0)
+		note_error(sim, node, ended, out);
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
 		if (bio->id && bio->mirror == ended->mirror &&
 		    (bio->type == KERNEL_READ) == (ended->type == KERNEL_READ))

@@ -3,6 +3,7 @@
  * Check 14: `replace` of a leg in sync. A healthy old disk stays in sync until the new one is, and then leaves, whatever has become
  * of the command. The record of what replaces what is that of mirrorlogctl (tool.c), not that of the superblock.
  */
+#include "tests/sim/causes.h"
 #include "tests/sim/sim.h"
 
 static struct sim_disk *disk_with(struct sim *sim, unsigned mirror, const struct uuid *uuid)
@@ -11,23 +12,6 @@ static struct sim_disk *disk_with(struct sim *sim, unsigned mirror, const struct
 		if (uuid_equal(&sim->disks[i].uuid, uuid))
 			return &sim->disks[i];
 	return NULL;
-}
-
-static enum leg_state state_of(const struct superblock *label, const struct sim_disk *disk)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (uuid_equal(&label->legs[leg].disk, &disk->uuid))
-			return label->legs[leg].state;
-	return LEG_OUT;
-}
-
-void replacement_note_command(struct sim *sim, unsigned mirror, const struct control_request *command)
-{
-	struct sim_disk *disk = disk_with(sim, mirror, &command->change.disk);
-
-	if ((command->type == CONTROL_CHANGE_LEG || command->type == CONTROL_HEAL_LEG) &&
-	    leg_change_is_failure(&command->change) && disk != NULL)
-		disk->dismissed_ns = sim->now_ns;
 }
 
 /* A disk that takes the place of a failed replacement takes over its task. */
@@ -65,10 +49,9 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 
 		if (old == NULL)
 			continue;
-		old->may_leave |= state_of(label, disk) == LEG_GOOD;
-		if (old->was_in_sync && state_of(label, old) == LEG_OUT && !old->may_leave &&
-		    !excuse_if(sim, EXCUSE_REPLACED_FAULTY, disturbance_may_fail_leg(sim, old)) &&
-		    !excuse_mistake(sim))
+		old->may_leave |= truth_state_of(label, disk) == LEG_GOOD;
+		if (old->was_in_sync && truth_state_of(label, old) == LEG_OUT && !old->may_leave &&
+		    !excuse_if(sim, EXCUSE_REPLACED_FAULTY, causes_may_fail_leg(old)) && !excuse_mistake(sim))
 			sim_fail(sim, 14, "%s: disk %u leaves before disk %u, which replaces it, is in sync",
 				 label->name, old->number, disk->number);
 	}
@@ -78,7 +61,7 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 		    (disk->succeeds != 0 && uuid_is_zero(&label->legs[leg_set_first(disk->succeeds)].disk)))
 			disk->replaces = (struct uuid){0};
 		disk->was_listed = superblock_has_disk(label, &disk->uuid);
-		disk->was_in_sync = state_of(label, disk) == LEG_GOOD;
+		disk->was_in_sync = truth_state_of(label, disk) == LEG_GOOD;
 	}
 	remember_tasks(sim, mirror);
 }
@@ -88,7 +71,8 @@ bool replacement_is_open(struct sim *sim, unsigned mirror)
 	const struct superblock *label = truth_label(sim, mirror);
 
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
-		if (state_of(label, &sim->disks[i]) != LEG_OUT && !uuid_is_zero(&sim->disks[i].replaces) &&
+		if (truth_state_of(label, &sim->disks[i]) != LEG_OUT &&
+		    !uuid_is_zero(&sim->disks[i].replaces) &&
 		    superblock_has_disk(label, &sim->disks[i].replaces))
 			return true;
 	return false;

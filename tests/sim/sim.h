@@ -96,7 +96,8 @@ struct sim_event {
 /* What the core gets, and the memory that it points to. */
 struct input {
 	struct event event;
-	uint64_t view; /* EVENT_VIEW */
+	uint64_t view;	    /* EVENT_VIEW */
+	uint32_t bad_disks; /* by bit of their number: it reports an error of these, or lacks them */
 	max_align_t more[];
 };
 
@@ -126,6 +127,21 @@ struct cache_loss {
 	const char *excuse;  /* why the writes may be gone from all legs; NULL: they must not */
 };
 
+/* causes.c; a time of 0 means never */
+struct disk_causes {
+	node_mask_t blamed_by; /* nodes that have got an error from it, and may still act on that */
+	uint64_t delivered_ns[SIM_NODES + 1]; /* when an error last reached the node, or was renewed */
+	uint64_t settled_ns[SIM_NODES + 1];   /* when the node last left `blamed_by` */
+	bool is_accused;		      /* there is a cause to fail its leg */
+	bool was_member;
+};
+
+struct mirror_causes {
+	node_mask_t requesters; /* nodes whose last report requests a leg change */
+	uint64_t rest_ns;	/* when no leg change was last possible without a new cause */
+	uint64_t generation;	/* the highest that was judged */
+};
+
 enum sighting { SEEN_WHOLE, SEEN_IN_PART, NOT_SEEN };
 
 struct sim_disk {
@@ -143,13 +159,12 @@ struct sim_disk {
 	bool troubled;	       /* has failed in any way */
 	bool forgetful;	       /* says so once, and has lost what was in its cache */
 	bool cache;
+	struct disk_causes causes;
 	struct cache_loss loss;
 	uint64_t out_ns;		  /* when alarm.c last saw its leg failed */
 	uint64_t sound_ns;		  /* and when it last saw it in sync without a later error */
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
 	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
-	uint64_t
-	    shown_ns[SIM_NODES + 1]; /* when the node's table last showed its daemon a write error on it */
 	uint64_t
 	    failed_hang_ns[SIM_NODES + 1]; /* the end of the last hang that the node has turned into errors */
 	uint64_t write_error_ns[SIM_NODES + 1]; /* when a write of its daemon last failed */
@@ -159,11 +174,9 @@ struct sim_disk {
 	uint64_t hung_until_ns;			/* ... until then */
 	node_mask_t unqueued;			/* nodes whose multipath map fails what would wait */
 	node_mask_t flush_fails_once;
-	uint64_t broken_ns;    /* when it was last broken for some node */
-	uint64_t dismissed_ns; /* when a command last asked to fail or remove it */
-	uint64_t behind_ns;    /* when it was last not in sync, or only the source was reliable */
-	uint64_t salvaged_ns;  /* when a read of a daemon last met an unreadable metadata block */
-	bool has_bad_block;    /* the metadata block at `bad_bytes` cannot be read until it is written */
+	uint64_t behind_ns;   /* when it was last not in sync, or only the source was reliable */
+	uint64_t salvaged_ns; /* when a read of a daemon last met an unreadable metadata block */
+	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
@@ -271,6 +284,7 @@ struct sim_mirror {
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
 	unsigned writes[SIM_WATCHED]; /* in flight to some disk */
 	unsigned copies[SIM_WATCHED];
+	struct mirror_causes causes;
 	struct published published[SIM_EPOCHS];
 	struct alarm_record alarm;
 	struct decision decisions[SIM_DECISIONS];
@@ -387,6 +401,8 @@ struct sim_device {
 	struct tool tool;
 	uint64_t window_ns; /* request_rate.c */
 	unsigned window_requests;
+	uint64_t
+	    lost_read_ns; /* since when reads have failed on the only leg, which is still broken; 0: none has */
 };
 
 /* A process that changes the devices of one mirror. It lives longer than its daemon. */
@@ -797,7 +813,6 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned num
 void admin_remove(struct sim *sim, unsigned node, unsigned mirror, unsigned number);
 
 /* replacement.c */
-void replacement_note_command(struct sim *sim, unsigned mirror, const struct control_request *command);
 struct uuid replacement_task(struct sim *sim, unsigned mirror, const struct uuid *previous);
 void replacement_judge(struct sim *sim, unsigned mirror);
 bool replacement_is_open(struct sim *sim, unsigned mirror);
@@ -909,8 +924,6 @@ void inherited_setup(struct sim *sim, unsigned mirror); /* after it was created 
 bool disturbance_of_disk(const struct sim *sim, const struct sim_disk *disk, unsigned node,
 			 uint64_t since_ns);
 bool disturbance_of_mirror(struct sim *sim, unsigned mirror, unsigned node, uint64_t since_ns);
-bool disturbance_may_fail_leg(const struct sim *sim, const struct sim_disk *disk);
-uint64_t disturbance_horizon_ns(const struct sim *sim, unsigned mirror);
 bool disturbance_of_daemon(const struct sim_node *node, uint64_t since_ns);
 bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 
@@ -958,6 +971,7 @@ const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg);
 unsigned truth_leg_count(struct sim *sim, unsigned mirror);
 unsigned truth_random_leg(struct sim *sim, unsigned mirror); /* its index */
+enum leg_state truth_state_of(const struct superblock *label, const struct sim_disk *disk);
 bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const struct sim_disk *disk);
 /* The disks of failed legs that the node cannot reach, by bit. */
 uint32_t truth_lost_disks(struct sim *sim, unsigned node, unsigned mirror);

@@ -108,6 +108,14 @@ leg_set_t truth_kept(struct sim *sim, unsigned mirror)
 	return kept;
 }
 
+enum leg_state truth_state_of(const struct superblock *label, const struct sim_disk *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (uuid_equal(&label->legs[leg].disk, &disk->uuid))
+			return label->legs[leg].state;
+	return LEG_OUT;
+}
+
 /* --- every subset --- */
 
 /* An activation without --degraded needs the disks of all members. Returns those, or 0 if the subset lacks one. */

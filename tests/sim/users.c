@@ -2,11 +2,11 @@
 /* Users of the mirrors. As a cluster file system does, they write a block from one node at a time. */
 #include <string.h>
 
+#include "tests/sim/causes.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-#define SLOTS	      (SIM_WATCHED * SIM_BLOCKS)
-#define REMEMBERED_NS (30 * SECOND)
+#define SLOTS (SIM_WATCHED * SIM_BLOCKS)
 
 #define ROUTED_STEPS_MIN 1500
 #define LULL_PACE_NS	 (100 * MS) /* slower writers earn no route, and faster ones use up the events first */
@@ -267,15 +267,6 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 	expected->seen_on = source;
 }
 
-/* The kernel remembers an error of a leg until its table is replaced, and the daemon until it has checked the disk again. */
-static bool has_failed_for(const struct sim_disk *disk, unsigned node, const struct user_bio *bio)
-{
-	uint64_t since_ns = sim_before(bio->served_ns, REMEMBERED_NS);
-
-	return disk->wrong || disk_is_broken(disk, node) || disk->error_ns[node] >= since_ns ||
-	       disk->shown_ns[node] >= since_ns;
-}
-
 /* The end of a rebuild, or of a proposal to fail the leg, may have reached only a disk that the node has lost. */
 static bool shows_itself_in_sync(struct sim_disk *disk, unsigned leg)
 {
@@ -283,20 +274,34 @@ static bool shows_itself_in_sync(struct sim_disk *disk, unsigned leg)
 	       leg_set_has(superblock_kept(&disk->label, &disk->label.proposal), leg);
 }
 
-/* A write or a flush may fail only if every leg in sync has failed for this node; a read or a discard, if any disk has. */
+/* The rebuild has just ended, and the node has yet to load the tables that read this leg. */
+static bool is_joining(const struct sim *sim, const struct sim_node *node, const struct sim_disk *disk,
+		       unsigned leg)
+{
+	const struct sim_device *device = &node->devices[disk->mirror];
+
+	return disk->behind_ns >= sim_before(sim->mirrors[disk->mirror].causes.rest_ns, 0) &&
+	       (device->leg_suspended_ns[leg] != 0 || device->helpers != NULL ||
+		node->table_error_ns >= disk->behind_ns);
+}
+
+/* A request may fail only if every leg in sync has failed for this node; a discard, if any disk has. */
 static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
 	bool any = false, all = true;
 
 	for (unsigned i = sim_first_disk(sim, bio->mirror); i < sim_first_disk(sim, bio->mirror + 1); i++)
-		any |= has_failed_for(&sim->disks[i], node, bio);
+		any |= causes_has_failed_for(&sim->disks[i], node, bio->begun_ns);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct sim_disk *disk = truth_disk(sim, bio->mirror, leg);
 
 		if (leg_set_has(truth_kept(sim, bio->mirror), leg) && shows_itself_in_sync(disk, leg))
-			all &= has_failed_for(disk, node, bio);
+			all &= causes_has_failed_for(disk, node, bio->begun_ns) ||
+			       excuse_if(sim, EXCUSE_JOINING_LEG,
+					 bio->type == KERNEL_READ &&
+					     is_joining(sim, &sim->nodes[node], disk, leg));
 	}
-	if (!any || (!all && (bio->type == KERNEL_WRITE || bio->type == KERNEL_FLUSH)))
+	if (!any || (!all && bio->type != KERNEL_DISCARD))
 		sim_fail(sim, 9, "node %u: request %llu fails, although %s has failed for this node", node,
 			 (unsigned long long)bio->id, any ? "not every leg in sync" : "no disk");
 }
