@@ -226,6 +226,22 @@ static void late_answer_of_a_replaced_disk_raises_none(void **state)
 	cluster_free(cluster);
 }
 
+static void earlier_read_that_fails_does_not_explain_a_loss(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	reads_wait(cluster, 0, true);
+	health_is(cluster, 1, "DA");
+	reads_hang(cluster, 0);
+	health_is(cluster, 1, "AA");
+	health_is(cluster, 1, "DA");
+	reads_end_in_errors(cluster);
+	pass_ms(cluster, SPREAD_MS);
+	assert_true(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
 static void path_outage_raises_none(void **state)
 {
 	struct small_cluster *cluster = degraded_cluster();
@@ -339,6 +355,7 @@ int main(void)
 	    cmocka_unit_test(leg_that_could_not_be_failed_raises_it),
 	    cmocka_unit_test(leg_that_is_failed_raises_none),
 	    cmocka_unit_test(late_answer_of_a_replaced_disk_raises_none),
+	    cmocka_unit_test(earlier_read_that_fails_does_not_explain_a_loss),
 	    cmocka_unit_test(path_outage_raises_none),
 	    cmocka_unit_test(reservation_conflict_raises_none),
 	    cmocka_unit_test(disk_without_a_cache_raises_none),

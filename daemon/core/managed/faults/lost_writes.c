@@ -133,8 +133,7 @@ static void probe(const struct context *context, unsigned leg)
 	const struct extent headers = peers_extent(context->superblock.slots);
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	if (disk->handle != 0 && !disk->traits.is_write_through && may_have_cached_writes(context) &&
-	    !disk_io_is_pending(context, FOR_LOSS_PROBE, leg_bit(leg)))
+	if (disk->handle != 0 && !disk->traits.is_write_through && may_have_cached_writes(context))
 		disk_io_read(context, FOR_LOSS_PROBE, leg, &headers, 1);
 }
 
@@ -151,10 +150,13 @@ static bool loss_is_final(const struct lost_writes *lost)
 static void judge_errors(struct lost_writes *lost)
 {
 	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
+	/* A read that began before an error says nothing about its cause, so that error waits for the next one. */
+	leg_set_t reading = disk_io_legs(lost->context, FOR_LOSS_PROBE);
 
 	lost->probed |= lost->failed & in_sync;
-	for (lost->failed &= in_sync; lost->failed != 0; lost->failed &= lost->failed - 1)
-		probe(lost->context, leg_set_first(lost->failed));
+	for (leg_set_t legs = lost->failed & in_sync & ~reading; legs != 0; legs &= legs - 1)
+		probe(lost->context, leg_set_first(legs));
+	lost->failed &= in_sync & reading;
 	lost->doubted &= in_sync;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_has_conflict(lost->context, leg))
