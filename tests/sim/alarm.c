@@ -2,7 +2,9 @@
 /*
  * Where cache.c excuses the loss of an acknowledged write, it must not stay silent: at the end of the run, every node reports it.
  * No administrator clears the alarm here, so it has to survive all later restarts, reactivations and leg changes.
+ * An alarm without a loss needs an error that the daemon cannot tell from one (protocol/LIMITS).
  */
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/status.h"
 #include "tests/sim/sim.h"
 
@@ -91,6 +93,16 @@ void alarm_judge_errors(struct sim *sim, unsigned mirror)
 	sim->mirrors[mirror].alarm.is_allowed |= has_stayed || !has_sound_leg;
 }
 
+/* A disk with a cache has failed a write or flush, and answers when the node examines that error. */
+void alarm_read_succeeded(struct sim *sim, const struct disk_io *io)
+{
+	const struct sim_disk *disk = io->disks[0];
+
+	if (TOKEN_PURPOSE(io->token) == FOR_LOSS_PROBE && disk->cache &&
+	    (disk->failed_writers & mask_of(io->node)) != 0)
+		sim->mirrors[io->mirror].alarm.has_cause = true;
+}
+
 void alarm_look(struct sim *sim)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
@@ -137,12 +149,26 @@ void alarm_run_ends(struct sim *sim)
 		if (count_reporting_nodes(sim, mirror) == 0) {
 			(void)excuse_if(sim, EXCUSE_SILENT_INTERRUPTED, alarm->was_interrupted);
 			(void)excuse_if(sim, EXCUSE_SILENT_COPIED, alarm->was_copied);
+		} else if (!alarm->has_cause) {
+			sim_fail(sim, 8,
+				 "%s reports lost writes, although no error has looked like a lost cache",
+				 sim->mirrors[mirror].name);
 		} else if (alarm->is_allowed) {
-			(void)excuse_if(sim, EXCUSE_NEEDLESS_ALARM, !alarm->has_cause);
+			sim->ends_with_alarm = true;
+			sim->ends_with_needless_alarm |= !alarm->has_loss;
 		} else {
 			sim_fail(sim, 8,
 				 "%s reports lost writes, although no disk has stayed in sync after an error",
 				 sim->mirrors[mirror].name);
 		}
 	}
+}
+
+void alarm_expect(struct sim *sim, unsigned node_count)
+{
+	unsigned count = count_reporting_nodes(sim, 0);
+
+	alarm_run_ends(sim);
+	if (count != node_count)
+		sim_fail(sim, 8, "%u nodes report lost writes", count);
 }

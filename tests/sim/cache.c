@@ -226,6 +226,7 @@ static void judge_block(struct sim *sim, struct sim_disk *disk, unsigned watched
 	sim_trace(sim, 0, "%llu is lost with the cache of disk %u",
 		  (unsigned long long)expected->acknowledged, disk->number);
 	disk->loss.is_final = true;
+	mirror->alarm.has_loss = true;
 	expected->discarded = true;
 	expected->flushed = 0;
 }

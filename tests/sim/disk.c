@@ -271,7 +271,6 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node, uin
 	disk->flush_fails_once &= ~mask_of(node);
 	if (fails)
 		disk->flush_error_ns = sim->now_ns;
-	sim->mirrors[disk->mirror].alarm.has_cause |= fails && !disk_is_broken(disk, node);
 	if (loses) {
 		disk->unflushable &= ~mask_of(node);
 		cache_lost(sim, disk, node, daemon);
@@ -455,6 +454,8 @@ void disk_kernel_land(struct sim *sim, const struct sim_event *event)
 	kernel_io_end(sim, io);
 	if (error != 0 && io->leg.disk != 0)
 		causes_note_error(sim, &sim->disks[io->leg.disk], event->node);
+	if (error != 0 && io->type != KERNEL_LEG_READ)
+		sim->disks[io->leg.disk].failed_writers |= mask_of(event->node);
 	if (io->type == KERNEL_LEG_WRITE) {
 		sim_trace(sim, event->node, "write of region %u block %u, value %llu, on disk %u: %d",
 			  io->leg.region, io->leg.block, (unsigned long long)io->leg.tag, io->leg.disk,
@@ -910,6 +911,8 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 static void note_result(struct sim *sim, const struct disk_io *io, struct sim_disk *disk, int error)
 {
 	(void)note_error(sim, disk, io->node, error);
+	if (error != 0 && (io->type == EFFECT_WRITE || io->type == EFFECT_FLUSH))
+		disk->failed_writers |= mask_of(io->node);
 	if (io->type == EFFECT_WRITE && error != 0)
 		disk->write_error_ns[io->node] = sim->now_ns;
 	if (io->type == EFFECT_READ && error == 0 && disk->write_error_ns[io->node] > disk->flush_error_ns)
@@ -951,6 +954,7 @@ static void io_end(struct sim *sim, struct disk_io *io)
 		input->event.io.unreadable_bytes = io->type == EFFECT_COPY && io->errors[0] ? io->first_byte
 											    : 0;
 		if (io->type == EFFECT_READ && !io->errors[0]) {
+			alarm_read_succeeded(sim, io);
 			input->event.io.bytes = io->bytes;
 			input->event.io.size = io->size;
 			input->event.io.salvaged = io->salvaged;
@@ -1292,6 +1296,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 					       .traits.size_bytes = label.data_offset_bytes + FIT_TAIL_BYTES +
 								    sim->mirrors[disk->mirror].regions *
 									REGION_BYTES,
+					       .traits.is_write_through = !disk->cache,
 					       .path = "/dev/disk",
 					       .label = labels};
 		labels += SUPERBLOCK_AREA_BYTES;

@@ -110,7 +110,8 @@ static bool run_quietly(const void *context, uint64_t seed, struct seed_result *
 	*ret_result = (struct seed_result){.failure = sim->failure_class,
 					   .steps = sim->steps,
 					   .reached = {sim->routed_writes > 0,
-						       sim->degraded_routed_writes > 0}};
+						       sim->degraded_routed_writes > 0, sim->ends_with_alarm,
+						       sim->ends_with_needless_alarm}};
 	memcpy(ret_result->excuses, sim->excuses, sizeof(sim->excuses));
 	free(sim);
 	return good;
@@ -307,7 +308,8 @@ int main(int argc, char **argv)
 					    .excuses = EXCUSE_TABLE,
 					    .excuse_count = EXCUSES,
 					    .situations = {"with routed writes",
-							   "of them on a degraded mirror"}}};
+							   "of them on a degraded mirror",
+							   "with a loss alarm", "of them without a loss"}}};
 	bool is_valid = parse_command(argc, argv, &command);
 
 	if (command.wants_help || !is_valid) {

@@ -370,6 +370,8 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 		disk_break_block(disk, argument);
 	} else if (!strcmp(verb, "has-cache")) {
 		disk->cache = true;
+	} else if (!strcmp(verb, "has-no-cache")) {
+		disk->cache = false;
 	} else if (!strcmp(verb, "cannot-flush")) {
 		disk->troubled = true;
 		disk->unflushable = nodes_of(argument);
@@ -435,6 +437,8 @@ static bool expectation(struct sim *sim, const char *verb, unsigned first, unsig
 	} else if (!strcmp(verb, "expect-in-sync")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_GOOD)
 			sim_fail(sim, 3, "leg %u is not in sync", first);
+	} else if (!strcmp(verb, "expect-alarms")) {
+		alarm_expect(sim, first);
 	} else if (!strcmp(verb, "expect-out")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_OUT)
 			sim_fail(sim, 9, "leg %u is not out", first);

@@ -174,6 +174,7 @@ struct sim_disk {
 	uint64_t hung_until_ns;			/* ... until then */
 	node_mask_t unqueued;			/* nodes whose multipath map fails what would wait */
 	node_mask_t flush_fails_once;
+	node_mask_t failed_writers; /* nodes for which a write, flush or discard has failed */
 	uint64_t behind_ns;   /* when it was last not in sync, or only the source was reliable */
 	uint64_t salvaged_ns; /* when a read of a daemon last met an unreadable metadata block */
 	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
@@ -272,7 +273,8 @@ struct alarm_record {
 	bool was_unreadable; /* in the only place that had it */
 	bool is_due, is_allowed;
 	bool was_interrupted, was_copied; /* why a loss may have stayed silent */
-	bool has_cause;			  /* a disk has failed a flush of a node that could reach it */
+	bool has_cause;			  /* a node has seen what a lost cache looks like */
+	bool has_loss;			  /* an acknowledged write is gone from all legs in sync */
 };
 
 struct sim_mirror {
@@ -663,6 +665,7 @@ struct sim {
 	bool seeks_route;     /* see sim_is_in_lull() */
 	uint64_t least_steps; /* before the faults end, so that they meet the first route */
 	uint64_t writes, routed_writes, degraded_routed_writes; /* of users, that have succeeded */
+	bool ends_with_alarm, ends_with_needless_alarm;
 	uint64_t local_reads;
 	uint64_t excuses[EXCUSES]; /* how often each was used */
 };
@@ -960,6 +963,8 @@ enum kinship history_compare(struct sim *sim, unsigned mirror, const struct supe
 
 /* alarm.c */
 void alarm_judge_errors(struct sim *sim, unsigned mirror);
+void alarm_read_succeeded(struct sim *sim, const struct disk_io *io);
+void alarm_expect(struct sim *sim, unsigned node_count); /* for a story, while all daemons run */
 void alarm_look(struct sim *sim);
 bool alarm_is_missing(struct sim *sim, unsigned mirror); /* while all nodes are active */
 void alarm_run_ends(struct sim *sim);
