@@ -2,6 +2,7 @@
 #include "daemon/core/io_flow.h"
 
 #include "common/duration.h"
+#include "common/invariant.h"
 
 /* A few slow requests are no backlog. */
 #define STREAK_MIN 4
@@ -40,6 +41,8 @@ uint64_t io_flow_update(struct io_flow *flow, uint64_t now_ns, const struct io_s
 						sample->legs[leg].queues[IO_WRITES].total_ms,
 						has_writes && flow->had_writes);
 
+		INVARIANT(IMPLIES(worked_ns > 0,
+				  has_writes && flow->had_writes && flow->legs[leg].streak >= STREAK_MIN));
 		io_wait_excuse(&leg_waits[leg], IO_WRITES, worked_ns);
 		if (worked_ns > longest_ns)
 			longest_ns = worked_ns;

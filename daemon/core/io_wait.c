@@ -13,6 +13,7 @@
 #include <xxhash.h>
 
 #include "common/duration.h"
+#include "common/invariant.h"
 
 /* A healthy device must be less than half busy, and yet be found busy by 20 or more samples in a row, to seem stuck. */
 #define COMPLETED_WEIGHT 2
@@ -24,8 +25,26 @@ static uint64_t queue_wait_ns(const struct io_queue_wait *queue, uint64_t sample
 	return counted_ns > queue->unexplained_ns ? counted_ns : queue->unexplained_ns;
 }
 
+static void check_invariants(const struct io_wait *wait)
+{
+	if (!invariants_are_checked())
+		return;
+	for (const struct io_queue_wait *queue = wait->queues; queue < wait->queues + IO_DIRECTIONS;
+	     queue++) {
+		uint64_t later_ns = wait->sampled_ns;
+
+		INVARIANT((queue->checkpoint_count > 0) == (queue->last.in_flight > 0 || wait->blocked));
+		INVARIANT(IMPLIES(queue->checkpoint_count == 0,
+				  queue->unexplained_ns == 0 && !queue->was_busy));
+		INVARIANT(queue->unexplained_ns <= wait->sampled_ns);
+		for (unsigned i = queue->checkpoint_count; i-- > 0; later_ns = queue->checkpoints[i].at_ns)
+			INVARIANT(queue->checkpoints[i].at_ns <= later_ns);
+	}
+}
+
 static void add_checkpoint(struct io_queue_wait *queue, uint64_t at_ns, const struct io_queue_counters *now)
 {
+	assert(queue->checkpoint_count < IO_CHECKPOINTS);
 	queue->checkpoints[queue->checkpoint_count++] = (struct io_checkpoint){at_ns, now->in_flight,
 									       now->requests};
 }
@@ -133,6 +152,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	wait->sampled_ns = now_ns;
 	wait->blocked = blocked;
 	wait->requeued = false;
+	check_invariants(wait);
 }
 
 void io_wait_limit(struct io_wait *wait, uint64_t drained_ns)
@@ -146,6 +166,7 @@ void io_wait_limit(struct io_wait *wait, uint64_t drained_ns)
 			if (queue->checkpoints[i].at_ns < wait->sampled_ns - limit_ns)
 				queue->checkpoints[i].at_ns = wait->sampled_ns - limit_ns;
 	}
+	INVARIANT(io_wait_ns(wait) <= limit_ns);
 }
 
 void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t excused_ns)
@@ -165,6 +186,7 @@ void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t 
 							queue->last.requests};
 	if (wait->sampled_ns - queue->backlog.at_ns > queue->backlog_ns)
 		queue->backlog_ns = wait->sampled_ns - queue->backlog.at_ns;
+	check_invariants(wait);
 }
 
 uint64_t io_backlog_ns(const struct io_wait *wait)

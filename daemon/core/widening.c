@@ -2,6 +2,7 @@
 #include "daemon/core/widening.h"
 
 #include "common/duration.h"
+#include "common/invariant.h"
 #include "daemon/core/core.h"
 
 #define EXTENT_BYTES (UINT64_C(64) << 20)
@@ -61,6 +62,8 @@ void widening_note_misses(struct widening *widening, uint64_t now_ns, uint64_t c
 	widening_note_write(widening, now_ns);
 	add_load(widening, now_ns, count);
 	widening->misses += count;
+	INVARIANT(widening->written_ns == now_ns && widening->misses <= widening->load);
+	INVARIANT(now_ns - widening->second_ns < CORE_NS_PER_S);
 }
 
 void widening_note_wait(struct widening *widening, uint64_t now_ns, uint64_t waited_ns)
