@@ -95,20 +95,22 @@ static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t 
 	queue->checkpoint_count = 0;
 	queue->was_busy = true;
 	queue->unexplained_ns = now_ns - since_ns;
-	queue->inherited = (struct io_checkpoint){since_ns, now->in_flight, now->requests};
+	queue->inherited = (struct io_checkpoint){now_ns, now->in_flight, now->requests};
 	add_checkpoint(queue, since_ns, now);
 }
 
 /* No completion accounts for an inherited wait. Once as many requests have completed as inherited it, it must not prolong the alarm. */
-static void end_inheritance(struct io_queue_wait *queue, const struct io_queue_counters *now)
+static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
+			    const struct io_queue_counters *now)
 {
 	uint32_t passed = now->requests - queue->inherited.requests;
+	uint64_t kept_ns = IO_OUTAGE_NS + (previous_ns - queue->inherited.at_ns);
 
 	if (queue->inherited.in_flight == 0 || passed < queue->inherited.in_flight || passed < now->in_flight)
 		return;
 	queue->inherited.in_flight = 0;
-	if (queue->unexplained_ns > IO_OUTAGE_NS)
-		queue->unexplained_ns = IO_OUTAGE_NS;
+	if (queue->unexplained_ns > kept_ns)
+		queue->unexplained_ns = kept_ns;
 }
 
 /* Each measurement follows the requests of one sample. Its result stands until the next one ends, or exceeds it. */
@@ -142,7 +144,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 		} else if (blocked || wait->blocked || wait->requeued) {
 			carry_over(queue, since_ns, now_ns, now);
 		} else {
-			end_inheritance(queue, now);
+			end_inheritance(queue, wait->sampled_ns, now);
 			update_checkpoints(queue, now_ns, now);
 			update_unexplained(queue, now_ns - wait->sampled_ns, now);
 		}

@@ -171,6 +171,21 @@ static void requeued_write_keeps_a_long_wait_while_others_queue_behind_it(void *
 	}
 }
 
+static void requeued_write_keeps_its_wait_since_the_resume_when_it_is_overtaken(void **state)
+{
+	(void)state;
+	FOR_BOTH_KERNELS(device)
+	{
+		submit(device, 600000);
+		run(device, 60000, 0, 0);
+		device->wait.requeued = true;
+		run(device, 8000, 0, 0);
+		submit(device, 2000);
+		run(device, 3000, 0, 0);
+		assert_in_range(estimate_ms(device), 16000, 17000);
+	}
+}
+
 static void requeued_write_inherits_the_wait_of_reads(void **state)
 {
 	const struct io_counters reading = {.queues[IO_READS].in_flight = 1, .open = true};
@@ -240,6 +255,7 @@ int main(void)
 	    cmocka_unit_test(suspended_device_waits_only_if_it_is_open),
 	    cmocka_unit_test(requeued_write_keeps_its_wait),
 	    cmocka_unit_test(requeued_write_keeps_a_long_wait_while_others_queue_behind_it),
+	    cmocka_unit_test(requeued_write_keeps_its_wait_since_the_resume_when_it_is_overtaken),
 	    cmocka_unit_test(requeued_write_inherits_the_wait_of_reads),
 	    cmocka_unit_test(new_write_inherits_no_wait_after_a_drain),
 	    cmocka_unit_test(alarm_ends_soon_after_a_long_suspend),
