@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
-  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c', 'monitoring.c', 'older.c',
-  'owner.c', 'run.c', 'socket.c', 'storage.c', 'users.c', 'world.c', '../../../daemon/status/external_diagnosis.c',
+  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c', 'monitoring.c',
+  'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
+  '../../../daemon/status/external_diagnosis.c',
   dependencies: [core_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
   dependencies: [core_dep, kernel_model_dep])
@@ -20,10 +21,12 @@ foreach run : seed_runs
       timeout: 300)
   endforeach
 endforeach
+# The unit tests also run with sanitizers, which find leaked memory.
+test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..2030'], suite: 'unit', timeout: 300)
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
-foreach name : ['access', 'busy_region', 'fencing', 'formats', 'operation', 'recovery', 'requests', 'tenure', 'widening']
+foreach name : ['access', 'busy_region', 'fencing', 'formats', 'misfits', 'operation', 'recovery', 'requests', 'tenure', 'widening']
   test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
     dependencies: [external_world_dep, cmocka_dep]), suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
