@@ -2,59 +2,10 @@
 #include "common/bytes.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define WRITER_FIRST_ROOM 256
-
-void bytes_reader_init(struct bytes_reader *reader, const void *bytes, size_t size_bytes)
-{
-	const uint8_t *at = bytes;
-
-	*reader = (struct bytes_reader){.at = at, .end = size_bytes > 0 ? at + size_bytes : at};
-}
-
-const uint8_t *bytes_read_span(struct bytes_reader *reader, size_t size_bytes)
-{
-	if (reader->failed || (size_t)(reader->end - reader->at) < size_bytes) {
-		reader->failed = true;
-		return NULL;
-	}
-	const uint8_t *span = reader->at;
-	if (size_bytes > 0)
-		reader->at += size_bytes;
-	return span;
-}
-
-size_t bytes_reader_left(const struct bytes_reader *reader)
-{
-	return reader->failed ? 0 : (size_t)(reader->end - reader->at);
-}
-
-uint8_t bytes_read_u8(struct bytes_reader *reader)
-{
-	const uint8_t *at = bytes_read_span(reader, 1);
-	return at ? *at : 0;
-}
-
-uint16_t bytes_read_u16(struct bytes_reader *reader)
-{
-	const uint8_t *at = bytes_read_span(reader, 2);
-	return at ? bytes_get_u16(at) : 0;
-}
-
-uint32_t bytes_read_u32(struct bytes_reader *reader)
-{
-	const uint8_t *at = bytes_read_span(reader, 4);
-	return at ? bytes_get_u32(at) : 0;
-}
-
-uint64_t bytes_read_u64(struct bytes_reader *reader)
-{
-	const uint8_t *at = bytes_read_span(reader, 8);
-	return at ? bytes_get_u64(at) : 0;
-}
 
 uint64_t bytes_read_varint(struct bytes_reader *reader)
 {
@@ -199,46 +150,4 @@ size_t bytes_put_varint(uint8_t at[BYTES_VARINT_MAX], uint64_t value)
 	}
 	at[used++] = (uint8_t)value;
 	return used;
-}
-
-uint16_t bytes_get_u16(const uint8_t *at)
-{
-	uint16_t value;
-
-	memcpy(&value, at, sizeof(value));
-	return le16toh(value);
-}
-
-uint32_t bytes_get_u32(const uint8_t *at)
-{
-	uint32_t value;
-
-	memcpy(&value, at, sizeof(value));
-	return le32toh(value);
-}
-
-uint64_t bytes_get_u64(const uint8_t *at)
-{
-	uint64_t value;
-
-	memcpy(&value, at, sizeof(value));
-	return le64toh(value);
-}
-
-void bytes_put_u16(uint8_t *at, uint16_t value)
-{
-	value = htole16(value);
-	memcpy(at, &value, sizeof(value));
-}
-
-void bytes_put_u32(uint8_t *at, uint32_t value)
-{
-	value = htole32(value);
-	memcpy(at, &value, sizeof(value));
-}
-
-void bytes_put_u64(uint8_t *at, uint64_t value)
-{
-	value = htole64(value);
-	memcpy(at, &value, sizeof(value));
 }

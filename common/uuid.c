@@ -5,18 +5,6 @@
 
 #include <uuid/uuid.h>
 
-bool uuid_equal(const struct uuid *a, const struct uuid *b)
-{
-	return memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0;
-}
-
-bool uuid_is_zero(const struct uuid *uuid)
-{
-	static const struct uuid zero;
-
-	return uuid_equal(uuid, &zero);
-}
-
 void uuid_format(const struct uuid *uuid, char ret_text[UUID_TEXT_BYTES])
 {
 	uuid_unparse_lower(uuid->bytes, ret_text);

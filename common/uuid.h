@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #define UUID_TEXT_BYTES 37 /* with the NUL */
 
@@ -12,8 +13,17 @@ struct uuid {
 	uint8_t bytes[16];
 };
 
-bool uuid_equal(const struct uuid *a, const struct uuid *b);
-bool uuid_is_zero(const struct uuid *uuid);
+static inline bool uuid_equal(const struct uuid *a, const struct uuid *b)
+{
+	return memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0;
+}
+
+static inline bool uuid_is_zero(const struct uuid *uuid)
+{
+	static const struct uuid zero;
+
+	return uuid_equal(uuid, &zero);
+}
 
 /* Lower-case hexadecimal digits in groups of 8-4-4-4-12. */
 void uuid_format(const struct uuid *uuid, char ret_text[UUID_TEXT_BYTES]);

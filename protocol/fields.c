@@ -114,11 +114,6 @@ void sector_seal(uint8_t *block)
 	bytes_put_u64(block + SECTOR_CHECKSUM_OFFSET, XXH3_64bits(block, SECTOR_CHECKSUM_OFFSET));
 }
 
-bool sector_has_title(const uint8_t *block, const char *title)
-{
-	return memcmp(block, title, SECTOR_TITLE_BYTES) == 0;
-}
-
 bool sector_is_own(const uint8_t *sector)
 {
 	return memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) == 0;

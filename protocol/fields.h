@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "common/bytes.h"
 #include "common/uuid.h"
@@ -45,7 +46,10 @@ void read_wide_change(struct bytes_reader *reader, struct leg_change *change);
 void sector_begin(struct bytes_writer *writer, uint8_t block[BLOCK_BYTES], const char *title);
 void sector_seal(uint8_t *block);
 
-bool sector_has_title(const uint8_t *block, const char *title);
+static inline bool sector_has_title(const uint8_t *block, const char *title)
+{
+	return memcmp(block, title, SECTOR_TITLE_BYTES) == 0;
+}
 
 /* It begins as all titles do, also those of later formats. */
 bool sector_is_own(const uint8_t *sector);

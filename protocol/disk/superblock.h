@@ -197,14 +197,37 @@ struct superblock superblock_for_new_disk(const struct superblock *source, unsig
 /* It is such a superblock. */
 bool superblock_is_of_new_disk(const struct superblock *superblock);
 
-leg_set_t superblock_in_sync(const struct superblock *superblock);
-leg_set_t superblock_rebuilding(const struct superblock *superblock);
+static inline leg_set_t superblock_legs_in_state(const struct superblock *superblock, enum leg_state state)
+{
+	leg_set_t legs = 0;
+
+#pragma GCC unroll 4
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= (leg_set_t)(superblock->legs[leg].state == state) << leg;
+	return legs & superblock->listed;
+}
+
+static inline leg_set_t superblock_in_sync(const struct superblock *superblock)
+{
+	return superblock_legs_in_state(superblock, LEG_GOOD);
+}
+
+static inline leg_set_t superblock_rebuilding(const struct superblock *superblock)
+{
+	return superblock_legs_in_state(superblock, LEG_BUILDING);
+}
 
 /* Only those that are listed. */
-leg_set_t superblock_failed(const struct superblock *superblock);
+static inline leg_set_t superblock_failed(const struct superblock *superblock)
+{
+	return superblock_legs_in_state(superblock, LEG_OUT);
+}
 
 /* The legs that are in sync or rebuilding. */
-leg_set_t superblock_members(const struct superblock *superblock);
+static inline leg_set_t superblock_members(const struct superblock *superblock)
+{
+	return superblock->listed & ~superblock_failed(superblock);
+}
 
 /* The legs that are in sync both before and after the change, which need not be wanted. */
 leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change);

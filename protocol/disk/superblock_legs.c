@@ -6,36 +6,6 @@
 
 /* --- sets --- */
 
-static leg_set_t legs_in_state(const struct superblock *superblock, enum leg_state state)
-{
-	leg_set_t legs = 0;
-
-#pragma GCC unroll 4
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= (leg_set_t)(superblock->legs[leg].state == state) << leg;
-	return legs & superblock->listed;
-}
-
-leg_set_t superblock_in_sync(const struct superblock *superblock)
-{
-	return legs_in_state(superblock, LEG_GOOD);
-}
-
-leg_set_t superblock_rebuilding(const struct superblock *superblock)
-{
-	return legs_in_state(superblock, LEG_BUILDING);
-}
-
-leg_set_t superblock_failed(const struct superblock *superblock)
-{
-	return legs_in_state(superblock, LEG_OUT);
-}
-
-leg_set_t superblock_members(const struct superblock *superblock)
-{
-	return superblock->listed & ~superblock_failed(superblock);
-}
-
 leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change)
 {
 	return superblock_in_sync(superblock) & ~leg_change_legs(change);

@@ -23,18 +23,6 @@ void context_identify(struct context *context, const struct uuid *id)
 	uuid_format(id, context->id_text);
 }
 
-void context_wake(const struct context *context, uint64_t at_ns)
-{
-	if (at_ns > context->host->now_ns && at_ns < *context->wake_ns)
-		*context->wake_ns = at_ns;
-}
-
-bool context_is_due(const struct context *context, uint64_t at_ns)
-{
-	context_wake(context, at_ns);
-	return context->host->now_ns >= at_ns;
-}
-
 void log_mirror(const struct context *context, int priority, const char *format, ...)
 {
 	char text[LOG_LINE_BYTES];
@@ -52,11 +40,6 @@ void context_move(const struct context *context, struct machine *machine, const 
 		return;
 	machine_move(machine, next);
 	log_mirror(context, LOG_DEBUG, "%s -> %s", title, machine_name(machine));
-}
-
-bool context_devices_exist(const struct context *context)
-{
-	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_REMOVED;
 }
 
 bool context_devices_are_known(const struct context *context)

@@ -79,10 +79,18 @@ struct context {
 void context_identify(struct context *context, const struct uuid *id);
 
 /* Step the mirror again at that time, if it is in the future. */
-void context_wake(const struct context *context, uint64_t at_ns);
+static inline void context_wake(const struct context *context, uint64_t at_ns)
+{
+	if (at_ns > context->host->now_ns && at_ns < *context->wake_ns)
+		*context->wake_ns = at_ns;
+}
 
 /* True once that time has come. Until then it arms the timer. */
-bool context_is_due(const struct context *context, uint64_t at_ns);
+static inline bool context_is_due(const struct context *context, uint64_t at_ns)
+{
+	context_wake(context, at_ns);
+	return context->host->now_ns >= at_ns;
+}
 
 /* That time has not come yet, and the timer is armed for it or for an earlier one. */
 static inline bool context_awaits(const struct context *context, uint64_t at_ns)
@@ -149,7 +157,10 @@ static inline bool context_is_in_use(const struct context *context)
 	return phase_has(context, TRAIT_IN_USE);
 }
 
-bool context_devices_exist(const struct context *context);
+static inline bool context_devices_exist(const struct context *context)
+{
+	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_REMOVED;
+}
 
 /* They exist, and do no I/O until their tables are replaced. */
 bool context_devices_are_halted(const struct context *context);

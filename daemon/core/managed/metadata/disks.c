@@ -21,11 +21,6 @@ static struct disk_health *health_of(const struct context *context, unsigned leg
 	return &disk_of(context, leg)->health;
 }
 
-const struct leg_disk *disks_get(const struct context *context, unsigned leg)
-{
-	return disk_of(context, leg);
-}
-
 /* --- opening and closing --- */
 
 void disks_inherit(const struct context *context, const struct device_number devices[LEGS])
@@ -147,14 +142,6 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 }
 
 /* --- errors --- */
-
-bool disks_works(const struct context *context, unsigned leg)
-{
-	const struct leg_disk *disk = disk_of(context, leg);
-
-	return disk_health_access(&disk->health, context->host->now_ns) == ACCESS_WORKING &&
-	       disk->fit.misfit == MISFIT_NONE;
-}
 
 leg_set_t disks_working(const struct context *context)
 {

@@ -32,7 +32,10 @@ struct disks {
 	bool keeps_read_leg;
 };
 
-const struct leg_disk *disks_get(const struct context *context, unsigned leg);
+static inline const struct leg_disk *disks_get(const struct context *context, unsigned leg)
+{
+	return &context->disks->legs[leg];
+}
 
 /* --- opening and closing --- */
 
@@ -68,7 +71,13 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 /* --- errors --- */
 
 /* The disk is open and fits, and nothing has failed on it recently. */
-bool disks_works(const struct context *context, unsigned leg);
+static inline bool disks_works(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	return disk_health_access(&disk->health, context->host->now_ns) == ACCESS_WORKING &&
+	       disk->fit.misfit == MISFIT_NONE;
+}
 
 leg_set_t disks_working(const struct context *context);
 leg_set_t disks_present(const struct context *context); /* open */
