@@ -51,31 +51,32 @@ void bytes_writer_clear(struct bytes_writer *writer)
 	writer->failed = false;
 }
 
-/* Room for `size_bytes` more; returns where they go and counts them as written, NULL when memory is short. */
-static uint8_t *writer_extend(struct bytes_writer *writer, size_t size_bytes)
+static bool writer_grow(struct bytes_writer *writer, size_t size_bytes)
 {
-	if (writer->failed)
+	size_t room = writer->room > 0 ? writer->room : WRITER_FIRST_ROOM;
+
+	if (writer->borrowed)
+		return false;
+	while (room - writer->size < size_bytes) {
+		if (room > SIZE_MAX / 2)
+			return false;
+		room *= 2;
+	}
+	uint8_t *bytes = realloc(writer->bytes, room);
+	if (!bytes)
+		return false;
+	writer->bytes = bytes;
+	writer->room = room;
+	return true;
+}
+
+/* Room for `size_bytes` more; returns where they go and counts them as written, NULL when memory is short. */
+static inline uint8_t *writer_extend(struct bytes_writer *writer, size_t size_bytes)
+{
+	if (writer->failed ||
+	    (writer->room - writer->size < size_bytes && !writer_grow(writer, size_bytes))) {
+		writer->failed = true;
 		return NULL;
-	if (writer->room - writer->size < size_bytes) {
-		if (writer->borrowed) {
-			writer->failed = true;
-			return NULL;
-		}
-		size_t room = writer->room > 0 ? writer->room : WRITER_FIRST_ROOM;
-		while (room - writer->size < size_bytes) {
-			if (room > SIZE_MAX / 2) {
-				writer->failed = true;
-				return NULL;
-			}
-			room *= 2;
-		}
-		uint8_t *bytes = realloc(writer->bytes, room);
-		if (!bytes) {
-			writer->failed = true;
-			return NULL;
-		}
-		writer->bytes = bytes;
-		writer->room = room;
 	}
 	uint8_t *at = writer->bytes + writer->size;
 	writer->size += size_bytes;

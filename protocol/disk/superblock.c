@@ -20,12 +20,20 @@ static uint64_t divide_up(uint64_t value, uint64_t by)
 	return value / by + (value % by != 0);
 }
 
+static bool is_name_character(char c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '+' ||
+	       c == '-' || c == '.' || c == '_';
+}
+
 bool mirror_name_is_valid(const char *name)
 {
 	size_t length = strnlen(name, MIRROR_NAME_BYTES);
 
-	return length > 0 && length < MIRROR_NAME_BYTES && name[0] != '-' && name[0] != '.' &&
-	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-._") == length;
+	for (size_t i = 0; i < length; i++)
+		if (!is_name_character(name[i]))
+			return false;
+	return length > 0 && length < MIRROR_NAME_BYTES && name[0] != '-' && name[0] != '.';
 }
 
 /* --- where everything lies --- */

@@ -18,7 +18,7 @@ bool yield_update(struct yield *yield)
 	bool has_changed = false;
 
 	yield->request_count = 0;
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, yield->users | yield->context->reports->users) {
 		const struct report *report = context_report(yield->context, node);
 		struct window window = report == NULL ? (struct window){0} : report->record.wanted;
 		struct yield_request *request = &yield->requests[node - 1];
@@ -32,6 +32,7 @@ bool yield_update(struct yield *yield)
 					      region_set_contains(&report->resync_bits, window.first);
 		yield->request_count += window.count > 0;
 	}
+	yield->users = yield->context->reports->users;
 	return has_changed;
 }
 

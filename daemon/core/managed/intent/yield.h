@@ -21,7 +21,8 @@ struct yield {
 	const struct context *context;
 	const struct active *active;
 	struct yield_request requests[SLOTS_MAX]; /* node id - 1 */
-	unsigned request_count;			  /* those with a window; every write asks */
+	node_set_t users;	/* of the mirror at the last update; no other node has a request */
+	unsigned request_count; /* those with a window; every write asks */
 };
 
 /* Take over the requests that the nodes, this one included, broadcast now. Returns true if one has changed. */
