@@ -12,6 +12,7 @@
 #include "protocol/disk/salvage.h"
 #include "protocol/disk/superblock_v1.h"
 #include "tests/sim/causes.h"
+#include "tests/sim/areas.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -211,7 +212,7 @@ void disk_free(struct sim *sim)
 		TAILQ_REMOVE(&sim->ios, io, link);
 		free(io->extents);
 		free(io->plan);
-		free(io->input);
+		host_input_free(io->input);
 		free(io);
 	}
 	for (unsigned i = 1; i <= SIM_SNAPSHOT; i++)
@@ -717,6 +718,16 @@ static uint64_t transfer_ns(const struct sim *sim, const struct disk_io *copy)
 			      : (copy->end_byte - copy->first_byte) / REGION_BYTES * script->region_copy_ns;
 }
 
+static void allocate_buffer(struct disk_io *io)
+{
+	bool is_area = io->type == EFFECT_READ && io->extent_count == 1 && io->extents[0].offset_bytes == 0 &&
+		       io->size == SUPERBLOCK_AREA_BYTES;
+
+	io->input = host_input(EVENT_IO, io->token, is_area ? 0 : io->size);
+	io->bytes = is_area ? areas_add(&io->input->areas, io->disks[0]->owned_bytes)
+			    : (uint8_t *)io->input->more;
+}
+
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 {
 	struct disk_io *io = sim_alloc(sizeof(*io));
@@ -749,8 +760,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		memcpy(io->extents, effect->io.extents, io->extent_count * sizeof(*io->extents));
 		for (size_t i = 0; i < io->extent_count; i++)
 			io->size += io->extents[i].size_bytes;
-		io->input = host_input(EVENT_IO, io->token, io->size);
-		io->bytes = (uint8_t *)io->input->more;
+		allocate_buffer(io);
 		TAILQ_REMOVE(&sim->ios, io, link);
 		check_io(sim, io);
 		TAILQ_INSERT_TAIL(&sim->ios, io, link);
@@ -815,9 +825,14 @@ static bool is_heartbeat_read(const struct sim_disk *disk, const struct extent *
 /* Move the sectors of one block between the disk and the memory of the daemon, each by chance. */
 static void block_tear(struct sim *sim, uint8_t *to, const uint8_t *from)
 {
-	for (uint32_t at = 0; at < BLOCK_BYTES; at += SECTOR_BYTES)
-		if (sim_chance(sim, 50) && to != NULL)
+	struct random random = sim->random; /* a copy stays in registers */
+
+	for (uint32_t at = 0; at < BLOCK_BYTES && sim->options.script == NULL; at += SECTOR_BYTES)
+		if (to == NULL)
+			(void)random_next(&random);
+		else if (random_chance(&random, 50))
 			memcpy(to + at, from + at, SECTOR_BYTES);
+	sim->random = random;
 }
 
 static void block_land(struct sim *sim, const struct disk_io *io, unsigned which, const uint8_t *block,
@@ -848,8 +863,7 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 		truth_write_lands(sim, io->node, io->mirror, block);
 }
 
-/* Move sectors between the disk and the memory of the daemon: all, or each by chance. */
-static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bool all)
+static void blocks_move(struct sim *sim, struct disk_io *io, unsigned which, bool all)
 {
 	struct sim_disk *disk = io->disks[which];
 	uint8_t *bytes = io->bytes;
@@ -871,6 +885,17 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 			else
 				memcpy(bytes, block, BLOCK_BYTES);
 		}
+}
+
+/* Move sectors between the disk and the memory of the daemon: all, or each by chance. */
+static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bool all)
+{
+	struct sim_disk *disk = io->disks[which];
+
+	if (all && io->input->areas != NULL)
+		memcpy(io->bytes, disk->metadata, disk->owned_bytes);
+	else
+		blocks_move(sim, io, which, all);
 	if (io->type == EFFECT_WRITE)
 		check_written(sim, disk, io);
 	else if (all && io->extents[0].offset_bytes == 0 &&
@@ -884,7 +909,7 @@ static void io_free(struct sim *sim, struct disk_io *io)
 		copy_count(sim, io, -1);
 	TAILQ_REMOVE(&sim->ios, io, link);
 	free(io->extents);
-	free(io->input);
+	host_input_free(io->input);
 	free(io);
 }
 
@@ -899,9 +924,8 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 	io->extents[0] = io->after;
 	io->extent_count = 1;
 	io->size = io->after.size_bytes;
-	free(io->input);
-	io->input = host_input(EVENT_IO, io->token, io->size);
-	io->bytes = (uint8_t *)io->input->more;
+	host_input_free(io->input);
+	allocate_buffer(io);
 	io->waiting = 1;
 	count_requests(sim, io->node, 1, io->size);
 	io_plan(sim, io, 0, io_latency(sim), true);
@@ -1098,10 +1122,12 @@ static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 	return 0;
 }
 
-static int salvage(struct sim_disk *disk, struct extent extent, uint8_t *ret_bytes)
+static int salvage(struct sim_disk *disk, struct extent extent, struct input *input, uint8_t *ret_bytes)
 {
 	uint8_t scratch[BLOCK_BYTES];
 
+	if (input->areas != NULL)
+		input->areas->used_bytes = SUPERBLOCK_AREA_BYTES;
 	return salvage_read(read_block, disk, extent.offset_bytes, extent.size_bytes, ret_bytes, scratch);
 }
 
@@ -1119,7 +1145,7 @@ static int meet_bad_block(struct sim_disk *disk, struct disk_io *io)
 			disk->has_bad_block = false;
 			break;
 		}
-		error = io->reads_after ? -ENODATA : salvage(disk, io->extents[i], bytes);
+		error = io->reads_after ? -ENODATA : salvage(disk, io->extents[i], io->input, bytes);
 		io->salvaged = true;
 	}
 	return error;
@@ -1243,12 +1269,25 @@ static uint64_t search_patience_ns(const struct event *result)
 	return (newest.listed & ~legs) == 0 ? SECOND : 10 * SECOND;
 }
 
+/* Into the newest area of the input, which may still hold that of another disk. */
+static int area_read(struct sim_disk *disk, struct input *input)
+{
+	struct area *area = input->areas;
+
+	if (disk->has_bad_block && disk->bad_bytes < SUPERBLOCK_AREA_BYTES)
+		return salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, input,
+			       area->bytes);
+	memcpy(area->bytes, disk->metadata, disk->owned_bytes);
+	memset(area->bytes + disk->owned_bytes, 0, area->used_bytes - disk->owned_bytes);
+	return 0;
+}
+
 void disk_find_event(struct sim *sim, struct sim_event *event)
 {
 	const struct search *search = event->data;
 	struct input *input;
 	struct found_disk *found;
-	uint8_t *labels;
+	uint8_t *labels = NULL;
 	uint64_t delay_ns = sim_latency(sim, MS);
 	bool hangs = false;
 
@@ -1258,9 +1297,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		event->data = NULL;
 		return;
 	}
-	input = host_input(EVENT_FOUND, search->token, SIM_DISKS * (sizeof(*found) + SUPERBLOCK_AREA_BYTES));
+	input = host_input(EVENT_FOUND, search->token, SIM_DISKS * sizeof(*found));
 	found = (struct found_disk *)input->more;
-	labels = (uint8_t *)(found + SIM_DISKS);
 	input->event.found.disks = found;
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		struct sim_disk *disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
@@ -1278,7 +1316,9 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 			hangs = true;
 			continue;
 		}
-		if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
+		if (labels == NULL)
+			labels = areas_add(&input->areas, disk->owned_bytes);
+		if (area_read(disk, input) != 0)
 			continue;
 		if (disk_is_broken(disk, event->node))
 			continue;
@@ -1299,7 +1339,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 					       .traits.is_write_through = !disk->cache,
 					       .path = "/dev/disk",
 					       .label = labels};
-		labels += SUPERBLOCK_AREA_BYTES;
+		labels = NULL;
 		input->event.found.count++;
 	}
 	host_post(sim, event->node, input, NULL, hangs ? search_patience_ns(&input->event) : delay_ns);

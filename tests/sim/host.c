@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/causes.h"
+#include "tests/sim/areas.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -17,9 +18,17 @@ struct input *host_input(enum event_type type, uint64_t token, size_t more_bytes
 
 	if (!input)
 		abort();
+	input->areas = NULL;
 	input->event = (struct event){.type = type, .token = token};
 	input->bad_disks = 0;
 	return input;
+}
+
+void host_input_free(struct input *input)
+{
+	if (input != NULL)
+		areas_release(input->areas);
+	free(input);
 }
 
 void host_post(struct sim *sim, unsigned node, struct input *input, uint64_t *channel_ns, uint64_t delay_ns)

@@ -152,7 +152,10 @@ struct sim_event *sim_plan(struct sim *sim, enum sim_event_type type, unsigned n
 
 void sim_event_free(struct sim_event *event)
 {
-	free(event->data);
+	if (event->type == SIM_INPUT)
+		host_input_free(event->data);
+	else
+		free(event->data);
 	free(event);
 }
 

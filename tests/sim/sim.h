@@ -95,6 +95,7 @@ struct sim_event {
 
 /* What the core gets, and the memory that it points to. */
 struct input {
+	struct area *areas;
 	struct event event;
 	uint64_t view;	    /* EVENT_VIEW */
 	uint32_t bad_disks; /* by bit of their number: it reports an error of these, or lacks them */
@@ -738,6 +739,7 @@ void host_free(struct sim *sim, unsigned node);
 void host_daemon_start(struct sim *sim, unsigned node);
 void host_daemon_kill(struct sim *sim, unsigned node);
 struct input *host_input(enum event_type type, uint64_t token, size_t more_bytes);
+void host_input_free(struct input *input);
 /* `channel_ns` keeps the order of inputs of one origin; NULL: none. */
 void host_post(struct sim *sim, unsigned node, struct input *input, uint64_t *channel_ns, uint64_t delay_ns);
 void host_step(struct sim *sim, unsigned node, struct event *event);
