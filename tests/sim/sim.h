@@ -198,6 +198,12 @@ struct sim_disk {
 	uint64_t failed_in;	/* the last epoch that a daemon has published with this disk as failed */
 	uint32_t headers_known; /* by bit */
 	bool has_label;
+	bool label_ranked; /* by truth_label(), with these values: */
+	struct {
+		struct uuid uuid;
+		bool wrong;
+		uint64_t given_up_under;
+	} ranked;
 	struct superblock label;
 	struct slot_header headers[SLOTS_MAX];
 };
@@ -292,6 +298,8 @@ struct sim_mirror {
 	struct alarm_record alarm;
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
+	const struct superblock *truth; /* the last results of truth_label() and truth_disk() */
+	struct sim_disk *truth_disks[LEGS];
 	struct {
 		struct uuid disk, replaces;
 	} tasks[LEGS]; /* replacement.c: of the last disk of each leg, which may have been wiped since */

@@ -74,7 +74,7 @@ const struct superblock *disk_label(struct sim_disk *disk)
 	if (!disk->label_known) {
 		disk->has_label = select_within(disk);
 		disk->label_known = true;
-		disk->label_judged = false;
+		disk->label_judged = disk->label_ranked = false;
 	}
 	return disk->has_label && uuid_equal(&disk->label.legs[disk->label.self].disk, &disk->uuid)
 		   ? &disk->label

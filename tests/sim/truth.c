@@ -69,19 +69,49 @@ static const struct superblock *select_among(struct sim *sim, uint32_t disks)
 	return best;
 }
 
-const struct superblock *truth_label(struct sim *sim, unsigned mirror)
+/* Nothing has changed that select_among() and disk_of_leg() read. */
+static bool is_ranked(const struct sim_disk *disk)
+{
+	return disk->label_known && disk->label_ranked && disk->wrong == disk->ranked.wrong &&
+	       disk->given_up_under == disk->ranked.given_up_under &&
+	       uuid_equal(&disk->uuid, &disk->ranked.uuid);
+}
+
+static const struct superblock *rank_disks(struct sim *sim, unsigned mirror)
 {
 	const struct superblock *best = select_among(sim, ((1u << sim->mirror_disks) - 1)
 							      << sim_first_disk(sim, mirror));
 
 	if (best == NULL)
 		sim_fail(sim, 3, "%s has no superblock any more", sim->mirrors[mirror].name);
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++) {
+		struct sim_disk *disk = &sim->disks[i];
+
+		disk->label_ranked = true;
+		disk->ranked.uuid = disk->uuid;
+		disk->ranked.wrong = disk->wrong;
+		disk->ranked.given_up_under = disk->given_up_under;
+	}
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		sim->mirrors[mirror].truth_disks[leg] = disk_of_leg(sim, mirror, best, leg);
+	sim->mirrors[mirror].truth = best;
 	return best;
+}
+
+const struct superblock *truth_label(struct sim *sim, unsigned mirror)
+{
+	const struct sim_disk *first = &sim->disks[sim_first_disk(sim, mirror)];
+
+	for (const struct sim_disk *disk = first; disk < first + sim->mirror_disks; disk++)
+		if (!is_ranked(disk))
+			return rank_disks(sim, mirror);
+	return sim->mirrors[mirror].truth;
 }
 
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg)
 {
-	return disk_of_leg(sim, mirror, truth_label(sim, mirror), leg);
+	(void)truth_label(sim, mirror);
+	return leg < LEGS ? sim->mirrors[mirror].truth_disks[leg] : NULL;
 }
 
 unsigned truth_leg_count(struct sim *sim, unsigned mirror)
