@@ -593,6 +593,10 @@ static bool status_run(struct kernel *kernel, unsigned number, unsigned index)
 
 bool device_run(struct kernel *kernel, unsigned number)
 {
+	const struct device *device = &kernel->devices[number];
+
+	if (!device->statuses[0].busy && !device->statuses[1].busy && device->command.step == STEP_NONE)
+		return false;
 	bool moved = status_run(kernel, number, 0);
 
 	moved |= status_run(kernel, number, 1);

@@ -249,20 +249,24 @@ static void check_mirror(struct sim *sim, unsigned number)
 		if (truth.disks[leg] != NULL && (truth.label->legs[leg].state != LEG_GOOD ||
 						 (leg != truth.label->source && is_reconnect_open(&truth))))
 			truth.disks[leg]->behind_ns = sim->now_ns;
+	const uint64_t regions = superblock_regions(truth.label);
+
 	for (unsigned watched = 0; watched < truth.mirror->watched_count; watched++) {
 		region_t region = truth.mirror->watched[watched];
 
-		if (region >= superblock_regions(truth.label))
+		if (region >= regions)
 			break;
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (truth_is_in_sync(truth.label, leg, truth.disks[leg]))
 				check_in_sync(&truth, truth.disks[leg], watched, "a good leg");
 		for (struct sim_disk *disk = &sim->disks[sim_first_disk(sim, number)];
 		     disk < &sim->disks[sim_first_disk(sim, number + 1)]; disk++) {
+			if (region >= disk->relied_regions)
+				continue;
 			bool is_good_leg = disk_label(disk) && disk == truth.disks[disk->label.self] &&
 					   truth.label->legs[disk->label.self].state == LEG_GOOD;
 
-			if (region < disk->relied_regions && !is_good_leg)
+			if (!is_good_leg)
 				check_in_sync(&truth, disk, watched, "in sync for a subset of the disks");
 		}
 		if (holds_for_a_pair(&truth, watched, pair_may_differ) && !is_covered(&truth, region) &&
