@@ -203,7 +203,7 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
 	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
 		struct heartbeat heartbeat;
-		struct superblock superblock = {.mirror = heartbeats->mirror};
+		struct superblock superblock;
 		uint64_t generation = 0;
 
 		/* A rejection records the count in the other block, which is all that is left if this one becomes unreadable. */
@@ -212,6 +212,7 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 			lowest = 0;
 			continue;
 		}
+		superblock.mirror = heartbeats->mirror;
 		if (superblock_decode_block(block, &superblock) == SUPERBLOCK_GOOD)
 			generation = note_superblock(history, &heartbeats->disk, &superblock);
 		if (generation < lowest)

@@ -33,7 +33,11 @@ void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io 
 		if (io->extents[i].offset_bytes >= headers_end ||
 		    io->extents[i].offset_bytes + io->extents[i].size_bytes <= headers)
 			continue;
-		disk->headers_known = 0;
+		if (io->extents[i].size_bytes == BLOCK_BYTES &&
+		    io->extents[i].offset_bytes == superblock_header_offset(io->node))
+			disk->headers_known &= ~node_bit(io->node);
+		else
+			disk->headers_known = 0;
 		cache_vote_lands(sim, disk, io->node);
 	}
 }

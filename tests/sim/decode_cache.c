@@ -41,7 +41,8 @@ enum superblock_verdict __wrap_superblock_decode_block(const uint8_t block[BLOCK
 	struct known_superblock *known = &superblocks[index_of(block)];
 
 	if (memcmp(known->bytes, block, sizeof(known->bytes)) == 0) {
-		*ret_superblock = known->decoded;
+		/* gcc expands an assignment or memcpy() into slower code. */
+		memmove(ret_superblock, &known->decoded, sizeof(known->decoded));
 		return SUPERBLOCK_GOOD;
 	}
 	enum superblock_verdict verdict = __real_superblock_decode_block(block, ret_superblock);
@@ -62,7 +63,7 @@ bool __wrap_accept_decode(const uint8_t block[BLOCK_BYTES], struct accept_record
 	struct known_accept *known = &accepts[index_of(sector)];
 
 	if (memcmp(known->bytes, sector, sizeof(known->bytes)) == 0) {
-		*ret_accepted = known->decoded;
+		memmove(ret_accepted, &known->decoded, sizeof(known->decoded));
 		return true;
 	}
 	if (!__real_accept_decode(block, ret_accepted))

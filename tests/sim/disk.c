@@ -894,6 +894,9 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 
 	if (all && io->input->areas != NULL)
 		memcpy(io->bytes, disk->metadata, disk->owned_bytes);
+	else if (all && io->type == EFFECT_READ && io->extent_count == 1 &&
+		 io->extents[0].offset_bytes + io->size <= disk->owned_bytes)
+		memcpy(io->bytes, disk->metadata + io->extents[0].offset_bytes, io->size);
 	else
 		blocks_move(sim, io, which, all);
 	if (io->type == EFFECT_WRITE)

@@ -21,12 +21,14 @@ unsigned sim_mirror_named(struct sim *sim, const char *name)
 	sim_fail(sim, 0, "there is no mirror %s", name);
 }
 
+/* calloc() bypasses the cache of small blocks in glibc, and gcc would turn memset() into it. */
 void *sim_alloc(size_t size_bytes)
 {
-	void *memory = calloc(1, size_bytes);
+	void *memory = malloc(size_bytes);
 
 	if (!memory)
 		abort();
+	explicit_bzero(memory, size_bytes);
 	return memory;
 }
 
