@@ -30,9 +30,19 @@ static void random_uuid(struct sim *sim, struct uuid *ret_uuid)
 	bytes_put_u64(ret_uuid->bytes, number);
 }
 
+/* Most blocks are blank already, and a write would copy them after a fork. */
+static void clear_blocks(uint8_t *bytes, size_t size_bytes)
+{
+	static const uint8_t zeroes[BLOCK_BYTES];
+
+	for (uint8_t *block = bytes; block < bytes + size_bytes; block += BLOCK_BYTES)
+		if (memcmp(block, zeroes, BLOCK_BYTES) != 0)
+			memset(block, 0, BLOCK_BYTES);
+}
+
 void disk_write_label(struct sim_disk *disk, const struct superblock *label)
 {
-	memset(disk->metadata, 0, SUPERBLOCK_AREA_BYTES);
+	clear_blocks(disk->metadata, SUPERBLOCK_AREA_BYTES);
 	if (generation_has_epoch(label->generation))
 		for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
 			superblock_encode(label, disk->metadata + block * BLOCK_BYTES);
@@ -43,7 +53,7 @@ void disk_write_label(struct sim_disk *disk, const struct superblock *label)
 
 void disk_clear_metadata(struct sim_disk *disk)
 {
-	memset(disk->metadata, 0, disk->metadata_bytes);
+	clear_blocks(disk->metadata, disk->metadata_bytes);
 	disk->label_known = false;
 	disk->headers_known = 0;
 	disk->has_bad_block = false;

@@ -97,7 +97,8 @@ static int run_one(const struct sim_options *options)
 static bool run_quietly(const void *context, uint64_t seed, struct seed_result *ret_result)
 {
 	struct sim_options options = *(const struct sim_options *)context;
-	struct sim *sim = sim_alloc(sizeof(*sim));
+	static struct sim memory; /* sim_run() clears it */
+	struct sim *sim = &memory;
 	bool good;
 
 	options.seed = seed;
@@ -113,7 +114,6 @@ static bool run_quietly(const void *context, uint64_t seed, struct seed_result *
 						       sim->degraded_routed_writes > 0, sim->ends_with_alarm,
 						       sim->ends_with_needless_alarm}};
 	memcpy(ret_result->excuses, sim->excuses, sizeof(sim->excuses));
-	free(sim);
 	return good;
 }
 

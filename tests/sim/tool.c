@@ -357,12 +357,12 @@ static void clear_slots(struct sim_disk *disk)
 static void write_label(struct tool *tool)
 {
 	struct sim_disk *disk = tool->disk;
-	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
+	size_t kept_bytes = tool->job == TOOL_RE_ADD ? SUPERBLOCK_AREA_BYTES : 0;
+	uint8_t *before = kept_bytes == 0 ? NULL : memcpy(sim_alloc(kept_bytes), disk->metadata, kept_bytes);
 
 	disk->uuid = tool->label.legs[tool->label.self].disk;
 	disk_write_label(disk, &tool->label);
-	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && tool->job == TOOL_RE_ADD;
-	     at += BLOCK_BYTES)
+	for (size_t at = HEARTBEAT_OFFSET; at < kept_bytes; at += BLOCK_BYTES)
 		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
 	free(before);
 }
