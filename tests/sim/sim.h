@@ -176,9 +176,9 @@ struct sim_disk {
 	node_mask_t unqueued;			/* nodes whose multipath map fails what would wait */
 	node_mask_t flush_fails_once;
 	node_mask_t failed_writers; /* nodes for which a write, flush or discard has failed */
-	uint64_t behind_ns;   /* when it was last not in sync, or only the source was reliable */
-	uint64_t salvaged_ns; /* when a read of a daemon last met an unreadable metadata block */
-	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
+	uint64_t behind_ns;	    /* when it was last not in sync, or only the source was reliable */
+	uint64_t salvaged_ns;	    /* when a read of a daemon last met an unreadable metadata block */
+	bool has_bad_block;	    /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
