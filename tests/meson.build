@@ -13,6 +13,9 @@ if build_fuzzers and cc.get_id() != 'clang'
   build_fuzzers = false
 endif
 
+# For tests whose own code takes longer to optimize than to run.
+barely_optimized = get_option('optimization') == '2' ? ['optimization=g'] : []
+
 if build_tests
   test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: ['unit', 'source'])

@@ -58,7 +58,7 @@ foreach name : [
     'write_intent',
     'wrong_disks',
   ]
-  test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: scenario_dep),
+  test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: scenario_dep, override_options: barely_optimized),
     suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
 if build_daemon

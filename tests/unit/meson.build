@@ -32,7 +32,7 @@ if json_dep.found()
   unit_tests += {'control': control_dep, 'settings': control_dep}
 endif
 foreach name, dep : unit_tests
-  test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep]),
+  test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep], override_options: barely_optimized),
     suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
 test('io_wait', executable('test_io_wait', 'test_io_wait.c', dependencies: [core_dep, cmocka_dep],
