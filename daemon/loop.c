@@ -511,6 +511,13 @@ static bool host_reads_in_flight(void *context, struct device_id device)
 	return device_has_reads_in_flight(&loop->config, device);
 }
 
+static int host_find_write_error(void *context, const struct target_layout *target)
+{
+	const struct loop *loop = context;
+
+	return device_find_write_error(&loop->config, target);
+}
+
 static int host_resolve_path(void *context, const char *path, struct device_id *ret_device)
 {
 	(void)context;
@@ -540,6 +547,7 @@ static struct external *external_create(struct loop *loop)
 					   .perform = host_perform,
 					   .file_create = host_file_create,
 					   .reads_in_flight = host_reads_in_flight,
+					   .find_write_error = host_find_write_error,
 					   .resolve_path = host_resolve_path};
 
 	return external_new(&config, &host);

@@ -7,11 +7,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
+#include "daemon/port/system/dm_status.h"
 #include "daemon/port/system/sysfs.h"
 
 static int open_file(const char *dir, struct device_id device, int flags)
@@ -46,6 +48,23 @@ int device_resolve(const char *path, struct device_id *ret_device)
 		return -ENOTBLK;
 	*ret_device = (struct device_id){major(status.st_rdev), minor(status.st_rdev)};
 	return 0;
+}
+
+/* Each leg has ",mirror_device_N_status=" and its letter. A failed flush shows as D too; F needs the kernel's own log. */
+static bool shows_write_error(const char *measurement)
+{
+	return strstr(measurement, "_status=D") != NULL;
+}
+
+int device_find_write_error(const struct port_config *config, const struct target_layout *target)
+{
+	int found;
+
+	if (config->disks_dir != NULL)
+		return 0;
+	found = dm_measurement_matches(makedev(target->device.major, target->device.minor),
+				       target->start_sector, shows_write_error);
+	return found == -EOPNOTSUPP ? 0 : found;
 }
 
 /* --- sysfs --- */

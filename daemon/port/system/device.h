@@ -15,6 +15,10 @@ int device_open(const struct port_config *config, struct device_id device, int f
 /* Returns 0, -ENOTBLK if the path is not a block device, or another negative errno. */
 int device_resolve(const char *path, struct device_id *ret_device);
 
+/* 1 if the live mirror target has recorded a failed write or flush on a leg, 0 if not or if the kernel is too old to tell, or a
+ * negative errno. Causes no log request. */
+int device_find_write_error(const struct port_config *config, const struct target_layout *target);
+
 /* These read sysfs, which does not wait for the device. An unknown device gives false. */
 
 /* True if this is a suspended device-mapper device. */

@@ -11,7 +11,7 @@ external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shar
 simulate_external = executable('simulate-external', 'main.c', dependencies: external_world_dep)
 # Divided between the suites as in ../meson.build.
 seed_runs = [['all faults', 1500, []], ['lasting faults', 200, ['--lasting']]]
-foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,log', 'socket,files']
+foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,user-flush,log', 'socket,files']
   seed_runs += [[faults, 200, ['--faults=' + faults]]]
 endforeach
 foreach run : seed_runs
@@ -26,7 +26,8 @@ test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..20
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
-foreach name : ['access', 'busy_region', 'fencing', 'formats', 'misfits', 'operation', 'recovery', 'requests', 'tenure', 'widening']
+foreach name : ['access', 'busy_region', 'failed_flush', 'fencing', 'formats', 'misfits', 'operation', 'recovery', 'requests',
+  'tenure', 'widening']
   test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
     dependencies: [external_world_dep, cmocka_dep]), suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach

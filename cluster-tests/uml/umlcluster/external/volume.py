@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Legs and log devices: slices of one shared disk, each behind a device-mapper device on every node."""
 
+from ..node import Node
+
 DISK = "spare"  # the other two disks stay free for a managed mirror
 SECTOR_BYTES = 512
 VOLUME_BYTES = 4 << 20
@@ -67,6 +69,10 @@ class Volume:
 
     def fail(self, nodes):
         self._replace(nodes, "error")
+
+    def fail_writes(self, nodes: list[Node]) -> None:
+        """Cache flushes fail too. After fail() they are dropped instead."""
+        self._replace(nodes, "flakey {backing} 0 86400 1 error_writes")
 
     def restore(self, nodes):
         """Ends a delay, a failure or a suspension."""

@@ -4,6 +4,7 @@
 from umlcluster.alerts import expect_alerts, expect_no_alerts
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
 from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.testbed import Testbed
 from umlcluster.lab import wait_until
 from umlcluster.outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
 
@@ -82,6 +83,31 @@ def leg_fails_and_returns(testbed):
     mirror.legs[1].restore([node])
     mirror.reload()
     mirror.content.complete(write)
+    mirror.finish()
+
+
+@FAULTS.case()
+@ALONE.case()
+def flush_fails_on_first_leg(testbed: Testbed) -> None:
+    """The kernel does not tell the log. It must still keep the error, and so hold a write that would reach only one leg."""
+    mirror = ExternalMirror(testbed).start_synced()
+    node = testbed.node
+    testbed.allow(LEG_FAILED)
+    mirror.content.write(24)
+    mirror.clean_wait()  # so that the daemon has nothing to flush
+    mirror.legs[0].fail_writes([node])
+    flush = node.start("sync", mirror.path)
+    wait_until("the leg shows as D", lambda: "_0_status=D" in mirror.dmsetup("measure")[0])
+    mirror.legs[0].restore([node])
+    mirror.content.write(25)
+    rewrite = mirror.content.start_write(25)
+    expect_blocked(flush)
+    expect_equal("health of the legs, and which have the rewrite",
+                 (mirror.status().leg_health, [rewrite.reached(leg) for leg in mirror.legs]), ("DA", [False, False]))  # fmt: skip
+    testbed.status_wait(node, r"flush\s+failed\s+on\s+a\s+leg")
+    mirror.reload()
+    flush.check(90)
+    mirror.content.complete(rewrite)
     mirror.finish()
 
 
