@@ -76,6 +76,52 @@ static void stop_is_not_taken_for_a_reload(void **state)
 	cluster_free(cluster);
 }
 
+static void repeated_activation_outlasts_a_failed_reload(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	searches_wait(cluster, true);
+	node_start(cluster, 1, false);
+	command_begins(cluster, 1, &ACTIVATION);
+	searches_wait(cluster, false);
+	stuck_helper_ends(cluster, 1, -EIO);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* Node 2 has voted in an earlier round. Its new daemon must reload the top device before it votes again. */
+static void leg_without_its_disk_is_not_resumed_for_a_promotion(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	copies_wait(cluster, true);
+	begin_replacement(cluster, 1);
+	pass_ms(cluster, 1000);
+	tables_of_node_wait(cluster, 3);
+	copies_wait(cluster, false);
+	for (unsigned i = 0; i < 100 && !leg_is_suspended(cluster, 2, 1); i++)
+		pass_ms(cluster, 50);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, newest_label(cluster).generation);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 1, 2, true);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 100);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 5000);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	tables_wait(cluster, false);
+	await_legs(cluster, "go");
+	writes_byte(cluster, 2, 5, 0xab);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -83,6 +129,8 @@ int main(void)
 	    cmocka_unit_test(reload_is_finished_without_the_group),
 	    cmocka_unit_test(reload_is_finished_without_a_disk),
 	    cmocka_unit_test(stop_is_not_taken_for_a_reload),
+	    cmocka_unit_test(repeated_activation_outlasts_a_failed_reload),
+	    cmocka_unit_test(leg_without_its_disk_is_not_resumed_for_a_promotion),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
