@@ -52,6 +52,7 @@ foreach name : [
     'slot_recovery',
     'stopping',
     'superblock',
+    'table_rules',
     'unreadable',
     'verify', 'verify_findings',
     'visibility',

@@ -248,6 +248,20 @@ static void drain_of_one_node_does_not_save_a_stuck_one(void **state)
 	cluster_free(backlog.cluster);
 }
 
+static void read_waits_for_the_queue_only_if_it_is_diverted(void **state)
+{
+	(void)state;
+	for (int is_diverted = 0; is_diverted <= 1; is_diverted++) {
+		struct backlog backlog = backlog_on(1, LONG_QUEUE);
+
+		reader_health_is(backlog.cluster, 1, is_diverted ? "RA" : "AA");
+		backlog.sample.mirror.queues[IO_READS].in_flight = 1;
+		run_for(&backlog, 12, ALL_LEGS);
+		assert_int_equal(status_under(&backlog).oldest_wait_ns < IO_OUTAGE_NS, is_diverted);
+		cluster_free(backlog.cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -263,6 +277,7 @@ int main(void)
 	    cmocka_unit_test(node_is_expelled_only_when_its_drain_has_stopped),
 	    cmocka_unit_test(writes_that_bypass_a_stuck_helper_do_not_save_its_node),
 	    cmocka_unit_test(drain_of_one_node_does_not_save_a_stuck_one),
+	    cmocka_unit_test(read_waits_for_the_queue_only_if_it_is_diverted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -185,6 +185,30 @@ static void idle_mirror_finds_a_hung_disk_by_its_heartbeat(void **state)
 
 /* --- errors --- */
 
+static void disks_that_are_not_open_yet_have_no_errors(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	searches_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	assert_int_equal(mirror_status(cluster, 1).legs[0].fault, LEG_FAULT_NONE);
+	assert_false(mirror_status(cluster, 1).io_errors);
+	cluster_free(cluster);
+}
+
+static void read_counts_as_failed_only_if_its_retry_fails(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	reader_health_is(cluster, 1, "RA");
+	assert_false(mirror_status(cluster, 1).io_errors);
+	reader_health_is(cluster, 1, "RR");
+	assert_true(mirror_status(cluster, 1).io_errors);
+	cluster_free(cluster);
+}
+
 static void last_leg_that_fails_writes_is_a_failure(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -507,6 +531,8 @@ int main(void)
 	    cmocka_unit_test(rebuilding_leg_is_not_blamed_for_reads_from_the_source),
 	    cmocka_unit_test(drained_leg_is_not_blamed_for_reads_from_the_other_disk),
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
+	    cmocka_unit_test(disks_that_are_not_open_yet_have_no_errors),
+	    cmocka_unit_test(read_counts_as_failed_only_if_its_retry_fails),
 	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),
 	    cmocka_unit_test(last_leg_that_is_gone_is_a_failure_without_any_write),
 	    cmocka_unit_test(source_that_is_lost_during_a_leg_change_is_named),

@@ -107,6 +107,50 @@ static void hot_region_is_routed_without_its_extent(void **state)
 	cluster_free(cluster);
 }
 
+static void longest_runs_are_routed_if_there_are_too_many(void **state)
+{
+	const region_t singles = ROUTE_RUNS_MAX + 8, pair = 2 * singles;
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = REGIONS,
+									       .clean = true,
+									       .has_shortcut = true,
+									       .widening_misses = 2 *
+												  singles});
+
+	(void)state;
+	activate(cluster, 1);
+	for (unsigned round = 0; round < 4; round++) {
+		for (region_t region = 0; region <= pair; region += 2)
+			write_once(cluster, region);
+		write_once(cluster, pair + 1);
+		pass_ms(cluster, 40);
+	}
+	assert_int_equal(shortcut_of(cluster, 1)->route.count, ROUTE_RUNS_MAX);
+	assert_true(is_routed(cluster, pair) && is_routed(cluster, pair + 1));
+	assert_routed_regions_are_marked(cluster);
+	cluster_free(cluster);
+}
+
+static void regions_of_an_abandoned_swap_lose_their_marks(void **state)
+{
+	struct small_cluster *cluster = two_nodes();
+
+	(void)state;
+	shortcut_of(cluster, 1)->error = -EAGAIN;
+	tables_wait(cluster, true);
+	for (unsigned i = 0; i < 100 && work_of(cluster).effects[EFFECT_ROUTE] == 0; i++) {
+		write_once(cluster, 70);
+		pass_ms(cluster, 2);
+	}
+	pass_ms(cluster, 70000);
+	assert_true(marked_on_disk(cluster, 0, 1, 70));
+	tables_wait(cluster, false);
+	pass_ms(cluster, 70000);
+	assert_false(marked_on_disk(cluster, 0, 1, 70));
+	cluster_free(cluster);
+}
+
 /* --- leaving --- */
 
 static void idle_regions_leave_and_written_ones_stay(void **state)
@@ -308,6 +352,8 @@ int main(void)
 	    cmocka_unit_test(only_marked_regions_are_routed),
 	    cmocka_unit_test(sparse_writer_starts_no_helper),
 	    cmocka_unit_test(hot_region_is_routed_without_its_extent),
+	    cmocka_unit_test(longest_runs_are_routed_if_there_are_too_many),
+	    cmocka_unit_test(regions_of_an_abandoned_swap_lose_their_marks),
 	    cmocka_unit_test(idle_regions_leave_and_written_ones_stay),
 	    cmocka_unit_test(interrupted_change_keeps_the_marks),
 	    cmocka_unit_test(failed_write_makes_the_route_dirty),
