@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a write marks, when it waits, and how it serves yield requests: protocol/DATA-PATH 2 and 3.1. */
+#include "daemon/core/managed/intent/write.h"
+#include "tests/unit/bare_mirror.h"
+
+#define EXTENT 128
+
+static struct bare_mirror mirror;
+static struct active active;
+static struct yield yield;
+static struct extents extents;
+static struct linger linger;
+static struct writes writes;
+static struct holder table;
+static struct pending_write pending;
+
+static void begin(void)
+{
+	const struct context *context = &mirror.context;
+
+	bare_mirror_reset(&mirror);
+	mirror.host.config.extent_regions = EXTENT;
+	region_set_clear(&table.regions);
+	extents_fini(&extents);
+	linger_fini(&linger);
+	memset(&active, 0, sizeof(active));
+	memset(&linger, 0, sizeof(linger));
+	active_init(&active);
+	active_add_holder(&active, &table);
+	yield = (struct yield){.context = context, .active = &active};
+	extents = (struct extents){.context = context, .yield = &yield, .widening.busy_misses = 100};
+	linger_init(&linger, context, &active, &yield, &extents);
+	writes = (struct writes){context, &active, &yield, &linger, &extents, 0, 0};
+}
+
+static void pass(uint64_t ms)
+{
+	bare_mirror_pass(&mirror, ms);
+}
+
+static void become_busy(void)
+{
+	extents_note_misses(&extents, extents.widening.busy_misses);
+}
+
+/* A request for two regions, or for one if they are the same. */
+static void arrive(enum ulog_type type, region_t first, region_t second)
+{
+	static struct ulog_request request;
+	static uint64_t regions[2];
+
+	regions[0] = first;
+	regions[1] = second;
+	request = (struct ulog_request){.type = type,
+					.data = (uint8_t *)regions,
+					.data_bytes = first == second ? 8 : 16};
+	write_fini(&pending);
+	write_init(&pending, &request);
+	active_add_write(&active, &pending);
+}
+
+/* The disks answer at once. */
+static bool is_admitted(void)
+{
+	for (unsigned step = 0; step < 3; step++) {
+		if (write_admit(&writes, &pending, &table)) {
+			active_remove_write(&active, &pending);
+			return true;
+		}
+		mirror.slot.durable = mirror.slot.version;
+		mirror.peers.finished = mirror.peers.begun = mirror.peers.wanted;
+	}
+	return false;
+}
+
+static bool may_write(region_t region)
+{
+	arrive(ULOG_FLUSH, region, region);
+	return is_admitted();
+}
+
+static uint64_t marks_in(region_t first, uint32_t count)
+{
+	return region_set_count_range(slot_marks(&mirror.slot), first, (uint64_t)first + count);
+}
+
+static void other_requests(struct window window, bool for_resync)
+{
+	mirror.other.record.wanted = window;
+	if (for_resync)
+		add_window(&mirror.other.resync_bits, window);
+	assert_true(yield_update(&yield));
+	assert_false(yield_update(&yield));
+}
+
+/* --- marks --- */
+
+static void an_extent_leaves_out_what_a_resync_has_locked_or_requested(void **state)
+{
+	struct window *const windows[] = {&mirror.slot.header.lock, &mirror.own.record.wanted,
+					  &mirror.other.record.lock, &mirror.other.record.wanted};
+
+	(void)state;
+	for (size_t i = 0; i < CASES(windows); i++) {
+		begin();
+		become_busy();
+		*windows[i] = WINDOW(40, BASIC);
+		assert_true(may_write(5));
+		assert_int_equal(marks_in(40, BASIC), 0);
+		assert_int_equal(marks_in(0, REGIONS), EXTENT - BASIC);
+	}
+}
+
+static void only_new_marks_are_widened(void **state)
+{
+	(void)state;
+	begin();
+	assert_true(may_write(5));
+	become_busy();
+	arrive(ULOG_FLUSH, 5, 3 * EXTENT);
+	assert_true(is_admitted());
+	assert_int_equal(marks_in(3 * EXTENT, EXTENT), EXTENT);
+	assert_int_equal(marks_in(0, EXTENT), 1);
+}
+
+static void a_sequential_writer_stops_at_the_lock_of_any_node(void **state)
+{
+	(void)state;
+	for (unsigned is_own = 0; is_own <= 1; is_own++) {
+		struct window *lock = is_own ? &mirror.slot.header.lock : &mirror.peers.headers[1].lock;
+
+		begin();
+		*lock = WINDOW(20, BASIC);
+		for (region_t region = 10; region < 20; region++)
+			assert_true(may_write(region));
+		assert_false(may_write(20));
+		assert_int_equal(marks_in(20, BASIC) == 0, is_own);
+		lock->count = 0;
+		pass(60000);
+		assert_true(is_admitted());
+	}
+}
+
+static void all_that_a_waiting_write_has_marked_is_active(void **state)
+{
+	(void)state;
+	for (unsigned is_busy = 0; is_busy <= 1; is_busy++) {
+		begin();
+		assert_true(may_write(10));
+		if (is_busy)
+			become_busy();
+		assert_false(active_has_waiting_write(&active));
+		arrive(is_busy ? ULOG_FLUSH : ULOG_MARK_REGION, 11, 11);
+		assert_true(active_has_waiting_write(&active));
+		assert_false(active_contains(&active, 11));
+		assert_false(write_admit(&writes, &pending, &table));
+		assert_int_equal(marks_in(0, REGIONS), is_busy ? EXTENT : 3);
+		for (region_t region = 0; region <= EXTENT; region++)
+			assert_int_equal(active_contains(&active, region), marks_in(region, 1));
+	}
+}
+
+static void only_idle_regions_count_towards_the_linger_limit(void **state)
+{
+	struct holder next = {.is_route = false};
+
+	(void)state;
+	begin();
+	mirror.host.config.linger_regions = 1;
+	active_add_holder(&active, &next);
+	for (region_t region = 10; region <= 40; region += 10) {
+		assert_true(may_write(region));
+		region_set_add(&next.regions, region);
+	}
+	writes_release(&writes, &table, 10);
+	writes_release(&writes, &table, 20);
+	writes_release(&writes, &table, 77);
+	writes_release_all(&writes, &table);
+	for (unsigned i = 0; i < 2; i++) {
+		writes_release(&writes, &next, 10);
+		region_set_add(&next.regions, 10);
+	}
+	assert_false(linger_is_due(&linger));
+	writes_release_all(&writes, &next);
+	assert_true(linger_is_due(&linger));
+	active_remove_holder(&next);
+}
+
+static void the_marks_of_an_earlier_incarnation_stay_due(void **state)
+{
+	struct region_set regions = window_regions(WINDOW(30, 1));
+
+	(void)state;
+	begin();
+	assert_true(may_write(10));
+	linger_restart(&linger);
+	assert_false(linger_is_checked(&linger, 10));
+	writes_release(&writes, &table, 10);
+	linger_begin_all(&linger, &regions);
+	assert_true(linger_is_due(&linger));
+	region_set_fini(&regions);
+}
+
+static void an_expired_run_is_routed_only_if_it_is_written_again(void **state)
+{
+	(void)state;
+	for (unsigned written = 0; written <= 1; written++) {
+		struct region_set expired = window_regions(WINDOW(40, 10));
+		struct region_set route = window_regions(WINDOW(42, written));
+
+		begin();
+		become_busy();
+		assert_true(may_write(5));
+		linger_expire(&linger, &expired);
+		linger_select_routable(&linger, &route);
+		assert_int_equal(region_set_count(&route), written ? EXTENT : EXTENT - 10);
+		region_set_fini(&expired);
+		region_set_fini(&route);
+	}
+}
+
+/* --- range locks --- */
+
+static void a_lock_on_any_region_blocks_a_write(void **state)
+{
+	(void)state;
+	for (region_t locked = 10; locked <= 20; locked += 10) {
+		begin();
+		mirror.peers.headers[1].lock = WINDOW(locked, 1);
+		arrive(ULOG_FLUSH, 10, 20);
+		assert_false(is_admitted());
+		assert_true(active_has_blocked_write(&active));
+		writes_restart(&writes);
+		assert_false(active_has_blocked_write(&active));
+	}
+}
+
+static void headers_that_were_read_before_the_mark_admit_nothing(void **state)
+{
+	(void)state;
+	begin();
+	arrive(ULOG_FLUSH, 10, 10);
+	for (unsigned i = 0; i < 2; i++) {
+		writes_headers_read(&writes);
+		assert_false(write_admit(&writes, &pending, &table));
+	}
+	mirror.slot.durable = mirror.slot.version;
+	writes_headers_read(&writes);
+	assert_true(write_admit(&writes, &pending, &table));
+}
+
+static void a_blocked_write_polls_quickly_after_the_lock_has_changed(void **state)
+{
+	static const struct {
+		struct window broadcast;
+		bool is_quick;
+	} steps[] = {{{10, 2}, true}, {{10, 2}, false}, {{12, 2}, true}, {{12, 0}, true}};
+
+	(void)state;
+	begin();
+	mirror.peers.headers[1].lock = WINDOW(10, 2);
+	mirror.peers.changed_ns[1] = mirror.host.now_ns - 10 * CORE_NS_PER_S;
+	assert_false(may_write(10));
+	assert_true(bare_mirror_sleep_ms(&mirror) > 5);
+	for (size_t i = 0; i < CASES(steps); i++) {
+		pass(10000);
+		mirror.other.record.stamp++;
+		mirror.other.record.lock = steps[i].broadcast;
+		assert_false(is_admitted());
+		pass(5);
+		assert_false(write_admit(&writes, &pending, &table));
+		assert_int_equal(peers_are_awaited(&mirror.peers), steps[i].is_quick);
+		assert_false(is_admitted());
+	}
+}
+
+/* --- yield requests --- */
+
+static void an_urgent_request_defers_writes_for_250_ms_unless_a_region_is_active(void **state)
+{
+	static const struct {
+		uint32_t requested;
+		bool for_resync, has_active, defers;
+	} cases[] = {{8 * BASIC, true, false, true},
+		     {8 * BASIC, false, false, false},
+		     {BASIC, false, false, true},
+		     {BASIC, true, true, false}};
+
+	(void)state;
+	for (size_t i = 0; i < CASES(cases); i++) {
+		begin();
+		assert_true(may_write(cases[i].has_active ? 100 : 50));
+		other_requests(WINDOW(100, cases[i].requested), cases[i].for_resync);
+		assert_int_equal(linger_is_due(&linger), cases[i].has_active);
+		assert_true(may_write(10));
+		pass(100);
+		assert_int_equal(may_write(104), !cases[i].defers);
+		if (!cases[i].defers)
+			continue;
+		assert_false(yield_blocks(&yield, 99));
+		assert_int_equal(bare_mirror_sleep_ms(&mirror), 250);
+		pass(250);
+		assert_true(is_admitted());
+	}
+}
+
+static void a_resync_goes_first_when_the_last_mark_is_cleared(void **state)
+{
+	static const region_t cleared[] = {100, 104, 10};
+
+	(void)state;
+	for (unsigned for_resync = 0; for_resync <= 1; for_resync++) {
+		begin();
+		for (size_t i = 0; i < CASES(cleared); i++)
+			slot_mark(&mirror.slot, cleared[i]);
+		other_requests(WINDOW(100, 8 * BASIC), for_resync);
+		for (size_t i = 0; i < CASES(cleared); i++) {
+			struct region_set regions = window_regions(WINDOW(cleared[i], 1));
+
+			slot_unmark(&mirror.slot, &regions);
+			yield_cleared(&yield, &regions);
+			assert_int_equal(yield_blocks(&yield, 102), for_resync && cleared[i] == 104);
+			pass(250);
+			region_set_fini(&regions);
+		}
+	}
+}
+
+static void a_region_that_stays_active_in_a_basic_window_forces_a_reload(void **state)
+{
+	static const struct window requests[] = {{100, 2 * BASIC}, {101, BASIC}, {100, BASIC}};
+
+	(void)state;
+	begin();
+	assert_true(may_write(100));
+	for (size_t i = 0; i < CASES(requests); i++) {
+		other_requests(requests[i], true);
+		assert_false(yield_needs_reload(&yield));
+		pass(500);
+		assert_int_equal(yield_needs_reload(&yield), i == 2);
+	}
+	mirror.peers.headers[1].lock = WINDOW(10, 1);
+	arrive(ULOG_FLUSH, 10, 10);
+	assert_false(write_admit(&writes, &pending, &table));
+	assert_true(yield_needs_reload(&yield));
+	assert_false(is_admitted());
+	assert_false(yield_needs_reload(&yield));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(an_extent_leaves_out_what_a_resync_has_locked_or_requested),
+	    cmocka_unit_test(only_new_marks_are_widened),
+	    cmocka_unit_test(a_sequential_writer_stops_at_the_lock_of_any_node),
+	    cmocka_unit_test(all_that_a_waiting_write_has_marked_is_active),
+	    cmocka_unit_test(only_idle_regions_count_towards_the_linger_limit),
+	    cmocka_unit_test(the_marks_of_an_earlier_incarnation_stay_due),
+	    cmocka_unit_test(an_expired_run_is_routed_only_if_it_is_written_again),
+	    cmocka_unit_test(a_lock_on_any_region_blocks_a_write),
+	    cmocka_unit_test(headers_that_were_read_before_the_mark_admit_nothing),
+	    cmocka_unit_test(a_blocked_write_polls_quickly_after_the_lock_has_changed),
+	    cmocka_unit_test(an_urgent_request_defers_writes_for_250_ms_unless_a_region_is_active),
+	    cmocka_unit_test(a_resync_goes_first_when_the_last_mark_is_cleared),
+	    cmocka_unit_test(a_region_that_stays_active_in_a_basic_window_forces_a_reload),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
