@@ -50,6 +50,7 @@ foreach name : [
     'shortcut',
     'sites',
     'slot_recovery',
+    'spare_status',
     'stopping',
     'superblock',
     'table_rules',
@@ -62,6 +63,8 @@ foreach name : [
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: scenario_dep, override_options: barely_optimized),
     suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
+test('copy_faults', executable('test_copy_faults', 'test_copy_faults.c', dependencies: scenario_dep,
+  link_args: '-Wl,--wrap=core_step', override_options: barely_optimized), suite: ['unit', 'leaks'], protocol: 'exitcode')
 if build_daemon
   test('readme', executable('test_readme', 'test_readme.c', watch_sources, say_sources, dependencies: [scenario_dep, status_dep]),
     args: files('../../README'), suite: 'unit', protocol: 'exitcode')

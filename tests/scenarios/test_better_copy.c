@@ -143,7 +143,9 @@ static void more_flaws_than_the_superblock_holds_are_repaired(void **state)
 		*data_on_disk(cluster, region % 3, region) = ODD;
 	succeeds(cluster, 2, VERIFY);
 	assert_int_equal(newest_label(cluster).flaws.count, FLAWS_MAX);
+	assert_contains(last_answer_of(cluster, 2), "Next: mirrorlogctl verify data --repair");
 	succeeds(cluster, 3, REPAIR);
+	assert_null(strstr(last_answer_of(cluster, 3), "Next:"));
 	for (region_t region = 0; region < CLUSTER_REGIONS; region++)
 		assert_byte_on(cluster, 0x7, region, 0);
 	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
@@ -198,6 +200,7 @@ static void flaws_are_recorded_once_all_daemons_can(void **state)
 	*data_on_disk(cluster, 1, 20) = ODD;
 	succeeds(cluster, 2, VERIFY);
 	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	assert_contains(last_answer_of(cluster, 2), "An older daemon cannot record that. Next: upgrade");
 	node_announces(cluster, 3, FEATURES_COMPATIBLE);
 	pass_ms(cluster, 5000);
 	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(1));

@@ -359,6 +359,56 @@ static void all_nodes_show_a_failed_attempt_while_it_is_to_be_repeated(void **st
 	cluster_free(cluster);
 }
 
+static void claim_is_given_up_if_its_reason_ends_before_the_attempt(void **state)
+{
+	const struct control_request only_re_add = set_command(0, 600);
+
+	(void)state;
+	for (unsigned loses_quorum = 0; loses_quorum <= 1; loses_quorum++) {
+		struct small_cluster *cluster = cluster_with(5, 0);
+
+		disk_fails_for(cluster, NODE_NONE);
+		headers_wait(cluster, 1);
+		pass_ms(cluster, 5000);
+		if (loses_quorum)
+			members_are(cluster, 0x6);
+		else
+			command_begins(cluster, 1, &only_re_add);
+		headers_wait(cluster, NODE_NONE);
+		headers_come(cluster);
+		pass_ms(cluster, 1000);
+		assert_int_equal(attempts(cluster), 0);
+		cluster_free(cluster);
+	}
+}
+
+static void failed_replacement_does_not_put_off_a_re_add(void **state)
+{
+	struct small_cluster *cluster = cluster_with(15, 20);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	(void)seconds_until_attempt(cluster, 1);
+	assert_int_equal(heal_of(cluster, 1).method, HEAL_SPARE);
+	heal_ends(cluster, 1, -ENOENT);
+	(void)seconds_until_attempt(cluster, 1);
+	assert_int_equal(heal_of(cluster, 1).method, HEAL_RE_ADD);
+	cluster_free(cluster);
+}
+
+static void nothing_is_healed_while_the_last_leg_fails(void **state)
+{
+	struct small_cluster *cluster = cluster_with(10, 0);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	disk_changes(cluster, 0, NODE_NONE, (struct disk_change){.refuses_writes = true});
+	pass_ms(cluster, 12000);
+	assert_int_equal(attempts(cluster), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -372,13 +422,16 @@ int main(void)
 	    cmocka_unit_test(next_leader_waits_until_the_healing_node_is_fenced),
 	    cmocka_unit_test(new_leader_honours_the_claim_of_the_previous_one),
 	    cmocka_unit_test(deactivation_stops_an_attempt),
-	    cmocka_unit_test(further_setting_needs_all_nodes_and_outlasts_those_that_lack_it),
-	    cmocka_unit_test(attempt_that_hangs_is_stopped),
 	    cmocka_unit_test(unused_spare_that_is_seen_twice_does_not_prevent_the_activation),
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
+	    cmocka_unit_test(further_setting_needs_all_nodes_and_outlasts_those_that_lack_it),
+	    cmocka_unit_test(attempt_that_hangs_is_stopped),
 	    cmocka_unit_test(outdated_slot_headers_do_not_hide_a_healing_node),
 	    cmocka_unit_test(attempts_are_repeated_soon_after_a_node_has_left),
 	    cmocka_unit_test(all_nodes_show_a_failed_attempt_while_it_is_to_be_repeated),
+	    cmocka_unit_test(claim_is_given_up_if_its_reason_ends_before_the_attempt),
+	    cmocka_unit_test(failed_replacement_does_not_put_off_a_re_add),
+	    cmocka_unit_test(nothing_is_healed_while_the_last_leg_fails),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -170,6 +170,173 @@ static void older_daemon_allows_only_a_manual_verify(void **state)
 	assert_contains(text, "node 2 is too old");
 	assert_int_equal(command(cluster, 1, &CANCEL, NULL), -EBUSY);
 	assert_answer(cluster, 1, &VERIFY, "0 of 64");
+	/* It does not wait for a leader that cannot record the result. */
+	pass_ms(cluster, 2000);
+	node_is_older(cluster, 1);
+	node_hangs(cluster, 1);
+	command_begins(cluster, 2, &VERIFY);
+	pass_ms(cluster, 1000);
+	assert_contains(last_answer_of(cluster, 2), "0 of 64");
+	cluster_free(cluster);
+}
+
+static void assert_refusal(struct small_cluster *cluster, node_id_t node, const struct control_request *asked,
+			   const char *words)
+{
+	assert_int_not_equal(command(cluster, node, asked, NULL), 0);
+	assert_contains(last_answer_of(cluster, node), words);
+}
+
+static void second_verify_on_a_node_leaves_the_first_running(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	copies_wait(cluster, true);
+	command_begins(cluster, 1, &VERIFY);
+	assert_refusal(cluster, 1, &VERIFY, "being compared already");
+	assert_answer(cluster, 1, &SCHEDULED, "skipped: the legs are being compared already");
+	node_is_older(cluster, 2);
+	assert_refusal(cluster, 1, &SCHEDULED, "node 2 is too old");
+	copies_wait(cluster, false);
+	assert_string_equal(last_answer_of(cluster, 1), "0 of 64 regions are different");
+	cluster_free(cluster);
+}
+
+static void verify_is_refused_during_an_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	writes_of_node_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 100);
+	assert_int_equal(command(cluster, 2, &VERIFY, NULL), -EBUSY);
+	cluster_free(cluster);
+}
+
+static void node_cancels_its_own_verify_for_one_period(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	copies_wait(cluster, true);
+	command_begins(cluster, 1, &SCHEDULED);
+	assert_answer(cluster, 1, &CANCEL, "");
+	copies_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.verify.outcome, VERIFY_CANCELLED);
+	clock_is_ahead(cluster, 1, DAY_S);
+	assert_answer(cluster, 1, &SCHEDULED, "0 of 64");
+	cluster_free(cluster);
+}
+
+/* Node 1 waits for node 2, which hangs in a verify. */
+static struct small_cluster *cluster_that_cancels(void)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	assert_answer(cluster, 1, &LIMIT, "");
+	command_begins(cluster, 2, &VERIFY);
+	pass_ms(cluster, 100);
+	node_hangs(cluster, 2);
+	command_begins(cluster, 1, &CANCEL);
+	return cluster;
+}
+
+static void cancellation_that_is_ignored_times_out(void **state)
+{
+	struct small_cluster *cluster = cluster_that_cancels();
+
+	(void)state;
+	assert_refusal(cluster, 1, &CANCEL, "being cancelled already");
+	pass_ms(cluster, 11000);
+	assert_contains(last_answer_of(cluster, 1), "has not ended in time");
+	cluster_free(cluster);
+}
+
+static void cancellation_is_answered_at_a_deactivation(void **state)
+{
+	const struct control_request end = command_for(CONTROL_DEACTIVATE, MIRROR);
+	struct small_cluster *cluster = cluster_that_cancels();
+
+	(void)state;
+	tables_wait(cluster, true);
+	command_begins(cluster, 1, &end);
+	assert_contains(last_answer_of(cluster, 1), "has not ended in time");
+	cluster_free(cluster);
+}
+
+static void new_view_does_not_count_as_a_cancellation(void **state)
+{
+	struct small_cluster *cluster = cluster_that_cancels();
+
+	(void)state;
+	members_are(cluster, 0x3);
+	assert_int_equal(command_ends(cluster, 1, NULL), -EAGAIN);
+	cluster_free(cluster);
+}
+
+static void claim_ends_with_the_quorum(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	group_stalls(cluster);
+	command_begins(cluster, 1, &SCHEDULED);
+	members_are(cluster, 0x6);
+	assert_contains(last_answer_of(cluster, 1), "needs quorum");
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+	cluster_free(cluster);
+}
+
+static void commands_are_answered_although_the_leader_hangs(void **state)
+{
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_hangs(cluster, 1);
+	assert_answer(cluster, 2, &VERIFY, "0 of 64");
+	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, 60);
+	command_begins(cluster, 2, &set);
+	assert_refusal(cluster, 2, &set, "being changed already");
+	pass_ms(cluster, 16000);
+	assert_contains(last_answer_of(cluster, 2), "not recorded in time");
+	cluster_free(cluster);
+}
+
+static void scheduled_verify_outlasts_a_long_pause(void **state)
+{
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
+				     resume = {.type = CONTROL_COPY_RESUME};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	assert_answer(cluster, 2, &pause, "");
+	command_begins(cluster, 1, &SCHEDULED);
+	pass_ms(cluster, 310000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+	assert_answer(cluster, 2, &resume, "");
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void scheduled_verify_waits_as_long_as_a_resync_advances(void **state)
+{
+	const struct control_request slow = {.type = CONTROL_COPY_RATE, .rate_bytes = REGION_BYTES / 10};
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	assert_answer(cluster, 1, &slow, "");
+	for (region_t region = 20; region < 60; region += 2)
+		writes(cluster, 3, region);
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 2000);
+	command_begins(cluster, 2, &SCHEDULED);
+	pass_ms(cluster, 90000);
+	assert_true(mirror_status(cluster, 2).verifying);
+	assert_int_equal(mirror_status(cluster, 2).verified_regions, 0);
 	cluster_free(cluster);
 }
 
@@ -184,6 +351,16 @@ int main(void)
 	    cmocka_unit_test(scheduled_verify_waits_for_a_resync_of_another_node),
 	    cmocka_unit_test(differences_are_listed_as_ranges),
 	    cmocka_unit_test(older_daemon_allows_only_a_manual_verify),
+	    cmocka_unit_test(second_verify_on_a_node_leaves_the_first_running),
+	    cmocka_unit_test(verify_is_refused_during_an_activation),
+	    cmocka_unit_test(node_cancels_its_own_verify_for_one_period),
+	    cmocka_unit_test(cancellation_that_is_ignored_times_out),
+	    cmocka_unit_test(cancellation_is_answered_at_a_deactivation),
+	    cmocka_unit_test(new_view_does_not_count_as_a_cancellation),
+	    cmocka_unit_test(claim_ends_with_the_quorum),
+	    cmocka_unit_test(commands_are_answered_although_the_leader_hangs),
+	    cmocka_unit_test(scheduled_verify_outlasts_a_long_pause),
+	    cmocka_unit_test(scheduled_verify_waits_as_long_as_a_resync_advances),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
