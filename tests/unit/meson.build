@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 unit_tests = {
+  'adopted_disk': protocol_dep,
   'area': protocol_dep,
   'bytes': common_dep,
   'constructor': protocol_dep,
+  'disk_fit': protocol_dep,
   'disk_health': core_dep,
   'disk_key': common_dep,
   'extension': protocol_dep,
@@ -30,6 +32,7 @@ unit_tests = {
   'table_plan': protocol_dep,
   'typed_values': common_dep,
   'ulog': protocol_dep,
+  'upkeep': protocol_dep,
 }
 if json_dep.found()
   unit_tests += {'control': control_dep, 'settings': control_dep}

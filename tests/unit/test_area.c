@@ -6,6 +6,7 @@
 
 #include "common/bytes.h"
 #include "protocol/disk/slot.h"
+#include "protocol/extension.h"
 
 #define NODE 3
 
@@ -173,6 +174,30 @@ static void test_header_fields_out_of_range(void **state)
 	}
 }
 
+static void test_malformed_records_are_ignored(void **state)
+{
+	static const uint8_t records[][9] = {
+	    {EXTENSION_LOSS, 0, 5, 0, 7, 0, 0, 0, 2}, /* no boolean */
+	    {EXTENSION_LOSS, 0, 5, 0, 0, 0, 0, 0, 1}, /* cleared, but never raised */
+	    {EXTENSION_SCOPE, 0, 5, 0, 1},	      /* half a window */
+	    {EXTENSION_SCOPE, 0, 5, 0, SCOPE_WINDOWS + 1},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(records) / sizeof(records[0]); i++) {
+		const struct extension extension = {.records = records[i],
+						    .records_bytes = sizeof(records[i])};
+		struct slot_header header = header_in_use();
+		uint8_t block[BLOCK_BYTES];
+
+		slot_header_encode(&header, NODE, block);
+		extension_sector_encode(&extension, block);
+		assert_int_equal(slot_header_decode(block, NODE, &header), 0);
+		assert_false(header.alarm.raised_s != 0 || header.alarm.is_cleared ||
+			     header.scope.is_recorded);
+	}
+}
+
 /* --- the bitmaps --- */
 
 static void test_first_bits(void **state)
@@ -332,6 +357,7 @@ int main(void)
 	    cmocka_unit_test(test_region_limit),
 	    cmocka_unit_test(test_last_block_of_largest_mirror),
 	    cmocka_unit_test(test_windows),
+	    cmocka_unit_test(test_malformed_records_are_ignored),
 	};
 
 	return cmocka_run_group_tests_name("area", tests, NULL, NULL);

@@ -56,6 +56,56 @@ static void a_full_list_forgets_no_flaw_and_invents_no_certain_one(void **state)
 	assert_int_equal(flaws.count, FLAWS_MAX);
 }
 
+/* A list that counts as equal to the recorded one is not stored. */
+static void lists_that_differ_in_anything_are_not_equal(void **state)
+{
+	static const struct flaws lists[] = {
+	    {.count = 0},
+	    {1, 0, {{{10, 20}, 0, FLAW_ODD, FLAW_CERTAIN}}},
+	    {1, 1, {{{10, 20}, 0, FLAW_ODD, FLAW_CERTAIN}}},
+	    {1, 0, {{{11, 20}, 0, FLAW_ODD, FLAW_CERTAIN}}},
+	    {1, 0, {{{10, 21}, 0, FLAW_ODD, FLAW_CERTAIN}}},
+	    {1, 0, {{{10, 20}, 1, FLAW_ODD, FLAW_CERTAIN}}},
+	    {1, 0, {{{10, 20}, 0, FLAW_UNREADABLE, FLAW_CERTAIN}}},
+	    {1, 0, {{{10, 20}, 0, FLAW_ODD, FLAW_POSSIBLE}}},
+	};
+	const size_t count = sizeof(lists) / sizeof(lists[0]);
+
+	(void)state;
+	for (size_t i = 0; i < count; i++)
+		for (size_t j = 0; j < count; j++)
+			assert_int_equal(flaws_are_equal(&lists[i], &lists[j]), i == j);
+}
+
+static void adjacent_flaws_become_one_and_pass_only_to_the_named_legs(void **state)
+{
+	const struct flaws expected = {1, 0, {{{10, 30}, 1, FLAW_ODD, FLAW_CERTAIN}}};
+	struct flaws found = {.count = 0}, known = {.count = 0};
+
+	(void)state;
+	add(&found, 1, FLAW_ODD, 20, 30);
+	add(&found, 1, FLAW_ODD, 10, 20);
+	add(&found, 2, FLAW_ODD, 10, 20);
+	flaws_replace(&known, leg_bit(1), ALL_BYTES, &found);
+	assert_true(flaws_are_equal(&known, &expected));
+}
+
+static void a_stored_list_is_ignored_unless_its_ranges_ascend(void **state)
+{
+	static const struct byte_range second[] = {{20, 30}, {19, 30}, {0, 5}, {30, 30}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(second) / sizeof(second[0]); i++) {
+		struct superblock superblock = four_legs();
+		uint8_t block[BLOCK_BYTES];
+
+		superblock.flaws = (struct flaws){2, 0, {{.bytes = {10, 20}}, {.bytes = second[i]}}};
+		superblock_encode(&superblock, block);
+		assert_int_equal(superblock_decode_block(block, &superblock), SUPERBLOCK_GOOD);
+		assert_int_equal(superblock.flaws.count, i == 0 ? 2 : 0);
+	}
+}
+
 static void the_next_source_is_chosen_by_data_then_read_errors_then_site(void **state)
 {
 	struct superblock superblock = four_legs();
@@ -91,6 +141,7 @@ static void a_leg_is_needed_for_a_block_that_all_others_lack(void **state)
 	struct superblock superblock = without(four_legs(), 3);
 
 	(void)state;
+	assert_true(ranking_are_needed(&superblock, superblock.listed));
 	add(&superblock.flaws, 1, FLAW_ODD, 10, 20);
 	add(&superblock.flaws, 2, FLAW_UNREADABLE, 20, 30);
 	assert_false(ranking_are_needed(&superblock, leg_bit(0)));
@@ -172,6 +223,9 @@ int main(void)
 	    cmocka_unit_test(a_replaced_leg_stays_while_it_is_needed),
 	    cmocka_unit_test(flaws_outlive_a_torn_write_but_not_their_disk),
 	    cmocka_unit_test(a_stored_scope_covers_its_regions_and_a_torn_one_covers_all),
+	    cmocka_unit_test(lists_that_differ_in_anything_are_not_equal),
+	    cmocka_unit_test(adjacent_flaws_become_one_and_pass_only_to_the_named_legs),
+	    cmocka_unit_test(a_stored_list_is_ignored_unless_its_ranges_ascend),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/signature.h"
 #include "protocol/disk/superblock_v1.h"
 #include "tests/unit/superblock_samples.h"
 
@@ -188,6 +189,30 @@ static void reserved_bytes_and_later_sectors_are_ignored(void **state)
 	assert_int_equal(judge(0), DISK_INTACT);
 }
 
+static void heartbeat_in_the_block_of_another_node_is_ignored(void **state)
+{
+	(void)state;
+	memcpy(legs[0].bytes + heartbeat_block_offset(3, 0), legs[0].bytes + heartbeat_block_offset(NODE, 0),
+	       HEARTBEAT_NODE_BYTES);
+	assert_int_equal(read_image(&legs[0]).nodes[3 - 1].stored, 0);
+}
+
+static void member_signature_has_its_layout_and_is_no_overwrite(void **state)
+{
+	static const char title[] = "mirrorlogd member, not an XFS log. Do not use";
+	uint8_t expected[SECTOR_BYTES] = {0xfe, 0xed, 0xba, 0xbe, [11] = 2, [14] = 2, [303] = 1, 9};
+	uint8_t *sector = legs[0].bytes + SIGNATURE_OFFSET;
+
+	(void)state;
+	memcpy(expected + 48, title, sizeof(title));
+	legs[0].label.slots = SLOTS_MAX;
+	memset(sector, 0xff, SECTOR_BYTES);
+	assert_int_equal(judge(0), DISK_OVERWRITTEN);
+	signature_encode(&legs[0].label.mirror, sector);
+	assert_memory_equal(sector, expected, SECTOR_BYTES);
+	assert_int_equal(judge(0), DISK_INTACT);
+}
+
 /* --- overwritten disks --- */
 
 static void any_foreign_sector_is_an_overwrite(void **state)
@@ -235,6 +260,33 @@ static void fault_is_confirmed_only_by_unchanged_blocks(void **state)
 	legs[0].bytes[SECTOR_BYTES * (size_t)4] = 2;
 	heartbeats_update(&second, legs[0].bytes, NODE);
 	assert_false(disk_faults_are_equal(&first.fault, &second.fault));
+}
+
+static void fault_names_the_first_node_whose_blocks_show_it(void **state)
+{
+	struct disk_fault before = {.kind = DISK_INTACT};
+
+	(void)state;
+	for (node_id_t node = 3; node >= 1; node--) {
+		struct disk_fault fault;
+
+		memset(legs[0].bytes + heartbeat_block_offset(node, 0), 0xff, HEARTBEAT_NODE_BYTES);
+		fault = read_image(&legs[0]).fault;
+		assert_int_equal(fault.node, node);
+		assert_false(disk_faults_are_equal(&fault, &before));
+		before = fault;
+	}
+}
+
+static void overwritten_superblock_does_not_show_another_disk(void **state)
+{
+	struct heartbeats heartbeats;
+
+	(void)create_mirror(state);
+	legs[0].bytes[SECTOR_BYTES * (size_t)4] = 1;
+	heartbeats = read_image(&legs[0]);
+	assert_int_equal(heartbeats.fault.kind, DISK_OVERWRITTEN);
+	assert_int_equal(heartbeats_lasting_generation(&heartbeats), 0);
 }
 
 /* --- rollbacks --- */
@@ -589,6 +641,10 @@ int main(void)
 	    cmocka_unit_test(each_other_leg_witnesses_a_rollback),
 	    cmocka_unit_test(other_pairs_do_not_hide_writes_that_the_source_lost),
 	    cmocka_unit_test(disk_with_a_later_epoch_may_not_return),
+	    cmocka_unit_test_setup(heartbeat_in_the_block_of_another_node_is_ignored, use_mirror),
+	    cmocka_unit_test_setup(member_signature_has_its_layout_and_is_no_overwrite, use_mirror),
+	    cmocka_unit_test_setup(fault_names_the_first_node_whose_blocks_show_it, use_mirror),
+	    cmocka_unit_test_setup(overwritten_superblock_does_not_show_another_disk, use_mirror),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,14 @@
 #define DATA   2  /* the first block after the metadata */
 #define BLOCK  70
 
-enum sector { SOUND, BAD, WORN, UNWRITABLE };
+enum sector {
+	SOUND,
+	BAD,
+	WORN,
+	UNWRITABLE,
+	REVIVING, /* a write fails, but makes the old data readable */
+	FATAL,	  /* the disk dies when this block alone is read */
+};
 
 static struct disk {
 	uint8_t bytes[BLOCKS][BLOCK_BYTES];
@@ -25,6 +32,9 @@ static int disk_read(void *context, unsigned leg, uint8_t *ret_bytes, size_t siz
 {
 	(void)context;
 	memcpy(ret_bytes, (uint8_t *)disks[leg].bytes + offset, size);
+	if (size == BLOCK_BYTES && disks[leg].sectors[offset / BLOCK_BYTES] == FATAL)
+		for (unsigned block = 0; block < BLOCKS; block++)
+			disks[leg].sectors[block] = UNWRITABLE;
 	for (uint64_t at = offset; at < offset + size; at += BLOCK_BYTES)
 		if (disks[leg].sectors[at / BLOCK_BYTES] != SOUND) {
 			now_s += seconds_per_error;
@@ -40,6 +50,10 @@ static int disk_write(void *context, unsigned leg, const uint8_t *bytes, size_t 
 	(void)context;
 	if (*sector == UNWRITABLE)
 		return -EIO;
+	if (*sector == REVIVING) {
+		*sector = SOUND;
+		return -EIO;
+	}
 	*sector = *sector == BAD ? SOUND : *sector;
 	memcpy((uint8_t *)disks[leg].bytes + offset, bytes, size);
 	disks[leg].writes++;
@@ -88,6 +102,7 @@ static const struct row {
     {VERIFY, "aabb", "....", "aabb", "...."},
     {VERIFY, "ab", "..", "ab", ".."},
     {VERIFY, "xa", "o.", "xa", "o."},
+    {VERIFY, "xa", "?.", "xa", "?."},
     {VERIFY, "aaa", "o..", "aaa", "..."},
     {VERIFY, "aax", "o..", "aax", "..o"},
     {VERIFY, "aax", "??.", "aax", "..o"},
@@ -106,6 +121,7 @@ static const struct row {
     {REBUILD, "xaan", "o...", "xaaa", "o..."},
     {REBUILD, "#an", "...", "#aa", "u.."},
     {REBUILD, "xn", "o.", "xx", "oo"},
+    {REBUILD, "xyzn", "?oo.", "xyzx", "?oo?"},
     {REBUILD, "##n", "...", "##n", "..."},
     {READ_REPAIR, "!xaa", "....", "axaa", "...."},
     {READ_REPAIR, "!x", ".o", "!x", "uo"},
@@ -161,6 +177,7 @@ static void only_a_block_that_no_leg_has_is_lost(void **state)
 {
 	(void)state;
 	disks[0].sectors[3] = disks[1].sectors[4] = disks[0].sectors[9] = disks[1].sectors[9] = WORN;
+	disks[0].sectors[BLOCK] = disks[1].sectors[BLOCK] = WORN;
 	disks[1].bytes[3][0] = disks[0].bytes[4][0] = disks[0].bytes[BLOCKS - 1][0] = 1;
 	assert_int_equal(merge((struct merge_plan){.inputs = 0x3, .targets = 0x4}).lost_bytes,
 			 9 * BLOCK_BYTES);
@@ -228,6 +245,48 @@ static void equal_data_is_written_again(void **state)
 	assert_int_equal(merge((struct merge_plan){.inputs = 0x1, .targets = 0x3}).written, 0x2);
 }
 
+static void a_disk_that_dies_during_a_merge_has_no_flaws(void **state)
+{
+	struct merge_result result;
+
+	(void)state;
+	disks[1].sectors[BLOCK] = FATAL;
+	result = merge((struct merge_plan){.inputs = 0x3});
+	assert_int_equal(result.errors[1], -EIO);
+	assert_true(flaws_are_empty(&result.flaws));
+}
+
+static void a_leg_that_returns_old_data_after_a_refused_repair_fails_at_once(void **state)
+{
+	(void)state;
+	disks[1].sectors[5] = REVIVING;
+	disks[1].sectors[9] = disks[1].sectors[BLOCK] = BAD;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3}).errors[1], -EIO);
+	assert_int_equal(disks[1].writes, 0);
+}
+
+static void many_quick_errors_are_repaired(void **state)
+{
+	(void)state;
+	for (unsigned block = 5; block < 50; block++)
+		disks[0].sectors[block] = BAD;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3}).repaired_bytes[0], 45 * BLOCK_BYTES);
+}
+
+static void a_lost_block_is_accepted_only_if_the_rebuilding_legs_agree(void **state)
+{
+	struct merge_plan plan = {.inputs = 0x1, .targets = 0x6, .accepted.offsets = {AT_BLOCK.first}};
+
+	(void)state;
+	flaws_add(&plan.known, (struct flaw){AT_BLOCK, 3, FLAW_ODD, FLAW_CERTAIN});
+	disks[0].sectors[BLOCK] = WORN;
+	disks[1].bytes[BLOCK][0] = 1;
+	assert_int_equal(merge(plan).lost_bytes, AT_BLOCK.first);
+	assert_int_equal(merge(plan).flaws.count, 0); /* leg 3 takes no part */
+	disks[2].bytes[BLOCK][0] = 1;
+	assert_int_equal(merge(plan).lost_bytes, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +298,10 @@ int main(void)
 	    cmocka_unit_test_setup(many_slow_errors_fail_a_disk_unless_it_is_needed, reset),
 	    cmocka_unit_test_setup(equal_data_is_written_again, reset),
 	    cmocka_unit_test_setup(zeroes_are_written_only_where_they_are_unstable, reset),
+	    cmocka_unit_test_setup(a_disk_that_dies_during_a_merge_has_no_flaws, reset),
+	    cmocka_unit_test_setup(a_leg_that_returns_old_data_after_a_refused_repair_fails_at_once, reset),
+	    cmocka_unit_test_setup(many_quick_errors_are_repaired, reset),
+	    cmocka_unit_test_setup(a_lost_block_is_accepted_only_if_the_rebuilding_legs_agree, reset),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

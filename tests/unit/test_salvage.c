@@ -19,6 +19,8 @@ static struct {
 	uint8_t blocks[BLOCKS][BLOCK_BYTES];
 	int errors[BLOCKS];
 	unsigned failures_left; /* until all blocks are readable; 0: unlimited */
+	unsigned reads;
+	bool is_away[4 * BLOCKS]; /* during the read with that number, which leaves zeroes */
 } disk;
 
 static struct superblock superblock;
@@ -30,6 +32,10 @@ static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 
 	(void)context;
 	assert_true(offset_bytes < sizeof(disk.blocks));
+	if (disk.reads < sizeof(disk.is_away) && disk.is_away[disk.reads++]) {
+		memset(ret_block, 0, BLOCK_BYTES);
+		return -EIO;
+	}
 	error = disk.errors[offset_bytes / BLOCK_BYTES];
 	if (error == 0)
 		memcpy(ret_block, disk.blocks[offset_bytes / BLOCK_BYTES], BLOCK_BYTES);
@@ -48,6 +54,29 @@ static int salvage(void)
 	uint8_t scratch[BLOCK_BYTES];
 
 	return salvage_read(read_block, NULL, 0, sizeof(bytes), (uint8_t *)bytes, scratch);
+}
+
+static int salvage_block(uint64_t block, uint8_t ret_block[BLOCK_BYTES])
+{
+	uint8_t scratch[BLOCK_BYTES];
+
+	disk.reads = 0;
+	return salvage_read(read_block, NULL, block * BLOCK_BYTES, BLOCK_BYTES, ret_block, scratch);
+}
+
+/* Whichever other read fails too, the salvage of that block fails or has the same result. */
+static void assert_no_error_misleads(unsigned block)
+{
+	int error = salvage_block(block, bytes[0]);
+
+	for (unsigned read = 0, reads = disk.reads; read < reads; read++) {
+		disk.is_away[read] = true;
+		if (salvage_block(block, bytes[1]) == 0) {
+			assert_int_equal(error, 0);
+			assert_memory_equal(bytes[0], bytes[1], BLOCK_BYTES);
+		}
+		disk.is_away[read] = false;
+	}
 }
 
 /* Node 1 has written the superblock, and node 2 has used the disk, too. */
@@ -100,7 +129,7 @@ static void bad_bitmap_block_sets_all_regions(void **state)
 	assert_block_is(BITMAP, 0xff);
 	assert_block_is(BITMAP + 1, CONTENT);
 	disk.errors[BITMAP] = 0;
-	disk.errors[HEADERS_BLOCK + AREAS] = -ENODATA;
+	disk.errors[HEADERS_BLOCK + AREAS] = -EILSEQ;
 	assert_int_equal(salvage(), 0);
 	assert_block_is(HEADERS_BLOCK + AREAS, 0xff);
 }
@@ -143,6 +172,38 @@ static void no_block_is_replaced_because_the_paths_were_lost(void **state)
 	}
 }
 
+static void a_further_read_error_proves_nothing(void **state)
+{
+	static const unsigned blocks[] = {0, 2, HEADERS_BLOCK + 1, BITMAP};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++) {
+		format(1);
+		(void)beat(2);
+		disk.errors[blocks[i]] = -EIO;
+		assert_no_error_misleads(blocks[i]);
+	}
+}
+
+static void no_block_is_replaced_because_the_paths_were_lost_twice(void **state)
+{
+	(void)state;
+	format(GENERATION_FIRST_EPOCH);
+	disk.is_away[0] = disk.is_away[2] = disk.is_away[3] = true;
+	assert_int_equal(salvage_block(BITMAP, bytes[0]), -EIO);
+}
+
+/* Each error may take seconds. */
+static void the_search_for_a_superblock_ends_after_a_few_errors(void **state)
+{
+	(void)state;
+	memset(&disk, 0, sizeof(disk));
+	for (unsigned block = 1; block < BLOCKS; block++)
+		disk.errors[block] = -EIO;
+	assert_int_equal(salvage_block(BITMAP, bytes[0]), -EIO);
+	assert_true(disk.reads < 10);
+}
+
 static void a_disk_without_a_superblock_is_not_salvaged(void **state)
 {
 	(void)state;
@@ -176,8 +237,10 @@ static void version_1_tolerates_no_superblock_block_while_a_proposal_is_open(voi
 						  .state = LEG_OUT,
 						  .disk = superblock.legs[1].disk};
 	superblock_encode(&superblock, disk.blocks[superblock_block(superblock.generation)]);
+	memcpy(disk.blocks[4], disk.blocks[0], BLOCK_BYTES); /* an older one follows it */
 	disk.errors[7] = -EIO;
 	assert_int_equal(salvage(), -EIO);
+	assert_no_error_misleads(7);
 }
 
 static void version_2_tolerates_one_block_of_a_node_but_not_both(void **state)
@@ -365,6 +428,9 @@ int main(void)
 	    cmocka_unit_test(version_1_relies_only_on_a_superblock_that_is_never_salvaged),
 	    cmocka_unit_test(version_1_does_not_rely_on_a_proposal),
 	    cmocka_unit_test(torn_rewrite_of_an_unreadable_block_is_no_rollback),
+	    cmocka_unit_test(a_further_read_error_proves_nothing),
+	    cmocka_unit_test(no_block_is_replaced_because_the_paths_were_lost_twice),
+	    cmocka_unit_test(the_search_for_a_superblock_ends_after_a_few_errors),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

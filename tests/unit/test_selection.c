@@ -2,8 +2,10 @@
 /* Which superblock counts: among the ballots on one disk, and among the disks of a mirror. */
 #include "tests/unit/unit.h"
 
+#include "protocol/disk/lineage.h"
 #include "protocol/disk/selection.h"
 #include "protocol/disk/superblock_v1.h"
+#include "protocol/extension.h"
 #include "tests/unit/superblock_samples.h"
 
 static uint8_t area[SUPERBLOCK_AREA_BYTES];
@@ -175,6 +177,49 @@ static void test_conversion_outranks_version_1_on_the_same_disk(void **state)
 	assert_int_equal(decode(&ballots).generation, epoch(1));
 }
 
+/* Such a write may have been in flight since the device had another use. */
+static void test_records_of_another_mirror_count_for_nothing(void **state)
+{
+	struct superblock own = sample_superblock(epoch(4)), former = own;
+	struct accept_record accepted;
+	struct ballots ballots;
+
+	(void)state;
+	former.mirror.bytes[0] = former.legs[0].disk.bytes[0] = 0x77;
+	former = sample_proposal(&former, 1, 2, 0);
+	accepted = (struct accept_record){former.generation, former};
+	accepted.next.generation = epoch(5);
+	superblock_encode(&former, block_of(2, 0));
+	accept_encode(&accepted, block_of(2, 0));
+	assert_true(superblock_was_in_sync(area, &former.legs[0].disk));
+	assert_false(superblock_was_in_sync(area, &own.legs[0].disk));
+	own = sample_proposal(&own, 3, 1, 1);
+	superblock_encode(&own, block_of(1, 0));
+	assert_int_equal(decode(&ballots).generation, own.generation);
+	assert_int_equal(ballots.kept, leg_bit(0));
+	assert_int_equal(ballots.accepted.ballot, 0);
+}
+
+static void test_version_1_keeps_its_settings_if_the_newest_record_is_absent_or_short(void **state)
+{
+	static const uint8_t record[] = {EXTENSION_UPKEEP, 0, 4, 0, 9, 0, 0, 0};
+	struct superblock old = sample_superblock(V1_GENERATION),
+			  newest = sample_superblock(V1_GENERATION + 64);
+	struct ballots ballots;
+
+	(void)state;
+	old.upkeep.settings.values[0] = 60;
+	superblock_encode(&old, block_of(1, 0));
+	for (size_t size = 0; size <= sizeof(record); size += sizeof(record)) {
+		superblock_encode(&newest, block_of(1, 1));
+		extension_sector_encode(&(struct extension){.records = record,
+							    .records_bytes = (uint16_t)size},
+					block_of(1, 1));
+		assert_int_equal(decode(&ballots).generation, newest.generation);
+		assert_int_equal(decode(&ballots).upkeep.settings.values[0], 60);
+	}
+}
+
 /* --- several disks --- */
 
 static struct superblock on_leg(struct superblock superblock, unsigned leg)
@@ -247,6 +292,7 @@ static void test_split_brain_in_any_versions(void **state)
 					  b = sample_failed(generations[j], 1, 0);
 
 			assert_true(superblocks_diverge(&a, &b));
+			assert_int_equal(superblock_counts_more(&a, &b), i > j);
 		}
 }
 
@@ -312,6 +358,61 @@ static void test_returning_disk_stays_below_the_source(void **state)
 	assert_true(superblock_returning_generation(&first, &source) < old_source.generation);
 }
 
+/* Leg 0 has failed leg 1 at the time 1000. The other superblock is that of leg 1, beside a new disk for leg 0. */
+static void test_only_version_1_takes_the_clock_as_proof_of_a_rejoin(void **state)
+{
+	const struct {
+		uint64_t alone, other, since_epoch, since_s;
+		bool diverge;
+	} rows[] = {
+	    {V1_GENERATION, V1_GENERATION + 64, 0, 1100, false},
+	    {V1_GENERATION, V1_GENERATION + 64, 0, 900, true},
+	    {V1_GENERATION, V1_GENERATION - 64, 0, 1100, true},
+	    {V1_GENERATION, epoch(6), 0, 1100, false},
+	    {V1_GENERATION, epoch(6), 3, 900, false},
+	    {epoch(1), epoch(6), 3, 900, false},
+	    {epoch(1), epoch(6), 0, 1100, true},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct superblock alone = sample_failed(rows[i].alone, 0, 1),
+				  other = on_leg(sample_superblock(rows[i].other), 1);
+
+		alone.legs[1].since_s = 1000;
+		other.legs[0].disk.bytes[0] = 0x77;
+		other.legs[1].since_epoch = rows[i].since_epoch;
+		other.legs[1].since_s = rows[i].since_s;
+		assert_int_equal(superblocks_diverge(&alone, &other), rows[i].diverge);
+		assert_int_equal(superblocks_diverge(&other, &alone), rows[i].diverge);
+	}
+}
+
+static void test_keep_discards_only_what_was_written_before_it(void **state)
+{
+	const struct superblock old = sample_superblock(epoch(3)),
+				kept = sample_superblock(epoch(3 + KEEP_EPOCHS));
+
+	(void)state;
+	assert_true(lineages_are_discarded(&old, &old, &kept));
+	assert_false(lineages_are_discarded(&old, &kept, &kept));
+	assert_false(lineages_are_discarded(&kept, &old, &kept));
+}
+
+static void test_forced_ballot_that_is_repeated_or_too_late_to_record_displaces_no_other(void **state)
+{
+	struct superblock next = sample_failed(epoch(2 + DEGRADED_EPOCHS), 0, 1);
+	struct upkeep_settings recorded;
+
+	(void)state;
+	lineage_record_forced(&next);
+	recorded = next.upkeep.settings;
+	lineage_record_forced(&next);
+	next.generation = epoch(UINT64_C(1) << 29);
+	lineage_record_forced(&next);
+	assert_true(upkeep_settings_are_equal(&next.upkeep.settings, &recorded));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -331,6 +432,12 @@ int main(void)
 	    cmocka_unit_test(test_split_brain_outlasts_a_replacement_in_the_abandoned_branch),
 	    cmocka_unit_test(test_failed_disk_is_no_split_brain_after_its_companions_have_left),
 	    cmocka_unit_test(test_returning_disk_stays_below_the_source),
+	    cmocka_unit_test_setup(test_records_of_another_mirror_count_for_nothing, clear_area),
+	    cmocka_unit_test_setup(test_version_1_keeps_its_settings_if_the_newest_record_is_absent_or_short,
+				   clear_area),
+	    cmocka_unit_test(test_only_version_1_takes_the_clock_as_proof_of_a_rejoin),
+	    cmocka_unit_test(test_keep_discards_only_what_was_written_before_it),
+	    cmocka_unit_test(test_forced_ballot_that_is_repeated_or_too_late_to_record_displaces_no_other),
 	};
 
 	return cmocka_run_group_tests_name("selection", tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "tests/unit/unit.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <xxhash.h>
 
@@ -512,6 +513,43 @@ static void test_resize(void **state)
 	assert_true(label.size_bytes == former.size_bytes);
 }
 
+/* The data offset leaves room for any metadata, so that no limit hides another. */
+static void test_each_limit_of_the_geometry_holds_by_itself(void **state)
+{
+	static const struct {
+		uint32_t slots, bitmap_blocks;
+		uint64_t adopted_bytes;
+		bool is_valid;
+	} rows[] = {
+	    {SLOTS_MAX, 13, 0, true},	  {SLOTS_MAX + 1, 13, 0, false},  {3, 1 << 17, 0, true},
+	    {3, (1 << 17) + 1, 0, false}, {3, 13, 4 * GIB + 4096, true},  {3, 13, 4 * GIB, false},
+	    {3, 13, 8 * GIB, true},	  {3, 13, 8 * GIB + 4096, false}, {3, 13, 8 * GIB - 512, false},
+	};
+	struct superblock label = new_label();
+
+	(void)state;
+	label.data_offset_bytes = 4 * GIB;
+	label.size_bytes = 8 * GIB;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		label.slots = rows[i].slots;
+		label.bitmap_blocks = rows[i].bitmap_blocks;
+		label.adopted_bytes = rows[i].adopted_bytes;
+		assert_int_equal(superblock_sizes_are_valid(&label), rows[i].is_valid);
+	}
+}
+
+static void test_size_of_another_disk_is_taken_if_the_bitmaps_have_room(void **state)
+{
+	struct superblock label = new_label(), other = label;
+
+	(void)state;
+	other.size_bytes = 200 * GIB;
+	assert_true(superblock_v1_amend(&label, &other));
+	other.size_bytes = 100 * TIB;
+	assert_false(superblock_v1_amend(&label, &other));
+	assert_int_equal(label.size_bytes, 200 * GIB);
+}
+
 /* --- names and identities --- */
 
 static void test_names(void **state)
@@ -525,6 +563,9 @@ static void test_names(void **state)
 		assert_true(mirror_name_is_valid(good[i]));
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		assert_false(mirror_name_is_valid(bad[i]));
+	for (int c = 1; c <= UINT8_MAX; c++)
+		assert_int_equal(mirror_name_is_valid((char[]){'a', (char)c, '\0'}),
+				 isalnum(c) || strchr("+-._", c) != NULL);
 	memset(name, 'x', sizeof(name));
 	name[64] = 0;
 	assert_false(mirror_name_is_valid(name));
@@ -596,6 +637,8 @@ int main(void)
 	    cmocka_unit_test(test_names),
 	    cmocka_unit_test(test_uuids),
 	    cmocka_unit_test(test_state_names),
+	    cmocka_unit_test(test_each_limit_of_the_geometry_holds_by_itself),
+	    cmocka_unit_test(test_size_of_another_disk_is_taken_if_the_bitmaps_have_room),
 	};
 
 	return cmocka_run_group_tests_name("superblock_format", tests, NULL, NULL);

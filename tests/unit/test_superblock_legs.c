@@ -149,6 +149,7 @@ static void test_invalid_lists_need_a_newer_release(void **state)
 		uint8_t value;
 	} invalid[] = {
 	    {136, 4},	     /* this leg */
+	    {137, 4},	     /* a fifth leg as the source */
 	    {137, 1},	     /* a source that is not listed */
 	    {163, 9},	     /* a disk for that leg */
 	    {179, LEG_GOOD}, /* a state for it */
@@ -161,6 +162,7 @@ static void test_invalid_lists_need_a_newer_release(void **state)
 	    {460, 2},	     /* no boolean */
 	    {461, 1},	     /* a number for a leg that is not listed */
 	    {463, 1},	     /* which is given up */
+	    {462, 1},	     /* or replaces another */
 	    {464, 0},	     /* one number for two legs */
 	    {467, 3},	     /* a gap in the numbers */
 	    {459, 4},	     /* two replacements for one leg */
@@ -184,6 +186,18 @@ static void test_invalid_lists_need_a_newer_release(void **state)
 	}
 }
 
+static void test_a_mirror_has_at_least_two_legs_and_in_version_1_no_more(void **state)
+{
+	(void)state;
+	for (unsigned count = 1; count <= LEGS; count++) {
+		struct superblock old = sample_with_legs(V1_GENERATION, count),
+				  current = sample_with_legs(epoch(2), count);
+
+		assert_int_equal(superblock_is_valid(&old), count == 2);
+		assert_int_equal(superblock_is_valid(&current), count >= 2);
+	}
+}
+
 /* --- changes --- */
 
 static void test_adding_and_removing_a_leg_restores_a_plain_superblock(void **state)
@@ -192,6 +206,7 @@ static void test_adding_and_removing_a_leg_restores_a_plain_superblock(void **st
 	uint8_t block[BLOCK_BYTES], expected[BLOCK_BYTES];
 
 	(void)state;
+	assert_int_equal(superblock_leg_of(&superblock, 3), LEGS);
 	add_leg(&superblock, 0);
 	assert_order(&superblock, "012");
 	assert_int_equal(superblock_leg_of(&superblock, 4), LEGS);
@@ -240,6 +255,31 @@ static void test_replacement_keeps_a_site_of_its_own(void **state)
 	remove_leg(&superblock, 0);
 	assert_order(&superblock, "21");
 	assert_sites(&superblock, (uint32_t[]){4, 2, 0, 0}, 1);
+}
+
+static void test_replacement_does_not_move_the_tie(void **state)
+{
+	(void)state;
+	for (uint32_t tie = 0; tie <= 3; tie++) {
+		struct superblock superblock = with_sites(3, 0);
+
+		superblock.upkeep.settings.values[SETTING_TIE_LEG] = tie;
+		add_leg(&superblock, leg_bit(1));
+		remove_leg(&superblock, 1);
+		assert_sites(&superblock, (uint32_t[]){1, 2, 4, 0}, tie);
+	}
+}
+
+static void test_replacement_keeps_its_number_if_no_third_leg_is_left(void **state)
+{
+	struct superblock superblock = with_sites(LEGS_MIN, 1);
+
+	(void)state;
+	superblock.legs[1].replaces = leg_bit(0);
+	superblock = round_trip(&superblock);
+	remove_leg(&superblock, 0);
+	assert_order(&superblock, "01");
+	assert_sites(&superblock, (uint32_t[]){1, 2, 0, 0}, 2);
 }
 
 static void test_one_of_two_legs_stays_listed_without_a_disk(void **state)
@@ -304,6 +344,16 @@ static void test_new_disk_ranks_below_the_mirror(void **state)
 	}
 }
 
+static void test_converted_disk_that_is_rebuilding_is_not_new(void **state)
+{
+	struct superblock superblock = sample_superblock(epoch(1));
+
+	(void)state;
+	superblock.self = 1;
+	superblock.legs[1].state = LEG_BUILDING;
+	assert_false(superblock_is_of_new_disk(&superblock));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -318,6 +368,10 @@ int main(void)
 	    cmocka_unit_test(test_several_legs_fail_together),
 	    cmocka_unit_test(test_forced_failure_leaves_two_legs_plain),
 	    cmocka_unit_test(test_new_disk_ranks_below_the_mirror),
+	    cmocka_unit_test(test_a_mirror_has_at_least_two_legs_and_in_version_1_no_more),
+	    cmocka_unit_test(test_replacement_does_not_move_the_tie),
+	    cmocka_unit_test(test_replacement_keeps_its_number_if_no_third_leg_is_left),
+	    cmocka_unit_test(test_converted_disk_that_is_rebuilding_is_not_new),
 	};
 
 	return cmocka_run_group_tests_name("superblock_legs", tests, NULL, NULL);

@@ -128,6 +128,7 @@ static void test_unknown_values_need_a_newer_release(void **state)
 	    {100, 8, generation_of_ballot(epoch(7), 1, 4, 1)},	      /* a third kept leg */
 	    {100, 8, generation_of_ballot(epoch(7), 1, 1, 0)},	      /* no leader */
 	    {100, 8, generation_of_ballot(epoch(7), 1, 1, 33)},	      /* no such node */
+	    {100, 8, generation_of_ballot(epoch(7), 0, 1, 1)},	      /* no round */
 	    {188, 3, 0x020101},					      /* a proposal in a decided superblock */
 	    {207, 1, 1},					      /* an incompatible flag */
 	    {215, 1, 3},					      /* three legs */
@@ -135,6 +136,8 @@ static void test_unknown_values_need_a_newer_release(void **state)
 	    {282, 1, 1},					      /* its epoch */
 	    {298, 8, generation_of_ballot(epoch(6), 1, ALL_LEGS, 1)}, /* the ballot of an accept record */
 	    {322, 4, 1000},					      /* sector size */
+	    {322, 4, 256},					      /* too small */
+	    {322, 4, 8192},					      /* too large */
 	    {503, 1, 1},
 	};
 
@@ -151,6 +154,19 @@ static void test_unknown_values_need_a_newer_release(void **state)
 		assert_int_equal(superblock_decode_block(block, &found), SUPERBLOCK_NEWER);
 		assert_string_equal(found.name, "data");
 	}
+}
+
+static void test_later_version_with_only_the_common_fields_needs_a_newer_release(void **state)
+{
+	struct superblock superblock = sample_superblock(V1_GENERATION);
+	uint8_t block[BLOCK_BYTES];
+
+	(void)state;
+	superblock_encode(&superblock, block);
+	block[16] = 3;
+	bytes_put_u64(block + 100, epoch(7));
+	sector_seal(block);
+	assert_int_equal(superblock_decode_block(block, &superblock), SUPERBLOCK_NEWER);
 }
 
 /* --- accept records --- */
@@ -203,6 +219,11 @@ static void test_invalid_accept_records(void **state)
 		memcpy(block + ACCEPT_OFFSET, sector, SECTOR_BYTES);
 		assert_false(accept_decode(block, &found));
 	}
+	/* The chosen superblock does not begin an epoch. */
+	accept_encode(&accepted, block);
+	bytes_put_u64(block + ACCEPT_OFFSET + 100, ballots[2]);
+	sector_seal(block + ACCEPT_OFFSET);
+	assert_false(accept_decode(block, &found));
 }
 
 int main(void)
@@ -216,6 +237,7 @@ int main(void)
 	    cmocka_unit_test(test_unknown_values_need_a_newer_release),
 	    cmocka_unit_test(test_accept_record_has_a_sector_of_its_own),
 	    cmocka_unit_test(test_invalid_accept_records),
+	    cmocka_unit_test(test_later_version_with_only_the_common_fields_needs_a_newer_release),
 	};
 
 	return cmocka_run_group_tests_name("superblock_v2", tests, NULL, NULL);
