@@ -223,6 +223,7 @@ static void assert_advice(struct small_cluster *cluster, node_id_t node, const c
 {
 	struct core_status *status = status_of(cluster, node);
 
+	assert_contains(status->mirrors[0].trouble.text, "split brain");
 	assert_contains(status->mirrors[0].trouble.help, words);
 	core_status_free(status);
 }
