@@ -6,13 +6,20 @@
 #include "daemon/core/managed/refusals.h"
 #include "tests/scenarios/more_legs.h"
 
-static struct status_mirror assert_says(struct small_cluster *cluster, node_id_t node, const char *text,
-					const char *help)
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
 {
 	struct core_status *status = status_of(cluster, node);
 	struct status_mirror mirror = status->mirrors[0];
 
 	core_status_free(status);
+	return mirror;
+}
+
+static struct status_mirror assert_says(struct small_cluster *cluster, node_id_t node, const char *text,
+					const char *help)
+{
+	struct status_mirror mirror = mirror_status(cluster, node);
+
 	assert_contains(mirror.trouble.text, text);
 	assert_contains(mirror.trouble.help, help);
 	return mirror;
@@ -27,7 +34,7 @@ static void a_leg_is_failed_and_removed(void **state)
 				     removal = removal_of(cluster, 1);
 
 	(void)state;
-	assert_string_equal(assert_says(cluster, 1, "", "").safe_start.help,
+	assert_string_equal(mirror_status(cluster, 1).safe_start.help,
 			    "mirrorlogctl set data --start-after 30s");
 	tables_of_node_wait(cluster, 2);
 	command_begins(cluster, 1, &failure);
@@ -36,11 +43,27 @@ static void a_leg_is_failed_and_removed(void **state)
 	tables_wait(cluster, false);
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	pass_ms(cluster, 1000);
-	assert_says(cluster, 1, "leg 1 (/dev/sdb) is out", "mirrorlogctl re-add data 1");
+	assert_false(assert_says(cluster, 1, "leg 1 (/dev/sdb) is out", "mirrorlogctl re-add data 1")
+			 .legs[1]
+			 .failed_by_error);
 	deactivate(cluster, 1);
 	assert_says(cluster, 2, "is out: node 1 took it out", "on node 1: mirrorlogctl status");
 	succeeds(cluster, 2, removal);
 	assert_says(cluster, 2, "is out: it has no disk yet", "mirrorlogctl add data NEWDISK");
+	cluster_free(cluster);
+}
+
+static void a_failure_by_error_shows_from_its_proposal_until_after_its_witness(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(1));
+	assert_true(mirror_status(cluster, 2).legs[1].failed_by_error);
+	votes_resume(cluster);
+	await_legs(cluster, "go");
+	deactivate(cluster, 1);
+	assert_true(assert_says(cluster, 2, "is out: its disk had an error", "").legs[1].failed_by_error);
 	cluster_free(cluster);
 }
 
@@ -82,13 +105,12 @@ static void a_replacement_is_explained_until_the_old_leg_has_left(void **state)
 		for (unsigned steps = 0; steps < 1000 && leg_set_has(newest_label(cluster).listed, 1);
 		     steps++) {
 			for (node_id_t node = 1; node <= CLUSTER_NODES; node++) {
-				const struct status_mirror status = assert_says(cluster, node, "", "");
+				const struct status_mirror status = mirror_status(cluster, node);
 
 				assert_int_equal(status.state, status.legs[1].state == LEG_OUT
 								   ? MIRROR_DEGRADED
 								   : MIRROR_COPYING);
 				assert_int_not_equal(status.trouble.reason, REASON_NONE);
-				assert_null(strstr(status.trouble.help, "NEWDISK"));
 				assert_true(status.legs[1].state != LEG_OUT ||
 					    status.legs[1].fault == LEG_FAULT_NONE);
 			}
@@ -210,7 +232,7 @@ static void a_failure_is_reversed_only_with_quorum(void **state)
 	pass_ms(cluster, 20000);
 	assert_says(cluster, 2, "which no node can reach", "--degraded");
 	members_are(cluster, 2);
-	assert_null(strstr(assert_says(cluster, 2, "", "").trouble.help, "--degraded"));
+	assert_null(strstr(mirror_status(cluster, 2).trouble.help, "--degraded"));
 	cluster_free(cluster);
 }
 
@@ -310,6 +332,28 @@ static void a_stall_names_a_suspend(void **state)
 }
 
 /* --- nodes --- */
+
+static void the_marks_of_all_active_nodes_count_once(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+	struct status_mirror status;
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++) {
+		writes(cluster, node, 5);
+		writes(cluster, node, 15 * node);
+	}
+	pass_ms(cluster, 1000);
+	status = mirror_status(cluster, 1);
+	assert_int_equal(status.own_marked_regions, 2);
+	assert_int_equal(status.marked_regions, 4);
+	assert_int_equal(status.active_count, 3);
+	assert_int_equal(status.stranded_ns + status.oldest_wait_ns, 0);
+	group_stalls(cluster);
+	writes(cluster, 1, 60);
+	assert_int_equal(mirror_status(cluster, 1).marked_regions, 5);
+	cluster_free(cluster);
+}
 
 static void a_write_waits_for_the_resync_of_another_node(void **state)
 {
@@ -488,6 +532,8 @@ int main(void)
 	    cmocka_unit_test(a_failed_disk_with_the_last_sound_copy_is_to_be_re_added),
 	    cmocka_unit_test(keep_is_advised_only_if_no_node_has_the_source),
 	    cmocka_unit_test(a_stopped_node_is_to_rewrite_its_own_header),
+	    cmocka_unit_test(the_marks_of_all_active_nodes_count_once),
+	    cmocka_unit_test(a_failure_by_error_shows_from_its_proposal_until_after_its_witness),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -48,11 +48,35 @@ static void a_sector_size_is_fixed_once_and_divides_a_block_and_the_mirror(void 
 	assert_int_equal(fit_fixed_sector_bytes(&mirror), 2048);
 }
 
+static void a_member_may_keep_the_sectors_that_the_mirror_was_created_with(void **state)
+{
+	static const struct {
+		enum fit_role role;
+		uint32_t created, fixed, partner;
+		bool fits;
+	} rows[] = {
+	    {FIT_MEMBER, 4096, 0, 512, true}, {FIT_MEMBER, 0, 0, 512, true}, {FIT_MEMBER, 512, 0, 512, false},
+	    {FIT_MEMBER, 512, 0, 4096, true}, {FIT_MEMBER, 512, 0, 0, true}, {FIT_NEW, 4096, 0, 512, false},
+	    {FIT_NEW, 4096, 4096, 512, true},
+	};
+	const struct disk_traits disk = {.size_bytes = ENOUGH, .sector_bytes = 4096};
+	struct superblock mirror = sample_superblock(epoch(2));
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		mirror.sector_bytes = rows[i].created;
+		mirror.upkeep.settings.values[SETTING_SECTOR_BYTES] = rows[i].fixed;
+		assert_int_equal(fit_check(&mirror, &disk, rows[i].role, rows[i].partner).misfit,
+				 rows[i].fits ? MISFIT_NONE : MISFIT_SECTOR_SIZE);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(each_misfit_is_named),
 	    cmocka_unit_test(a_sector_size_is_fixed_once_and_divides_a_block_and_the_mirror),
+	    cmocka_unit_test(a_member_may_keep_the_sectors_that_the_mirror_was_created_with),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

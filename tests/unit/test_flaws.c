@@ -106,6 +106,22 @@ static void a_stored_list_is_ignored_unless_its_ranges_ascend(void **state)
 	}
 }
 
+static void questions_tell_kinds_and_places_apart(void **state)
+{
+	struct flaws flaws = {.count = 0};
+	uint64_t offset;
+
+	(void)state;
+	add(&flaws, 0, FLAW_UNREADABLE, 10, 20);
+	add(&flaws, 0, FLAW_ODD, 20, 30);
+	add(&flaws, 1, FLAW_ODD, 30, 40);
+	assert_int_equal(flaws_at(&flaws, 0, FLAW_ODD, 15), FLAW_ABSENT);
+	assert_int_equal(flaws_legs_with(&flaws, FLAW_UNREADABLE, ALL_BYTES), leg_bit(0));
+	assert_int_equal(flaws_legs(&flaws, (struct byte_range){30, 31}), leg_bit(1));
+	assert_true(flaws_find_common(&flaws, leg_bit(0), 0, &offset));
+	assert_int_equal(offset, 10);
+}
+
 static void the_next_source_is_chosen_by_data_then_read_errors_then_site(void **state)
 {
 	struct superblock superblock = four_legs();
@@ -160,6 +176,11 @@ static void a_replaced_leg_stays_while_it_is_needed(void **state)
 	superblock.legs[2].replaces = leg_bit(0);
 	add(&superblock.flaws, 1, FLAW_ODD, 10, 20);
 	assert_int_equal(ranking_due_for_removal(&superblock), leg_bit(0));
+	superblock.legs[2].state = LEG_OUT;
+	flaws_forget(&superblock.flaws, ALL_LEGS);
+	assert_int_equal(ranking_due_for_removal(&superblock), 0);
+	superblock.legs[2].state = LEG_GOOD;
+	add(&superblock.flaws, 1, FLAW_ODD, 10, 20);
 	add(&superblock.flaws, 2, FLAW_UNREADABLE, 10, 20);
 	assert_int_equal(ranking_due_for_removal(&superblock), 0);
 }
@@ -226,6 +247,7 @@ int main(void)
 	    cmocka_unit_test(lists_that_differ_in_anything_are_not_equal),
 	    cmocka_unit_test(adjacent_flaws_become_one_and_pass_only_to_the_named_legs),
 	    cmocka_unit_test(a_stored_list_is_ignored_unless_its_ranges_ascend),
+	    cmocka_unit_test(questions_tell_kinds_and_places_apart),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

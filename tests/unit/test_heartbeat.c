@@ -141,7 +141,9 @@ static void fields_are_at_the_specified_offsets(void **state)
 						      {18, {{{4}}, 19}}},
 					    .boot = 14,
 					    .active = true,
-					    .superblock = 15};
+					    .superblock = 15,
+					    .fencing = 4,
+					    .stamp = 20};
 	const uint8_t *sector = legs[0].bytes + (size_t)4 * BLOCK_BYTES - SECTOR_BYTES;
 	struct heartbeat decoded;
 
@@ -161,6 +163,7 @@ static void fields_are_at_the_specified_offsets(void **state)
 		    bytes_get_u64(sector + 149) == 19);
 	decoded = newest(&legs[0]);
 	assert_true(decoded.count == 11 && decoded.boot == 14 && decoded.active);
+	assert_true(decoded.fencing == 4 && decoded.stamp == 20);
 	assert_memory_equal(decoded.pairs, heartbeat.pairs, sizeof(heartbeat.pairs));
 }
 
@@ -401,6 +404,33 @@ static void newer_superblock_excuses_erased_heartbeats(void **state)
 		write_newer_label(&legs[0], WALL_S);
 		assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, BLOCKS_PER_NODE - erased);
 		assert_int_equal(judge(0), DISK_INTACT);
+	}
+}
+
+/* The superblock is newer than every count here. */
+static void only_what_a_program_leaves_excuses_missing_heartbeats(void **state)
+{
+	static const struct {
+		struct heartbeat_history history;
+		bool is_excused;
+	} rows[] = {
+	    {{.generation = V1_GENERATION}, true},
+	    {{.stored = 1, .newest.count = 5, .generation = GENERATION_FIRST_EPOCH}, true},
+	    {{.stored = 2, .newest.count = 5}, false}, /* none was erased */
+	    {{.stored = 1, .newest.count = 1}, false}, /* the node's first one is still there */
+	    /* mirrorlogctl writes an epoch to both blocks, of which one may be unreadable. */
+	    {{.generation = GENERATION_FIRST_EPOCH, .lasting_generation = GENERATION_FIRST_EPOCH}, true},
+	    {{.generation = GENERATION_FIRST_EPOCH, .has_marker = true}, true},
+	    {{.generation = GENERATION_FIRST_EPOCH}, false},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct heartbeats heartbeats = {.era = 1, .nodes[NODE - 1] = rows[i].history};
+
+		assert_int_equal(heartbeats_lack_count(&heartbeats, NODE,
+						       &(struct heartbeat_receipt){.number = 9}),
+				 !rows[i].is_excused);
 	}
 }
 
@@ -645,6 +675,7 @@ int main(void)
 	    cmocka_unit_test_setup(member_signature_has_its_layout_and_is_no_overwrite, use_mirror),
 	    cmocka_unit_test_setup(fault_names_the_first_node_whose_blocks_show_it, use_mirror),
 	    cmocka_unit_test_setup(overwritten_superblock_does_not_show_another_disk, use_mirror),
+	    cmocka_unit_test(only_what_a_program_leaves_excuses_missing_heartbeats),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

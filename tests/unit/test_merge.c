@@ -23,7 +23,7 @@ enum sector {
 static struct disk {
 	uint8_t bytes[BLOCKS][BLOCK_BYTES];
 	enum sector sectors[BLOCKS];
-	unsigned writes;
+	unsigned reads, writes;
 } disks[LEGS];
 static uint64_t now_s, seconds_per_error;
 static leg_set_t unstable_zeroes;
@@ -31,6 +31,7 @@ static leg_set_t unstable_zeroes;
 static int disk_read(void *context, unsigned leg, uint8_t *ret_bytes, size_t size, uint64_t offset)
 {
 	(void)context;
+	disks[leg].reads++;
 	memcpy(ret_bytes, (uint8_t *)disks[leg].bytes + offset, size);
 	if (size == BLOCK_BYTES && disks[leg].sectors[offset / BLOCK_BYTES] == FATAL)
 		for (unsigned block = 0; block < BLOCKS; block++)
@@ -111,12 +112,14 @@ static const struct row {
     {VERIFY, "xx", "??", "xx", "??"},
     {VERIFY, "##", "u.", "##", "u."},
     {ACCEPT, "aa", "oo", "aa", ".."},
+    {ACCEPT, "xy", "oo", "xy", "oo"},
     {ACCEPT, "a#", "ou", "a#", ".u"},
     {VERIFY, "a!#", "...", "aa#", "..u"},
     {VERIFY, "ab!", "...", "ab!", "..u"},
     {RESYNC, "baa", "...", "bbb", "..."},
     {RESYNC, "xaa", "o..", "aaa", "..."},
     {RESYNC, "xa", "?.", "aa", ".."},
+    {RESYNC, "!a", "o.", "aa", ".."},
     {RESYNC, "!xa", ".o.", "aaa", "..."},
     {REBUILD, "xaan", "o...", "xaaa", "o..."},
     {REBUILD, "#an", "...", "#aa", "u.."},
@@ -124,6 +127,7 @@ static const struct row {
     {REBUILD, "xyzn", "?oo.", "xyzx", "?oo?"},
     {REBUILD, "##n", "...", "##n", "..."},
     {READ_REPAIR, "!xaa", "....", "axaa", "...."},
+    {REBUILD, "!abn", "....", "aaba", "...."},
     {READ_REPAIR, "!x", ".o", "!x", "uo"},
 };
 
@@ -287,6 +291,14 @@ static void a_lost_block_is_accepted_only_if_the_rebuilding_legs_agree(void **st
 	assert_int_equal(merge(plan).lost_bytes, 0);
 }
 
+static void sound_legs_are_read_once_for_each_piece_and_no_others(void **state)
+{
+	(void)state;
+	assert_false(merge((struct merge_plan){.inputs = 0x3}).is_different);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		assert_int_equal(disks[leg].reads, leg < 2 ? 2 : 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -302,6 +314,7 @@ int main(void)
 	    cmocka_unit_test_setup(a_leg_that_returns_old_data_after_a_refused_repair_fails_at_once, reset),
 	    cmocka_unit_test_setup(many_quick_errors_are_repaired, reset),
 	    cmocka_unit_test_setup(a_lost_block_is_accepted_only_if_the_rebuilding_legs_agree, reset),
+	    cmocka_unit_test_setup(sound_legs_are_read_once_for_each_piece_and_no_others, reset),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

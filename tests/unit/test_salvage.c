@@ -346,15 +346,18 @@ static void version_1_tolerates_any_block_of_a_rebuilding_disk(void **state)
 static void version_1_relies_only_on_a_superblock_that_is_never_salvaged(void **state)
 {
 	static const uint64_t steps = 3;
+	static const node_id_t writers[2][3] = {{2, 1, 2}, {1, 2, 2}};
 	struct heartbeats heartbeats;
 
 	(void)state;
-	for (uint64_t in_sync_from = 1; in_sync_from <= steps + 1; in_sync_from++) {
+	for (uint64_t run = 0; run < 2 * (steps + 1); run++) {
+		uint64_t in_sync_from = 1 + run / 2;
+
 		format(1);
 		memset(disk.blocks, 0, SUPERBLOCK_AREA_BYTES);
 		superblock.source = 1;
 		for (uint64_t step = 1; step <= steps; step++) {
-			superblock.generation = step * GENERATION_NODES + 1 + step % 2;
+			superblock.generation = step * GENERATION_NODES + writers[run % 2][step - 1];
 			superblock.legs[0].state = step < in_sync_from ? LEG_BUILDING : LEG_GOOD;
 			superblock_encode(&superblock, disk.blocks[superblock_block(superblock.generation)]);
 		}

@@ -80,6 +80,7 @@ static void test_highest_ballot_is_followed_and_all_narrow_the_kept_legs(void **
 	assert_int_equal(decode(&ballots).generation, high.generation);
 	assert_int_equal(decode(&ballots).proposal.leg, 0);
 	assert_int_equal(ballots.kept, 0);
+	assert_int_equal(ballots.forcers, 1); /* only node 1 has an even round */
 }
 
 static void test_ballot_without_a_leg_change_hides_no_proposal(void **state)
@@ -218,6 +219,21 @@ static void test_version_1_keeps_its_settings_if_the_newest_record_is_absent_or_
 		assert_int_equal(decode(&ballots).generation, newest.generation);
 		assert_int_equal(decode(&ballots).upkeep.settings.values[0], 60);
 	}
+}
+
+static void test_generation_is_stored_once_both_blocks_of_one_node_have_it(void **state)
+{
+	static const uint64_t epochs[] = {3, 4, 2, 7, 6, 1};
+	struct ballots ballots;
+
+	(void)state;
+	for (unsigned block = 0; block < 6; block++) {
+		const struct superblock superblock = sample_superblock(epoch(epochs[block]));
+
+		superblock_encode(&superblock, block_of(1 + block / 2, block % 2));
+	}
+	assert_int_equal(decode(&ballots).generation, epoch(7));
+	assert_int_equal(ballots.stored, epoch(3));
 }
 
 /* --- several disks --- */
@@ -413,6 +429,24 @@ static void test_forced_ballot_that_is_repeated_or_too_late_to_record_displaces_
 	assert_true(upkeep_settings_are_equal(&next.upkeep.settings, &recorded));
 }
 
+static void test_version_1_completes_a_torn_read_from_the_same_superblock_only(void **state)
+{
+	const uint64_t generations[] = {V1_GENERATION, V1_GENERATION + 64, epoch(2)};
+
+	(void)state;
+	for (size_t i = 0; i < 9; i++) {
+		struct superblock torn = sample_failed(generations[i / 3], 0, 1),
+				  whole = sample_failed(generations[i % 3], 0, 1);
+		bool is_amended = torn.generation == whole.generation && torn.generation != epoch(2);
+
+		assert_false(superblock_v1_amend(&torn, &whole));
+		whole.upkeep.failed_by_error = leg_bit(1);
+		assert_int_equal(superblock_v1_amend(&torn, &whole), is_amended);
+		assert_int_equal(torn.upkeep.failed_by_error != 0, is_amended);
+		assert_false(superblock_v1_amend(&torn, &whole));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -438,6 +472,9 @@ int main(void)
 	    cmocka_unit_test(test_only_version_1_takes_the_clock_as_proof_of_a_rejoin),
 	    cmocka_unit_test(test_keep_discards_only_what_was_written_before_it),
 	    cmocka_unit_test(test_forced_ballot_that_is_repeated_or_too_late_to_record_displaces_no_other),
+	    cmocka_unit_test_setup(test_generation_is_stored_once_both_blocks_of_one_node_have_it,
+				   clear_area),
+	    cmocka_unit_test(test_version_1_completes_a_torn_read_from_the_same_superblock_only),
 	};
 
 	return cmocka_run_group_tests_name("selection", tests, NULL, NULL);
