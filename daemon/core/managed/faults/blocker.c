@@ -110,9 +110,11 @@ static bool is_known_user(const struct context *context, node_id_t node)
 	       heartbeat_shows_active(context, node);
 }
 
-static bool can_go_on(const struct context *context)
+/* Each ballot leaves this node behind for a moment, which must not restart the wait for a range lock. */
+static bool can_go_on(const struct context *context, bool by_lock)
 {
-	return context_is_active(context) && disks_can_serve(context) && !nodes_are_ahead(context);
+	return context_is_active(context) && disks_can_serve(context) &&
+	       (by_lock || !nodes_are_ahead(context));
 }
 
 /* --- fencing it --- */
@@ -193,7 +195,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 		node = locked_by;
 	if (node == NODE_NONE || node == context->node || !is_known_user(context, node) ||
 	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
-	    !can_go_on(context) || own_disk_hangs(context)) {
+	    !can_go_on(context, by_lock) || own_disk_hangs(context)) {
 		blocker->node = NODE_NONE;
 		return;
 	}
@@ -202,6 +204,8 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 	if (progress_since_ns(context, excusing_nodes(blocker, by_lock), 0) > blocker->since_ns)
 		restart(blocker, node);
 	if (!context_is_due(context, due_ns(blocker)) || headers_are_outdated(context))
+		return;
+	if (nodes_are_ahead(context))
 		return;
 	if (blocker->view_ticket == 0)
 		blocker->view_ticket = nodes_check_view(context);
@@ -220,7 +224,8 @@ void blocker_check_waits(const struct blocker *blocker)
 		return;
 	INVARIANT(blocker->node != context->node && context->host->config.fence_timeout_ns != NEVER_NS);
 	INVARIANT(context_is_active(context) && context->host->quorate);
-	INVARIANT(disks_serving(context) != 0 && !nodes_are_ahead(context));
+	INVARIANT(disks_serving(context) != 0);
+	INVARIANT(!nodes_are_ahead(context) || peers_header(context->peers, blocker->node)->lock.count > 0);
 	INVARIANT(context->superblock.proposal.wanted || nodes_requesting(context) != 0 ||
 		  peers_header(context->peers, blocker->node)->lock.count > 0);
 }
