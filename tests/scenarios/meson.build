@@ -34,6 +34,7 @@ foreach name : [
     'leg_failure',
     'leg_joins',
     'leg_rebuild',
+    'leg_refusals',
     'leg_replacement',
     'lifecycle',
     'lost_disk', 'lost_writes',

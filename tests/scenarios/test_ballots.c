@@ -4,7 +4,7 @@
 
 #include "protocol/disk/heartbeat.h"
 #include "protocol/feature_flags.h"
-#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define GHOST	    3
@@ -576,6 +576,32 @@ static void an_activating_node_fails_a_leg_only_if_no_ballot_there_objects(void 
 	}
 }
 
+/* While its vote waits, disk 0 gets the opposite ballot, hangs or fails. */
+static void an_activating_node_reads_the_failing_leg_again_before_it_decides(void **state)
+{
+	enum { NOTHING, OBJECTS, HANGS, FAILS };
+
+	(void)state;
+	for (unsigned incident = NOTHING; incident <= FAILS; incident++) {
+		struct small_cluster *cluster = cluster_of(1);
+
+		deactivate(cluster, 1);
+		disk_changes(cluster, 0, NODE_NONE, (struct disk_change){.refuses_writes = true});
+		flushes_wait(cluster, true);
+		command_begins(cluster, 1, &BEGIN);
+		pass_ms(cluster, 8000);
+		assert_failure_proposed(cluster, leg_bit(0));
+		if (incident == OBJECTS)
+			ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, failure_of(cluster, 1)), NULL);
+		reads_wait(cluster, 0, incident == HANGS);
+		leg_fails(cluster, 0, 1, incident == FAILS);
+		votes_resume(cluster);
+		pass_ms(cluster, 10000);
+		assert_int_equal(state_on(cluster, 1, 0), incident == NOTHING ? LEG_OUT : LEG_GOOD);
+		cluster_free(cluster);
+	}
+}
+
 static void a_stuck_activation_does_not_take_the_lead(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -632,6 +658,43 @@ static void the_last_epoch_is_served_and_not_changed(void **state)
 	cluster_free(cluster);
 }
 
+static void the_last_round_does_not_overflow_into_the_epoch(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+
+	(void)state;
+	ghost_writes(cluster, 0,
+		     ghost_proposal(cluster, 0, GENERATION_ROUNDS - 1, (struct leg_change){.wanted = false}),
+		     NULL);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 1000);
+	assert_contains(last_error_of(cluster, 1), "last possible generation");
+	assert_int_equal(state_on(cluster, 0, 1), LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* Otherwise a disk that keeps failing would be re-added without delay again. */
+static void the_count_of_recent_failures_does_not_overflow(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	struct superblock next;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	re_add_leg(cluster, 1);
+	deactivate(cluster, 1);
+	next = label_on_disk(cluster, 0);
+	next.generation += GENERATION_EPOCH;
+	next.upkeep.recent_failures = UINT8_MAX;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		ghost_writes(cluster, leg, next, NULL);
+	activate(cluster, 1);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	await_legs(cluster, "go");
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.recent_failures, UINT8_MAX);
+	cluster_free(cluster);
+}
+
 /* --- activate --degraded --- */
 
 static void a_degraded_activation_outranks_later_epochs_and_adopts_no_legs(void **state)
@@ -674,6 +737,44 @@ static void a_repeated_degraded_activation_publishes_the_same_superblock(void **
 	assert_int_equal(label_on_disk(cluster, 0).generation, accepted.next.generation);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].since_s, GHOST_VALUE);
 	cluster_free(cluster);
+}
+
+/* Only disk 0 is left. It has the accept record of a ballot against leg 1. */
+static void a_degraded_activation_repeats_no_other_decision(void **state)
+{
+	static const struct {
+		unsigned legs;
+		bool is_forced, removes;
+	} CASES[] = {{2, false, false}, {3, true, false}, {3, false, true}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
+		struct small_cluster *cluster = cluster_with_legs(CASES[i].legs);
+		struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+		struct leg_change change = failure_of(cluster, 1);
+		struct superblock proposal, decided;
+		struct accept_record accepted;
+
+		settings_change_set(&set.settings, SETTING_LEG0_NODES + CASES[i].legs - 1, 2);
+		succeeds(cluster, 1, set);
+		for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+			deactivate(cluster, node);
+		change.removes = CASES[i].removes;
+		proposal = ghost_proposal(cluster, 0, 1 + CASES[i].is_forced, change);
+		accepted = (struct accept_record){.ballot = proposal.generation, .next = proposal};
+		accepted.next.generation = generation_decided(proposal.generation) +
+					   (CASES[i].is_forced ? DEGRADED_EPOCHS : 1) * GENERATION_EPOCH;
+		superblock_apply(&accepted.next, &change, GHOST_VALUE, CASES[i].is_forced);
+		ghost_writes(cluster, 0, proposal, &accepted);
+		only_these_disks_work(cluster, leg_bit(0));
+		assert_int_equal(command(cluster, 1, &DEGRADED, NULL), 0);
+		decided = label_on_disk(cluster, 0);
+		assert_int_equal(generation_epoch(decided.generation),
+				 generation_epoch(proposal.generation) + DEGRADED_EPOCHS);
+		assert_int_equal(superblock_in_sync(&decided), leg_bit(0));
+		assert_int_equal(superblock_site(&decided, CASES[i].legs - 1), 2);
+		cluster_free(cluster);
+	}
 }
 
 /* Node 2 fails leg 0 before the search of node 1 has ended, and deactivates the mirror just afterwards. */
@@ -855,13 +956,11 @@ static void no_ballot_begins_while_an_older_daemon_runs_the_mirror(void **state)
 	cluster_free(cluster);
 }
 
-/* The older leader could return and commit with that vote, and the first record of version 2 would hide the commit. */
-static void a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot(void **state)
+static struct small_cluster *voted_for_an_older_leader(void)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock proposal;
 
-	(void)state;
 	node_is_older(cluster, GHOST);
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -873,6 +972,15 @@ static void a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot(void
 	ghost_writes(cluster, 0, proposal, NULL);
 	pass_ms(cluster, 31000);
 	assert_int_equal(header_on_disk(cluster, 0, 2).vote, proposal.generation);
+	return cluster;
+}
+
+/* The older leader could return and commit with that vote, and the first record of version 2 would hide the commit. */
+static void a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot(void **state)
+{
+	struct small_cluster *cluster = voted_for_an_older_leader();
+
+	(void)state;
 	writes_wait_from_superblock(cluster, 2);
 	node_kill_daemon(cluster, 1);
 	node_is_dead(cluster, 1);
@@ -881,6 +989,25 @@ static void a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot(void
 	writes_wait(cluster, false);
 	pass_ms(cluster, 5000);
 	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void the_first_ballot_waits_for_the_withdrawal_and_then_for_the_headers(void **state)
+{
+	struct small_cluster *cluster = voted_for_an_older_leader();
+
+	(void)state;
+	writes_of_node_wait(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 500);
+	headers_wait(cluster, 2);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 500);
+	assert_int_equal(version_on_disks(cluster), 1);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	await_legs(cluster, "go");
 	cluster_free(cluster);
 }
 
@@ -997,6 +1124,24 @@ static void the_slot_header_tells_whether_a_non_member_has_ballots(void **state)
 		assert_int_equal(state_on(cluster, 0, 1), is_older ? LEG_GOOD : LEG_OUT);
 		cluster_free(cluster);
 	}
+}
+
+static void a_non_member_with_a_damaged_header_may_be_older(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	header_becomes_older(cluster, GHOST);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		memset(metadata_on_disk(cluster, leg) + superblock_header_offset(2), 0xff, SECTOR_BYTES);
+	pass_ms(cluster, 3000);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 3000);
+	assert_int_equal(version_on_disks(cluster), 1);
+	cluster_free(cluster);
 }
 
 /* --- waits that must end --- */
@@ -1200,11 +1345,15 @@ int main(void)
 	    cmocka_unit_test(a_loading_daemon_gives_up_an_outdated_proposal),
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
 	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),
+	    cmocka_unit_test(an_activating_node_reads_the_failing_leg_again_before_it_decides),
 	    cmocka_unit_test(a_stuck_activation_does_not_take_the_lead),
 	    cmocka_unit_test(a_leader_hands_over_if_only_the_kept_leg_hangs_there),
 	    cmocka_unit_test(the_last_epoch_is_served_and_not_changed),
+	    cmocka_unit_test(the_last_round_does_not_overflow_into_the_epoch),
+	    cmocka_unit_test(the_count_of_recent_failures_does_not_overflow),
 	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
 	    cmocka_unit_test(a_repeated_degraded_activation_publishes_the_same_superblock),
+	    cmocka_unit_test(a_degraded_activation_repeats_no_other_decision),
 	    cmocka_unit_test(a_disk_that_was_in_use_during_the_command_is_not_given_up),
 	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
 	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),
@@ -1214,10 +1363,12 @@ int main(void)
 	    cmocka_unit_test(an_older_member_defers_the_conversion_until_a_leg_changes),
 	    cmocka_unit_test(no_ballot_begins_while_an_older_daemon_runs_the_mirror),
 	    cmocka_unit_test(a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot),
+	    cmocka_unit_test(the_first_ballot_waits_for_the_withdrawal_and_then_for_the_headers),
 	    cmocka_unit_test(no_vote_under_version_1_while_the_first_record_is_in_flight),
 	    cmocka_unit_test(no_slot_is_released_while_the_first_record_is_in_flight),
 	    cmocka_unit_test(no_stop_is_reported_while_the_first_record_is_in_flight),
 	    cmocka_unit_test(the_slot_header_tells_whether_a_non_member_has_ballots),
+	    cmocka_unit_test(a_non_member_with_a_damaged_header_may_be_older),
 	    cmocka_unit_test(a_node_that_never_became_active_leaves_an_open_proposal_behind),
 	    cmocka_unit_test(an_activation_ends_if_it_cannot_read_its_slot),
 	    cmocka_unit_test(a_node_that_has_voted_and_reaches_all_disks_does_not_stop),

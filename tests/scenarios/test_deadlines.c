@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The two deadlines after which the daemon acts outside itself: --fence-timeout and --hang-timeout. */
-#include "tests/scenarios/small_cluster.h"
+#include "tests/scenarios/more_legs.h"
+#include "tests/scenarios/shared_steps.h"
 
 #include <string.h>
 
@@ -126,6 +127,42 @@ static void io_stays_queued_while_both_disks_hang(void **state)
 	cluster_free(cluster);
 }
 
+/* The search of a restarted daemon hangs. Leg 2 is suspended, so it may lack data. */
+static void inherited_disk_is_given_up_only_for_another_running_one(void **state)
+{
+	const node_id_t node = 1;
+	const struct standing_mirror standing = {.mirror = {{1}},
+						 .name = MIRROR,
+						 .stands = true,
+						 .leg_runs = {true, true},
+						 .leg_disks = {{8, 0}, {8, 1}, {8, 2}}};
+	const struct event events[] = {
+	    {.type = EVENT_STANDING, .now_ns = SECONDS(1), .standing = {.mirrors = &standing, .count = 1}},
+	    {.type = EVENT_VIEW,
+	     .now_ns = SECONDS(1),
+	     .view = {.members = &node, .count = 1, .quorate = true}},
+	    {.type = EVENT_TIMER, .now_ns = SECONDS(7)},
+	};
+	struct core *core = core_new(&(struct core_config){.node = node,
+							   .boot = 1,
+							   .seed = 1,
+							   .hang_timeout_ns = SECONDS(5)});
+	const leg_set_t expected[LEGS] = {0x2, 0x1, 0x3};
+	leg_set_t others[LEGS] = {0};
+	struct effects effects;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++)
+		core_step(core, &events[i], &effects);
+	for (const struct effect *effect = effects.items; effect < effects.items + effects.count; effect++)
+		if (effect->type == EFFECT_FAIL_QUEUED) {
+			assert_int_equal(effect->queued.other.major, 8);
+			others[effect->queued.disk.minor] |= leg_bit(effect->queued.other.minor);
+		}
+	assert_memory_equal(others, expected, sizeof(others));
+	core_free(core);
+}
+
 static void blocking_member_is_expelled_although_its_slot_header_is_unreadable(void **state)
 {
 	struct small_cluster *cluster = node_3_blocks_a_leg_change(SECONDS(100));
@@ -196,6 +233,91 @@ static void member_that_does_not_rewrite_its_slot_header_is_expelled(void **stat
 	cluster_free(cluster);
 }
 
+/* A third leg is out. */
+static struct small_cluster *write_waits_for_a_copy(node_id_t writer, node_id_t copier)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(20));
+
+	pass_ms(cluster, 1000);
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	await_legs(cluster, "ggg");
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	copies_wait(cluster, true);
+	writes(cluster, copier, 7);
+	(void)ask(cluster, copier, ULOG_DTR, 0);
+	pass_ms(cluster, 3000);
+	assert_int_not_equal(header_on_disk(cluster, 0, copier).lock.count, 0);
+	assert_false(ask(cluster, writer, ULOG_FLUSH, 7).given);
+	return cluster;
+}
+
+static void slow_copy_does_not_take_the_blame_for_a_blocked_failure(void **state)
+{
+	static const struct {
+		node_id_t writer, copier, stuck;
+		const char *blame;
+	} CASES[] = {{3, 2, 1, "waited for node 1"}, {1, 3, 2, "waited for node 2"}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
+		struct small_cluster *cluster = write_waits_for_a_copy(CASES[i].writer, CASES[i].copier);
+
+		node_hangs(cluster, CASES[i].stuck);
+		leg_fails(cluster, 1, NODE_NONE, true);
+		pass_ms(cluster, 30000);
+		assert_contains(last_error_of(cluster, CASES[i].writer), CASES[i].blame);
+		cluster_free(cluster);
+	}
+}
+
+static void slow_copier_is_expelled_only_when_its_heartbeats_stop(void **state)
+{
+	struct small_cluster *cluster = write_waits_for_a_copy(3, 2);
+
+	(void)state;
+	assert_int_equal(count_after(cluster, 25, EFFECT_EXPEL), 0);
+	node_hangs(cluster, 2);
+	assert_int_equal(count_after(cluster, 25, EFFECT_EXPEL), 1);
+	assert_contains(last_error_of(cluster, 3), "does not finish resyncing");
+	cluster_free(cluster);
+}
+
+/* Node 3 has heard of an epoch that it cannot read, so it may be watching a disk that has left. */
+static void node_that_is_behind_expels_no_lock_holder(void **state)
+{
+	struct small_cluster *cluster = write_waits_for_a_copy(3, 2);
+
+	(void)state;
+	node_hangs(cluster, 2);
+	pass_ms(cluster, 18000);
+	labels_wait(cluster, 3);
+	heartbeats_wait(cluster, 3);
+	epoch_ends(cluster, 1);
+	assert_int_equal(count_after(cluster, 7, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
+/* The leader proposes to re-add a leg while node 2 copies. The one that hangs is expelled. */
+static void proposal_and_range_lock_do_not_excuse_each_other(void **state)
+{
+	(void)state;
+	for (node_id_t stuck = 1; stuck <= 2; stuck++) {
+		struct small_cluster *cluster = write_waits_for_a_copy(3, 2);
+		const struct control_request re_add = change_of(cluster, 2, LEG_BUILDING);
+
+		if (stuck == 2)
+			node_hangs(cluster, 2);
+		pass_ms(cluster, 3 * INTERVAL_MS);
+		command_begins(cluster, 1, &re_add);
+		pass_ms(cluster, 100);
+		node_hangs(cluster, stuck);
+		pass_ms(cluster, 27000);
+		assert_contains(last_error_of(cluster, 3),
+				stuck == 1 ? "waited for node 1" : "waited for node 2");
+		cluster_free(cluster);
+	}
+}
+
 /* Node 3 has sent its challenge, and has no heartbeat on the disks yet. */
 static void joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled(void **state)
 {
@@ -255,10 +377,15 @@ int main(void)
 	    cmocka_unit_test(short_loss_of_quorum_does_not_restart_the_deadline),
 	    cmocka_unit_test(failing_queued_io_can_be_turned_off),
 	    cmocka_unit_test(io_stays_queued_while_both_disks_hang),
+	    cmocka_unit_test(inherited_disk_is_given_up_only_for_another_running_one),
 	    cmocka_unit_test(blocking_member_is_expelled_although_its_slot_header_is_unreadable),
 	    cmocka_unit_test(activating_node_does_not_restart_the_deadline),
 	    cmocka_unit_test(activating_node_leaves_a_running_ballot_to_its_leader),
 	    cmocka_unit_test(member_that_does_not_rewrite_its_slot_header_is_expelled),
+	    cmocka_unit_test(slow_copy_does_not_take_the_blame_for_a_blocked_failure),
+	    cmocka_unit_test(slow_copier_is_expelled_only_when_its_heartbeats_stop),
+	    cmocka_unit_test(node_that_is_behind_expels_no_lock_holder),
+	    cmocka_unit_test(proposal_and_range_lock_do_not_excuse_each_other),
 	    cmocka_unit_test(joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled),
 	    cmocka_unit_test(leader_that_cannot_see_the_votes_expels_nobody),
 	};

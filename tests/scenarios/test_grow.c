@@ -63,6 +63,25 @@ static void a_mirror_grows_to_a_given_size_that_fits(void **state)
 	cluster_free(cluster);
 }
 
+/* The leader is still loading the table for the first size. */
+static void a_second_grow_gets_its_regions_resynced_too(void **state)
+{
+	struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	disks_grow(cluster);
+	tables_of_node_wait(cluster, 1);
+	for (region_t last = CLUSTER_REGIONS; last < CLUSTER_REGIONS + 2; last++) {
+		grow.size_bytes = (last + 1) * REGION_BYTES;
+		assert_int_equal(command(cluster, 2, &grow, NULL), 0);
+		assert_true(dirty_on_disk(cluster, 0, 1, last));
+	}
+	cluster_free(cluster);
+}
+
 /* The leader dies before the others have heard of the new size. Its slot alone has the new regions. */
 static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **state)
 {
@@ -169,6 +188,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_mirror_grows_with_its_disks_while_it_is_used),
 	    cmocka_unit_test(a_mirror_grows_to_a_given_size_that_fits),
+	    cmocka_unit_test(a_second_grow_gets_its_regions_resynced_too),
 	    cmocka_unit_test(a_slot_is_recovered_with_the_regions_that_its_node_has_added),
 	    cmocka_unit_test(a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part),
 	    cmocka_unit_test(an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows),

@@ -2,6 +2,8 @@
 /* The alarm for writes that may have been lost with the cache of a leg that stays in sync. */
 #include <errno.h>
 
+#include "daemon/core/managed/faults/lost_writes.h"
+#include "daemon/core/managed/internal.h"
 #include "tests/scenarios/disk_incidents.h"
 
 #define SPREAD_MS 15000 /* by then each node has read the slot headers, and an error no longer counts */
@@ -162,6 +164,141 @@ static void acceptance_fails_without_a_disk(void **state)
 	cache_is_lost(cluster, 1, 0);
 	leg_fails(cluster, 0, 1, true);
 	assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), -EAGAIN);
+	cluster_free(cluster);
+}
+
+static void acceptance_without_an_alarm_writes_nothing(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+	uint64_t before = work_of(cluster).effects[EFFECT_WRITE];
+
+	(void)state;
+	assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), 0);
+	assert_contains(last_answer_of(cluster, 1), "knows of no lost writes");
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], before);
+	cluster_free(cluster);
+}
+
+static void acceptance_is_stored_and_logged_once(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+	uint64_t lines;
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	lines = work_of(cluster).effects[EFFECT_LOG];
+	writes_wait(cluster, true);
+	command_begins(cluster, 1, &ACCEPTANCE);
+	assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), -EBUSY);
+	assert_int_equal(work_of(cluster).effects[EFFECT_LOG], lines + 1);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_true(header_on_disk(cluster, 0, 1).alarm.is_cleared);
+	activate(cluster, 3);
+	assert_string_equal(last_error_of(cluster, 3), "");
+	cluster_free(cluster);
+}
+
+/* Node 2 reads the slot headers only for its writes. Node 1 accepts each loss, before or after that. */
+static void node_logs_only_when_its_alarm_changes(void **state)
+{
+	static const struct {
+		bool is_accepted;
+		unsigned lines;
+	} STEPS[] = {{true, 0}, {false, 1}, {false, 0}, {true, 1}};
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	for (unsigned i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
+		uint64_t before;
+
+		health_is(cluster, 1, "AA");
+		health_is(cluster, 1, "DA");
+		if (STEPS[i].is_accepted)
+			assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), 0);
+		before = work_of(cluster).effects[EFFECT_LOG];
+		writes(cluster, 2, 10 + 15 * i);
+		assert_int_equal(is_alarmed(cluster, 2), !STEPS[i].is_accepted);
+		assert_int_equal(work_of(cluster).effects[EFFECT_LOG] - before, STEPS[i].lines);
+		assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), 0);
+	}
+	cluster_free(cluster);
+}
+
+static void acceptance_fails_if_its_own_write_reports_a_loss(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	disk_changes(cluster, 0, 1, (struct disk_change){.refuses_writes = true});
+	assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), -EIO);
+	assert_true(is_alarmed(cluster, 1));
+	cluster_free(cluster);
+}
+
+static void deactivation_ends_a_waiting_acceptance(void **state)
+{
+	const struct control_request end = command_for(CONTROL_DEACTIVATE, MIRROR);
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	cache_is_lost(cluster, 1, 0);
+	writes_wait(cluster, true);
+	command_begins(cluster, 1, &ACCEPTANCE);
+	command_begins(cluster, 1, &end);
+	assert_contains(last_answer_of(cluster, 1), "have not recorded that");
+	cluster_free(cluster);
+}
+
+/* The clock of node 1 shows the last second that an alarm can record. */
+static void wrong_clock_does_not_hide_later_losses(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	clock_is_ahead(cluster, 1, (int64_t)(UINT32_MAX - core_of(cluster, 1)->host.wall_s));
+	for (unsigned losses = 0; losses < 2; losses++) {
+		health_is(cluster, 1, "AA");
+		health_is(cluster, 1, "DA");
+		assert_true(is_alarmed(cluster, 1));
+		assert_int_equal(command(cluster, 1, &ACCEPTANCE, NULL), 0);
+	}
+	cluster_free(cluster);
+}
+
+static void transport_errors_and_write_protection_cast_no_doubt(void **state)
+{
+	static const struct {
+		int error;
+		leg_set_t failed;
+	} CASES[] = {{-EIO, 1}, {-EREMOTEIO, 1}, {0, 0}, {-ENOLINK, 0}, {-EROFS, 0}, {-EPERM, 0}};
+	const struct disk_request flush = {.type = EFFECT_FLUSH, .legs = 1};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
+		struct lost_writes lost = {.failed = 0};
+
+		lost_writes_io_ended(&lost, &flush, &(struct event){.io.errors = {CASES[i].error}});
+		assert_int_equal(lost.failed, CASES[i].failed);
+	}
+}
+
+/* The event of the kernel arrives late. */
+static void error_of_a_removed_table_causes_no_reload(void **state)
+{
+	const struct control_request end = command_for(CONTROL_DEACTIVATE, MIRROR);
+	struct small_cluster *cluster = degraded_cluster();
+	uint64_t plans;
+
+	(void)state;
+	flushes_wait(cluster, true);
+	command_begins(cluster, 1, &end);
+	assert_true(last_plan_of(cluster, 1).remove);
+	plans = work_of(cluster).effects[EFFECT_TABLES];
+	health_is(cluster, 1, "DA");
+	pass_ms(cluster, 3000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], plans);
 	cluster_free(cluster);
 }
 
@@ -351,6 +488,14 @@ int main(void)
 	    cmocka_unit_test(another_node_clears_it_for_good),
 	    cmocka_unit_test(loss_just_after_the_acceptance_counts_despite_a_slow_clock),
 	    cmocka_unit_test(acceptance_fails_without_a_disk),
+	    cmocka_unit_test(acceptance_without_an_alarm_writes_nothing),
+	    cmocka_unit_test(acceptance_is_stored_and_logged_once),
+	    cmocka_unit_test(node_logs_only_when_its_alarm_changes),
+	    cmocka_unit_test(acceptance_fails_if_its_own_write_reports_a_loss),
+	    cmocka_unit_test(deactivation_ends_a_waiting_acceptance),
+	    cmocka_unit_test(wrong_clock_does_not_hide_later_losses),
+	    cmocka_unit_test(transport_errors_and_write_protection_cast_no_doubt),
+	    cmocka_unit_test(error_of_a_removed_table_causes_no_reload),
 	    cmocka_unit_test(loss_on_all_legs_raises_it),
 	    cmocka_unit_test(leg_that_could_not_be_failed_raises_it),
 	    cmocka_unit_test(leg_that_is_failed_raises_none),

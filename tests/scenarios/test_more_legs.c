@@ -118,6 +118,41 @@ static void second_of_two_legs_stays_listed_without_a_disk(void **state)
 	cluster_free(cluster);
 }
 
+static void removed_disk_is_not_searched_for(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	uint64_t searches;
+
+	(void)state;
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	deactivate(cluster, 2);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	searches = work_of(cluster).effects[EFFECT_FIND];
+	pass_ms(cluster, 35000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_FIND], searches);
+	cluster_free(cluster);
+}
+
+static void disk_that_does_not_fit_on_one_node_does_not_join(void **state)
+{
+	static const struct disk_change MISFITS[] = {{.read_only = true},
+						     {.large_sectors = true},
+						     {.lost_bytes = FIT_TAIL_BYTES + BLOCK_BYTES}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(MISFITS) / sizeof(MISFITS[0]); i++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+		const struct control_request addition = addition_of(cluster, 2);
+
+		disk_changes(cluster, 2, 3, MISFITS[i]);
+		assert_int_equal(command(cluster, 1, &addition, NULL), -EAGAIN);
+		assert_contains(last_answer_of(cluster, 1), "node 3 has not agreed");
+		assert_legs(cluster, "gg");
+		cluster_free(cluster);
+	}
+}
+
 /* Its number now belongs to the leg with index 3. */
 static void command_with_an_outdated_number_removes_no_other_leg(void **state)
 {
@@ -192,6 +227,65 @@ static void old_disk_that_fails_leaves_at_once(void **state)
 	await_legs(cluster, "-gg");
 	assert_int_equal(newest_label(cluster).legs[2].number, 0);
 	assert_byte_on(cluster, 0x6, 5, 0xab);
+	cluster_free(cluster);
+}
+
+/* Node 3 votes through the disks. Only a failure is worth the risk that it does not. */
+static void old_disk_stays_listed_while_a_node_is_unreachable(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(1);
+
+	(void)state;
+	members_are(cluster, 3);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 20000);
+	assert_legs(cluster, "gob");
+	members_are(cluster, 7);
+	await_legs(cluster, "g-b");
+	cluster_free(cluster);
+}
+
+/* A write of node 3 is interrupted after its vote that the new leg is in sync. */
+static void replaced_source_stays_until_all_regions_are_resynced(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(0);
+
+	(void)state;
+	tables_of_node_wait(cluster, 2);
+	copying_resumes(cluster);
+	pass_ms(cluster, 3000);
+	assert_int_equal(header_on_disk(cluster, 0, 3).vote, newest_label(cluster).generation);
+	succeeds(cluster, 3, (struct control_request){.type = CONTROL_COPY_PAUSE});
+	writes(cluster, 3, 7);
+	*data_on_disk(cluster, 0, 7) = 0xcd;
+	(void)ask(cluster, 3, ULOG_DTR, 0);
+	pass_ms(cluster, 500);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_legs(cluster, "ggg");
+	copying_resumes(cluster);
+	await_legs(cluster, "-gg");
+	assert_byte_on(cluster, 0x6, 7, 0xcd);
+	cluster_free(cluster);
+}
+
+static void node_with_regions_to_resync_does_not_vote_a_leg_in_sync(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(1);
+
+	(void)state;
+	labels_wait(cluster, 3);
+	copying_resumes(cluster);
+	for (unsigned ms = 0; !newest_label(cluster).proposal.wanted; ms += 100) {
+		assert_true(ms < 5000);
+		pass_ms(cluster, 100);
+	}
+	succeeds(cluster, 3, (struct control_request){.type = CONTROL_COPY_PAUSE});
+	writes(cluster, 3, 7);
+	(void)ask(cluster, 3, ULOG_DTR, 0);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	await_legs(cluster, "ggb");
 	cluster_free(cluster);
 }
 
@@ -302,10 +396,15 @@ int main(void)
 	    cmocka_unit_test(source_can_be_removed_and_does_not_return),
 	    cmocka_unit_test(last_leg_in_sync_is_not_removed),
 	    cmocka_unit_test(second_of_two_legs_stays_listed_without_a_disk),
+	    cmocka_unit_test(removed_disk_is_not_searched_for),
+	    cmocka_unit_test(disk_that_does_not_fit_on_one_node_does_not_join),
 	    cmocka_unit_test(command_with_an_outdated_number_removes_no_other_leg),
 	    cmocka_unit_test(replaced_leg_leaves_when_the_new_one_is_in_sync),
 	    cmocka_unit_test(replacement_outlives_its_initiator_and_the_leader),
 	    cmocka_unit_test(old_disk_that_fails_leaves_at_once),
+	    cmocka_unit_test(old_disk_stays_listed_while_a_node_is_unreachable),
+	    cmocka_unit_test(replaced_source_stays_until_all_regions_are_resynced),
+	    cmocka_unit_test(node_with_regions_to_resync_does_not_vote_a_leg_in_sync),
 	    cmocka_unit_test(new_disk_that_fails_leaves_the_old_one_in_sync),
 	    cmocka_unit_test(replacement_continues_when_the_new_disk_is_re_added),
 	    cmocka_unit_test(removal_ends_a_command_that_prepares_a_disk),

@@ -45,6 +45,13 @@ static void failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks
 	cluster_free(cluster);
 }
 
+/* No node has written to that region. */
+static bool resyncs_everything(struct small_cluster *cluster)
+{
+	return dirty_on_disk(cluster, 1, 1, CLUSTER_REGIONS - 1) ||
+	       dirty_on_disk(cluster, 1, 2, CLUSTER_REGIONS - 1);
+}
+
 /* The source cannot be failed during a log reconnect (hazard K2), and an abort would need the disk of leg 2. */
 static void other_leg_is_failed_when_a_reconnect_spares_the_source(void **state)
 {
@@ -59,11 +66,78 @@ static void other_leg_is_failed_when_a_reconnect_spares_the_source(void **state)
 	only_these_disks_work(cluster, 0x3);
 	pass_ms(cluster, 30000);
 	assert_failure_proposed(cluster, leg_bit(2));
+	assert_true(resyncs_everything(cluster));
 	votes_resume(cluster);
 	pass_ms(cluster, 30000);
 	assert_int_equal(newest_label(cluster).legs[0].state, LEG_GOOD);
 	assert_int_equal(newest_label(cluster).legs[2].state, LEG_OUT);
 	cluster_free(cluster);
+}
+
+/* Any ballot that spares the source needs its disk. */
+static void leader_without_the_source_keeps_its_proposal_during_a_reconnect(void **state)
+{
+	(void)state;
+	for (unsigned legs = 2; legs <= 3; legs++) {
+		struct small_cluster *cluster = cluster_with_legs(legs);
+		uint64_t proposal;
+
+		deactivate(cluster, 2);
+		node_kill_daemon(cluster, 3);
+		failure_awaits_votes(cluster, newest_label(cluster).listed & ~leg_bit(1));
+		node_start(cluster, 3, false);
+		table_begins_to_reconnect(cluster, 3);
+		assert_true(header_on_disk(cluster, 1, 3).reconnect_open);
+		node_kill_daemon(cluster, 3);
+		pass_ms(cluster, 3000);
+		proposal = newest_label(cluster).generation;
+		pass_ms(cluster, 20000);
+		assert_int_equal(newest_label(cluster).generation, proposal);
+		assert_false(resyncs_everything(cluster));
+		cluster_free(cluster);
+	}
+}
+
+/* Each leg works on two nodes. */
+static void tie_between_opposite_failures_keeps_the_leg_without_bad_blocks(void **state)
+{
+	(void)state;
+	for (unsigned flawed = 0; flawed < LEGS_MIN; flawed++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+
+		block_is_bad(cluster, flawed, newest_label(cluster).data_offset_bytes);
+		succeeds(cluster, 1,
+			 (struct control_request){.type = CONTROL_VERIFY, .name = MIRROR, .repair = true});
+		assert_int_equal(newest_label(cluster).flaws.count, 1);
+		leg_fails(cluster, 0, 2, true);
+		leg_fails(cluster, 1, 3, true);
+		await_legs(cluster, flawed == 0 ? "og" : "go");
+		cluster_free(cluster);
+	}
+}
+
+/* The leader has voted before its bitmap is damaged. */
+static void voter_keeps_its_rebuild_work_if_it_cannot_read_what_the_leader_has_taken(void **state)
+{
+	(void)state;
+	for (unsigned is_salvaged = 0; is_salvaged <= 1; is_salvaged++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+		const struct superblock label = newest_label(cluster);
+		const struct control_request re_add = change_of(cluster, 1, LEG_BUILDING);
+
+		succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_PAUSE});
+		succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+		writes_byte(cluster, 2, 5, 0xab);
+		tables_of_node_wait(cluster, 2);
+		command_begins(cluster, 1, &re_add);
+		pass_ms(cluster, 500);
+		(is_salvaged ? block_becomes_unreadable : block_is_bad)(cluster, 0,
+									superblock_resync_offset(&label, 1));
+		tables_wait(cluster, false);
+		assert_int_equal(command_ends(cluster, 1, NULL), 0);
+		assert_true(dirty_on_disk(cluster, 0, 2, 5));
+		cluster_free(cluster);
+	}
 }
 
 /* The leader cannot store a proposal that fails only leg 1, because that keeps the disk that it has lost. */
@@ -220,6 +294,9 @@ int main(void)
 	    cmocka_unit_test(request_is_dropped_when_the_open_proposal_keeps_no_other_leg),
 	    cmocka_unit_test(failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks),
 	    cmocka_unit_test(other_leg_is_failed_when_a_reconnect_spares_the_source),
+	    cmocka_unit_test(leader_without_the_source_keeps_its_proposal_during_a_reconnect),
+	    cmocka_unit_test(tie_between_opposite_failures_keeps_the_leg_without_bad_blocks),
+	    cmocka_unit_test(voter_keeps_its_rebuild_work_if_it_cannot_read_what_the_leader_has_taken),
 	    cmocka_unit_test(error_replaces_a_command_for_its_leg_before_any_proposal),
 	    cmocka_unit_test(ballot_that_fails_on_a_kept_leg_backs_off),
 	    cmocka_unit_test(rollback_of_a_failing_disk_is_detected),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which site continues when the storage link is cut, and when a node reads from the leg at its site. */
 #include "protocol/node_set.h"
-#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define CALM_MS 12000
@@ -92,7 +92,11 @@ static void tie_is_lost_to_an_unreachable_site_until_it_is_fenced(void **state)
 	activate(cluster, 2);
 	pass_ms(cluster, 100);
 	assert_site_after_cut(cluster, SITE_LOSES_TIE);
+	headers_wait(cluster, 1); /* so that the slot is not recovered yet */
 	node_is_dead(cluster, 2);
+	assert_int_equal(mirror_status(cluster, 1).site, SITE_IN_SYNC);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
 	pass_ms(cluster, CALM_MS);
 	assert_int_equal(mirror_status(cluster, 1).site, SITE_IN_SYNC);
 	cluster_free(cluster);
@@ -178,6 +182,35 @@ static void winning_site_may_notice_the_cut_later(void **state)
 	cluster_free(cluster);
 }
 
+/* Nodes 2 and 3 are with leg 1, which node 1 loses. The checks of node 3 hang. */
+static void one_node_can_speak_for_the_winning_site(void **state)
+{
+	static const struct {
+		leg_set_t lost_by_node_2, failing;
+		unsigned wait_ms;
+	} CASES[] = {{0x1, 0x1, 8000}, {0x2, 0x2, 8000}, {0, 0x2, 23000}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+		struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+		struct superblock label;
+
+		settings_change_set(&set.settings, SETTING_LEG0_NODES, node_bit(1));
+		settings_change_set(&set.settings, SETTING_LEG1_NODES, node_bit(2) | node_bit(3));
+		succeeds(cluster, 1, set);
+		heartbeats_wait(cluster, 3);
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			leg_fails(cluster, leg, 2, leg_set_has(CASES[i].lost_by_node_2, leg));
+		node_loses_remote_leg(cluster, 1);
+		pass_ms(cluster, CASES[i].wait_ms);
+		label = newest_label(cluster);
+		assert_int_equal(superblock_failed(&label) | leg_change_failing(&label.proposal),
+				 CASES[i].failing);
+		cluster_free(cluster);
+	}
+}
+
 static void dead_disk_of_the_winning_site_is_failed_at_once(void **state)
 {
 	struct small_cluster *cluster = two_sites(1 + 1, false);
@@ -253,6 +286,53 @@ static void reads_return_when_the_group_is_silent(void **state)
 	(void)state;
 	group_stalls(cluster);
 	pass_ms(cluster, 1600);
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void only_user_needs_quorum_and_all_reports_to_read_locally(void **state)
+{
+	(void)state;
+	for (unsigned has_quorum = 0; has_quorum <= 1; has_quorum++) {
+		struct small_cluster *cluster = cluster_with_local_reads();
+
+		deactivate(cluster, 1);
+		node_hangs(cluster, 3);
+		members_are(cluster, has_quorum ? 6 : 2);
+		pass_ms(cluster, CALM_MS);
+		assert_false(reads_locally(cluster));
+		assert_int_equal(mirror_status(cluster, 2).read_reason, READ_MEMBERSHIP);
+		cluster_free(cluster);
+	}
+}
+
+static void all_nodes_read_the_same_data_from_an_odd_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+
+	(void)state;
+	settings_change_set(&set.settings, SETTING_LEG1_NODES, node_bit(2));
+	settings_change_set(&set.settings, SETTING_LOCAL_READS, true);
+	succeeds(cluster, 1, set);
+	*data_on_disk(cluster, 0, 20) = 0xdd;
+	succeeds(cluster, 1, command_for(CONTROL_VERIFY, MIRROR));
+	pass_ms(cluster, CALM_MS);
+	assert_int_equal(*data_read_by(cluster, 2, 20), *data_read_by(cluster, 1, 20));
+	cluster_free(cluster);
+}
+
+static void reads_stay_on_the_source_during_a_reconnect(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	node_stop_daemon(cluster, 1);
+	tables_of_node_wait(cluster, 1);
+	node_start(cluster, 1, false);
+	table_begins_to_reconnect(cluster, 1);
+	pass_ms(cluster, CALM_MS);
+	assert_true(header_on_disk(cluster, 0, 1).reconnect_open);
 	assert_false(reads_locally(cluster));
 	cluster_free(cluster);
 }
@@ -365,6 +445,22 @@ static void reads_do_not_return_to_a_rejected_source(void **state)
 	cluster_free(cluster);
 }
 
+static void rejected_local_leg_is_suspended_without_a_reload(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+	luid_t table = table_of(cluster, 2);
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	node_hangs(cluster, 1);
+	snapshot_restore(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	assert_int_equal(table_of(cluster, 2), table);
+	cluster_free(cluster);
+}
+
 /* Node 1 would win the tie, but its site has no leg in sync of the second mirror. */
 static void storage_cut_keeps_the_leg_at_the_site_of_another_mirrors_data(void **state)
 {
@@ -423,16 +519,21 @@ int main(void)
 	    cmocka_unit_test(mirror_without_sites_has_no_site_state),
 	    cmocka_unit_test(storage_cut_keeps_the_leg_of_the_site_that_wins_a_tie),
 	    cmocka_unit_test(winning_site_may_notice_the_cut_later),
+	    cmocka_unit_test(one_node_can_speak_for_the_winning_site),
 	    cmocka_unit_test(dead_disk_of_the_winning_site_is_failed_at_once),
 	    cmocka_unit_test(each_node_reads_at_its_site_only_if_told),
 	    cmocka_unit_test(reads_stay_on_the_source_until_a_dead_nodes_regions_are_resynced),
 	    cmocka_unit_test(reads_return_when_the_group_is_silent),
+	    cmocka_unit_test(only_user_needs_quorum_and_all_reports_to_read_locally),
+	    cmocka_unit_test(all_nodes_read_the_same_data_from_an_odd_source),
+	    cmocka_unit_test(reads_stay_on_the_source_during_a_reconnect),
 	    cmocka_unit_test(probes_keep_their_pace_among_many_nodes),
 	    cmocka_unit_test(reads_return_when_another_node_has_regions_to_resync),
 	    cmocka_unit_test(reads_return_before_a_leg_is_suspended),
 	    cmocka_unit_test(reads_return_before_an_orderly_exit),
 	    cmocka_unit_test(read_error_on_the_local_leg_is_repaired_from_the_source),
 	    cmocka_unit_test(reads_do_not_return_to_a_rejected_source),
+	    cmocka_unit_test(rejected_local_leg_is_suspended_without_a_reload),
 	    cmocka_unit_test(storage_cut_keeps_the_leg_at_the_site_of_another_mirrors_data),
 	    cmocka_unit_test(reads_return_when_a_user_leaves_without_a_view_change),
 	};

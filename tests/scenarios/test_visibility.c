@@ -139,10 +139,19 @@ static void check_survives_a_membership_change(void **state)
 static void node_of_an_older_release_is_not_waited_for(void **state)
 {
 	struct small_cluster *cluster = *state;
+	uint64_t begun_ns = cluster_now_ns(cluster);
 
 	core_of(cluster, 1)->host.replica.nodes[1].features = (struct features){0};
 	node_hangs(cluster, 2);
 	expect_answer(cluster, 1, 0, "node 2 runs an older release");
+	assert_in_range(cluster_now_ns(cluster) - begun_ns, 0, CORE_NS_PER_S);
+}
+
+static void member_that_has_not_reported_may_need_the_disk(void **state)
+{
+	node_hangs(*state, 2);
+	members_are(*state, 3);
+	expect_answer(*state, 1, -ENODEV, "the nodes have not replied in time");
 }
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
@@ -160,6 +169,7 @@ int main(void)
 	    TEST(concurrent_checks_are_both_answered),
 	    TEST(check_survives_a_membership_change),
 	    TEST(node_of_an_older_release_is_not_waited_for),
+	    TEST(member_that_has_not_reported_may_need_the_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
