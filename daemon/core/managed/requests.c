@@ -38,13 +38,10 @@ static void reply_data(struct host *host, const struct ulog_request *request, in
 		       uint32_t data_bytes)
 {
 	struct effect *effect = effect_add(&host->effects, EFFECT_REPLY, 0);
-	uint8_t *copy = NULL;
+	uint8_t *copy = effect_memory(&host->effects, data_bytes);
 
-	if (data_bytes > 0) {
-		copy = effect_memory(&host->effects, data_bytes);
-		if (data != NULL)
-			memcpy(copy, data, data_bytes);
-	}
+	if (data != NULL)
+		memcpy(copy, data, data_bytes);
 	effect->reply.seq = request->seq;
 	effect->reply.luid = request->luid;
 	effect->reply.error = error;
