@@ -311,6 +311,47 @@ static void lone_node_does_not_abandon_its_slot_during_a_routine_wait(void **sta
 	cluster_free(cluster);
 }
 
+/* The other disks may show that the silent one has left the mirror. */
+static void activation_polls_the_superblocks_each_second_while_one_is_late(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t former = table_of(cluster, 1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 3000);
+	labels_wait(cluster, NODE_NONE);
+	reads_wait(cluster, 1, true);
+	labels_come(cluster);
+	pass_ms(cluster, 3000);
+	for (unsigned second = 0; second < 6; second++) {
+		uint64_t reads = work_of(cluster).effects[EFFECT_READ];
+
+		pass_ms(cluster, 1000);
+		assert_true(work_of(cluster).effects[EFFECT_READ] > reads);
+	}
+	assert_int_equal(table_of(cluster, 1), former);
+	cluster_free(cluster);
+}
+
+/* Its node record may reject a disk. */
+static void activation_searches_only_after_every_member_has_reported(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	node_hangs(cluster, 2);
+	node_crashes(cluster, 3);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_FIND], 0);
+	node_crashes(cluster, 2);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -327,6 +368,8 @@ int main(void)
 	    cmocka_unit_test(degraded_activation_names_the_disk_that_refuses_writes),
 	    cmocka_unit_test(mirror_that_cannot_be_suspended_is_failed),
 	    cmocka_unit_test(lone_node_does_not_abandon_its_slot_during_a_routine_wait),
+	    cmocka_unit_test(activation_polls_the_superblocks_each_second_while_one_is_late),
+	    cmocka_unit_test(activation_searches_only_after_every_member_has_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -66,12 +66,42 @@ static void activate_fails_with_the_table_helper(void **state)
 	cluster_free(cluster);
 }
 
+static bool is_failed_after_inspection(struct small_cluster *cluster, struct event next)
+{
+	struct core_status *status;
+	bool is_failed;
+
+	core_inspect_devices(core_of(cluster, 1), NULL, intact);
+	next.token = UINT64_C(1) << 32; /* of the first mirror */
+	core_inspect_devices(core_of(cluster, 1), &next, removed);
+	status = status_of(cluster, 1);
+	is_failed = status->mirrors[0].state == MIRROR_FAILED;
+	core_status_free(status);
+	return is_failed;
+}
+
+static void only_an_activation_and_the_end_of_a_helper_cause_an_inspection(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	assert_true(is_failed_after_inspection(cluster, (struct event){.type = EVENT_TABLES}));
+	assert_true(is_failed_after_inspection(cluster,
+					       (struct event){.type = EVENT_COMMAND, .command = ACTIVATION}));
+	assert_false(is_failed_after_inspection(cluster, (struct event){.type = EVENT_COMMAND,
+									.command.type = CONTROL_VERIFY}));
+	assert_false(is_failed_after_inspection(cluster,
+						(struct event){.type = EVENT_TIMER, .command = ACTIVATION}));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(removal_is_reported_until_it_ends_and_not_undone),
 	    cmocka_unit_test(activate_reloads_all_tables_and_fails_if_the_damage_stays),
 	    cmocka_unit_test(activate_fails_with_the_table_helper),
+	    cmocka_unit_test(only_an_activation_and_the_end_of_a_helper_cause_an_inspection),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,6 +43,8 @@ foreach name, dep : unit_tests
 endforeach
 test('io_wait', executable('test_io_wait', 'test_io_wait.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
+test('core_host', executable('test_core_host', 'test_core_host.c', dependencies: [core_dep, cmocka_dep],
+  include_directories: root_include, override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
 test('replica', executable('test_replica', 'test_replica.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('frame_extension', executable('test_frame_extension', 'test_frame_extension.c', dependencies: [core_dep, cmocka_dep],

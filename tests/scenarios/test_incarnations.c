@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What must be over before an incarnation ends, and when the next daemon may continue it. */
+#include "tests/scenarios/more_legs.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define REGION 5
+
+/* Node 2 resyncs REGION until copies_wait() ends, and cannot read the superblock that node 1 has written since. */
+static struct small_cluster *copier_falls_behind(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	deactivate(cluster, 1);
+	writes(cluster, 3, REGION);
+	copies_wait(cluster, true);
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 1000);
+	activate(cluster, 1);
+	labels_wait(cluster, 2);
+	heartbeats_wait(cluster, 2);
+	epoch_ends(cluster, 1);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).lock.count, 0);
+	return cluster;
+}
+
+static void a_node_reports_its_stop_only_after_its_last_copy(void **state)
+{
+	struct small_cluster *cluster = copier_falls_behind();
+
+	(void)state;
+	pass_ms(cluster, 7000);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	assert_int_not_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	copies_wait(cluster, false);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	cluster_free(cluster);
+}
+
+static void a_slow_stop_does_not_keep_the_range_lock(void **state)
+{
+	struct small_cluster *cluster = copier_falls_behind();
+
+	(void)state;
+	tables_of_node_wait(cluster, 2);
+	pass_ms(cluster, 7000);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, REGION).given);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(header_on_disk(cluster, 0, 2).lock.count, 0);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+static void only_the_incarnation_of_this_boot_continues_without_a_resync(void **state)
+{
+	enum { UNCHANGED, OTHER_BOOT, RELEASED, SUSPENDED, CASES };
+
+	(void)state;
+	for (unsigned change = UNCHANGED; change < CASES; change++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		struct slot_header header = header_on_disk(cluster, 0, 1);
+
+		writes(cluster, 1, REGION);
+		node_stop_daemon(cluster, 1);
+		header.boot += change == OTHER_BOOT;
+		header.state = change == RELEASED ? SLOT_LEFT : SLOT_IN_USE;
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			slot_header_encode(&header, 1,
+					   metadata_on_disk(cluster, leg) + superblock_header_offset(1));
+		if (change == SUSPENDED)
+			mirror_is_suspended(cluster, 1);
+		copies_wait(cluster, true);
+		node_start(cluster, 1, false);
+		pass_ms(cluster, 3000);
+		assert_int_equal(header_on_disk(cluster, 0, 1).life == header.life, change == UNCHANGED);
+		assert_int_equal(dirty_on_disk(cluster, 0, 1, REGION), change != UNCHANGED);
+		cluster_free(cluster);
+	}
+}
+
+static void count_mirror(void *context, const struct uuid *mirror, struct handover_note note)
+{
+	(void)mirror;
+	(void)note;
+	++*(unsigned *)context;
+}
+
+enum hand_over { POSSIBLE, AWAITED, GIVEN_UP };
+
+static void assert_hand_over(struct small_cluster *cluster, enum hand_over expected)
+{
+	unsigned mirrors = 0;
+
+	core_hand_over(core_of(cluster, 1), count_mirror, &mirrors);
+	assert_int_equal(mirrors, expected == POSSIBLE);
+	assert_int_equal(core_hand_over_is_pending(core_of(cluster, 1)), expected == AWAITED);
+}
+
+static void an_exit_waits_only_for_a_healthy_mirror_that_is_busy(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	writes_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	assert_hand_over(cluster, GIVEN_UP);
+	tables_wait(cluster, true);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_hand_over(cluster, AWAITED);
+	tables_wait(cluster, false);
+	assert_hand_over(cluster, POSSIBLE);
+
+	activate(cluster, 2);
+	writes(cluster, 2, REGION);
+	writes_of_node_wait(cluster, 1);
+	node_crashes(cluster, 2);
+	pass_ms(cluster, 100);
+	assert_hand_over(cluster, AWAITED);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_hand_over(cluster, POSSIBLE);
+
+	group_stalls(cluster);
+	leg_fails(cluster, 1, 1, true);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_hand_over(cluster, GIVEN_UP);
+	cluster_free(cluster);
+}
+
+/* Hazard K21: the devices may be in use before their helper has ended. */
+static void failed_requests_count_while_the_devices_are_created(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	tables_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 3000);
+	requests_fail(cluster, 1);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_true(regions_copied_to(cluster, 1) >= CLUSTER_REGIONS);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_node_reports_its_stop_only_after_its_last_copy),
+	    cmocka_unit_test(a_slow_stop_does_not_keep_the_range_lock),
+	    cmocka_unit_test(only_the_incarnation_of_this_boot_continues_without_a_resync),
+	    cmocka_unit_test(an_exit_waits_only_for_a_healthy_mirror_that_is_busy),
+	    cmocka_unit_test(failed_requests_count_while_the_devices_are_created),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

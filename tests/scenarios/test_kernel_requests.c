@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Replies to the rare, wrong and repeated requests of the kernel. */
+#include <errno.h>
+
+#include "daemon/core/managed/internal.h"
+#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define TABLE "8192 clustered-core 128"
+
+struct outcome {
+	const struct effect *reply; /* NULL: the request waits */
+	const char *logged;
+};
+
+/* For any data, unlike ask(). Other effects are not carried out. The result is valid until the node's next event. */
+static struct outcome submit(struct small_cluster *cluster, node_id_t node, enum ulog_type type,
+			     const void *data, size_t size)
+{
+	const struct uuid id = label_on_disk(cluster, 0).mirror;
+	struct event event = {.type = EVENT_KERNEL,
+			      .now_ns = cluster_now_ns(cluster),
+			      .kernel = {.type = type,
+					 .luid = table_of(cluster, node),
+					 .data = data,
+					 .data_bytes = (uint32_t)size}};
+	struct outcome outcome = {.logged = ""};
+	struct effects effects;
+
+	uuid_format(&id, event.kernel.uuid);
+	core_step(core_of(cluster, node), &event, &effects);
+	for (size_t i = 0; i < effects.count; i++)
+		if (effects.items[i].type == EFFECT_REPLY)
+			outcome.reply = &effects.items[i];
+		else if (effects.items[i].type == EFFECT_LOG)
+			outcome.logged = effects.items[i].log.text;
+	return outcome;
+}
+
+static void assert_reply(struct outcome outcome, int error, const void *data, size_t size)
+{
+	assert_true(outcome.reply != NULL && outcome.reply->reply.error == error &&
+		    outcome.reply->reply.data_bytes == size &&
+		    memcmp(outcome.reply->reply.data, data, size) == 0);
+}
+
+static void assert_table_refused(struct small_cluster *cluster, node_id_t node, const char *table, int error,
+				 const char *why)
+{
+	struct outcome outcome = submit(cluster, node, ULOG_CTR, table, strlen(table));
+
+	assert_reply(outcome, error, "", 0);
+	assert_contains(outcome.logged, why);
+}
+
+static void a_table_of_another_program_is_refused_with_the_reason(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	assert_table_refused(cluster, 2, TABLE, -ENODEV, "no such mirror is active");
+	assert_table_refused(cluster, 1, TABLE, -ESTALE, "did not load it");
+	assert_table_refused(cluster, 1, "4096 clustered-core 128", -EINVAL, "does not match");
+	assert_table_refused(cluster, 1, "8192 clustered-core 256", -EINVAL, "does not match");
+	assert_table_refused(cluster, 1, "8192 clustered-disk 8:0 128", -EINVAL, "an external table");
+	assert_table_refused(cluster, 1, TABLE " nosync", -EINVAL, "an external table");
+	assert_table_refused(cluster, 1, TABLE " block_on_error", -EINVAL, "an external table");
+	assert_table_refused(cluster, 1, "8192 clustered-core 100", -EINVAL, "region size");
+	cluster_free(cluster);
+}
+
+static void both_sizes_match_on_a_node_that_sees_a_grow_late(void **state)
+{
+	const struct control_request grow = command_for(CONTROL_GROW, MIRROR);
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	disks_grow(cluster);
+	disk_changes(cluster, 1, 2,
+		     (struct disk_change){.lost_bytes = CLUSTER_REGIONS * REGION_BYTES + FIT_TAIL_BYTES});
+	assert_int_equal(command(cluster, 1, &grow, NULL), 0);
+	pass_ms(cluster, 5000);
+	assert_table_refused(cluster, 2, TABLE, -ESTALE, "did not load it");
+	assert_table_refused(cluster, 2, "16384 clustered-core 128", -ESTALE, "did not load it");
+	cluster_free(cluster);
+}
+
+/* Hazard A1: the kernel repeats the request with the room that the reply has left. */
+static void an_unknown_table_can_only_end_or_reconnect(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	static const uint8_t zeroes[ULOG_REPLY_DATA_MAX];
+
+	(void)state;
+	for (enum ulog_type type = ULOG_DTR; type < ULOG_TYPE_END; type++) {
+		bool ends = type == ULOG_DTR || type == ULOG_PRESUSPEND || type == ULOG_POSTSUSPEND;
+
+		assert_reply(submit(cluster, 1, type, "", 0), ends ? 0 : -ESRCH, zeroes,
+			     ulog_reply_room(type));
+	}
+	activate(cluster, 1);
+	assert_false(core_serves(core_of(cluster, 1), "another log"));
+	cluster_free(cluster);
+}
+
+static void replies_describe_the_table(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const uint64_t regions[] = {0, CLUSTER_REGIONS}, no_work[] = {0, 0};
+	const char arguments[] = "clustered-core 128 ";
+
+	(void)state;
+	assert_reply(submit(cluster, 1, ULOG_STATUS_TABLE, "", 0), 0, arguments, sizeof(arguments));
+	assert_reply(submit(cluster, 1, ULOG_GET_RESYNC_WORK, "", 0), 0, no_work, sizeof(no_work));
+	assert_reply(submit(cluster, 1, ULOG_MARK_REGION, regions, sizeof(regions)), -EINVAL, "", 0);
+	cluster_free(cluster);
+}
+
+static void queries_about_regions_cover_all_nodes(void **state)
+{
+	enum { COPIED = 5, WRITTEN = 20 };
+	struct small_cluster *cluster = cluster_that_copies(&(region_t){COPIED}, 1);
+
+	(void)state;
+	writes(cluster, 1, WRITTEN);
+	pass_ms(cluster, 31000); /* node 2 reads that the slot of node 3 is recovered */
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++) {
+		assert_int_equal(ask(cluster, 2, ULOG_IS_CLEAN, region).value,
+				 region != COPIED && region != WRITTEN);
+		assert_int_equal(ask(cluster, 2, ULOG_IS_REMOTE_RECOVERING, region).value, region == COPIED);
+	}
+	cluster_free(cluster);
+}
+
+static void no_region_is_clean_until_all_members_have_reported(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	assert_int_equal(ask(cluster, 1, ULOG_IS_CLEAN, 5).value, true);
+	node_hangs(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	assert_int_equal(ask(cluster, 1, ULOG_IS_CLEAN, 5).value, false);
+	cluster_free(cluster);
+}
+
+static unsigned waiting(struct small_cluster *cluster)
+{
+	return mirror_requests(LIST_FIRST(&core_of(cluster, 1)->mirrors)).count;
+}
+
+/* Hazard B12. */
+static void only_an_equal_request_is_a_repetition_and_the_queue_has_a_limit(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const uint64_t regions[] = {5, 6, 7};
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	searches_wait(cluster, true);
+	node_start(cluster, 1, false);
+	(void)submit(cluster, 1, ULOG_FLUSH, regions, 16);
+	pass_ms(cluster, 15000);
+	(void)submit(cluster, 1, ULOG_MARK_REGION, regions, 16);
+	(void)submit(cluster, 1, ULOG_FLUSH, regions, 8);
+	(void)submit(cluster, 1, ULOG_FLUSH, regions + 1, 16);
+	assert_int_equal(waiting(cluster), 4);
+	(void)submit(cluster, 1, ULOG_FLUSH, regions, 16);
+	assert_int_equal(waiting(cluster), 4);
+	core_of(cluster, 1)->host.config.waiting_max = 4;
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 9).given);
+	assert_int_equal(waiting(cluster), 4);
+	table_begins_to_reconnect(cluster, 1);
+	assert_int_equal(waiting(cluster), 5);
+	searches_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+/* The stop of the legs waits for the previous daemon's table helper, and that for these replies. */
+static void a_daemon_without_disks_lets_a_reload_end_but_no_reconnect(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 1, true);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 2000);
+	assert_true(last_plan_of(cluster, 1).stop);
+	assert_int_equal(table_comes_late(cluster, 1).error, -ESTALE);
+	assert_int_equal(ask(cluster, 1, ULOG_FLUSH, 5).error, -EIO);
+	table_begins_to_reconnect(cluster, 1);
+	assert_false(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_table_of_another_program_is_refused_with_the_reason),
+	    cmocka_unit_test(both_sizes_match_on_a_node_that_sees_a_grow_late),
+	    cmocka_unit_test(an_unknown_table_can_only_end_or_reconnect),
+	    cmocka_unit_test(replies_describe_the_table),
+	    cmocka_unit_test(queries_about_regions_cover_all_nodes),
+	    cmocka_unit_test(no_region_is_clean_until_all_members_have_reported),
+	    cmocka_unit_test(only_an_equal_request_is_a_repetition_and_the_queue_has_a_limit),
+	    cmocka_unit_test(a_daemon_without_disks_lets_a_reload_end_but_no_reconnect),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a managed core does apart from its mirrors: verdicts of death, probes, drains, stores, and events that find no mirror. */
+#include "tests/unit/unit.h"
+
+#include <errno.h>
+
+#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/probes.h"
+#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/status.h"
+#include "protocol/cluster/frame_extension.h"
+
+enum { SELF = 1, MEMBER, ABSENT };
+
+#define BOOT 7 /* that MEMBER has reported */
+
+static struct core *core;
+static struct host *host;
+
+static struct effects step(struct event event)
+{
+	struct effects effects;
+
+	event.now_ns = host->now_ns;
+	core_step(core, &event, &effects);
+	return effects;
+}
+
+/* Counts those of that type, and forgets all. */
+static unsigned take_effects(enum effect_type type)
+{
+	unsigned count = 0;
+
+	for (size_t i = 0; i < host->effects.count; i++)
+		count += host->effects.items[i].type == type;
+	effects_clear(&host->effects);
+	return count;
+}
+
+static int begin(void **state)
+{
+	const node_id_t members[] = {SELF, MEMBER};
+
+	(void)state;
+	core = core_new(&(struct core_config){.node = SELF, .boot = 1, .fence_program = "/sbin/fence"});
+	host = &core->host;
+	host->now_ns = CORE_NS_PER_S;
+	(void)step((struct event){.type = EVENT_STANDING});
+	(void)step((struct event){.type = EVENT_VIEW, .view = {members, 2, true}});
+	replica_apply(&host->replica, MEMBER, &(struct record){.type = RECORD_NODE, .node.boot = BOOT});
+	return 0;
+}
+
+static int end(void **state)
+{
+	(void)state;
+	core_free(core);
+	return 0;
+}
+
+static void only_a_verdict_that_was_asked_for_counts(void **state)
+{
+	struct fence_watch *watch;
+
+	(void)state;
+	host_take_verdict(host, ABSENT, BOOT);
+	watch = host_suspect(host, ABSENT, 0, BOOT);
+	host_take_verdict(host, ABSENT, BOOT);
+	assert_int_equal(watch->state, WATCH_SUSPECTED);
+	host_watch(host, watch, 0);
+	host_take_verdict(host, ABSENT, BOOT);
+	assert_int_equal(watch->state, WATCH_ANSWERED);
+}
+
+static void a_boot_that_reports_is_never_declared_dead(void **state)
+{
+	(void)state;
+	(void)host_suspect(host, MEMBER, 0, BOOT);
+	host_set_dead(host, MEMBER, BOOT);
+	assert_false(host_confirm_dead(host, MEMBER));
+	assert_int_equal(host_watch_state(host, MEMBER, BOOT), WATCH_SUSPECTED);
+}
+
+static void the_oldest_watch_makes_room(void **state)
+{
+	(void)state;
+	for (uint64_t boot = 1; boot <= FENCE_WATCHES_MAX + 1; boot++)
+		host_watch(host, host_suspect(host, ABSENT, 0, boot), 0);
+	assert_int_equal(take_effects(EFFECT_FENCE_UNWATCH), 1);
+	assert_int_equal(host->watch_count, FENCE_WATCHES_MAX);
+	for (uint64_t boot = 1; boot <= FENCE_WATCHES_MAX + 1; boot++)
+		assert_int_equal(host_watch_state(host, ABSENT, boot),
+				 boot == 1 ? WATCH_SUSPECTED : WATCH_ASKED);
+}
+
+static void a_probe_ends_with_its_own_answer_and_holds_until_the_mode_changes(void **state)
+{
+	const struct probe_state *probe = &host->probes[ABSENT - 1];
+
+	(void)state;
+	probes_start(host, MEMBER);
+	probes_answer(host, ABSENT, 0);
+	probes_start(host, ABSENT);
+	probes_answer(host, ABSENT, probe->serial + 1);
+	assert_false(probe->idle);
+	probes_answer(host, ABSENT, probe->serial);
+	assert_true(probe->idle);
+	probes_start(host, ABSENT);
+	assert_int_equal(take_effects(EFFECT_FENCE_WATCH), 1);
+	probes_add_modes(host, ABSENT, (struct known_modes){.recent = fencing_bit(FENCING_NONE)});
+	assert_false(probe->idle);
+}
+
+static void nodes_without_a_slot_leave_no_trace(void **state)
+{
+	const node_id_t nodes[] = {NODE_NONE, SLOTS_MAX + 1, INT32_MAX};
+	static struct host before;
+
+	(void)state;
+	memcpy(&before, host, sizeof(before));
+	for (size_t i = 0; i < sizeof(nodes) / sizeof(nodes[0]); i++) {
+		core_recall_modes(core, nodes[i], fencing_bit(FENCING_NONE));
+		probes_set_modes(host, nodes[i], fencing_bit(FENCING_NONE));
+		probes_confirm(host, nodes[i]);
+		assert_false(probes_is_pending(host, nodes[i]));
+	}
+	assert_memory_equal(host, &before, sizeof(before));
+}
+
+static void options_and_recalled_modes_take_effect(void **state)
+{
+	(void)state;
+	assert_string_equal(core_options(core).values.fence_program, "/sbin/fence");
+	assert_int_equal(host_proof_for(host, ABSENT), FENCING_DLM);
+	core_recall_modes(core, ABSENT, fencing_bit(FENCING_NONE));
+	assert_int_equal(host_proof_for(host, ABSENT), FENCING_NONE);
+	for (enum fencing mode = 0; mode < FENCING_MODES; mode++) {
+		struct core *lone = core_new(&(struct core_config){.node = SELF,
+								   .alone = true,
+								   .fencing = mode});
+
+		assert_int_equal(core_options(lone).fencing,
+				 fencing_bit(mode == FENCING_ASSUME ? mode : FENCING_NONE));
+		core_free(lone);
+	}
+}
+
+static void results_for_a_mirror_that_has_ended_are_ignored(void **state)
+{
+	const struct event events[] = {{.type = EVENT_TABLES},
+				       {.type = EVENT_HEALED},
+				       {.type = EVENT_IDLE_CHECKED},
+				       {.type = EVENT_FOUND},
+				       {.type = EVENT_HEALTH, .health.name = "data"}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++) {
+		core_inspect_devices(core, &events[i], NULL);
+		assert_int_equal(step(events[i]).count, 0);
+	}
+}
+
+/* Returns what was logged. */
+static const char *deliver(node_id_t sender, const struct bytes_writer *frame, size_t missing_bytes)
+{
+	struct effects effects = step((struct event){.type = EVENT_DELIVER,
+						     .deliver = {sender, frame->bytes,
+								 frame->size - missing_bytes}});
+
+	return effects.count > 0 && effects.items[0].type == EFFECT_LOG ? effects.items[0].log.text : "";
+}
+
+static void frames_that_cannot_be_read_are_logged(void **state)
+{
+	struct bytes_writer frame;
+
+	(void)state;
+	bytes_writer_init(&frame);
+	frame_begin(&frame);
+	frame_put(&frame, &(struct record){.type = RECORD_COPYING, .copying = {.stamp = 1, .paused = true}});
+	assert_string_equal(deliver(SLOTS_MAX + 1, &frame, 0), "");
+	assert_non_null(strstr(deliver(MEMBER, &frame, 1), "malformed"));
+	frame.bytes[0]++;
+	assert_non_null(strstr(deliver(MEMBER, &frame, 0), "was refused"));
+	assert_false(host->copying.paused);
+
+	frame_begin(&frame);
+	frame_extension_write(&frame,
+			      &(struct frame_extension){.type = 0x7fff, .flags = FRAME_EXTENSION_REQUIRED});
+	assert_string_equal(deliver(ABSENT, &frame, 0), "");
+	assert_non_null(strstr(deliver(MEMBER, &frame, 0), "node 2 requires a newer release"));
+	assert_string_equal(deliver(MEMBER, &frame, 0), "");
+	bytes_writer_fini(&frame);
+}
+
+static void member_drains(uint8_t mirror, uint64_t drain)
+{
+	const struct uuid id = {{mirror}};
+
+	replica_apply(&host->replica, MEMBER, &(struct record){.type = RECORD_MIRROR, .mirror.mirror = id});
+	replica_apply(&host->replica, MEMBER,
+		      &(struct record){.type = RECORD_RESERVATION,
+				       .reservation = {.mirror = id, .request = 1, .drain = drain}});
+	(void)step((struct event){.type = EVENT_TIMER});
+}
+
+static void each_drain_of_each_mirror_gets_its_own_check(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 4; i++) {
+		member_drains(1 + i % 2, 1 + i / 2);
+		assert_int_equal(take_effects(EFFECT_CHECK_IDLE), 1);
+	}
+	assert_null(replica_drain_holder(&host->replica,
+					 &(struct record_drained){.mirror = {{3}}, .drain = 2}));
+}
+
+static void a_drain_fails_no_queued_io_without_a_hang_timeout(void **state)
+{
+	(void)state;
+	member_drains(1, 1);
+	for (unsigned has_timeout = 0; has_timeout <= 1; has_timeout++) {
+		host->config.hang_timeout_ns = has_timeout ? CORE_NS_PER_S : NEVER_NS;
+		(void)step((struct event){.type = EVENT_IDLE_CHECKED,
+					  .token = core->drains.last_token,
+					  .idle = {.has_io = true, .disk.major = 253}});
+		host->now_ns = core_deadline_ns(core);
+		(void)step((struct event){.type = EVENT_TIMER});
+		if (has_timeout)
+			assert_string_equal(host->effects.items[0].queued.name,
+					    "01000000-0000-0000-0000-000000000000");
+		assert_int_equal(take_effects(EFFECT_FAIL_QUEUED), has_timeout);
+	}
+}
+
+static void failed_stores_are_reported_and_each_is_retried_in_its_time(void **state)
+{
+	(void)state;
+	(void)records_change(host, records_open(host, &(struct uuid){{1}}));
+	(void)records_change(host, records_open(host, &(struct uuid){{2}}));
+	(void)step((struct event){.type = EVENT_TIMER});
+	assert_false(records_any_is_unwritable(host, host->now_ns));
+	for (uint64_t token = 1; token <= 2; token++, host->now_ns += NS_PER_MS)
+		(void)step((struct event){.type = EVENT_STORED, .token = token, .store_error = -EIO});
+	assert_true(records_any_is_unwritable(host, host->now_ns));
+	for (unsigned i = 0; i < 2; i++) {
+		host->now_ns = core_deadline_ns(core);
+		(void)step((struct event){.type = EVENT_TIMER});
+		assert_int_equal(take_effects(EFFECT_STORE), 1);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(only_a_verdict_that_was_asked_for_counts, begin, end),
+	    cmocka_unit_test_setup_teardown(a_boot_that_reports_is_never_declared_dead, begin, end),
+	    cmocka_unit_test_setup_teardown(the_oldest_watch_makes_room, begin, end),
+	    cmocka_unit_test_setup_teardown(a_probe_ends_with_its_own_answer_and_holds_until_the_mode_changes,
+					    begin, end),
+	    cmocka_unit_test_setup_teardown(nodes_without_a_slot_leave_no_trace, begin, end),
+	    cmocka_unit_test_setup_teardown(options_and_recalled_modes_take_effect, begin, end),
+	    cmocka_unit_test_setup_teardown(results_for_a_mirror_that_has_ended_are_ignored, begin, end),
+	    cmocka_unit_test_setup_teardown(frames_that_cannot_be_read_are_logged, begin, end),
+	    cmocka_unit_test_setup_teardown(each_drain_of_each_mirror_gets_its_own_check, begin, end),
+	    cmocka_unit_test_setup_teardown(a_drain_fails_no_queued_io_without_a_hang_timeout, begin, end),
+	    cmocka_unit_test_setup_teardown(failed_stores_are_reported_and_each_is_retried_in_its_time, begin,
+					    end),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
