@@ -144,6 +144,41 @@ static void many_nodes_send_their_marks_less_often_unless_one_copies(void **stat
 	cluster_free(cluster);
 }
 
+/* Hazard A11: devices that may be writing are covered by a STANDING or a MIRROR record after each frame. */
+static void the_takeover_of_several_mirrors_is_reported_without_a_gap(void **state)
+{
+	enum { MIRRORS = 3 };
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 3,
+									       .mirrors = MIRRORS,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
+	const struct node_report *own;
+	struct effects effects;
+	struct core *core;
+
+	(void)state;
+	for (unsigned mirror = 0; mirror < MIRRORS; mirror++)
+		activate_mirror(cluster, 1, mirror);
+	node_kill_daemon(cluster, 1);
+	searches_wait(cluster, true);
+	node_start(cluster, 1, false);
+	core = core_of(cluster, 1);
+	core->host.config.frame_bytes = 1;
+	own = &core->host.replica.nodes[0];
+	group_stalls(cluster);
+	searches_wait(cluster, false);
+	for (unsigned frames = 0; frames < 100 && own->standing.loading; frames++)
+		core_step(core,
+			  &(struct event){.type = EVENT_DELIVER,
+					  .now_ns = cluster_now_ns(cluster),
+					  .deliver = {1, core->reporter.frame.bytes,
+						      core->reporter.frame.size}},
+			  &effects);
+	assert_false(own->standing.loading);
+	assert_int_equal(own->mirror_count, MIRRORS);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -151,6 +186,7 @@ int main(void)
 	    cmocka_unit_test(bitmaps_that_need_several_frames_arrive_whole),
 	    cmocka_unit_test(the_end_of_one_of_two_mirrors_is_sent),
 	    cmocka_unit_test(many_nodes_send_their_marks_less_often_unless_one_copies),
+	    cmocka_unit_test(the_takeover_of_several_mirrors_is_reported_without_a_gap),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What must be over before an incarnation ends, and when the next daemon may continue it. */
+#include <errno.h>
+
 #include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
@@ -52,6 +54,13 @@ static void a_slow_stop_does_not_keep_the_range_lock(void **state)
 	cluster_free(cluster);
 }
 
+static void header_is(struct small_cluster *cluster, node_id_t node, const struct slot_header *header)
+{
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		slot_header_encode(header, node,
+				   metadata_on_disk(cluster, leg) + superblock_header_offset(node));
+}
+
 static void only_the_incarnation_of_this_boot_continues_without_a_resync(void **state)
 {
 	enum { UNCHANGED, OTHER_BOOT, RELEASED, SUSPENDED, CASES };
@@ -65,9 +74,7 @@ static void only_the_incarnation_of_this_boot_continues_without_a_resync(void **
 		node_stop_daemon(cluster, 1);
 		header.boot += change == OTHER_BOOT;
 		header.state = change == RELEASED ? SLOT_LEFT : SLOT_IN_USE;
-		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
-			slot_header_encode(&header, 1,
-					   metadata_on_disk(cluster, leg) + superblock_header_offset(1));
+		header_is(cluster, 1, &header);
 		if (change == SUSPENDED)
 			mirror_is_suspended(cluster, 1);
 		copies_wait(cluster, true);
@@ -122,8 +129,7 @@ static void an_exit_waits_only_for_a_healthy_mirror_that_is_busy(void **state)
 	pass_ms(cluster, 3000);
 	assert_hand_over(cluster, POSSIBLE);
 
-	group_stalls(cluster);
-	leg_fails(cluster, 1, 1, true);
+	only_these_disks_work(cluster, 0);
 	pass_ms(cluster, 2 * INTERVAL_MS);
 	assert_hand_over(cluster, GIVEN_UP);
 	cluster_free(cluster);
@@ -145,6 +151,57 @@ static void failed_requests_count_while_the_devices_are_created(void **state)
 	cluster_free(cluster);
 }
 
+static const struct slot_header FOREIGN = {.state = SLOT_IN_USE, .life = 99, .machine = 99, .boot = 99};
+
+static void a_lone_node_does_not_begin_beside_a_user_with_another_id(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .alone = true});
+
+	(void)state;
+	header_is(cluster, 2, &FOREIGN);
+	assert_contains(refusal(cluster, 1), "another machine uses data as node 2");
+	cluster_free(cluster);
+}
+
+static void devices_stay_stopped_while_another_machine_has_their_slot(void **state)
+{
+	const struct control_request end = command_for(CONTROL_DEACTIVATE, MIRROR);
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t reads = work_of(cluster).effects[EFFECT_READ];
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	header_is(cluster, 1, &FOREIGN);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 5000);
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_true(work_of(cluster).effects[EFFECT_READ] < reads + 100);
+	assert_int_equal(command(cluster, 1, &end, NULL), -EBUSY);
+	assert_contains(last_answer_of(cluster, 1), "another machine");
+	cluster_free(cluster);
+}
+
+static void late_devices_of_the_previous_daemon_wait_for_a_leg_change_and_are_reloaded(void **state)
+{
+	struct small_cluster *cluster = killed_while_it_activates();
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(1));
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 3000);
+	assert_false(ask(cluster, 2, ULOG_RESUME, 0).given);
+	tables_of_node_wait(cluster, 2);
+	votes_resume(cluster);
+	pass_ms(cluster, 3000);
+	assert_true(answer_of(cluster, 2).given);
+	assert_true(last_plan_of(cluster, 2).replace);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -153,6 +210,9 @@ int main(void)
 	    cmocka_unit_test(only_the_incarnation_of_this_boot_continues_without_a_resync),
 	    cmocka_unit_test(an_exit_waits_only_for_a_healthy_mirror_that_is_busy),
 	    cmocka_unit_test(failed_requests_count_while_the_devices_are_created),
+	    cmocka_unit_test(a_lone_node_does_not_begin_beside_a_user_with_another_id),
+	    cmocka_unit_test(devices_stay_stopped_while_another_machine_has_their_slot),
+	    cmocka_unit_test(late_devices_of_the_previous_daemon_wait_for_a_leg_change_and_are_reloaded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

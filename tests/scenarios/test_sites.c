@@ -397,6 +397,7 @@ static void reads_return_before_an_orderly_exit(void **state)
 	struct small_cluster *cluster = cluster_with_local_reads();
 
 	(void)state;
+	assert_true(core_hand_over_is_pending(core_of(cluster, 2)));
 	tables_wait(cluster, true);
 	node_is_told_to_stop(cluster, 2);
 	assert_true(core_hand_over_is_pending(core_of(cluster, 2)));

@@ -250,6 +250,36 @@ static void failed_stores_are_reported_and_each_is_retried_in_its_time(void **st
 	}
 }
 
+static void what_does_not_fit_into_a_frame_goes_into_the_next(void **state)
+{
+	unsigned total = 0;
+
+	(void)state;
+	host->config.frame_bytes = 1;
+	for (uint8_t i = 1; i <= 3; i++) {
+		(void)records_open(host, &(struct uuid){{i}});
+		host_set_dead(host, ABSENT, i);
+		member_drains(i, 1);
+		(void)step((struct event){.type = EVENT_IDLE_CHECKED, .token = core->drains.last_token});
+	}
+	records_send_again(host);
+	for (unsigned frames = 0; frames < 20 && core->reporter.under_way; frames++) {
+		const struct bytes_writer *frame = &core->reporter.frame;
+		struct frame_reader reader;
+		struct record record;
+		unsigned count = 0;
+
+		assert_int_equal(frame_open(&reader, frame->bytes, frame->size), 0);
+		while (frame_next(&reader, &record) == 1)
+			count += record.type == RECORD_REMEMBERED || record.type == RECORD_DEAD ||
+				 record.type == RECORD_DRAINED;
+		assert_in_range(count, 0, 1);
+		total += count;
+		(void)deliver(SELF, frame, 0);
+	}
+	assert_int_equal(total, 9);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -266,6 +296,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_drain_fails_no_queued_io_without_a_hang_timeout, begin, end),
 	    cmocka_unit_test_setup_teardown(failed_stores_are_reported_and_each_is_retried_in_its_time, begin,
 					    end),
+	    cmocka_unit_test_setup_teardown(what_does_not_fit_into_a_frame_goes_into_the_next, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
