@@ -296,8 +296,10 @@ static bool choose_disk(struct sim *sim, struct tool *tool)
 		return true;
 	}
 	/* The refusal of `re-add` advises `replace`. */
-	if (tool->job == TOOL_RE_ADD && tool->healer != 0)
-		return false;
+	if (tool->job == TOOL_RE_ADD) {
+		tool->job = TOOL_REPLACE;
+		return tool->healer == 0 && choose_disk(sim, tool);
+	}
 	tool->job = TOOL_REPLACE;
 	tool->disk = choose_new_disk(sim, tool, &status, failed);
 	tool->label = superblock_for_new_disk(&tool->label, leg, &(struct uuid){0}, 0);
