@@ -3,7 +3,8 @@ project('mirrorlogd', 'c',
   version: '0.6.0',
   license: 'GPL-2.0-or-later',
   meson_version: '>=0.63.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
+  default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true',
+    'b_staticpic=false'])
 
 cc = meson.get_compiler('c')
 if cc.get_define('__SIZEOF_INT128__') == ''
