@@ -73,7 +73,7 @@ def meson_tests(build: str, suite: str, at_a_time: int, without: Sequence[str] =
         if suite not in suites or suites.intersection(without):
             continue
         directory = test["workdir"] or build
-        # malloc() and free() fill memory with this. That is a third of the simulator's time, so its further seeds do without.
+        # malloc() and free() fill memory with this. That slows the simulator, so its further seeds do without.
         filler = 0 if suite == "sim-rest" else 1 + zlib.crc32(test["name"].encode()) % 255
         environment = {"MALLOC_PERTURB_": filler, "ASAN_OPTIONS": "abort_on_error=1",
                        "UBSAN_OPTIONS": "halt_on_error=1:abort_on_error=1:print_stacktrace=1", **test["env"]}
