@@ -7,6 +7,7 @@ foreach name : [
     'block_device',
     'crew',
     'disks',
+    'extent_writes',
     'external_cluster',
     'external_disks',
     'fencer',
