@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
+lone_core_lib = static_library('lone_core', 'lone_core.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
+lone_core_dep = declare_dependency(link_with: lone_core_lib, dependencies: core_dep)
 unit_tests = {
   'adopted_disk': protocol_dep,
   'area': protocol_dep,
@@ -10,6 +12,11 @@ unit_tests = {
   'extension': protocol_dep,
   'external_frame': protocol_dep,
   'findings': core_dep,
+  'external_nodes': lone_core_dep,
+  'external_regions': lone_core_dep,
+  'external_replica': core_dep,
+  'external_samples': lone_core_dep,
+  'external_tables': lone_core_dep,
   'flaws': protocol_dep,
   'frame': protocol_dep,
   'heartbeat': protocol_dep,
@@ -33,6 +40,7 @@ unit_tests = {
   'typed_values': common_dep,
   'ulog': protocol_dep,
   'upkeep': protocol_dep,
+  'write_load': core_dep,
 }
 if json_dep.found()
   unit_tests += {'control': control_dep, 'settings': control_dep}

@@ -245,6 +245,48 @@ static void quick_write_before_a_stuck_one_does_not_count(void **state)
 	}
 }
 
+static void one_write_after_a_completed_batch_has_not_waited(void **state)
+{
+	struct device device = new_device(true);
+
+	(void)state;
+	for (unsigned i = 0; i < 10; i++)
+		submit(&device, 6000);
+	run(&device, 6000, 0, 0);
+	submit(&device, 60000);
+	run(&device, 1000, 0, 0);
+	assert_in_range(estimate_ms(&device), 0, 1000);
+}
+
+static void write_keeps_its_wait_across_a_suspend_that_only_a_sample_shows(void **state)
+{
+	(void)state;
+	FOR_BOTH_KERNELS(device)
+	{
+		submit(device, 60000);
+		device->suspended = true;
+		run(device, 11000, 0, 0);
+		complete(device, 0);
+		submit(device, 60000);
+		device->suspended = false;
+		run(device, 1000, 0, 0);
+		assert_in_range(estimate_ms(device), 11000, 12000);
+	}
+}
+
+static void write_behind_a_slow_one_is_measured_from_its_own_start(void **state)
+{
+	struct device device = new_device(false);
+
+	(void)state;
+	submit(&device, 12000);
+	run(&device, 1000, 0, 0);
+	submit(&device, 60000);
+	submit(&device, 60000);
+	run(&device, 12000, 0, 0);
+	assert_in_range(estimate_ms(&device), 11000, 12000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -260,6 +302,9 @@ int main(void)
 	    cmocka_unit_test(new_write_inherits_no_wait_after_a_drain),
 	    cmocka_unit_test(alarm_ends_soon_after_a_long_suspend),
 	    cmocka_unit_test(quick_write_before_a_stuck_one_does_not_count),
+	    cmocka_unit_test(one_write_after_a_completed_batch_has_not_waited),
+	    cmocka_unit_test(write_keeps_its_wait_across_a_suspend_that_only_a_sample_shows),
+	    cmocka_unit_test(write_behind_a_slow_one_is_measured_from_its_own_start),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the core for external tables tells other nodes, what it believes of them, and for which it waits. */
+#include "tests/unit/lone_core.h"
+
+static const uint8_t future_frame[] = {EXTERNAL_FRAME_VERSION + 1, XR_COMPLETE};
+
+/* Its kernel may have tables of which it knows nothing yet. */
+static void before_its_start_a_daemon_states_nothing_and_keeps_the_lock(void **state)
+{
+	(void)state;
+	lone_create(NULL);
+	view_begins(2, true);
+	post((struct event){.type = EVENT_EXIT});
+	assert_int_equal(lone.effects[EFFECT_SEND], 0);
+	assert_int_equal(lone.effects[EFFECT_FENCE_RELEASE], 0);
+}
+
+static void only_a_daemon_without_tables_announces_its_exit(void **state)
+{
+	(void)state;
+	for (int tables = 0; tables <= 1; tables++) {
+		lone_begin(NULL);
+		if (tables > 0)
+			activate(1, SYNCED);
+		hold(FRAMES);
+		view_begins(2, true);
+		nodes_are_listed(3);
+		post((struct event){.type = EVENT_EXIT});
+		assert_int_equal(lone.sent[XR_EXIT], tables == 0);
+		assert_int_equal(lone.effects[EFFECT_FENCE_UNWATCH], tables);
+	}
+}
+
+static void late_and_stray_events_change_nothing(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	load(1, SYNCED);
+	hold(LOCKS);
+	ask(1, ULOG_RESUME);
+	ask(1, ULOG_DTR);
+	hold(0);
+	post((struct event){.type = EVENT_NODE_DEAD, .node_dead = {.node = 2, .boot = 1}});
+	peer_sends(XR_COMPLETE, 0);
+	deliver(2, future_frame, sizeof(future_frame));
+	activate(2, SYNCED);
+	assert_int_equal(lone.effects[EFFECT_FENCE_HOLD], 2);
+	view_begins(0, true);
+	node_sends(1, (struct external_record){.type = XR_COMPLETE});
+	assert_false(node_status()->quorate);
+	assert_int_equal(table_status(2)->wait, EXTERNAL_WAIT_COROSYNC);
+}
+
+static void peer_sends_a_truncated_record(void)
+{
+	struct external_record record = {.type = XR_EXTENSION};
+	struct bytes_writer records, payload;
+
+	bytes_writer_init(&payload);
+	bytes_write_u8(&payload, 1);
+	bytes_writer_init(&records);
+	extension_write_record(&records, XR_STANDING, &payload);
+	record.extension.records = records.bytes;
+	record.extension.records_bytes = (uint16_t)records.size;
+	node_sends(2, record);
+	bytes_writer_fini(&records);
+	bytes_writer_fini(&payload);
+}
+
+static void an_unreadable_restatement_blocks_the_view_and_ends_tenure(void **state)
+{
+	(void)state;
+	for (int is_newer = 0; is_newer <= 1; is_newer++) {
+		lone_begin(NULL);
+		activate(1, SYNCED);
+		view_begins(2, true);
+		if (is_newer)
+			deliver(2, future_frame, sizeof(future_frame));
+		else
+			peer_sends_a_truncated_record();
+		assert_non_null(strstr(lone.last_error, is_newer ? "upgrade" : "malformed"));
+		assert_int_equal(lone.sent[XR_COMPLETE], 2);
+		view_is_restated(2);
+		assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_CHECKPOINT);
+		assert_int_equal(table_status(1)->wait_node, 2);
+		view_begins(1, true);
+		assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_FENCING);
+	}
+}
+
+/* Rule 15: the frame may have had marks. */
+static void a_view_with_an_unreadable_frame_is_not_recalled(void **state)
+{
+	(void)state;
+	for (int rejects = 0; rejects <= 1; rejects++) {
+		lone_begin(NULL);
+		activate(1, SYNCED);
+		view_is_restated(2);
+		if (rejects)
+			deliver(2, future_frame, sizeof(future_frame));
+		view_begins(1, true);
+		assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), rejects ? 0 : REGIONS);
+	}
+}
+
+static void a_restated_clearance_counts_only_without_better_knowledge(void **state)
+{
+	static const struct row {
+		enum fencing fencing;
+		bool was_seen;
+		enum external_record_type verdict;
+		bool is_awaited;
+	} rows[] = {
+	    {FENCING_NONE, false, XR_CLEARED, false},	 {FENCING_NONE, true, XR_CLEARED, true},
+	    {FENCING_DLM, false, XR_CLEARED, true},	 {FENCING_DLM, true, XR_CONFIRM, false},
+	    {FENCING_ASSUME, false, XR_SUSPECTED, true},
+	};
+
+	(void)state;
+	for (const struct row *row = rows; row < END_OF(rows); row++) {
+		lone_begin(&(struct external_config){.fencing = row->fencing});
+		activate(1, SYNCED);
+		nodes_are_listed(3);
+		if (row->was_seen)
+			view_is_restated(3);
+		view_is_restated(2);
+		node_sends(2, (struct external_record){.type = row->verdict, .value = 3});
+		assert_int_equal(node_status()->awaited_count, row->is_awaited);
+	}
+}
+
+static void only_a_node_that_was_seen_is_restated_and_awaited_with_assume(void **state)
+{
+	(void)state;
+	lone_begin(&(struct external_config){.fencing = FENCING_ASSUME});
+	nodes_are_listed(4);
+	activate(1, SYNCED);
+	view_is_restated(3);
+	view_is_restated(2);
+	assert_int_equal(node_status()->awaited_count, 1);
+	assert_int_equal(lone.sent[XR_SUSPECTED], 1);
+	assert_int_equal(lone.sent[XR_OFFERED], 1);
+}
+
+static void the_status_has_one_entry_for_the_members_of_a_node(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	activate(2, SYNCED);
+	assert_int_equal(node_status()->logs->member_count, 1);
+	assert_int_equal(node_status()->logs->members->tables, 2);
+}
+
+static void reports_about_a_node_in_the_view_are_ignored(void **state)
+{
+	(void)state;
+	lone_begin(&(struct external_config){.fencing = FENCING_NONE});
+	activate(1, SYNCED);
+	view_is_restated(3);
+	node_sends(2, (struct external_record){.type = XR_CONFIRM, .value = 3});
+	node_sends(2, (struct external_record){.type = XR_OFFERED,
+					       .value = 3,
+					       .modes = fencing_bit(FENCING_DLM)});
+	view_is_restated(2);
+	assert_int_equal(node_status()->awaited_count, 1);
+	assert_int_equal(node_status()->awaited_modes[0], fencing_bit(FENCING_NONE));
+}
+
+static void unseen_nodes_are_awaited_while_they_are_listed(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	nodes_are_listed(EXTERNAL_NODES_MAX + 2);
+	assert_int_equal(node_status()->awaited_count, EXTERNAL_NODES_MAX);
+	nodes_are_listed(2);
+	assert_int_equal(node_status()->awaited_count, 1);
+}
+
+static void a_confirmed_death_outlasts_the_view_unless_dlm_can_be_asked(void **state)
+{
+	static const struct row {
+		enum fencing fencing;
+		unsigned awaited, probes;
+	} rows[] = {{FENCING_NONE, 0, 0}, {FENCING_ASSUME, 0, 0}, {FENCING_DLM, 1, 1}};
+
+	(void)state;
+	for (const struct row *row = rows; row < END_OF(rows); row++) {
+		lone_begin(&(struct external_config){.fencing = row->fencing});
+		nodes_are_listed(3);
+		view_is_restated(3);
+		view_begins(1, true);
+		load(1, SYNCED);
+		assert_int_equal(external_confirm_dead(lone.core, lone.now_ns, 3), 0);
+		pass_ms(0);
+		view_is_restated(2);
+		assert_int_equal(ask(1, ULOG_RESUME), row->awaited > 0 ? WAITS : 0);
+		assert_int_equal(lone.effects[EFFECT_FENCE_WATCH], row->probes);
+	}
+}
+
+static void confirm_dead_needs_a_table_on_any_node_that_waits(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	nodes_are_listed(4);
+	view_is_restated(2);
+	assert_int_equal(external_confirm_dead(lone.core, lone.now_ns, 3), -ENOENT);
+	peer_joins(2);
+	assert_int_equal(external_confirm_dead(lone.core, lone.now_ns, 3), 0);
+	pass_ms(0);
+	assert_int_equal(external_confirm_dead(lone.core, lone.now_ns, 3), -ENOENT);
+	peer_sends(XR_LEAD, 0);
+	peer_sends(XR_LEAVE, 0);
+	assert_int_equal(external_confirm_dead(lone.core, lone.now_ns, 4), -ENOENT);
+}
+
+static void a_join_is_repeated_if_a_view_or_another_geometry_overtakes_it(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	load(1, SYNCED);
+	hold(FRAMES);
+	ask(1, ULOG_RESUME);
+	view_begins(2, true);
+	hold(0);
+	peer_sends(XR_STATED, 0);
+	hold(FRAMES);
+	peer_sends(XR_COMPLETE, 0);
+	peer_joins(3);
+	hold(0);
+	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_ACTIVATION);
+	peer_sends(XR_LEAVE, 0);
+	assert_int_equal(last_reply(), 0);
+	assert_int_equal(lone.sent[XR_JOIN], 3);
+}
+
+static void a_large_restatement_is_split_into_frames(void **state)
+{
+	(void)state;
+	lone_begin(&(struct external_config){.frame_bytes = 64, .widening_misses = 1000});
+	activate(1, "131072 clustered-core 8 nosync");
+	for (region_t i = 0; i < 80; i++)
+		ask_about(1, ULOG_MARK_REGION, 200 * i);
+	view_is_restated(2);
+	assert_int_equal(node_status()->logs->members->marked_regions, 80);
+	assert_in_range(lone.largest_frame_bytes, 64, 128);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(before_its_start_a_daemon_states_nothing_and_keeps_the_lock),
+	    cmocka_unit_test(only_a_daemon_without_tables_announces_its_exit),
+	    cmocka_unit_test(late_and_stray_events_change_nothing),
+	    cmocka_unit_test(an_unreadable_restatement_blocks_the_view_and_ends_tenure),
+	    cmocka_unit_test(a_view_with_an_unreadable_frame_is_not_recalled),
+	    cmocka_unit_test(a_restated_clearance_counts_only_without_better_knowledge),
+	    cmocka_unit_test(only_a_node_that_was_seen_is_restated_and_awaited_with_assume),
+	    cmocka_unit_test(the_status_has_one_entry_for_the_members_of_a_node),
+	    cmocka_unit_test(reports_about_a_node_in_the_view_are_ignored),
+	    cmocka_unit_test(unseen_nodes_are_awaited_while_they_are_listed),
+	    cmocka_unit_test(a_confirmed_death_outlasts_the_view_unless_dlm_can_be_asked),
+	    cmocka_unit_test(confirm_dead_needs_a_table_on_any_node_that_waits),
+	    cmocka_unit_test(a_join_is_repeated_if_a_view_or_another_geometry_overtakes_it),
+	    cmocka_unit_test(a_large_restatement_is_split_into_frames),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, lone_end);
+}

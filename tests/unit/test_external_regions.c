@@ -1,0 +1,494 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Marks, the log device and copies of external tables. The rules are those of protocol/EXTERNAL. */
+#include "tests/unit/lone_core.h"
+
+#include "protocol/disk/log_device.h"
+
+#define UNCOPIED 9
+
+static const struct external_config on_access = {.copy_on_access = true};
+
+/* Node 2 leads, and acknowledges everything. All regions but UNCOPIED are in sync. */
+static void begin_as_follower(const struct external_config *config)
+{
+	lone_begin(config);
+	view_is_restated(2);
+	peer_joins(2);
+	peer_sends(XR_DUE, UNCOPIED);
+	peer_sends(XR_LEAD, 0);
+	node_sends(2, (struct external_record){.type = XR_ACK, .value = UINT32_MAX});
+	activate(1, SYNCED);
+}
+
+static void begin_as_leader(void)
+{
+	lone_begin(NULL);
+	view_is_restated(2);
+	activate(1, SYNCED);
+	peer_joins(2);
+}
+
+/* --- marks --- */
+
+static void the_newest_copies_of_a_request_are_answered(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	hold(FRAMES);
+	for (unsigned copy = 0; copy < 40; copy++) {
+		assert_int_equal(ask_about(1, ULOG_FLUSH, 3), WAITS);
+		pass_ms(15000);
+	}
+	assert_int_equal(table_status(1)->wait_ns, 600 * CORE_NS_PER_S);
+	assert_int_equal(node_status()->requests_dropped, 8);
+	hold(0);
+	for (unsigned age = 0; age < 40; age++)
+		assert_int_equal(lone.replies[lone.last_request - age], age < 32 ? 0 : WAITS);
+}
+
+static void without_lingering_a_region_is_dirty_from_mark_to_clear(void **state)
+{
+	(void)state;
+	lone_begin(&(struct external_config){.linger_ns = 0});
+	activate(1, SYNCED);
+	hold(FRAMES);
+	ask_about(1, ULOG_MARK_REGION, 3);
+	assert_int_equal(ask_about(1, ULOG_IS_CLEAN, 3), 0);
+	hold(IO(FLUSH_WRITES));
+	ask_about(1, ULOG_CLEAR_REGION, 3);
+	assert_int_equal(ask_about(1, ULOG_IS_CLEAN, 3), 0);
+	hold(0);
+	assert_int_equal(ask_about(1, ULOG_IS_CLEAN, 3), 1);
+}
+
+static void no_mark_is_withdrawn_once_the_daemon_cannot_flush_the_legs(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	lone.failing = IO(FLUSH_WRITES);
+	for (region_t region = 3; region <= 4; region++) {
+		ask_about(1, ULOG_FLUSH, region);
+		ask_about(1, ULOG_CLEAR_REGION, region);
+		pass_ms(3000);
+	}
+	pass_ms(10000);
+	assert_int_equal(node_status()->logs->blocked_regions, 2);
+	assert_int_equal(lone.io[EXTERNAL_IO_FLUSH_WRITES], 1);
+}
+
+static void a_distrusted_table_marks_everything_once(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	lone.sent[XR_MARK] = 0;
+	post((struct event){.type = EVENT_DISTRUST});
+	post((struct event){.type = EVENT_DISTRUST});
+	assert_int_equal(node_status()->logs->blocked_regions, REGIONS);
+	assert_int_equal(lone.sent[XR_MARK], 1);
+}
+
+static void distrust_concerns_a_joining_table_but_not_a_quiet_one(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(2 | OTHER_LOG, SYNCED);
+	load(1, SYNCED);
+	pass_ms(1000);
+	hold(FRAMES);
+	ask_about(1, ULOG_IN_SYNC, 3);
+	post((struct event){.type = EVENT_DISTRUST, .distrust.since_ns = lone.now_ns});
+	hold(0);
+	assert_int_equal(node_status()->logs->blocked_regions, REGIONS);
+	assert_int_equal(table_status(2)->failures, 0);
+}
+
+static void without_quorum_only_a_flush_without_marks_is_answered(void **state)
+{
+	(void)state;
+	begin_as_leader();
+	ask_about_two(1, ULOG_FLUSH, 3, 4);
+	ask_about(1, ULOG_CLEAR_REGION, 4);
+	view_begins(2, false);
+	assert_int_equal(ask(1, ULOG_FLUSH), 0);
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 4), WAITS);
+}
+
+static void a_region_that_is_marked_again_gives_way_to_a_claim(void **state)
+{
+	(void)state;
+	begin_as_follower(NULL);
+	ask_about(1, ULOG_FLUSH, 3);
+	peer_sends(XR_CLAIM, 3);
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 3), WAITS);
+	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_COPY);
+}
+
+static void a_repeated_flush_keeps_its_waiting_mark(void **state)
+{
+	(void)state;
+	begin_as_follower(NULL);
+	peer_sends(XR_CLAIM, 3);
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 3), WAITS);
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 3), WAITS);
+	peer_sends(XR_RELEASE, 0);
+	assert_int_equal(last_reply(), 0);
+	assert_int_equal(lone.sent[XR_UNMARK], 0);
+}
+
+/* --- the log device --- */
+
+static void nosync_applies_to_a_blank_device_but_not_to_an_unknown_version(void **state)
+{
+	(void)state;
+	for (int is_blank = 0; is_blank <= 1; is_blank++) {
+		lone_begin(NULL);
+		if (!is_blank) {
+			bytes_put_u32(lone.log_device, LOG_DEVICE_MAGIC);
+			bytes_put_u32(lone.log_device + 4, LOG_DEVICE_VERSION + 1);
+		}
+		activate(1, ON_DISK " nosync");
+		assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), is_blank ? REGIONS : 0);
+		assert_int_equal(lone.errors, !is_blank);
+	}
+}
+
+static void a_log_that_cannot_be_read_is_entirely_dirty(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	lone.failing = IO(READ_LOG);
+	activate(1, ON_DISK " nosync");
+	assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), 0);
+}
+
+static void a_failed_table_forgets_nosync_and_its_last_activation(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	ask_about_two(1, ULOG_SET_REGION_SYNC, 3, 0);
+	ask(1, ULOG_POSTSUSPEND);
+	view_is_restated(2);
+	assert_int_equal(ask(1, ULOG_RESUME), 0);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 4), 0);
+}
+
+static void sync_applies_only_to_the_first_resume(void **state)
+{
+	(void)state;
+	lone_begin(&on_access);
+	activate(1, ON_DISK " sync");
+	ask(1, ULOG_POSTSUSPEND);
+	assert_int_equal(ask(1, ULOG_RESUME), 0);
+	assert_int_equal(node_status()->logs->repaired_regions, REGIONS);
+}
+
+static void only_nearby_blocks_are_written_together(void **state)
+{
+	static const struct row {
+		unsigned distance, blocks;
+	} rows[] = {{0, 1}, {3, 4}, {70, 2}};
+
+	(void)state;
+	for (const struct row *row = rows; row < END_OF(rows); row++) {
+		uint64_t before;
+
+		lone_begin(NULL);
+		activate(1, "2400000 clustered-disk 8:0 8 nosync");
+		before = node_status()->device_write_bytes;
+		assert_int_equal(ask_about_two(1, ULOG_FLUSH, 1, row->distance * 512 * 8), 0);
+		assert_int_equal(node_status()->device_write_bytes - before, row->blocks * 512);
+	}
+}
+
+static void after_a_lost_mark_only_handle_errors_fails_later_marks(void **state)
+{
+	(void)state;
+	for (uint32_t handles = 0; handles <= 1; handles++) {
+		lone_begin(NULL);
+		load(1, ON_DISK " nosync");
+		lone.targets->layout.handle_errors = handles;
+		ask(1, ULOG_RESUME);
+		lone.failing = IO(WRITE_LOG);
+		assert_int_equal(ask_about(1, ULOG_FLUSH, 3), -EIO);
+		lone.failing = 0;
+		assert_int_equal(ask_about(1, ULOG_FLUSH, 4), handles ? -EIO : 0);
+		assert_true(node_status()->logs->device_failed);
+	}
+}
+
+static void a_write_that_succeeds_before_the_nack_is_delivered_revokes_it(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, ON_DISK " nosync");
+	hold(IO(WRITE_LOG));
+	lone.failing = IO(WRITE_LOG);
+	ask_about(1, ULOG_MARK_REGION, 3);
+	lone.failing = 0;
+	ask_about(1, ULOG_MARK_REGION, 4);
+	hold(FRAMES);
+	hold(0);
+	assert_int_equal(lone.sent[XR_NACK], 1);
+	assert_int_equal(ask(1, ULOG_FLUSH), 0);
+}
+
+static void a_failed_log_device_is_reported_once(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, ON_DISK " nosync");
+	lone.failing = IO(WRITE_LOG);
+	ask_about(1, ULOG_MARK_REGION, 3);
+	ask_about(1, ULOG_MARK_REGION, 4);
+	assert_int_equal(lone.sent[XR_NACK], 2);
+	assert_int_equal(lone.errors, 1);
+}
+
+/* --- copies --- */
+
+static void a_failed_copy_is_not_counted(void **state)
+{
+	(void)state;
+	lone_begin(&on_access);
+	lone.failing = IO(COPY);
+	activate(1, UNSYNCED);
+	assert_int_equal(table_status(1)->failures, EXTERNAL_FAILED_LEG);
+	assert_int_equal(node_status()->logs->repaired_regions, 0);
+}
+
+static void a_copy_is_discarded_if_the_table_fails_or_gives_up_meanwhile(void **state)
+{
+	(void)state;
+	for (int gives_up = 0; gives_up <= 1; gives_up++) {
+		lone_begin(&on_access);
+		hold(IO(COPY));
+		activate(1, UNSYNCED);
+		if (gives_up) {
+			post((struct event){.type = EVENT_DISTRUST});
+			ask_about(1, ULOG_IN_SYNC, 3);
+			pass_ms(120000);
+			assert_int_equal(last_reply(), WAITS);
+		} else {
+			ask_about_two(1, ULOG_SET_REGION_SYNC, 3, 0);
+		}
+		hold(0);
+		assert_int_equal(last_reply(), 0);
+		assert_int_equal(node_status()->logs->unsynced_regions, REGIONS);
+		assert_int_equal(lone.io[EXTERNAL_IO_FLUSH_COPIES], 0);
+	}
+}
+
+static void a_kernel_copy_that_ends_during_the_restatement_counts(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, UNSYNCED);
+	assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
+	hold(FRAMES);
+	view_begins(2, true);
+	ask_about_two(1, ULOG_SET_REGION_SYNC, 0, 1);
+	hold(0);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 0), 1);
+}
+
+static void the_daemon_copies_for_the_waiting_write_of_a_failed_table(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	lone.failing = IO(WRITE_LOG);
+	activate(1, ON_DISK " sync");
+	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 1);
+	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 0);
+	assert_int_equal(node_status()->logs->repaired_regions, 1);
+}
+
+static void the_hint_is_the_first_uncopied_region_until_a_suspend_drains(void **state)
+{
+	(void)state;
+	begin_as_follower(NULL);
+	ask(1, ULOG_PRESUSPEND);
+	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 1);
+	assert_int_equal(lone.second_number, UNCOPIED);
+	pass_ms(1000);
+	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 0);
+	assert_int_equal(lone.second_number, REGIONS);
+}
+
+static void the_kernel_is_not_given_a_marked_region(void **state)
+{
+	(void)state;
+	lone_begin(&(struct external_config){.claim_bytes = 1});
+	load(1, UNSYNCED);
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 0), 0);
+	assert_int_equal(node_status()->logs->claimed_regions, 1);
+	assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 0);
+}
+
+static void a_claim_waits_for_the_flush_of_an_earlier_view(void **state)
+{
+	(void)state;
+	lone_begin(&on_access);
+	hold(IO(FLUSH_COPIES));
+	activate(1, UNSYNCED);
+	view_is_restated(2);
+	assert_int_equal(node_status()->logs->claimed_regions, 0);
+	hold(0);
+	assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), REGIONS);
+}
+
+static void the_throttle_of_one_log_spares_others_and_ends_at_once(void **state)
+{
+	(void)state;
+	begin_as_leader();
+	assert_int_equal(external_repair_throttle(lone.core, lone.now_ns, "log", 1), 0);
+	activate(2 | OTHER_LOG, SYNCED);
+	assert_int_equal(node_status()->logs[1].repair_rate_bytes, 0);
+	peer_sends(XR_DUE, 3);
+	peer_sends(XR_DUE, 4);
+	assert_int_equal(node_status()->logs->repair_regions, 1);
+	assert_int_equal(external_repair_throttle(lone.core, lone.now_ns, "log", 0), 0);
+	pass_ms(0);
+	assert_int_equal(node_status()->logs->repair_regions, 0);
+}
+
+static void a_busy_region_is_retried_after_a_pause_and_starves_only_an_acting_leader(void **state)
+{
+	(void)state;
+	begin_as_leader();
+	peer_sends(XR_MARK, 3);
+	peer_sends(XR_DUE, 3);
+	pass_ms(1000);
+	assert_int_equal(lone.sent[XR_CLAIM], 1);
+	pass_ms(30000);
+	assert_true(node_status()->logs->is_starved);
+	view_begins(2, false);
+	assert_false(node_status()->logs->is_starved);
+}
+
+/* --- rules 16 and 17 --- */
+
+static void pauses_double_from_25_to_800_ms(void **state)
+{
+	(void)state;
+	begin_as_follower(NULL);
+	ask_about(1, ULOG_FLUSH, 3);
+	peer_sends(XR_CLAIM, 3);
+	for (unsigned ms = 25; ms <= 800; ms *= 2) {
+		pass_ms(100);
+		assert_int_equal(ask_about(1, ULOG_IN_SYNC, lone.woken_region + 1), 1);
+		ask_about(1, ULOG_IN_SYNC, lone.woken_region);
+		pass_ms(ms - 1);
+		assert_int_equal(last_reply(), WAITS);
+		pass_ms(1);
+		assert_int_equal(last_reply(), 1);
+	}
+	pass_ms(10000);
+	assert_int_equal(lone.effects[EFFECT_WAKE], 6);
+}
+
+static void a_pause_needs_a_region_that_the_kernel_does_not_hold(void **state)
+{
+	(void)state;
+	begin_as_follower(NULL);
+	for (region_t region = 0; region < REGIONS; region++)
+		ask_about(1, ULOG_FLUSH, region);
+	peer_sends(XR_CLAIM, 3);
+	pass_ms(1000);
+	assert_int_equal(lone.effects[EFFECT_WAKE], 0);
+}
+
+static void access_waits_without_quorum(void)
+{
+	begin_as_follower(&on_access);
+	ask_about(1, ULOG_IS_REMOTE_RECOVERING, 0);
+	view_begins(2, false);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, UNCOPIED), WAITS);
+}
+
+static void an_access_gives_up_after_two_minutes_with_quorum(void **state)
+{
+	(void)state;
+	access_waits_without_quorum();
+	peer_sends(XR_FAILED, 0);
+	pass_ms(200000);
+	view_begins(2, true);
+	pass_ms(119999);
+	assert_int_equal(table_status(1)->failures, 0);
+	hold(FRAMES);
+	pass_ms(1);
+	assert_int_equal(last_reply(), WAITS);
+	hold(0);
+	assert_int_equal(last_reply(), 0);
+	assert_int_equal(table_status(1)->failures, EXTERNAL_FAILED_UNCOPIED);
+}
+
+static void after_fail_kept_a_suspend_admits_a_write_when_the_reads_have_ended(void **state)
+{
+	unsigned tables;
+
+	(void)state;
+	access_waits_without_quorum();
+	assert_int_equal(external_fail_kept(lone.core, lone.now_ns, NULL, &tables), 0);
+	lone.has_reads = true;
+	ask(1, ULOG_PRESUSPEND);
+	pass_ms(5000);
+	assert_int_equal(table_status(1)->waiting_requests, 1);
+	lone.has_reads = false;
+	pass_ms(1000);
+	assert_int_equal(table_status(1)->waiting_requests, 0);
+}
+
+static void fail_kept_spares_a_read_that_waits_for_the_join(void **state)
+{
+	unsigned tables;
+
+	(void)state;
+	lone_begin(NULL);
+	view_begins(1, false);
+	load(1, SYNCED);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), WAITS);
+	assert_int_equal(external_fail_kept(lone.core, lone.now_ns, NULL, &tables), 0);
+	assert_int_equal(tables, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(the_newest_copies_of_a_request_are_answered),
+	    cmocka_unit_test(without_lingering_a_region_is_dirty_from_mark_to_clear),
+	    cmocka_unit_test(no_mark_is_withdrawn_once_the_daemon_cannot_flush_the_legs),
+	    cmocka_unit_test(a_distrusted_table_marks_everything_once),
+	    cmocka_unit_test(distrust_concerns_a_joining_table_but_not_a_quiet_one),
+	    cmocka_unit_test(without_quorum_only_a_flush_without_marks_is_answered),
+	    cmocka_unit_test(a_region_that_is_marked_again_gives_way_to_a_claim),
+	    cmocka_unit_test(a_repeated_flush_keeps_its_waiting_mark),
+	    cmocka_unit_test(nosync_applies_to_a_blank_device_but_not_to_an_unknown_version),
+	    cmocka_unit_test(a_log_that_cannot_be_read_is_entirely_dirty),
+	    cmocka_unit_test(a_failed_table_forgets_nosync_and_its_last_activation),
+	    cmocka_unit_test(sync_applies_only_to_the_first_resume),
+	    cmocka_unit_test(only_nearby_blocks_are_written_together),
+	    cmocka_unit_test(after_a_lost_mark_only_handle_errors_fails_later_marks),
+	    cmocka_unit_test(a_write_that_succeeds_before_the_nack_is_delivered_revokes_it),
+	    cmocka_unit_test(a_failed_log_device_is_reported_once),
+	    cmocka_unit_test(a_failed_copy_is_not_counted),
+	    cmocka_unit_test(a_copy_is_discarded_if_the_table_fails_or_gives_up_meanwhile),
+	    cmocka_unit_test(a_kernel_copy_that_ends_during_the_restatement_counts),
+	    cmocka_unit_test(the_daemon_copies_for_the_waiting_write_of_a_failed_table),
+	    cmocka_unit_test(the_hint_is_the_first_uncopied_region_until_a_suspend_drains),
+	    cmocka_unit_test(the_kernel_is_not_given_a_marked_region),
+	    cmocka_unit_test(a_claim_waits_for_the_flush_of_an_earlier_view),
+	    cmocka_unit_test(the_throttle_of_one_log_spares_others_and_ends_at_once),
+	    cmocka_unit_test(a_busy_region_is_retried_after_a_pause_and_starves_only_an_acting_leader),
+	    cmocka_unit_test(pauses_double_from_25_to_800_ms),
+	    cmocka_unit_test(a_pause_needs_a_region_that_the_kernel_does_not_hold),
+	    cmocka_unit_test(an_access_gives_up_after_two_minutes_with_quorum),
+	    cmocka_unit_test(after_fail_kept_a_suspend_admits_a_write_when_the_reads_have_ended),
+	    cmocka_unit_test(fail_kept_spares_a_read_that_waits_for_the_join),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, lone_end);
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The waits that the status of an external table derives from the kernel's I/O statistics. */
+#include "tests/unit/lone_core.h"
+
+#include "daemon/core/external/io_samples.h"
+
+/* For the first table. */
+static void take(const struct io_sample *sample)
+{
+	struct external_sampled first;
+
+	pass_ms(500);
+	assert_true(external_list_sampled(lone.core, &first, 1) > 0);
+	external_take_sample(lone.core, lone.now_ns, first.table, sample);
+}
+
+static void tables_may_come_and_go_during_a_round(void **state)
+{
+	struct external_sampled listed[2] = {{.table = 0}};
+
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	activate(2 | OTHER_LOG, SYNCED);
+	load(3, SYNCED);
+	assert_int_equal(external_list_sampled(lone.core, listed, 1), 2);
+	assert_int_equal(listed[1].table, 0);
+	ask(1, ULOG_DTR);
+	external_take_sample(lone.core, lone.now_ns, listed[0].table,
+			     &(struct io_sample){.mirror = {.open = true, .suspended = true}});
+	assert_false(table_status(2)->io_blocked);
+}
+
+static void a_read_is_excused_only_behind_writes_of_the_mirror_and_while_the_leg_reads(void **state)
+{
+	static const struct row {
+		uint32_t queued_writes, leg_reads;
+		bool is_outage;
+	} rows[] = {{1000, 10, false}, {1000, 0, true}, {0, 10, true}};
+
+	(void)state;
+	for (const struct row *row = rows; row < END_OF(rows); row++) {
+		lone_begin(NULL);
+		activate(1, SYNCED);
+		for (uint32_t i = 0; i < 30; i++)
+			take(&(struct io_sample){
+			    .mirror.queues =
+				{[IO_READS] = {1, 0, 0}, [IO_WRITES] = {row->queued_writes, 10 * i, 500 * i}},
+			    .legs[0].queues = {[IO_READS] = {1, row->leg_reads * i, 50 * row->leg_reads * i},
+					       [IO_WRITES] = {1, 10 * i, 500 * i}}});
+		assert_int_equal(table_status(1)->io_wait_ns >= IO_OUTAGE_NS, row->is_outage);
+	}
+}
+
+static void expect_blocked(const char *phase, bool is_blocked)
+{
+	take(&(struct io_sample){.mirror.open = true});
+	assert_string_equal(table_status(1)->state, phase);
+	assert_int_equal(table_status(1)->io_blocked, is_blocked);
+}
+
+static void io_is_blocked_throughout_a_suspend_that_the_kernel_does_not_show_yet(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, UNSYNCED);
+	expect_blocked("resumed", false);
+	ask(1, ULOG_PRESUSPEND);
+	expect_blocked("suspending", true);
+	pass_ms(1000);
+	ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3);
+	expect_blocked("draining", true);
+	hold(IO(CLOSE));
+	ask(1, ULOG_POSTSUSPEND);
+	expect_blocked("suspended", true);
+	hold(0);
+	expect_blocked("suspended", false);
+}
+
+static void only_the_successor_of_a_table_inherits_its_wait(void **state)
+{
+	static const struct row {
+		unsigned table, minor, held;
+		bool resumes, inherits;
+	} rows[] = {
+	    {2, 1, 0, true, true},
+	    {2, 2, 0, true, false},
+	    {2, 1, LISTINGS, true, true},
+	    {2, 1, 0, false, false},
+	    {2 | OTHER_LOG, 2, LISTINGS, true, false},
+	};
+
+	(void)state;
+	for (const struct row *row = rows; row < END_OF(rows); row++) {
+		lone_begin(NULL);
+		activate(1, SYNCED);
+		for (unsigned i = 0; i < 3; i++)
+			take(&(struct io_sample){.mirror.queues[IO_WRITES].in_flight = 1});
+		ask(1, ULOG_POSTSUSPEND);
+		construct(row->table, SYNCED);
+		list_target(row->table, SYNCED, row->minor);
+		hold(row->held);
+		if (row->resumes)
+			ask(row->table, ULOG_RESUME);
+		ask(1, ULOG_DTR);
+		assert_int_equal(table_status(2)->io_wait_ns, row->inherits ? CORE_NS_PER_S : 0);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(tables_may_come_and_go_during_a_round),
+	    cmocka_unit_test(a_read_is_excused_only_behind_writes_of_the_mirror_and_while_the_leg_reads),
+	    cmocka_unit_test(io_is_blocked_throughout_a_suspend_that_the_kernel_does_not_show_yet),
+	    cmocka_unit_test(only_the_successor_of_a_table_inherits_its_wait),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, lone_end);
+}
