@@ -55,6 +55,11 @@ test('core_host', executable('test_core_host', 'test_core_host.c', dependencies:
   include_directories: root_include, override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
 test('replica', executable('test_replica', 'test_replica.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
+situation_lib = static_library('situation', 'situation.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
+foreach name : ['degraded_rules', 'disk_rules', 'heartbeat_rules', 'peer_rules', 'record_rules', 'search_rules', 'slot_rules']
+  test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: situation_lib, dependencies: [core_dep, cmocka_dep],
+    override_options: barely_optimized), suite: ['unit', 'leaks'], protocol: 'exitcode')
+endforeach
 test('frame_extension', executable('test_frame_extension', 'test_frame_extension.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('options', executable('test_options', 'test_options.c', '../../daemon/options.c', dependencies: [core_dep, cmocka_dep],

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What errors, late requests and superblock reads mean for the disk of a leg. */
+#include <errno.h>
+
+#include "protocol/disk/superblock_v1.h"
+#include "tests/unit/situation.h"
+
+static void late_errors_of_a_failed_leg_change_nothing(void **state)
+{
+	(void)state;
+	disks_note_command(given(PHASE_ACTIVE, OUT_1), 1);
+	slot_mark(here->slot, 5);
+	disks_note_conflict(here, 1);
+	disks_fail_write(here, 1, "error");
+	disks_note_requester(here, 1, PEER);
+	assert_true(says(disks_get(here, 1)->failure, "an administrator"));
+	assert_false(disks_has_conflict(here, 1));
+	assert_int_equal(count_effects(EFFECT_LOG), 0);
+	assert_true(region_set_is_empty(slot_resync_bits(here->slot)));
+}
+
+static void cache_is_trusted_again_after_a_rebuild_that_this_node_has_missed(void **state)
+{
+	struct superblock next = given(PHASE_STOPPED, THREE_LEGS)->superblock;
+
+	(void)state;
+	disks_fail_write(here, 1, "error");
+	next.generation = epoch(9);
+	next.legs[2].state = LEG_OUT;
+	disks_follow(here, 2, &next);
+	assert_int_equal(disks_suspects(here), leg_bit(1));
+	next.legs[1].since_epoch = 8;
+	disks_follow(here, 2, &next);
+	assert_int_equal(disks_suspects(here), 0);
+}
+
+static bool first_is_gone(const char *path, uint32_t major, uint32_t minor, const char *wwid)
+{
+	(void)major;
+	(void)wwid;
+	assert_string_not_equal(path, "");
+	return minor == devices[0].minor;
+}
+
+static void closed_disk_keeps_its_path_while_the_device_exists(void **state)
+{
+	(void)state;
+	search_close_all(given(PHASE_ACTIVE, 0));
+	disks_forget_stale_paths(here, first_is_gone);
+	assert_string_equal(disks_get(here, 0)->path, "");
+	assert_string_equal(disks_get(here, 1)->path, devices[1].path);
+}
+
+static void requests_to_a_former_disk_do_not_count_against_its_successor(void **state)
+{
+	struct event late = {.token = disks_leg_token(given(PHASE_ACTIVE, 0), FOR_HEADERS, 1),
+			     .io.errors = {-EIO}};
+
+	(void)state;
+	(void)disk_io_write_heartbeat(here, 1);
+	(void)disk_io_write_slot(here, leg_bit(1), 1);
+	assert_int_equal(disk_io_stuck_since_ns(here, 1), here->host->now_ns);
+	here->superblock.legs[1].disk.bytes[1]++;
+	assert_true(search_disk_is_missing(here, 1));
+	search_close_unneeded(here);
+	assert_int_equal(disk_io_stuck_since_ns(here, 1), NEVER_NS);
+	device_becomes(2, 1, here->superblock);
+	search_finds(leg_bit(2));
+	assert_int_equal(disk_io_stuck_since_ns(here, 1), NEVER_NS);
+	assert_false(disk_io_is_pending(here, FOR_HEARTBEAT, ALL_LEGS));
+	assert_null(unreadable_filter(here, &late));
+	assert_true(disks_works(here, 1));
+}
+
+static void oldest_request_gives_the_age(void **state)
+{
+	uint64_t begun_ns = given(PHASE_ACTIVE, 0)->host->now_ns;
+
+	(void)state;
+	(void)disk_io_write_heartbeat(here, 0);
+	pass_s(1);
+	(void)disk_io_write_heartbeat(here, 1);
+	(void)disk_io_write_slot(here, leg_bit(0), 0);
+	assert_int_equal(disk_io_begun_ns(here, FOR_HEARTBEAT, ALL_LEGS), begun_ns);
+	assert_int_equal(disk_io_stuck_since_ns(here, 0), begun_ns);
+}
+
+static bool source_outlasts_unreadable_slot(const struct context *context)
+{
+	(void)unreadable_filter(context, &(struct event){.token = disks_token(context, FOR_HEADERS),
+							 .io.salvaged = true});
+	return disks_works(context, 0);
+}
+
+static void unreadable_slot_fails_no_leg_that_has_the_only_copy_of_a_block(void **state)
+{
+	(void)state;
+	assert_false(source_outlasts_unreadable_slot(given(PHASE_ACTIVE, 0)));
+	assert_true(source_outlasts_unreadable_slot(given(PHASE_ACTIVE, LACKS_1)));
+	assert_true(source_outlasts_unreadable_slot(given(PHASE_ACTIVE, PEER_RECONNECTS)));
+	flaws_add(&given(PHASE_ACTIVE, 0)->superblock.flaws,
+		  (struct flaw){{1 << 20, 2 << 20}, 1, FLAW_UNREADABLE, FLAW_CERTAIN});
+	assert_true(source_outlasts_unreadable_slot(here));
+}
+
+/* --- superblocks --- */
+
+static enum superblock_result read_finds(struct superblock superblock)
+{
+	uint64_t ticket = superblock_read(here);
+
+	device_becomes(1, 1, superblock);
+	io_completes();
+	return superblock_read_result(here, ticket, leg_bit(1));
+}
+
+static void superblock_of_another_mirror_is_not_followed(void **state)
+{
+	struct superblock next = sample_superblock(epoch(6));
+
+	(void)state;
+	next.mirror.bytes[1]++;
+	superblock_learn(given(PHASE_ACTIVE, 0), &next);
+	assert_int_equal(read_finds(next), SUPERBLOCK_FAILED);
+	assert_null(superblock_newer(here));
+	assert_false(superblock_members_are_readable(here));
+}
+
+static void only_a_larger_size_is_growth(void **state)
+{
+	(void)state;
+	for (unsigned factor = 1; factor <= 2; factor++) {
+		struct superblock next = sample_superblock(epoch(6));
+
+		next.size_bytes *= factor;
+		superblock_learn(given(PHASE_ACTIVE, 0), &next);
+		assert_int_equal(superblock_has_grown(here), factor == 2);
+	}
+}
+
+static void other_name_is_an_unfinished_rename_only_in_the_same_epoch(void **state)
+{
+	(void)state;
+	for (unsigned number = 5; number <= 6; number++) {
+		struct superblock renamed = given(PHASE_ACTIVE, 0)->superblock;
+
+		renamed.name[0]++;
+		renamed.generation = epoch(number);
+		assert_int_equal(read_finds(renamed), SUPERBLOCK_KNOWN);
+		assert_int_equal(superblock_is_unfinished(here), number == 5);
+		renamed.generation = epoch(6);
+		here->superblock = renamed;
+		assert_false(superblock_is_unfinished(here));
+	}
+}
+
+static void search_notices_that_the_epoch_has_reached_both_blocks(void **state)
+{
+	struct superblock next = sample_superblock(epoch(6));
+
+	(void)state;
+	given(PHASE_FINDING, 0);
+	for (size_t block = 0; block < BLOCKS_PER_NODE; block++) {
+		superblock_encode(&next, areas[0] + block * BLOCK_BYTES);
+		assert_null(search_finds(FIRST_LEGS));
+		assert_int_equal(leg_set_has(superblock_lacking(here), 0), block == 0);
+	}
+}
+
+static void own_record_under_version_1_is_read_back_and_followed(void **state)
+{
+	struct superblock first;
+
+	(void)state;
+	heartbeat_start(given(PHASE_LOADING, VERSION_1));
+	here->phase = PHASE_SURVEYING;
+	first = superblock_converted(&here->superblock);
+	own_blocks_store(here, 0, &first);
+	io_completes();
+	assert_false(superblock_is_read_back(here, 0));
+	superblock_advance(here);
+	assert_false(superblock_is_read_back(here, 0));
+	io_completes();
+	assert_false(superblock_is_read_back(here, 0));
+	here->phase = PHASE_FINISHING; /* which follows nothing any more */
+	assert_true(superblock_is_read_back(here, 0));
+	here->phase = PHASE_SURVEYING;
+	here->superblock = first;
+	assert_true(superblock_is_read_back(here, 0));
+}
+
+static void newer_format_is_logged_once_and_outdates_the_superblock(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, BEHIND);
+	assert_false(context_superblock_is_old(here));
+	areas[0][SECTOR_TITLE_BYTES] = 99;
+	sector_seal(areas[0]);
+	search_finds(FIRST_LEGS);
+	search_finds(FIRST_LEGS);
+	assert_int_equal(count_logged("I/O is suspended: /dev/sda"), 1);
+	assert_true(context_superblock_is_old(here));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(late_errors_of_a_failed_leg_change_nothing),
+	    cmocka_unit_test(cache_is_trusted_again_after_a_rebuild_that_this_node_has_missed),
+	    cmocka_unit_test(closed_disk_keeps_its_path_while_the_device_exists),
+	    cmocka_unit_test(requests_to_a_former_disk_do_not_count_against_its_successor),
+	    cmocka_unit_test(oldest_request_gives_the_age),
+	    cmocka_unit_test(unreadable_slot_fails_no_leg_that_has_the_only_copy_of_a_block),
+	    cmocka_unit_test(superblock_of_another_mirror_is_not_followed),
+	    cmocka_unit_test(only_a_larger_size_is_growth),
+	    cmocka_unit_test(other_name_is_an_unfinished_rename_only_in_the_same_epoch),
+	    cmocka_unit_test(search_notices_that_the_epoch_has_reached_both_blocks),
+	    cmocka_unit_test(own_record_under_version_1_is_read_back_and_followed),
+	    cmocka_unit_test(newer_format_is_logged_once_and_outdates_the_superblock),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The admission and the periodic check of protocol/HEARTBEAT, in cases that need an exact state of the disks. */
+#include <errno.h>
+
+#include "protocol/disk/superblock_v1.h"
+#include "tests/unit/situation.h"
+
+static enum admission_result request(void)
+{
+	struct condition wait;
+
+	(void)admission_request(here, &wait);
+	io_completes();
+	return admission_request(here, &wait);
+}
+
+static void challenge_is_delivered(void)
+{
+	node_reports(SELF, (struct record){.type = RECORD_HEARTBEAT, .heartbeat = admission_record(here)});
+}
+
+static void admitted_with(unsigned facts)
+{
+	given(PHASE_LOADING, facts);
+	(void)request();
+	challenge_is_delivered();
+	assert_int_equal(request(), ADMISSION_GRANTED);
+	io_completes();
+}
+
+static enum disk_fault_kind next_check(unsigned leg)
+{
+	pass_s(HEARTBEAT_INTERVAL_S);
+	io_completes();
+	return disks_rejection(here, leg);
+}
+
+static uint64_t last_count(void)
+{
+	struct heartbeat_receipt receipts[LEGS];
+
+	heartbeat_receipts(here, receipts);
+	return receipts[0].number;
+}
+
+static void only_an_inherited_mirror_without_devices_withdraws_its_admission(void **state)
+{
+	static const unsigned FACTS[] = {0, INHERITED, INHERITED | HAS_DEVICES};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(FACTS) / sizeof(*FACTS); i++) {
+		admitted_with(FACTS[i]);
+		admission_reset(here);
+		assert_int_equal(admission_record(here).role,
+				 FACTS[i] == INHERITED ? HEARTBEAT_INACTIVE : HEARTBEAT_ADMITTED);
+	}
+}
+
+static void earlier_challenge_does_not_admit_other_disks(void **state)
+{
+	(void)state;
+	given(PHASE_LOADING, 0);
+	(void)request();
+	challenge_is_delivered();
+	admission_reset(here);
+	assert_int_equal(request(), ADMISSION_PENDING);
+	challenge_is_delivered();
+	assert_int_equal(request(), ADMISSION_GRANTED);
+}
+
+/* Only such a leg is suspended. */
+static void disk_that_fails_the_admission_under_inherited_devices_counts_as_used(void **state)
+{
+	(void)state;
+	given(PHASE_LOADING, INHERITED | HAS_DEVICES);
+	areas[1][3 * SECTOR_BYTES] = 1;
+	assert_int_equal(request(), ADMISSION_REJECTED);
+	assert_true(disks_is_rejected(here, 1));
+	here->superblock.legs[1].disk.bytes[1]++;
+	assert_false(disks_is_rejected(here, 1));
+}
+
+static void restarted_daemon_rejects_the_disks_of_a_twin(void **state)
+{
+	struct heartbeat_receipt receipt =
+	    {given(PHASE_LOADING, INHERITED | HAS_DEVICES)->superblock.legs[0].disk, count_of(2)};
+
+	(void)state;
+	heartbeat_inherit(here, &(struct standing_mirror){.receipts = {receipt}});
+	heartbeats_are(0, SELF, 3);
+	here->host->config.boot++;
+	assert_int_equal(request(), ADMISSION_REJECTED);
+	assert_int_equal(disks_rejection(here, 0), DISK_CONTENDED);
+}
+
+static void node_in_an_earlier_epoch_has_diverged_only_if_it_shares_no_member(void **state)
+{
+	(void)state;
+	for (unsigned facts = 0; facts <= OUT_1; facts += OUT_1) {
+		struct record_heartbeat answer = {.mirror = given(PHASE_LOADING, facts)->id,
+						  .role = HEARTBEAT_ADMITTED};
+
+		answer.receipts[1].disk = here->superblock.legs[1].disk;
+		node_uses(PEER, MEMBER_CAN_LEAD, epoch(4), 0);
+		assert_int_equal(admission_diverged_node(here), NODE_NONE);
+		node_reports(PEER, (struct record){.type = RECORD_HEARTBEAT, .heartbeat = answer});
+		assert_int_equal(admission_diverged_node(here), facts == 0 ? NODE_NONE : PEER);
+	}
+}
+
+/* A clone of a running virtual machine has the same boot. */
+static void twin_is_noticed_by_its_count_or_its_boot(void **state)
+{
+	(void)state;
+	for (unsigned is_clone = 0; is_clone <= 1; is_clone++) {
+		struct heartbeat twin = {.boot = SELF + !is_clone};
+
+		admitted_with(0);
+		twin.disk = here->superblock.legs[0].disk;
+		twin.count = last_count() + is_clone;
+		heartbeat_encode(&twin, SELF, areas[0] + heartbeat_block_offset(SELF, twin.count));
+		assert_int_equal(next_check(0), DISK_CONTENDED);
+		assert_int_equal(count_logged("is no longer used"), LEGS_MIN);
+	}
+}
+
+/* The peer runs release 0.2. Returns the block. */
+static uint8_t *peer_writes_superblock(void)
+{
+	struct superblock next = here->superblock;
+	uint8_t *block;
+
+	next.generation += GENERATION_NODES + PEER - 1;
+	block = areas[0] + (size_t)superblock_block(next.generation) * BLOCK_BYTES;
+	superblock_encode(&next, block);
+	return block;
+}
+
+static void superblock_excuses_an_own_heartbeat_only_if_it_is_newer_than_the_last_check(void **state)
+{
+	(void)state;
+	for (unsigned was_checked = 0; was_checked <= 1; was_checked++) {
+		admitted_with(VERSION_1 | OUT_1);
+		(void)peer_writes_superblock();
+		header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .life = PEER});
+		if (was_checked)
+			assert_int_equal(next_check(0), DISK_INTACT);
+		memset(areas[0] + heartbeat_block_offset(SELF, last_count() - 1), 0, BLOCK_BYTES);
+		assert_int_equal(next_check(0), was_checked ? DISK_STALE : DISK_INTACT);
+	}
+}
+
+static void unreadable_superblock_of_version_1_is_no_rollback(void **state)
+{
+	(void)state;
+	for (unsigned is_unreadable = 0; is_unreadable <= 1; is_unreadable++) {
+		uint8_t *block;
+
+		admitted_with(VERSION_1 | OUT_1 | PEER_IN_USE);
+		block = peer_writes_superblock();
+		assert_int_equal(next_check(0), DISK_INTACT);
+		memset(block, 0, BLOCK_BYTES);
+		if (is_unreadable)
+			block_is_lost(block);
+		assert_int_equal(next_check(0), is_unreadable ? DISK_INTACT : DISK_STALE);
+	}
+}
+
+/* A joining disk has that generation and no heartbeats, and there is a receipt for it. */
+static enum disk_fault_kind check_of_erased_disk(uint64_t generation, enum leg_state own_state,
+						 uint64_t receipt)
+{
+	struct superblock old = given(PHASE_ACTIVE, REBUILDING_1 | LACKS_1)->superblock;
+
+	old.generation = generation;
+	old.legs[1].state = own_state;
+	old.heartbeat_era *= generation_has_epoch(generation);
+	device_becomes(1, 1, old);
+	heartbeat_inherit(here, &(struct standing_mirror){.receipts[1] = {old.legs[1].disk, receipt}});
+	search_finds(FIRST_LEGS);
+	assert_true(disks_works(here, 1));
+	return next_check(1);
+}
+
+static void joining_disk_is_excused_only_for_heartbeats_that_release_0_2_may_have_erased(void **state)
+{
+	const uint64_t old = V1_GENERATION - 8 * GENERATION_NODES, early = heartbeat_era_base(ERA - 2),
+		       late = count_of(0) - 1;
+
+	(void)state;
+	assert_int_equal(check_of_erased_disk(old, LEG_BUILDING, early), DISK_INTACT);
+	assert_int_equal(check_of_erased_disk(old, LEG_GOOD, early), DISK_STALE);
+	assert_int_equal(check_of_erased_disk(old, LEG_BUILDING, late), DISK_STALE);
+	assert_int_equal(check_of_erased_disk(epoch(2), LEG_BUILDING, late), DISK_INTACT);
+	assert_int_equal(check_of_erased_disk(epoch(2), LEG_BUILDING, count_of(1)), DISK_STALE);
+}
+
+static void failed_check_is_repeated_after_an_interval(void **state)
+{
+	struct disk_request read;
+
+	(void)state;
+	(void)heartbeat_advance(given(PHASE_LOADING, OUT_1));
+	read = disk_io_ended(here, &(struct event){.token = disks_leg_token(here, FOR_HEARTBEATS, 0)});
+	heartbeat_read_ended(here, &read, NULL, 0);
+	(void)heartbeat_advance(here);
+	assert_int_equal(count_effects(EFFECT_READ), 1);
+	assert_int_equal(*here->wake_ns, here->host->now_ns + HEARTBEAT_INTERVAL_S * CORE_NS_PER_S);
+}
+
+static void heartbeats_of_a_former_disk_do_not_count_for_the_present_one(void **state)
+{
+	(void)state;
+	admitted_with(0);
+	assert_int_equal(heartbeat_unstamped_legs(here), FIRST_LEGS);
+	here->superblock.legs[1].disk.bytes[1]++;
+	assert_int_equal(heartbeat_unstamped_legs(here), leg_bit(0));
+	heartbeat_write_ended(here, &(struct disk_request){.legs = leg_bit(1), .closed = leg_bit(1)}, -EIO);
+	assert_true(disks_works(here, 1));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(only_an_inherited_mirror_without_devices_withdraws_its_admission),
+	    cmocka_unit_test(earlier_challenge_does_not_admit_other_disks),
+	    cmocka_unit_test(disk_that_fails_the_admission_under_inherited_devices_counts_as_used),
+	    cmocka_unit_test(restarted_daemon_rejects_the_disks_of_a_twin),
+	    cmocka_unit_test(node_in_an_earlier_epoch_has_diverged_only_if_it_shares_no_member),
+	    cmocka_unit_test(twin_is_noticed_by_its_count_or_its_boot),
+	    cmocka_unit_test(superblock_excuses_an_own_heartbeat_only_if_it_is_newer_than_the_last_check),
+	    cmocka_unit_test(unreadable_superblock_of_version_1_is_no_rollback),
+	    cmocka_unit_test(joining_disk_is_excused_only_for_heartbeats_that_release_0_2_may_have_erased),
+	    cmocka_unit_test(failed_check_is_repeated_after_an_interval),
+	    cmocka_unit_test(heartbeats_of_a_former_disk_do_not_count_for_the_present_one),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a node concludes about another: whether it copies, owes a resync, has left, or is dead. */
+#include "daemon/core/managed/metadata/nodes.h"
+#include "tests/unit/situation.h"
+
+static void peer_freezes(void)
+{
+	node_reports(PEER, (struct record){.type = RECORD_FROZEN,
+					   .frozen = {.mirror = here->id, .incarnation = PEER}});
+}
+
+static void range_lock_counts_unless_its_node_cannot_copy(void **state)
+{
+	(void)state;
+	assert_true(nodes_may_be_copying(given(PHASE_ACTIVE, PEER_IN_USE), PEER));
+	peer_freezes();
+	assert_false(nodes_may_be_copying(here, PEER));
+	assert_false(nodes_may_be_copying(given(PHASE_ACTIVE, 0), PEER));
+	assert_false(nodes_may_be_copying(given(PHASE_ACTIVE, PEER_IN_USE | PEER_STOPPED), PEER));
+
+	/* With one member, only a leg that has joined unnoticed can be a target. */
+	assert_true(nodes_may_be_copying(given(PHASE_SURVEYING, PEER_IN_USE | OUT_1), PEER));
+	assert_false(nodes_may_be_copying(given(PHASE_ACTIVE, PEER_IN_USE | OUT_1), PEER));
+	here->superblock.proposal = (struct leg_change){.wanted = true, .leg = 1, .state = LEG_BUILDING};
+	assert_true(nodes_may_be_copying(here, PEER));
+	given(PHASE_ACTIVE, PEER_IN_USE | OUT_1)->peers->headers[PEER - 1].is_older = true;
+	assert_true(nodes_may_be_copying(here, PEER));
+}
+
+static void legs_in_sync_may_differ_wherever_a_resync_is_owed(void **state)
+{
+	enum { NOTHING, ONLY_REBUILD, OWN_BIT, IN_SCOPE, STOPPED, RECONNECT, END };
+	const struct window window = {5, 1};
+	struct region_set regions = window_regions(window);
+
+	(void)state;
+	for (unsigned cause = NOTHING; cause < END; cause++) {
+		given(PHASE_ACTIVE, THREE_LEGS | (cause == STOPPED ? PEER_STOPPED : PEER_FOLLOWS));
+		header_is(PEER, (struct slot_header){.state = SLOT_IN_USE,
+						     .boot = PEER,
+						     .life = PEER,
+						     .reconnect_open = cause == RECONNECT,
+						     .scope = {true, cause == IN_SCOPE, {window}}});
+		if (cause == ONLY_REBUILD)
+			slot_add_rebuild(here->slot, &regions);
+		if (cause == OWN_BIT)
+			slot_add_resync(here->slot, &regions);
+		assert_int_equal(nodes_may_owe_resync(here, window), cause >= OWN_BIT);
+	}
+	region_set_fini(&regions);
+}
+
+static void stop_ends_a_freeze(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, PEER_IN_USE);
+	peer_freezes();
+	assert_int_equal(nodes_frozen(here), node_bit(PEER));
+	node_uses(PEER, MEMBER_STOPPED, EPOCH, 0);
+	assert_int_equal(nodes_frozen(here), 0);
+}
+
+static void stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal(void **state)
+{
+	(void)state;
+	assert_false(nodes_is_halted_unseen(given(PHASE_ACTIVE, FAILING_1 | PEER_DAMAGED | PEER_STOPPED),
+					    PEER));
+	node_uses(SELF, MEMBER_CAN_LEAD, EPOCH, 0);
+	assert_false(nodes_is_halted_unseen(here, PEER));
+	node_uses(SELF, MEMBER_CAN_LEAD, here->superblock.generation, 0);
+	assert_true(nodes_is_halted_unseen(here, PEER));
+	node_reports(PEER,
+		     (struct record){.type = RECORD_FEATURES,
+				     .features.compatible = FEATURES_COMPATIBLE & ~FEATURE_NODE_RECORDS});
+	assert_false(nodes_is_halted_unseen(here, PEER));
+}
+
+static void only_an_active_node_leaves_the_headers_to_the_proposal(void **state)
+{
+	(void)state;
+	nodes_poll_headers(given(PHASE_ACTIVE, FAILING_1));
+	assert_false(peers_are_awaited(here->peers));
+	nodes_poll_headers(given(PHASE_SURVEYING, FAILING_1));
+	assert_true(peers_are_awaited(here->peers));
+}
+
+static struct node_report *report_with(unsigned facts)
+{
+	return replica_node(&given(PHASE_ACTIVE, PEER_IN_USE | facts)->host->replica, PEER);
+}
+
+static bool peer_has_left(void)
+{
+	departure_advance(here);
+	return peers_departed(here->peers) == node_bit(PEER);
+}
+
+static void member_has_left_only_if_its_report_omits_nothing(void **state)
+{
+	(void)state;
+	report_with(0);
+	assert_true(peer_has_left());
+	for (unsigned fact = PEER_ABSENT; fact <= PEER_STOPPED; fact *= 2) {
+		report_with(fact);
+		assert_false(peer_has_left());
+	}
+	report_with(0)->features.compatible = 0;
+	assert_false(peer_has_left());
+	report_with(0)->mirror_count = REPORTED_MIRRORS_MAX;
+	assert_false(peer_has_left());
+	report_with(0)->heartbeat_count = REPORTED_MIRRORS_MAX;
+	assert_false(peer_has_left());
+	report_with(0)->standing = (struct record_standing){.blocked_count = STANDING_BLOCKED_MAX + 1};
+	assert_false(peer_has_left());
+}
+
+/* --- death --- */
+
+static enum watch_state watch_for_s(unsigned seconds)
+{
+	for (unsigned i = 0; i < seconds; i++) {
+		pass_s(1);
+		liveness_advance(here);
+		io_completes();
+		liveness_advance(here);
+	}
+	return host_watch_state(here->host, PEER, PEER);
+}
+
+static void peer_is_fenced(unsigned facts)
+{
+	given(PHASE_ACTIVE, PEER_ABSENT | PEER_IN_USE | facts);
+	assert_int_equal(watch_for_s(1), WATCH_ASKED);
+	host_take_verdict(here->host, PEER, PEER);
+}
+
+static void silence_proves_nothing_while_others_serve_from_newer_disks(void **state)
+{
+	(void)state;
+	peer_is_fenced(0);
+	node_uses(1, MEMBER_CAN_LEAD, epoch(6), 0);
+	assert_int_equal(watch_for_s(10), WATCH_ANSWERED);
+	node_uses(1, MEMBER_FOLLOWS, epoch(6), 0);
+	assert_int_equal(watch_for_s(1), WATCH_DEAD);
+}
+
+static void refuted_verdict_is_logged_and_ends_the_polling(void **state)
+{
+	unsigned reads;
+
+	(void)state;
+	peer_is_fenced(0);
+	for (unsigned number = 2; number < 6; number++) {
+		heartbeats_are(0, PEER, number);
+		(void)watch_for_s(HEARTBEAT_INTERVAL_S);
+	}
+	reads = count_effects(EFFECT_READ);
+	assert_int_equal(watch_for_s(10), WATCH_REFUTED);
+	assert_int_equal(count_effects(EFFECT_READ), reads);
+	assert_int_equal(count_logged("fencing has not worked: node 3"), 1);
+}
+
+static void disk_that_has_not_joined_is_not_polled_for_heartbeats(void **state)
+{
+	uint64_t readings;
+
+	(void)state;
+	peer_is_fenced(OUT_1);
+	here->superblock = sample_proposal(&here->superblock, 1, 1, 1);
+	here->superblock.proposal.state = LEG_BUILDING;
+	search_finds(FIRST_LEGS);
+	io_completes();
+	assert_true(heartbeat_is_verified(here, 1));
+	readings = heartbeat_last_reading(here, 1).number;
+	assert_int_equal(watch_for_s(10), WATCH_DEAD);
+	assert_int_equal(heartbeat_last_reading(here, 1).number, readings);
+}
+
+static void only_the_boot_in_the_header_is_awaited(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, PEER_ABSENT | PEER_IN_USE);
+	assert_true(liveness_awaits(here, &(struct fence_watch){.node = PEER, .boot = PEER}));
+	assert_false(liveness_awaits(here, &(struct fence_watch){.node = PEER, .boot = PEER + 1}));
+}
+
+/* It may have shut down cleanly since the last read. */
+static void node_with_an_unreadable_header_is_fenced_only_by_fresh_heartbeats(void **state)
+{
+	(void)state;
+	given(PHASE_FINDING, PEER_ABSENT | PEER_DAMAGED)->host->config.fencing = FENCING_PROGRAM;
+	heartbeats_are(0, PEER, 2);
+	search_finds(FIRST_LEGS);
+	liveness_advance(here);
+	headers_are_read();
+	liveness_advance(here);
+	assert_int_equal(count_effects(EFFECT_FENCE_WATCH), 0);
+	(void)watch_for_s(1);
+	assert_int_equal(count_effects(EFFECT_FENCE_WATCH), 1);
+}
+
+static void lone_host_ends_an_unreadable_slot_unless_its_heartbeats_are_active(void **state)
+{
+	uint8_t headers[PEER * BLOCK_BYTES] = "mirrorlogd lost ";
+
+	(void)state;
+	for (unsigned is_active = 0; is_active <= 1; is_active++) {
+		given(PHASE_SURVEYING, ALONE);
+		if (is_active)
+			heartbeats_are(0, 1, 2);
+		io_completes();
+		peers_update(here->peers, here->host, 0, headers, sizeof(headers));
+		unreadable_advance(here);
+		assert_int_equal(nodes_is_dead(here, 1), !is_active);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(range_lock_counts_unless_its_node_cannot_copy),
+	    cmocka_unit_test(legs_in_sync_may_differ_wherever_a_resync_is_owed),
+	    cmocka_unit_test(stop_ends_a_freeze),
+	    cmocka_unit_test(stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal),
+	    cmocka_unit_test(only_an_active_node_leaves_the_headers_to_the_proposal),
+	    cmocka_unit_test(member_has_left_only_if_its_report_omits_nothing),
+	    cmocka_unit_test(silence_proves_nothing_while_others_serve_from_newer_disks),
+	    cmocka_unit_test(refuted_verdict_is_logged_and_ends_the_polling),
+	    cmocka_unit_test(disk_that_has_not_joined_is_not_polled_for_heartbeats),
+	    cmocka_unit_test(only_the_boot_in_the_header_is_awaited),
+	    cmocka_unit_test(node_with_an_unreadable_header_is_fenced_only_by_fresh_heartbeats),
+	    cmocka_unit_test(lone_host_ends_an_unreadable_slot_unless_its_heartbeats_are_active),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}

@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What node records prove, and what waits for them (protocol/RECORDS). */
+#include "daemon/core/managed/metadata/rejections.h"
+#include "daemon/core/managed/records.h"
+#include "tests/unit/situation.h"
+
+static struct node_record *own_record(void)
+{
+	return records_change(here->host, records_open(here->host, &here->id));
+}
+
+/* The node has used all legs in this epoch. */
+static struct node_record current_record(void)
+{
+	struct node_record record = {.mirror = here->id, .stamp = 1, .generation = EPOCH};
+
+	for (unsigned leg = 0; leg_set_has(here->superblock.listed, leg); leg++)
+		record.disks[record.disk_count++] = (struct recorded_disk){
+		    .id = here->superblock.legs[leg].disk, .is_in_sync = true, .receipt = count_of(2)};
+	return record;
+}
+
+static void node_remembers(node_id_t node, struct node_record record)
+{
+	node_reports(node, (struct record){.type = RECORD_REMEMBERED, .remembered = {true, record}});
+}
+
+/* This node was the only user. Returns its record. */
+static struct node_record *after_power_cut(unsigned facts)
+{
+	given(PHASE_FINDING, START_AFTER | facts);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		heartbeats_are(leg, SELF, 2);
+	assert_null(search_finds(disks_present(here)));
+	header_is(SELF, (struct slot_header){.state = SLOT_IN_USE, .life = SELF});
+	*own_record() = current_record();
+	return own_record();
+}
+
+static struct evidence evidence(void)
+{
+	return evidence_judge(here, evidence_legs(here), true);
+}
+
+static void each_doubt_prevents_the_verdict_current(void **state)
+{
+	struct accept_record accepted = {generation_of_ballot(EPOCH, 1, FIRST_LEGS, 1),
+					 sample_superblock(epoch(6))};
+
+	(void)state;
+	after_power_cut(LACKS_1)->disk_count = 0;
+	assert_int_equal(evidence().kind, EVIDENCE_OUTDATED);
+	after_power_cut(LACKS_1)->disks[0].is_leaving = true;
+	own_record()->decision = EPOCH;
+	assert_int_equal(evidence().kind, EVIDENCE_CURRENT);
+	own_record()->decision = epoch(6);
+	assert_int_equal(evidence().kind, EVIDENCE_LEAVING);
+
+	/* An unreadable header may record a reconnect, even if its slot was recovered. */
+	for (unsigned missing = LACKS_0; missing <= LACKS_1; missing += LACKS_0) {
+		after_power_cut(missing | PEER_DAMAGED);
+		here->host->configured &= ~node_bit(PEER);
+		header_is(1,
+			  (struct slot_header){.adopted[PEER - 1] = peers_header(here->peers, PEER)->life});
+		assert_int_equal(evidence().kind, missing == LACKS_0 ? EVIDENCE_FLAWED : EVIDENCE_CURRENT);
+	}
+
+	/* The missing disk may have the decision that turns the setting off. */
+	for (unsigned delay_s = 0; delay_s <= START_AFTER_S; delay_s += START_AFTER_S) {
+		after_power_cut(LACKS_1);
+		accepted.next.upkeep.settings.values[SETTING_START_AFTER] = delay_s;
+		here->superblock.generation = accepted.ballot;
+		superblock_encode(&here->superblock, areas[0]);
+		accept_encode(&accepted, areas[0]);
+		assert_null(search_finds(leg_bit(0)));
+		assert_int_equal(evidence().kind, delay_s == 0 ? EVIDENCE_INCOMPLETE : EVIDENCE_CURRENT);
+	}
+}
+
+static void record_that_was_never_active_does_not_cover_a_heartbeat(void **state)
+{
+	(void)state;
+	after_power_cut(LACKS_1);
+	heartbeat_encode(&(struct heartbeat){.disk = here->superblock.legs[0].disk, .count = count_of(1)},
+			 PEER, areas[0] + heartbeat_block_offset(PEER, 1));
+	assert_null(search_finds(leg_bit(0)));
+	node_remembers(PEER, (struct node_record){.mirror = here->id});
+	assert_int_equal(evidence().kind, EVIDENCE_NO_RECORD);
+}
+
+static void verdict_names_the_strongest_records_and_their_earliest_time(void **state)
+{
+	static const struct {
+		node_id_t node;
+		bool is_only_leaving;
+		uint64_t since_s, earliest_s;
+	} CASES[] = {{1, true, 10, 20},
+		     {PEER, true, 10, 20},
+		     {PEER, false, 10, 10},
+		     {PEER, false, 30, 20},
+		     {PEER, false, 0, 20}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
+		struct node_record *own = after_power_cut(LACKS_1), other = *own;
+
+		own->disks[0].is_in_sync = false;
+		own->disks[0].since_s = 20;
+		other.disks[0].is_in_sync = other.disks[0].is_leaving = CASES[i].is_only_leaving;
+		other.disks[0].since_s = CASES[i].since_s;
+		other.decision = epoch(6);
+		node_remembers(CASES[i].node, other);
+		assert_int_equal(evidence().kind, EVIDENCE_OUTDATED);
+		assert_int_equal(evidence().nodes,
+				 node_bit(SELF) | (CASES[i].is_only_leaving ? 0 : node_bit(CASES[i].node)));
+		assert_int_equal(evidence().since_s, CASES[i].earliest_s);
+	}
+}
+
+static void disks_are_discarded_only_by_a_current_record_that_knows_them(void **state)
+{
+	struct node_record record = *after_power_cut(OUT_1);
+
+	(void)state;
+	record.disks[0].is_in_sync = false;
+	*own_record() = record;
+	assert_true(evidence_is_discarded(here));
+	own_record()->disk_count = 0;
+	assert_false(evidence_is_discarded(here));
+	*own_record() = record;
+	own_record()->generation = epoch(4);
+	assert_false(evidence_is_discarded(here));
+	record.generation = given(PHASE_FINDING, VERSION_1 | OUT_1)->superblock.generation;
+	*own_record() = record;
+	assert_false(evidence_is_discarded(here));
+}
+
+/* --- the safe start --- */
+
+/* Searches once a second until the start is decided. */
+static unsigned seconds_to_decide(void)
+{
+	struct safe_start start = {0};
+	unsigned seconds = 0;
+
+	for (; seconds < 100; seconds++, pass_s(1)) {
+		enum start_decision decision;
+
+		safe_start_begin(&start, here);
+		decision = safe_start_judge(&start, here);
+		if (decision == START_PENDING) {
+			headers_are_read();
+			decision = safe_start_judge(&start, here);
+		}
+		if (decision == START_DECIDED)
+			break;
+	}
+	return seconds;
+}
+
+static void assert_no_start_after(unsigned seconds)
+{
+	assert_int_equal(seconds_to_decide(), seconds);
+	assert_int_equal(degraded_is_allowed(here), degraded_is_commanded(here));
+}
+
+static void start_is_refused_at_once_if_waiting_cannot_help(void **state)
+{
+	(void)state;
+	after_power_cut(LACKS_1 | COMMANDED);
+	assert_no_start_after(0);
+	after_power_cut(0);
+	assert_no_start_after(0);
+	after_power_cut(LACKS_0 | REBUILDING_1 | PEER_ABSENT);
+	assert_no_start_after(0);
+	after_power_cut(0);
+	disks_reject(here, 1, DISK_STALE);
+	assert_no_start_after(0);
+	after_power_cut(LACKS_1 | INHERITED);
+	heartbeat_inherit(here, &(struct standing_mirror){.generation = epoch(6)});
+	assert_no_start_after(0);
+}
+
+static void start_needs_all_nodes_and_is_left_to_a_better_one(void **state)
+{
+	const unsigned grace_s = 15;
+
+	(void)state;
+	after_power_cut(LACKS_1 | PEER_ABSENT);
+	assert_no_start_after(START_AFTER_S);
+	after_power_cut(LACKS_1 | NO_QUORUM);
+	assert_no_start_after(START_AFTER_S);
+	after_power_cut(LACKS_1 | PEER_FOLLOWS);
+	assert_no_start_after(START_AFTER_S + grace_s);
+	after_power_cut(LACKS_1 | BEHIND);
+	assert_no_start_after(START_AFTER_S + grace_s);
+	after_power_cut(LACKS_1)->disks[1].receipt = 0;
+	assert_no_start_after(START_AFTER_S + grace_s);
+}
+
+static void start_lapses_if_a_proven_leg_fails(void **state)
+{
+	(void)state;
+	after_power_cut(THREE_LEGS | LACKS_1);
+	assert_int_equal(seconds_to_decide(), START_AFTER_S);
+	degraded_advance(here);
+	assert_true(degraded_is_allowed(here) && !degraded_has_lapsed(here));
+	disks_fail(here, 2, "error");
+	degraded_advance(here);
+	assert_true(degraded_has_lapsed(here));
+}
+
+/* --- what a leg change waits for --- */
+
+static void only_a_complete_record_of_the_proposal_replaces_that_of_the_leader(void **state)
+{
+	enum {
+		COMPLETE,
+		NO_RECORD,
+		NOT_STORED,
+		OLD_DECISION,
+		OTHER_BALLOT,
+		NO_DISK,
+		NOT_LEAVING,
+		NO_RECEIPT,
+		END
+	};
+
+	(void)state;
+	for (unsigned flaw = COMPLETE; flaw < END; flaw++) {
+		struct node_record record;
+
+		recording_advance(given(PHASE_ACTIVE, START_AFTER | FAILING_1 | PEER_FOLLOWS));
+		record = current_record();
+		record.decision = flaw == OLD_DECISION ? EPOCH : epoch(6);
+		record.disk_count -= flaw == NO_DISK;
+		record.disks[1].is_leaving = flaw != NOT_LEAVING;
+		record.disks[1].receipt *= flaw != NO_RECEIPT;
+		if (flaw == OTHER_BALLOT)
+			node_uses(PEER, MEMBER_FOLLOWS, EPOCH, 0);
+		if (flaw != NO_RECORD)
+			node_reports(PEER, (struct record){.type = RECORD_REMEMBERED,
+							   .remembered = {flaw != NOT_STORED, record}});
+		assert_int_equal(recording_is_awaited(here), flaw != COMPLETE);
+	}
+}
+
+static void command_waits_for_the_record_until_that_is_unwritable(void **state)
+{
+	(void)state;
+	recording_advance(given(PHASE_SURVEYING, START_AFTER | FAILING_1 | LACKS_1 | COMMANDED));
+	assert_true(recording_is_awaited(here));
+	pass_s(5);
+	assert_false(recording_is_awaited(here));
+}
+
+/* --- rejected disks --- */
+
+static bool rejection_is_kept(enum disk_fault_kind kind)
+{
+	struct heartbeats disk = *heartbeat_disk(here, 0);
+
+	rejections_note(here, &disk, kind, SELF);
+	disk.nodes[SELF - 1].has_marker = true;
+	return rejections_find(here, &disk, ALL_NODES) == kind;
+}
+
+static void disk_that_is_being_prepared_is_not_recorded_as_overwritten(void **state)
+{
+	(void)state;
+	given(PHASE_FINDING, 0);
+	assert_false(rejection_is_kept(DISK_OVERWRITTEN));
+	node_remembers(PEER, (struct node_record){.mirror = here->id});
+	assert_false(rejection_is_kept(DISK_OVERWRITTEN));
+	node_remembers(PEER, current_record());
+	assert_false(rejection_is_kept(DISK_CONTENDED));
+	assert_true(rejection_is_kept(DISK_OVERWRITTEN));
+	/* Readable blocks without the foreign data are those of the original. */
+	assert_int_equal(rejections_find(here, heartbeat_disk(here, 0), ALL_NODES), DISK_INTACT);
+}
+
+static void first_rejection_lasts_until_a_later_heartbeat(void **state)
+{
+	(void)state;
+	after_power_cut(0);
+	assert_true(rejection_is_kept(DISK_OVERWRITTEN));
+	assert_false(rejection_is_kept(DISK_STALE));
+	assert_null(search_finds(FIRST_LEGS));
+	assert_int_equal(disks_rejection(here, 0), DISK_OVERWRITTEN);
+	heartbeats_are(0, SELF, 3);
+	devices[0].minor++;
+	assert_null(search_finds(FIRST_LEGS));
+	assert_true(disks_works(here, 0));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(each_doubt_prevents_the_verdict_current),
+	    cmocka_unit_test(record_that_was_never_active_does_not_cover_a_heartbeat),
+	    cmocka_unit_test(verdict_names_the_strongest_records_and_their_earliest_time),
+	    cmocka_unit_test(disks_are_discarded_only_by_a_current_record_that_knows_them),
+	    cmocka_unit_test(start_is_refused_at_once_if_waiting_cannot_help),
+	    cmocka_unit_test(start_needs_all_nodes_and_is_left_to_a_better_one),
+	    cmocka_unit_test(start_lapses_if_a_proven_leg_fails),
+	    cmocka_unit_test(only_a_complete_record_of_the_proposal_replaces_that_of_the_leader),
+	    cmocka_unit_test(command_waits_for_the_record_until_that_is_unwritable),
+	    cmocka_unit_test(disk_that_is_being_prepared_is_not_recorded_as_overwritten),
+	    cmocka_unit_test(first_rejection_lasts_until_a_later_heartbeat),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}

@@ -1,0 +1,393 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which devices a search takes as legs, and what its refusals advise. */
+#include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/discovery/naming.h"
+#include "daemon/core/managed/discovery/selection.h"
+#include "daemon/core/managed/records.h"
+#include "tests/unit/situation.h"
+
+#define THREE_DEVICES 7
+
+static const struct uuid OTHER_DISK = {{0x77}};
+
+static void overwrite(unsigned device)
+{
+	areas[device][3 * SECTOR_BYTES]++;
+}
+
+/* NULL if the activation continues with these devices. */
+static const char *refusal_with(unsigned device_set)
+{
+	const char *refusal = search_finds(device_set);
+
+	if (screening_is_pending(here))
+		refusal = search_finds(device_set);
+	return refusal != NULL ? refusal : search_conclude(here, (struct evidence){.kind = EVIDENCE_UNREAD});
+}
+
+/* --- copies and split brain --- */
+
+static const char *split_brain_in(enum phase phase, unsigned facts)
+{
+	const struct screened_disk disks[] = {{&devices[0], sample_failed(EPOCH, 0, 1), DISK_INTACT},
+					      {&devices[1], sample_failed(EPOCH, 1, 0), DISK_INTACT}};
+
+	return selection_conflict(given(phase, facts), disks, 2);
+}
+
+static void keep_is_not_advised_while_a_node_has_the_mirror(void **state)
+{
+	(void)state;
+	assert_true(says(split_brain_in(PHASE_FINDING, 0), "mirrorlogctl keep"));
+	assert_true(says(split_brain_in(PHASE_FINDING, PEER_LEADS), "on node 3"));
+	assert_true(says(split_brain_in(PHASE_FINDING, INHERITED), "hide the disk"));
+	assert_true(says(split_brain_in(PHASE_STOPPED, 0), "hide the disk"));
+}
+
+static void neither_of_two_copies_of_a_missing_disk_is_opened(void **state)
+{
+	(void)state;
+	given(PHASE_STOPPED, LACKS_1);
+	device_becomes(2, 1, here->superblock);
+	search_finds(THREE_DEVICES);
+	assert_int_equal(disks_present(here), leg_bit(0));
+	assert_int_equal(count_logged("/dev/sdc"), 1);
+
+	/* A fault does not decide between them while the mirror is in use. */
+	overwrite(2);
+	search_finds(THREE_DEVICES);
+	search_finds(THREE_DEVICES);
+	assert_int_equal(disks_present(here), leg_bit(0));
+	search_finds(FIRST_LEGS);
+	assert_int_equal(disks_present(here), FIRST_LEGS);
+}
+
+static void copy_of_a_disk_in_use_is_reported_once(void **state)
+{
+	(void)state;
+	given(PHASE_STOPPED, 0);
+	device_becomes(2, 1, here->superblock);
+	devices[2].major++;
+	devices[2].minor = devices[1].minor;
+	search_finds(THREE_DEVICES);
+	search_finds(THREE_DEVICES);
+	assert_int_equal(count_logged("/dev/sdc has the same superblock as /dev/sdb"), 1);
+}
+
+static void faulty_copy_leaves_no_record_against_its_original(void **state)
+{
+	(void)state;
+	for (unsigned copy = 1; copy <= 2; copy++) {
+		given(PHASE_FINDING, 0);
+		device_becomes(2, 1, here->superblock);
+		heartbeats_are(1, 1, 3);
+		heartbeats_are(2, 1, 3);
+		overwrite(copy);
+		assert_null(refusal_with(THREE_DEVICES));
+		assert_string_equal(disks_get(here, 1)->path, devices[3 - copy].path);
+		assert_null(records_of(here->host, SELF, &here->id));
+	}
+}
+
+static void receipts_of_a_replaced_disk_reject_nothing(void **state)
+{
+	struct superblock former = sample_superblock(epoch(2));
+	struct heartbeat heartbeat = {.disk = OTHER_DISK,
+				      .count = count_of(1),
+				      .pairs[0].other = {former.legs[0].disk, count_of(9)}};
+
+	(void)state;
+	given(PHASE_FINDING, 0);
+	former.legs[1].disk = OTHER_DISK;
+	device_becomes(2, 1, former);
+	heartbeat_encode(&heartbeat, 1, areas[2] + heartbeat_block_offset(1, 1));
+	assert_null(refusal_with(THREE_DEVICES));
+}
+
+static void any_number_of_copies_is_refused(void **state)
+{
+	struct found_disk found[2 * FOUND_MAX];
+	struct screened_disk screened[2 * FOUND_MAX];
+
+	(void)state;
+	given(PHASE_FINDING, 0);
+	for (unsigned i = 0; i < 2 * FOUND_MAX; i++) {
+		found[i] = devices[0];
+		found[i].minor = i;
+	}
+	assert_int_equal(screening_decode(here, found, 2 * FOUND_MAX, screened), FOUND_MAX);
+	assert_non_null(selection_conflict(here, screened, FOUND_MAX));
+}
+
+static void fault_counts_if_the_second_search_finds_the_same_on_the_same_device(void **state)
+{
+	enum { NOTHING, MAJOR, MINOR, CONTENT, END };
+
+	(void)state;
+	for (unsigned change = NOTHING; change < END; change++) {
+		given(PHASE_FINDING, 0);
+		overwrite(1);
+		search_finds(FIRST_LEGS);
+		assert_true(screening_is_pending(here));
+		devices[1].major += change == MAJOR;
+		devices[1].minor += change == MINOR;
+		if (change == CONTENT)
+			overwrite(1);
+		assert_null(search_finds(FIRST_LEGS));
+		assert_int_equal(disks_rejection(here, 1),
+				 change == NOTHING ? DISK_OVERWRITTEN : DISK_INTACT);
+	}
+}
+
+static void spare_counts_once_a_superblock_names_it(void **state)
+{
+	enum { UNUSED, OTHER_PROPOSED, PROPOSED, JOINED, END };
+	struct screened_disk screened[FOUND_MAX];
+
+	(void)state;
+	for (unsigned use = UNUSED; use < END; use++) {
+		struct superblock source = given(PHASE_FINDING, OUT_1)->superblock;
+		struct superblock spare = superblock_for_new_disk(&source, 1, &OTHER_DISK, 1);
+
+		spare.upkeep.is_spare = true;
+		if (use == JOINED) {
+			source.legs[1] = spare.legs[1];
+		} else if (use != UNUSED) {
+			source = sample_proposal(&source, 1, 1, 1);
+			source.proposal.state = LEG_BUILDING;
+			source.proposal.disk = use == PROPOSED ? OTHER_DISK : source.legs[1].disk;
+		}
+		device_becomes(0, 0, source);
+		device_becomes(1, 1, spare);
+		assert_int_equal(screening_decode(here, devices, 3, screened), use >= PROPOSED ? 2 : 1);
+	}
+}
+
+/* --- refusals --- */
+
+static const char *refusal_of_overwritten(unsigned facts, unsigned found, unsigned overwritten)
+{
+	given(PHASE_FINDING, facts);
+	for (; overwritten != 0; overwritten &= overwritten - 1)
+		overwrite(leg_set_first(overwritten));
+	return refusal_with(found);
+}
+
+static void rejected_disk_is_offered_only_if_no_member_is_better_or_missing(void **state)
+{
+	const char *keep = "accept this one: mirrorlogctl keep data /dev/sda",
+		   *deactivate = "deactivate data, and then";
+
+	(void)state;
+	assert_true(says(refusal_of_overwritten(0, FIRST_LEGS, FIRST_LEGS), keep));
+	assert_true(says(refusal_of_overwritten(OUT_1, 1, 1), keep));
+	here->phase = PHASE_STOPPED;
+	assert_true(says(screening_refusal(here, 0, false), deactivate));
+	assert_true(says(refusal_of_overwritten(OUT_1 | INHERITED | HAS_DEVICES, 1, 1), deactivate));
+	assert_true(says(refusal_of_overwritten(OUT_1 | INHERITED, 1, 1), "bring back the right disk"));
+	assert_true(says(refusal_of_overwritten(0, FIRST_LEGS, 1), "--degraded"));
+	assert_true(says(refusal_of_overwritten(THREE_LEGS, 6, 6), "leg 0 of data is missing"));
+}
+
+/* The source is missing, and leg 1 was in sync until this epoch. */
+static const char *refusal_beside_demoted_disk(unsigned facts)
+{
+	struct superblock before = sample_superblock(epoch(4));
+
+	given(PHASE_FINDING, REBUILDING_1 | facts);
+	before.self = 1;
+	superblock_encode(&before, areas[1] + HEARTBEAT_NODE_BYTES);
+	return refusal_with(leg_bit(1));
+}
+
+static void demoted_disk_is_offered_only_if_keep_would_work(void **state)
+{
+	(void)state;
+	assert_true(says(refusal_beside_demoted_disk(0), "mirrorlogctl keep data /dev/sdb"));
+	disks_fail(here, 1, "error");
+	assert_null(disks_last_resort(here));
+	assert_true(says(refusal_beside_demoted_disk(INHERITED), "has the only complete data"));
+	assert_true(says(refusal_beside_demoted_disk(PEER_FOLLOWS), "has the only complete data"));
+}
+
+static void only_the_command_returns_to_former_disks(void **state)
+{
+	(void)state;
+	heartbeat_inherit(given(PHASE_FINDING, INHERITED), &(struct standing_mirror){.generation = epoch(6)});
+	assert_true(says(refusal_with(FIRST_LEGS), "only former disks"));
+	degraded_allow(here, true);
+	assert_null(refusal_with(FIRST_LEGS));
+}
+
+static void running_leg_vouches_only_for_the_device_that_it_maps(void **state)
+{
+	(void)state;
+	given(PHASE_FINDING, INHERITED | HAS_DEVICES)->legs_ran = FIRST_LEGS;
+	assert_null(refusal_with(leg_bit(0)));
+	devices[0].in_mirror = false;
+	assert_true(says(refusal_with(leg_bit(0)), "leg 1 of data is missing"));
+}
+
+static void node_without_a_slot_is_refused(void **state)
+{
+	struct superblock small = given(PHASE_FINDING, OUT_1)->superblock;
+
+	(void)state;
+	small.slots = 1;
+	device_becomes(0, 0, small);
+	assert_true(says(refusal_with(leg_bit(0)), "created for nodes 1 to 1, and this is node 2"));
+}
+
+static void source_has_the_name_after_an_interrupted_rename(void **state)
+{
+	struct screened_disk disks[LEGS_MIN];
+
+	(void)state;
+	given(PHASE_FINDING, 0);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		disks[leg] = (struct screened_disk){.superblock = here->superblock};
+		disks[leg].superblock.self = leg;
+		disks[leg].superblock.name[0] = (char)('0' + leg);
+	}
+	assert_string_equal(naming_choose(here, &disks[1].superblock, disks, LEGS_MIN), "0ata");
+}
+
+/* --- disks that do not fit --- */
+
+static const char *refusal_of_read_only(unsigned facts, leg_set_t legs)
+{
+	given(PHASE_FINDING, facts);
+	for (; legs != 0; legs &= legs - 1)
+		devices[leg_set_first(legs)].traits.read_only = true;
+	return refusal_with(here->superblock.listed);
+}
+
+static void advice_suits_the_misfit_and_the_other_legs(void **state)
+{
+	(void)state;
+	assert_true(says(refusal_of_read_only(0, 1), misfit_remedy(MISFIT_READ_ONLY)));
+	assert_true(says(refusal_of_read_only(0, 1), "--degraded"));
+	assert_true(says(refusal_of_read_only(FAILING_1, 1), "repeat the command"));
+	assert_null(refusal_of_read_only(THREE_LEGS | COMMANDED, FIRST_LEGS));
+	for (unsigned facts = 0; facts <= OUT_1; facts += OUT_1) {
+		given(PHASE_FINDING, facts);
+		devices[0].traits.size_bytes /= 2;
+		assert_int_equal(says(refusal_with(FIRST_LEGS), "only after its leg is out"), facts == 0);
+	}
+	memcpy(devices[0].traits.holder, "md0", sizeof("md0"));
+	assert_true(says(refusal_with(FIRST_LEGS), "mdadm --stop md0"));
+}
+
+static void shrunken_disk_fails_and_its_end_is_scheduled_once_it_is_out(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, 0);
+	devices[1].traits.size_bytes -= here->superblock.region_bytes;
+	search_finds(FIRST_LEGS);
+	assert_int_equal(count_logged(misfit_cause(MISFIT_TOO_SMALL)), 1);
+	assert_false(disks_is_too_small(here, 1)); /* so no search waits for it to grow */
+	devices[1].traits.size_bytes += here->superblock.region_bytes;
+	search_finds(FIRST_LEGS);
+	pass_s(60);
+	assert_false(disks_works(here, 1));
+	assert_false(fitting_advance(here));
+	here->superblock.legs[1].state = LEG_OUT;
+	here->phase = PHASE_LOADING;
+	assert_false(fitting_advance(here));
+	here->phase = PHASE_ACTIVE;
+	assert_true(fitting_advance(here));
+	assert_int_equal(region_set_count(slot_resync_bits(here->slot)), 1);
+}
+
+static void misfit_of_another_device_does_not_fail_the_open_one(void **state)
+{
+	(void)state;
+	for (unsigned other = 0; other < 3; other++) {
+		struct screened_disk disk = {&devices[0], given(PHASE_ACTIVE, 0)->superblock, DISK_INTACT};
+
+		devices[0].traits.read_only = true;
+		devices[0].major += other == 0;
+		devices[0].minor += other == 1;
+		disk.superblock.legs[0].disk.bytes[1] = other == 2;
+		assert_int_equal(fitting_recheck(here, &disk).misfit, MISFIT_READ_ONLY);
+		assert_true(disks_works(here, 0));
+	}
+}
+
+static void misfit_is_open_only_if_it_may_serve_reads(void **state)
+{
+	(void)state;
+	(void)refusal_of_read_only(INHERITED | HAS_DEVICES, leg_bit(1));
+	assert_int_equal(disks_present(here), FIRST_LEGS);
+	for (unsigned facts = 0; facts <= LACKS_1; facts += LACKS_1) {
+		given(PHASE_STOPPED, facts);
+		devices[1].traits.read_only = true;
+		search_finds(FIRST_LEGS);
+		search_finds(FIRST_LEGS);
+		assert_int_equal(disks_get(here, 1)->fit.misfit, MISFIT_READ_ONLY);
+		assert_int_equal(disks_present(here), facts == 0 ? FIRST_LEGS : leg_bit(0));
+		assert_false(search_is_pending(here, 1));
+	}
+}
+
+/* --- later searches --- */
+
+static void inherited_leg_in_sync_is_rejected_if_its_device_has_another_disk(void **state)
+{
+	enum { REUSED, SAME_DISK, OTHER_MAJOR, OTHER_MINOR, REBUILDING, END };
+
+	(void)state;
+	for (unsigned kind = REUSED; kind < END; kind++) {
+		struct superblock other = given(PHASE_FINDING, INHERITED | HAS_DEVICES | LACKS_1 |
+								   (kind == REBUILDING ? REBUILDING_1 : 0))
+					      ->superblock;
+
+		here->legs_ran = FIRST_LEGS;
+		disks_inherit(here, (struct device_number[LEGS]){
+					[1] = {8 + (kind == OTHER_MAJOR), 16 + (kind == OTHER_MINOR)}});
+		other.legs[1].disk.bytes[1] = kind != SAME_DISK;
+		device_becomes(1, 1, other);
+		search_check_inherited(here, &(struct event){.found = {.disks = devices, .count = 2}});
+		assert_int_equal(disks_is_rejected(here, 1), kind == REUSED);
+		assert_int_equal(count_logged("(/dev/block/8:16) is no longer used"), kind == REUSED);
+	}
+}
+
+static void discarded_search_is_followed_by_another(void **state)
+{
+	(void)state;
+	search_hurry(given(PHASE_ACTIVE, LACKS_1));
+	assert_true(search_advance(here));
+	search_discard(here);
+	assert_false(search_advance(here));
+	pass_s(1);
+	assert_true(search_advance(here));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(keep_is_not_advised_while_a_node_has_the_mirror),
+	    cmocka_unit_test(neither_of_two_copies_of_a_missing_disk_is_opened),
+	    cmocka_unit_test(copy_of_a_disk_in_use_is_reported_once),
+	    cmocka_unit_test(faulty_copy_leaves_no_record_against_its_original),
+	    cmocka_unit_test(receipts_of_a_replaced_disk_reject_nothing),
+	    cmocka_unit_test(any_number_of_copies_is_refused),
+	    cmocka_unit_test(fault_counts_if_the_second_search_finds_the_same_on_the_same_device),
+	    cmocka_unit_test(spare_counts_once_a_superblock_names_it),
+	    cmocka_unit_test(rejected_disk_is_offered_only_if_no_member_is_better_or_missing),
+	    cmocka_unit_test(demoted_disk_is_offered_only_if_keep_would_work),
+	    cmocka_unit_test(only_the_command_returns_to_former_disks),
+	    cmocka_unit_test(running_leg_vouches_only_for_the_device_that_it_maps),
+	    cmocka_unit_test(node_without_a_slot_is_refused),
+	    cmocka_unit_test(source_has_the_name_after_an_interrupted_rename),
+	    cmocka_unit_test(advice_suits_the_misfit_and_the_other_legs),
+	    cmocka_unit_test(shrunken_disk_fails_and_its_end_is_scheduled_once_it_is_out),
+	    cmocka_unit_test(misfit_of_another_device_does_not_fail_the_open_one),
+	    cmocka_unit_test(misfit_is_open_only_if_it_may_serve_reads),
+	    cmocka_unit_test(inherited_leg_in_sync_is_rejected_if_its_device_has_another_disk),
+	    cmocka_unit_test(discarded_search_is_followed_by_another),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}

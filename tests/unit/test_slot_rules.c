@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a node writes to its slot, and how it reads the bitmaps of one. */
+#include "daemon/core/managed/metadata/slot_io.h"
+#include "tests/unit/situation.h"
+
+static struct slot_round write_round(void)
+{
+	struct slot_round round = slot_begin_round(here->slot, here->host, &here->superblock);
+
+	slot_end_round(here->slot, here->host, &here->superblock, FIRST_LEGS, here->host->now_ns);
+	return round;
+}
+
+static void only_a_small_gap_between_changed_blocks_is_written_with_them(void **state)
+{
+	static const struct {
+		unsigned gap, room, requests, blocks;
+	} CASES[] = {{0, 64, 1, 2}, {16, 64, 1, 18}, {17, 64, 2, 2}, {16, 18, 1, 18}, {16, 17, 2, 2}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
+		struct slot_round round;
+
+		given(PHASE_ACTIVE, 0)->host->config.round_blocks = CASES[i].room;
+		assert_int_equal(superblock_lay_out(&here->superblock, UINT64_C(1) << 40), 0);
+		slot_mark(here->slot, 3 * REGIONS_IN_BLOCK);
+		slot_mark(here->slot, (4 + CASES[i].gap) * REGIONS_IN_BLOCK);
+		round = write_round();
+		assert_int_equal(round.count, CASES[i].requests);
+		assert_int_equal(round.blocks, CASES[i].blocks);
+	}
+}
+
+static void retained_bits_leave_the_disks_when_they_are_dropped(void **state)
+{
+	struct region_set first = window_regions((struct window){0, 1});
+	struct slot_round round;
+
+	(void)state;
+	slot_retain(given(PHASE_ACTIVE, 0)->slot, &first);
+	assert_int_equal(write_round().data[0], 1);
+	slot_drop_retained(here->slot);
+	round = write_round();
+	assert_int_equal(round.blocks, 1);
+	assert_int_equal(round.data[0], 0);
+	region_set_fini(&first);
+}
+
+static void released_slot_with_work_is_recovered_even_if_it_was_before(void **state)
+{
+	struct slot *slot = given(PHASE_LEAVING, 0)->slot;
+
+	(void)state;
+	for (unsigned was_recovered = 0; was_recovered <= 1; was_recovered++) {
+		uint64_t life;
+
+		(void)slot_begin_incarnation(slot, here->host);
+		life = slot_header(slot)->life;
+		(void)slot_release(slot, here->host, was_recovered);
+		assert_int_equal(slot_header(slot)->state, SLOT_EMPTY);
+		assert_int_equal(slot_header(slot)->life != life, was_recovered);
+		life = slot_header(slot)->life;
+		(void)slot_record_reconnect(slot, true);
+		(void)slot_release(slot, here->host, false);
+		assert_int_equal(slot_header(slot)->state, SLOT_LEFT);
+		assert_int_not_equal(slot_header(slot)->life, life);
+		(void)slot_record_reconnect(slot, false);
+	}
+}
+
+static void headers_are_read_only_from_a_disk_of_the_same_write(void **state)
+{
+	(void)state;
+	for (leg_set_t legs = leg_bit(1); legs <= FIRST_LEGS; legs++) {
+		slot_mark(given(PHASE_ACTIVE, 0)->slot, 5);
+		(void)slot_hurry_with_headers(here->slot);
+		assert_false(slot_io_write(here, legs));
+		assert_int_equal(here->host->effects.items[0].io.after.size_bytes != 0, legs == FIRST_LEGS);
+	}
+}
+
+static void loss_on_a_rebuilding_leg_concerns_the_others_only_if_it_may_be_in_sync(void **state)
+{
+	enum { REBUILDING, FAILING, PROMOTED, NOT_VOTING, END };
+	struct region_set regions = window_regions((struct window){5, 1});
+
+	(void)state;
+	for (unsigned kind = REBUILDING; kind < END; kind++) {
+		given(kind == NOT_VOTING ? PHASE_STOPPED : PHASE_ACTIVE,
+		      THREE_LEGS | REBUILDING_1 | (kind == FAILING ? FAILING_1 : 0));
+		if (kind == PROMOTED)
+			here->superblock.proposal = (struct leg_change){.wanted = true,
+									.leg = 1,
+									.state = LEG_GOOD};
+		cleared_add(here, &regions);
+		cleared_invalidate(here, leg_bit(1));
+		assert_true(slot_covers(here->slot, &regions));
+		assert_int_equal(region_set_is_empty(slot_rebuild_only(here->slot)), kind >= PROMOTED);
+	}
+	region_set_fini(&regions);
+}
+
+static void note_with_surplus_bytes_is_ignored(void **state)
+{
+	(void)state;
+	for (unsigned surplus = 0; surplus <= 1; surplus++) {
+		struct bytes_writer note;
+
+		given(PHASE_LOADING, INHERITED | HAS_DEVICES);
+		(void)slot_begin_incarnation(here->slot, here->host);
+		bytes_writer_init(&note);
+		cleared_write_note(here, &note);
+		if (surplus)
+			bytes_write_u8(&note, 0);
+		cleared_read_note(here, (struct handover_note){note.bytes, bytes_writer_size(&note)});
+		cleared_inherit(here, slot_header(here->slot)->life);
+		cleared_invalidate(here, leg_bit(1));
+		assert_int_equal(region_set_count(slot_resync_bits(here->slot)),
+				 surplus ? context_regions(here) : 0);
+		bytes_writer_fini(&note);
+	}
+}
+
+static void bitmaps_are_read_again_if_the_mirror_has_grown_meanwhile(void **state)
+{
+	static const uint8_t BLANK[4 * BLOCK_BYTES];
+	struct bitmaps bitmaps = {.node = PEER};
+
+	(void)state;
+	assert_false(bitmaps_advance(&bitmaps, given(PHASE_ACTIVE, OUT_1), FOR_RECOVERY));
+	(void)disk_io_ended(here, &(struct event){.token = disks_token(here, FOR_RECOVERY)});
+	here->superblock.size_bytes = UINT64_C(2) * REGIONS_IN_BLOCK * here->superblock.region_bytes;
+	bitmaps_take(&bitmaps, here->host, &here->superblock, BLANK, 2 * BLOCK_BYTES);
+	pass_s(1);
+
+	/* That waits for an open disk. */
+	search_close_all(here);
+	assert_false(bitmaps_advance(&bitmaps, here, FOR_RECOVERY));
+	assert_int_equal(count_effects(EFFECT_READ), 1);
+	devices[0].traits.size_bytes += here->superblock.size_bytes;
+	search_finds(leg_bit(0));
+	assert_false(bitmaps_advance(&bitmaps, here, FOR_RECOVERY));
+	bitmaps_take(&bitmaps, here->host, &here->superblock, BLANK, sizeof(BLANK));
+	assert_true(bitmaps_advance(&bitmaps, here, FOR_RECOVERY));
+	bitmaps_fini(&bitmaps);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(only_a_small_gap_between_changed_blocks_is_written_with_them),
+	    cmocka_unit_test(retained_bits_leave_the_disks_when_they_are_dropped),
+	    cmocka_unit_test(released_slot_with_work_is_recovered_even_if_it_was_before),
+	    cmocka_unit_test(headers_are_read_only_from_a_disk_of_the_same_write),
+	    cmocka_unit_test(loss_on_a_rebuilding_leg_concerns_the_others_only_if_it_may_be_in_sync),
+	    cmocka_unit_test(note_with_surplus_bytes_is_ignored),
+	    cmocka_unit_test(bitmaps_are_read_again_if_the_mirror_has_grown_meanwhile),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}
