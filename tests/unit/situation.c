@@ -144,6 +144,11 @@ void pass_s(uint64_t seconds)
 	*here->wake_ns = NEVER_NS;
 }
 
+uint64_t timer_s(void)
+{
+	return *here->wake_ns == NEVER_NS ? 0 : (*here->wake_ns - here->host->now_ns) / CORE_NS_PER_S;
+}
+
 unsigned count_effects(enum effect_type type)
 {
 	unsigned count = 0;

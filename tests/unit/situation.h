@@ -85,7 +85,8 @@ void headers_are_read(void);
 
 /* --- time and effects --- */
 
-void pass_s(uint64_t seconds);
+void pass_s(uint64_t seconds); /* and disarm the timer */
+uint64_t timer_s(void);	       /* until it expires; 0: it is not armed */
 unsigned count_effects(enum effect_type type);
 unsigned count_logged(const char *words);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* When `activate --degraded` is advised, what it waits for, and which of two commands wins (discovery/degraded.h). */
+#include "daemon/core/managed/probes.h"
 #include "tests/unit/situation.h"
 
 static void only_an_active_node_that_nobody_can_lead_needs_the_command(void **state)
@@ -153,6 +154,54 @@ static void newer_superblock_outranks_the_command_only_while_its_node_runs(void 
 	assert_false(degraded_is_outranked(given(PHASE_SURVEYING, LACKS_1 | BEHIND | PEER_FOLLOWS), false));
 }
 
+static void waits_of_the_command_arm_the_timer(void **state)
+{
+	(void)state;
+	degraded_advance(given(PHASE_SETTLING, LACKS_1 | COMMANDED | PEER_ABSENT));
+	assert_int_equal(timer_s(), 2);
+	probes_invalidate(given(PHASE_SETTLING, LACKS_1 | COMMANDED)->host);
+	degraded_advance(here);
+	assert_int_equal(timer_s(), 0);
+
+	/* Release 0.2 does not tell when it has taken over its devices. */
+	node_reports(PEER, (struct record){.type = RECORD_FEATURES});
+	degraded_advance(here);
+	assert_int_equal(degraded_obstacle(here).code, WAIT_TAKEOVER);
+	pass_s(timer_s());
+	assert_int_equal(degraded_obstacle(here).code, CONDITION_NONE);
+}
+
+static void command_forces_nothing_while_all_disks_work(void **state)
+{
+	(void)state;
+	assert_false(degraded_forces(given(PHASE_SETTLING, COMMANDED | PEER_ABSENT)));
+	assert_int_equal(degraded_obstacle(here).code, CONDITION_NONE);
+	degraded_advance(here);
+	assert_true(degraded_is_allowed(here));
+}
+
+static void only_the_command_gives_up_a_reconnecting_source(void **state)
+{
+	(void)state;
+	pledge_inherit(given(PHASE_ACTIVE, INHERITED | LACKS_0 | PEER_RECONNECTS), FIRST_LEGS);
+	assert_true(degraded_is_needed(here) && degraded_keeps_source(here));
+	degraded_allow(here, true);
+	assert_false(degraded_keeps_source(here));
+}
+
+static void command_is_not_advised_beside_a_lower_node_or_a_later_ballot(void **state)
+{
+	(void)state;
+	given(PHASE_SURVEYING, LACKS_1);
+	node_uses(1, MEMBER_FOLLOWS, EPOCH, leg_bit(1));
+	assert_false(degraded_is_possible(here));
+	given(PHASE_STOPPED, HAS_DEVICES | LACKS_1 | FAILING_1);
+	node_uses(PEER, MEMBER_FOLLOWS, here->superblock.generation + 2 * GENERATION_ROUND, 0);
+	assert_false(degraded_is_possible(here));
+	assert_false(degraded_is_possible(given(PHASE_STOPPED,
+						HAS_DEVICES | LACKS_0 | FAILING_1 | PEER_FOLLOWS)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -164,6 +213,10 @@ int main(void)
 	    cmocka_unit_test(forced_ballot_is_awaited_while_its_node_may_publish_it),
 	    cmocka_unit_test(higher_generation_wins_and_then_the_lower_node),
 	    cmocka_unit_test(newer_superblock_outranks_the_command_only_while_its_node_runs),
+	    cmocka_unit_test(waits_of_the_command_arm_the_timer),
+	    cmocka_unit_test(command_forces_nothing_while_all_disks_work),
+	    cmocka_unit_test(only_the_command_gives_up_a_reconnecting_source),
+	    cmocka_unit_test(command_is_not_advised_beside_a_lower_node_or_a_later_ballot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

@@ -103,6 +103,88 @@ static void unreadable_slot_fails_no_leg_that_has_the_only_copy_of_a_block(void 
 	assert_true(source_outlasts_unreadable_slot(here));
 }
 
+static void only_requests_that_a_ballot_needs_make_a_disk_stuck(void **state)
+{
+	static const struct {
+		enum purpose purpose;
+		bool is_stuck, is_probing, is_silent;
+	} CASES[] = {{FOR_HEARTBEATS, true, true, true},
+		     {FOR_SUPERBLOCKS, true, true, false},
+		     {FOR_HEADERS, true, false, false},
+		     {FOR_RECOVERY, false, false, false}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
+		disk_io_read(given(PHASE_ACTIVE, 0), CASES[i].purpose, 1, &(struct extent){0}, 1);
+		assert_int_equal(disk_io_is_probing(here, 1, CORE_NS_PER_S), CASES[i].is_probing);
+		assert_false(disk_io_is_probing(here, 0, CORE_NS_PER_S));
+		pass_s(1);
+		assert_false(disk_io_is_probing(here, 1, CORE_NS_PER_S));
+		assert_int_equal(disk_io_stuck_legs(here, FIRST_LEGS, CORE_NS_PER_S),
+				 CASES[i].is_stuck ? leg_bit(1) : 0);
+		assert_int_equal(disk_io_silence_ns(here, 1) != 0, CASES[i].is_silent);
+		assert_int_equal(disk_io_begun_ns(here, CASES[i].purpose, leg_bit(0)), NEVER_NS);
+		assert_int_equal(disk_io_begun_ns(here, FOR_HEARTBEAT, ALL_LEGS), NEVER_NS);
+	}
+}
+
+static void series_of_conflicts_is_logged_once_for_its_leg(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, 0);
+	for (unsigned i = 0; i < 2; i++) {
+		disk_io_flush(here, FOR_LEG_FLUSH, FIRST_LEGS);
+		(void)disk_io_ended(here, &(struct event){.token = disks_token(here, FOR_LEG_FLUSH),
+							  .io.errors = {-EIO, -EBADE}});
+	}
+	assert_int_equal(count_logged("leg 1 (/dev/sdb): reservation conflict"), 1);
+	assert_false(disks_has_conflict(here, 0));
+}
+
+static void first_error_is_the_cause_until_the_leg_returns(void **state)
+{
+	const struct superblock failed = sample_failed(epoch(6), 0, 1),
+				returned = sample_superblock(epoch(8));
+
+	(void)state;
+	disks_note_command(given(PHASE_ACTIVE, 0), 1);
+	disks_note_requester(here, 1, SELF);
+	disks_note_requester(here, 1, NODE_NONE);
+	assert_non_null(disks_get(here, 1)->failure);
+	disks_note_requester(here, 1, PEER);
+	assert_null(disks_get(here, 1)->failure);
+	disks_note_command(here, 1);
+	disks_fail(here, 1, "first");
+	disks_fail(here, 1, "second");
+	disks_follow(here, 1, &failed);
+	assert_true(says(disks_get(here, 1)->failure, "first"));
+	here->superblock = failed;
+	disks_follow(here, 1, &returned);
+	assert_null(disks_get(here, 1)->failure);
+	assert_false(disks_get(here, 1)->was_in_sync);
+	assert_true(disks_works(here, 1));
+}
+
+static void read_decides_about_the_last_leg_after_a_failed_data_write(void **state)
+{
+	(void)state;
+	disks_fail_data_write(given(PHASE_ACTIVE, OUT_1), 0, "no space");
+	assert_true(disks_works(here, 0) && peers_are_awaited(here->peers));
+	assert_int_equal(count_logged("no space"), 1);
+	disks_fail_data_write(given(PHASE_ACTIVE, 0), 0, "no space");
+	assert_false(disks_works(here, 0));
+}
+
+static void leg_with_an_unreadable_block_returns_only_if_no_sound_one_is_left(void **state)
+{
+	(void)state;
+	disks_give_up(given(PHASE_ACTIVE, THREE_LEGS), 0, "unreadable");
+	disks_fail_write(here, 1, "error");
+	assert_int_equal(disks_working(here), leg_bit(2));
+	disks_fail_write(here, 2, "error");
+	assert_int_equal(disks_working(here), leg_bit(0));
+}
+
 /* --- superblocks --- */
 
 static enum superblock_result read_finds(struct superblock superblock)
@@ -211,6 +293,11 @@ int main(void)
 	    cmocka_unit_test(requests_to_a_former_disk_do_not_count_against_its_successor),
 	    cmocka_unit_test(oldest_request_gives_the_age),
 	    cmocka_unit_test(unreadable_slot_fails_no_leg_that_has_the_only_copy_of_a_block),
+	    cmocka_unit_test(only_requests_that_a_ballot_needs_make_a_disk_stuck),
+	    cmocka_unit_test(series_of_conflicts_is_logged_once_for_its_leg),
+	    cmocka_unit_test(first_error_is_the_cause_until_the_leg_returns),
+	    cmocka_unit_test(read_decides_about_the_last_leg_after_a_failed_data_write),
+	    cmocka_unit_test(leg_with_an_unreadable_block_returns_only_if_no_sound_one_is_left),
 	    cmocka_unit_test(superblock_of_another_mirror_is_not_followed),
 	    cmocka_unit_test(only_a_larger_size_is_growth),
 	    cmocka_unit_test(other_name_is_an_unfinished_rename_only_in_the_same_epoch),

@@ -205,7 +205,7 @@ static void failed_check_is_repeated_after_an_interval(void **state)
 	heartbeat_read_ended(here, &read, NULL, 0);
 	(void)heartbeat_advance(here);
 	assert_int_equal(count_effects(EFFECT_READ), 1);
-	assert_int_equal(*here->wake_ns, here->host->now_ns + HEARTBEAT_INTERVAL_S * CORE_NS_PER_S);
+	assert_int_equal(timer_s(), HEARTBEAT_INTERVAL_S);
 }
 
 static void heartbeats_of_a_former_disk_do_not_count_for_the_present_one(void **state)
@@ -217,6 +217,83 @@ static void heartbeats_of_a_former_disk_do_not_count_for_the_present_one(void **
 	assert_int_equal(heartbeat_unstamped_legs(here), leg_bit(0));
 	heartbeat_write_ended(here, &(struct disk_request){.legs = leg_bit(1), .closed = leg_bit(1)}, -EIO);
 	assert_true(disks_works(here, 1));
+}
+
+static void joiner_waits_one_interval_for_a_second_answer_and_a_second_disk(void **state)
+{
+	struct record_heartbeat answer = {.mirror = given(PHASE_LOADING, 0)->id, .role = HEARTBEAT_ADMITTED};
+	struct condition wait;
+
+	(void)state;
+	(void)request();
+	challenge_is_delivered();
+	node_reports(1, (struct record){.type = RECORD_HEARTBEAT, .heartbeat = answer});
+	answer.challenge = admission_record(here).challenge;
+	node_reports(PEER, (struct record){.type = RECORD_HEARTBEAT, .heartbeat = answer});
+	assert_int_equal(request(), ADMISSION_PENDING);
+	assert_int_equal(timer_s(), HEARTBEAT_INTERVAL_S);
+	pass_s(HEARTBEAT_INTERVAL_S);
+	(void)admission_request(here, &wait);
+	io_completes();
+	heartbeat_verify(here, 1);
+	assert_int_equal(admission_request(here, &wait), ADMISSION_PENDING);
+	assert_int_equal(timer_s(), HEARTBEAT_INTERVAL_S);
+	pass_s(HEARTBEAT_INTERVAL_S);
+	heartbeat_verify(here, 0);
+	assert_int_equal(admission_request(here, &wait), ADMISSION_PENDING);
+	io_completes();
+	heartbeat_verify(here, 1);
+	assert_int_equal(admission_request(here, &wait), ADMISSION_GRANTED);
+}
+
+static unsigned nodes_in_periodic_read(void)
+{
+	const struct effect_list *effects = &here->host->effects;
+
+	pass_s(HEARTBEAT_INTERVAL_S);
+	(void)heartbeat_advance(here);
+	assert_true(heartbeat_is_verified(here, 0));
+	return (unsigned)(effects->items[effects->count - 1].io.extents[0].size_bytes / HEARTBEAT_NODE_BYTES);
+}
+
+static void periodic_read_omits_only_nodes_that_have_never_used_the_mirror(void **state)
+{
+	(void)state;
+	admitted_with(0);
+	assert_int_equal(nodes_in_periodic_read(), SELF);
+	for (unsigned facts = 0; facts <= VERSION_1; facts += VERSION_1) {
+		admitted_with(facts);
+		node_reports(PEER, (struct record){.type = RECORD_HEARTBEAT,
+						   .heartbeat = {here->id, HEARTBEAT_JOINING}});
+		assert_int_equal(nodes_in_periodic_read(), PEER);
+		if (facts == VERSION_1)
+			(void)peer_writes_superblock();
+		else
+			heartbeats_are(0, PEER, 2);
+		io_completes();
+		node_reports(PEER, (struct record){.type = RECORD_HEARTBEAT, .heartbeat.mirror = here->id});
+		assert_int_equal(nodes_in_periodic_read(), PEER);
+	}
+}
+
+static void first_heartbeat_in_version_1_waits_for_the_superblock_that_admits_the_disk(void **state)
+{
+	enum { AWAITED, ADMITTED, ONLY_DEMOTED, IN_SYNC, CONVERTED, END };
+
+	(void)state;
+	for (unsigned kind = AWAITED; kind < END; kind++) {
+		struct superblock own = sample_superblock(V1_GENERATION -
+							  (kind == ADMITTED ? 0 : GENERATION_NODES));
+
+		given(PHASE_LOADING,
+		      LACKS_1 | (kind == CONVERTED ? 0 : VERSION_1) | (kind == IN_SYNC ? 0 : REBUILDING_1));
+		own.legs[1].state = kind == ONLY_DEMOTED ? LEG_GOOD : LEG_BUILDING;
+		device_becomes(1, 1, own);
+		search_finds(FIRST_LEGS);
+		heartbeat_start(here);
+		assert_int_equal(next_check(1), DISK_INTACT);
+		assert_int_equal(heartbeat_disk(here, 1)->nodes[SELF - 1].stored == 0, kind == AWAITED);
+	}
 }
 
 int main(void)
@@ -233,6 +310,9 @@ int main(void)
 	    cmocka_unit_test(joining_disk_is_excused_only_for_heartbeats_that_release_0_2_may_have_erased),
 	    cmocka_unit_test(failed_check_is_repeated_after_an_interval),
 	    cmocka_unit_test(heartbeats_of_a_former_disk_do_not_count_for_the_present_one),
+	    cmocka_unit_test(joiner_waits_one_interval_for_a_second_answer_and_a_second_disk),
+	    cmocka_unit_test(periodic_read_omits_only_nodes_that_have_never_used_the_mirror),
+	    cmocka_unit_test(first_heartbeat_in_version_1_waits_for_the_superblock_that_admits_the_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

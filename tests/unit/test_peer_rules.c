@@ -114,6 +114,23 @@ static void member_has_left_only_if_its_report_omits_nothing(void **state)
 	assert_false(peer_has_left());
 }
 
+static void incarnation_of_a_member_that_has_left_ends_after_a_check_of_the_view(void **state)
+{
+	struct record_mirror own = {.mirror = given(PHASE_ACTIVE, PEER_IN_USE)->id};
+
+	(void)state;
+	for (unsigned step = 0; step < 4; step++, pass_s(1)) {
+		own.stamp = step == 3 ? slot_version(here->slot) : 0;
+		if (step >= 2)
+			node_reports(SELF, (struct record){.type = RECORD_MIRROR, .mirror = own});
+		departure_advance(here);
+		assert_int_equal(nodes_is_dead(here, PEER), step == 3);
+	}
+	header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .boot = PEER, .life = PEER + 1});
+	departure_advance(here);
+	assert_false(nodes_is_dead(here, PEER));
+}
+
 /* --- death --- */
 
 static enum watch_state watch_for_s(unsigned seconds)
@@ -215,6 +232,28 @@ static void lone_host_ends_an_unreadable_slot_unless_its_heartbeats_are_active(v
 	}
 }
 
+static void only_a_leg_in_sync_proves_silence(void **state)
+{
+	(void)state;
+	peer_is_fenced(LACKS_0 | REBUILDING_1);
+	assert_int_equal(watch_for_s(10), WATCH_ANSWERED);
+	assert_false(peers_are_awaited(here->peers)); /* as they would be for a fence program */
+}
+
+static void heartbeats_of_another_boot_refute_no_verdict(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, PEER_ABSENT);
+	header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .boot = PEER + 1, .life = PEER});
+	(void)watch_for_s(1);
+	host_take_verdict(here->host, PEER, PEER + 1);
+	for (unsigned number = 2; number < 6; number++) {
+		heartbeats_are(0, PEER, number);
+		(void)watch_for_s(HEARTBEAT_INTERVAL_S);
+	}
+	assert_int_equal(host_watch_state(here->host, PEER, PEER + 1), WATCH_ANSWERED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -224,12 +263,15 @@ int main(void)
 	    cmocka_unit_test(stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal),
 	    cmocka_unit_test(only_an_active_node_leaves_the_headers_to_the_proposal),
 	    cmocka_unit_test(member_has_left_only_if_its_report_omits_nothing),
+	    cmocka_unit_test(incarnation_of_a_member_that_has_left_ends_after_a_check_of_the_view),
 	    cmocka_unit_test(silence_proves_nothing_while_others_serve_from_newer_disks),
 	    cmocka_unit_test(refuted_verdict_is_logged_and_ends_the_polling),
 	    cmocka_unit_test(disk_that_has_not_joined_is_not_polled_for_heartbeats),
 	    cmocka_unit_test(only_the_boot_in_the_header_is_awaited),
 	    cmocka_unit_test(node_with_an_unreadable_header_is_fenced_only_by_fresh_heartbeats),
 	    cmocka_unit_test(lone_host_ends_an_unreadable_slot_unless_its_heartbeats_are_active),
+	    cmocka_unit_test(only_a_leg_in_sync_proves_silence),
+	    cmocka_unit_test(heartbeats_of_another_boot_refute_no_verdict),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

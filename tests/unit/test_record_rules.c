@@ -293,6 +293,58 @@ static void first_rejection_lasts_until_a_later_heartbeat(void **state)
 	assert_true(disks_works(here, 0));
 }
 
+/* --- what is recorded and told --- */
+
+static void record_keeps_the_time_at_which_a_disk_began_to_leave(void **state)
+{
+	uint64_t began_s = given(PHASE_ACTIVE, 0)->host->wall_s;
+
+	(void)state;
+	recording_advance(here);
+	assert_int_equal(own_record()->disk_count, LEGS_MIN);
+	assert_int_equal(own_record()->decision, 0);
+	/* The second round is forced, and its decision may still be published during the third. */
+	for (unsigned round = 1; round <= 3; round++, pass_s(1)) {
+		here->superblock = sample_proposal(&here->superblock, round, 1, 1);
+		heartbeat_inherit(here, &(struct standing_mirror){
+					    .receipts[1] = {here->superblock.legs[1].disk, round}});
+		recording_advance(here);
+		assert_int_equal(own_record()->decision, epoch(round == 1 ? 6 : 5 + DEGRADED_EPOCHS));
+		assert_int_equal(own_record()->disks[1].receipt, round);
+	}
+	here->superblock = sample_failed(epoch(6), 0, 1);
+	recording_advance(here);
+	assert_int_equal(own_record()->disks[1].since_s, began_s);
+	heartbeat_inherit(here, &(struct standing_mirror){.receipts[0] = {here->superblock.legs[0].disk, 9}});
+	recording_end(here);
+	assert_int_equal(own_record()->disks[0].receipt, 9);
+}
+
+static void loss_is_logged_once_and_only_for_a_leg_that_is_given_up(void **state)
+{
+	struct safe_start start = {0};
+
+	(void)state;
+	safe_start_note_loss(&start, given(PHASE_LOADING, LACKS_1 | COMMANDED));
+	assert_int_equal(count_effects(EFFECT_LOG), 0);
+	safe_start_note_loss(&start, given(PHASE_SETTLING, LACKS_0 | REBUILDING_1 | COMMANDED));
+	assert_int_equal(count_effects(EFFECT_LOG), 0);
+	safe_start_note_loss(&start, given(PHASE_SETTLING, LACKS_1 | COMMANDED));
+	safe_start_note_loss(&start, here);
+	assert_int_equal(count_logged("activating without leg 1. It is unknown"), 1);
+	assert_string_equal(safe_start_take_loss(&start, here), "");
+}
+
+static void sentence_has_the_time_if_it_is_known(void **state)
+{
+	(void)state;
+	assert_true(says(evidence_text((struct evidence){.kind = EVIDENCE_OUTDATED}).text,
+			 "since it was taken out"));
+	assert_true(says(evidence_text((struct evidence){.kind = EVIDENCE_LEAVING, .since_s = 1700000000})
+			     .text,
+			 "since 2023-11-14"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -307,6 +359,9 @@ int main(void)
 	    cmocka_unit_test(command_waits_for_the_record_until_that_is_unwritable),
 	    cmocka_unit_test(disk_that_is_being_prepared_is_not_recorded_as_overwritten),
 	    cmocka_unit_test(first_rejection_lasts_until_a_later_heartbeat),
+	    cmocka_unit_test(record_keeps_the_time_at_which_a_disk_began_to_leave),
+	    cmocka_unit_test(loss_is_logged_once_and_only_for_a_leg_that_is_given_up),
+	    cmocka_unit_test(sentence_has_the_time_if_it_is_known),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

@@ -252,6 +252,33 @@ static void source_has_the_name_after_an_interrupted_rename(void **state)
 	assert_string_equal(naming_choose(here, &disks[1].superblock, disks, LEGS_MIN), "0ata");
 }
 
+static void refusal_names_the_missing_disk_and_no_command_that_would_fail(void **state)
+{
+	(void)state;
+	char id[UUID_TEXT_BYTES];
+
+	uuid_format(&given(PHASE_FINDING, PEER_LEADS)->superblock.legs[1].disk, id);
+	assert_true(says(refusal_with(leg_bit(0)), id));
+	assert_true(says(refusal_with(leg_bit(0)), "other nodes use it"));
+	given(PHASE_FINDING, REBUILDING_1 | COMMANDED);
+	assert_true(says(refusal_with(leg_bit(1)), "has the only complete data"));
+}
+
+static void record_of_another_node_rejects_no_disk_that_is_in_use(void **state)
+{
+	static const unsigned FACTS[] = {0, PEER_LEADS, INHERITED | HAS_DEVICES};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(FACTS) / sizeof(*FACTS); i++) {
+		struct node_record record = {.mirror = given(PHASE_FINDING, FACTS[i])->id, .disk_count = 1};
+
+		record.disks[0] = (struct recorded_disk){.id = here->superblock.legs[1].disk,
+							 .rejection = {DISK_STALE, 1, 0}};
+		node_reports(1, (struct record){.type = RECORD_REMEMBERED, .remembered.record = record});
+		assert_int_equal(refusal_with(FIRST_LEGS) != NULL, FACTS[i] == 0);
+	}
+}
+
 /* --- disks that do not fit --- */
 
 static const char *refusal_of_read_only(unsigned facts, leg_set_t legs)
@@ -330,6 +357,30 @@ static void misfit_is_open_only_if_it_may_serve_reads(void **state)
 	}
 }
 
+static void sector_size_is_fixed_only_to_one_that_all_users_have(void **state)
+{
+	static const struct {
+		unsigned facts;
+		uint32_t created, disks[LEGS_MIN], fixed;
+	} CASES[] = {{0, 0, {4096, 4096}, 4096},
+		     {0, 0, {512, 4096}, 0},
+		     {0, 4096, {512, 4096}, 4096},
+		     {0, 4096, {2048, 2048}, 0},
+		     {VERSION_1, 0, {4096, 4096}, 0}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
+		struct superblock next = given(PHASE_ACTIVE, CASES[i].facts)->superblock;
+
+		next.sector_bytes = CASES[i].created;
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			disks_update(here, leg, &(struct disk_traits){.sector_bytes = CASES[i].disks[leg]},
+				     (struct fit){0});
+		assert_int_equal(fitting_fix_sector_size(here, &next), CASES[i].fixed != 0);
+		assert_int_equal(fit_fixed_sector_bytes(&next), CASES[i].fixed);
+	}
+}
+
 /* --- later searches --- */
 
 static void inherited_leg_in_sync_is_rejected_if_its_device_has_another_disk(void **state)
@@ -381,10 +432,13 @@ int main(void)
 	    cmocka_unit_test(running_leg_vouches_only_for_the_device_that_it_maps),
 	    cmocka_unit_test(node_without_a_slot_is_refused),
 	    cmocka_unit_test(source_has_the_name_after_an_interrupted_rename),
+	    cmocka_unit_test(refusal_names_the_missing_disk_and_no_command_that_would_fail),
+	    cmocka_unit_test(record_of_another_node_rejects_no_disk_that_is_in_use),
 	    cmocka_unit_test(advice_suits_the_misfit_and_the_other_legs),
 	    cmocka_unit_test(shrunken_disk_fails_and_its_end_is_scheduled_once_it_is_out),
 	    cmocka_unit_test(misfit_of_another_device_does_not_fail_the_open_one),
 	    cmocka_unit_test(misfit_is_open_only_if_it_may_serve_reads),
+	    cmocka_unit_test(sector_size_is_fixed_only_to_one_that_all_users_have),
 	    cmocka_unit_test(inherited_leg_in_sync_is_rejected_if_its_device_has_another_disk),
 	    cmocka_unit_test(discarded_search_is_followed_by_another),
 	};

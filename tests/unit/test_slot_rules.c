@@ -145,6 +145,68 @@ static void bitmaps_are_read_again_if_the_mirror_has_grown_meanwhile(void **stat
 	bitmaps_fini(&bitmaps);
 }
 
+static void change_without_effect_writes_nothing(void **state)
+{
+	struct region_set regions = window_regions((struct window){5, 1});
+	struct slot *slot = given(PHASE_ACTIVE, 0)->slot;
+
+	(void)state;
+	slot_mark(slot, 5);
+	slot_add_resync(slot, &regions);
+	(void)write_round();
+	slot_mark(slot, 5);
+	slot_mark_all(slot, (struct window){5, 1});
+	slot_add_resync(slot, &regions);
+	slot_add_rebuild(slot, &regions);
+	slot_clean_rebuild(slot, false);
+	slot_drop_retained(slot);
+	slot_drop_beyond(slot, context_regions(here));
+	slot_record_alarm(slot, (struct loss_alarm){0});
+	assert_false(slot_is_awaited(slot));
+	region_set_fini(&regions);
+}
+
+static void header_and_bitmap_follow_each_change_of_the_resync_work(void **state)
+{
+	const struct window first = {0, 1};
+	struct region_set regions = window_regions(first);
+	struct slot *slot = given(PHASE_ACTIVE, THREE_LEGS)->slot;
+
+	(void)state;
+	here->superblock.legs[2].state = LEG_OUT;
+	slot_add_rebuild(slot, &regions);
+	assert_int_equal(write_round().blocks, 2);
+	assert_false(resync_scope_meets(&slot_header(slot)->scope, first));
+	slot_drop_resync(slot, &regions);
+	assert_true(region_set_is_empty(slot_rebuild_only(slot)));
+	assert_int_equal(write_round().data[0], 0);
+	slot_add_rebuild(slot, &regions);
+	assert_int_equal(write_round().data[0], 1);
+	slot_add_resync(slot, &regions);
+	assert_false(slot_resync_is_durable(slot));
+	(void)write_round();
+	assert_true(resync_scope_meets(&slot_header(slot)->scope, first));
+	region_set_fini(&regions);
+}
+
+static void cleared_regions_age_only_under_known_tables(void **state)
+{
+	(void)state;
+	for (unsigned is_known = 0; is_known <= 1; is_known++) {
+		given(is_known ? PHASE_ACTIVE : PHASE_SURVEYING, INHERITED | HAS_DEVICES);
+		for (region_t region = 0; region < 10; region++, pass_s(30)) {
+			struct region_set regions = window_regions((struct window){region, 1});
+
+			cleared_add(here, &regions);
+			region_set_fini(&regions);
+		}
+		cleared_invalidate(here, leg_bit(1));
+		assert_int_equal(region_set_count_range(slot_resync_bits(here->slot), 0, 4),
+				 is_known ? 0 : 4);
+		assert_int_equal(region_set_count_range(slot_resync_bits(here->slot), 8, 10), 2);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -155,6 +217,9 @@ int main(void)
 	    cmocka_unit_test(loss_on_a_rebuilding_leg_concerns_the_others_only_if_it_may_be_in_sync),
 	    cmocka_unit_test(note_with_surplus_bytes_is_ignored),
 	    cmocka_unit_test(bitmaps_are_read_again_if_the_mirror_has_grown_meanwhile),
+	    cmocka_unit_test(change_without_effect_writes_nothing),
+	    cmocka_unit_test(header_and_bitmap_follow_each_change_of_the_resync_work),
+	    cmocka_unit_test(cleared_regions_age_only_under_known_tables),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);
