@@ -211,11 +211,19 @@ void hold(unsigned kinds)
 
 /* --- the daemon --- */
 
+static int find_no_error(void *context, const struct target_layout *target)
+{
+	(void)context;
+	(void)target;
+	return 0;
+}
+
 static void replace_core(void)
 {
 	static const struct external_host host = {.perform = perform,
 						  .file_create = create_file,
-						  .reads_in_flight = has_reads};
+						  .reads_in_flight = has_reads,
+						  .find_write_error = find_no_error};
 
 	external_free(lone.core);
 	port.queued = port.view_size = 0;
