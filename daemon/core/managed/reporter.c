@@ -628,12 +628,13 @@ static void check_reported(const struct frame *frame, const struct mirror_list *
 }
 
 uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
-			  const struct drains *drains)
+			  const struct drains *drains, uint64_t *wake_ns)
 {
 	struct frame frame = {.host = host,
 			      .writer = &reporter->frame,
 			      .sent_ns = reporter->sent_ns,
 			      .regions_ns = NEVER_NS};
+	const struct mirror *mirror;
 	struct effect *effect;
 	uint8_t *bytes;
 	size_t size;
@@ -647,6 +648,9 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
+	MIRROR_FOREACH (mirror, mirrors)
+		if (mirror_wake_ns(mirror) < *wake_ns)
+			*wake_ns = mirror_wake_ns(mirror);
 	reporter->due_ns = frame.regions_ns;
 	if (frame.records == 0 && invariants_are_checked())
 		check_reported(&frame, mirrors);
