@@ -111,6 +111,20 @@ static void leg_takes_part_in_one_replacement_at_a_time(void **state)
 	cluster_free(cluster);
 }
 
+/* `replace` has prepared its disk slowly. Of two legs, a removed one stays listed. */
+static void removed_disk_is_not_replaced(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	struct control_request replacement = replacement_of(cluster, 1, 2);
+
+	(void)state;
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	assert_refused(cluster, replacement, "removed meanwhile. Next: mirrorlogctl add");
+	succeeds(cluster, 1, addition_of(cluster, 1));
+	await_legs(cluster, "gg");
+	cluster_free(cluster);
+}
+
 static void older_release_prevents_adding_and_removing(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -267,6 +281,7 @@ int main(void)
 	    cmocka_unit_test(only_the_transitions_of_the_design_are_allowed),
 	    cmocka_unit_test(command_must_match_the_legs),
 	    cmocka_unit_test(leg_takes_part_in_one_replacement_at_a_time),
+	    cmocka_unit_test(removed_disk_is_not_replaced),
 	    cmocka_unit_test(older_release_prevents_adding_and_removing),
 	    cmocka_unit_test(failing_a_failed_leg_tells_whether_it_will_be_healed),
 	    cmocka_unit_test(working_leg_stays_while_another_one_is_failing),

@@ -53,6 +53,10 @@ static const char *impossible_text(const struct context *context, const struct l
 	if (rules_need_conversion(context, change))
 		return "a node has an older release, which cannot add or remove legs. Next: upgrade all "
 		       "nodes";
+	if (rules_replaces_removed_disk(context, change))
+		return effect_text(
+		    effects, "that disk has been removed meanwhile. Next: mirrorlogctl add %s DISK --wipe",
+		    context->name);
 	if (change->replaces != 0 && !leg_set_has(superblock->listed, change->leg))
 		return "that leg is part of a replacement already. Next: mirrorlogctl wait";
 	if (change->leg == superblock->source && !rules_is_new_disk(context, change))

@@ -25,6 +25,12 @@ static bool may_be_replaced(const struct superblock *superblock, leg_set_t repla
 	return (replaced & ~superblock->listed) == 0;
 }
 
+bool rules_replaces_removed_disk(const struct context *context, const struct leg_change *change)
+{
+	return change->replaces != 0 &&
+	       uuid_is_zero(&context->superblock.legs[leg_set_first(change->replaces)].disk);
+}
+
 bool rules_need_conversion(const struct context *context, const struct leg_change *change)
 {
 	return !leg_change_is_plain(change) && !context_is_converted(context);
@@ -44,6 +50,8 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	if (rules_need_conversion(context, change) ||
 	    (change->others & ~superblock_members(superblock)) != 0 || uuid_is_zero(&change->disk) ||
 	    (change->replaces != 0 && (is_listed || !may_be_replaced(superblock, change->replaces))))
+		return false;
+	if (rules_replaces_removed_disk(context, change))
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg != change->leg && uuid_equal(&change->disk, &superblock->legs[leg].disk))

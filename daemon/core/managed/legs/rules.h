@@ -11,6 +11,9 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 /* The mirror still has the format of older releases, which cannot express the change. */
 bool rules_need_conversion(const struct context *context, const struct leg_change *change);
 
+/* Such a replacement could never end, and would remove the next disk that the leg is given. */
+bool rules_replaces_removed_disk(const struct context *context, const struct leg_change *change);
+
 bool rules_allow(const struct context *context, const struct leg_change *change);
 
 /* The change that fails these legs, of which there must be one. */
