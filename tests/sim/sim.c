@@ -461,6 +461,11 @@ static void end_faults(struct sim *sim)
 	}
 	if (sim->now_ns >= sim->hold_until_ns)
 		fault_end(sim);
+	/* A power cut lands writes, which must be judged before the next event. */
+	if (sim->settling && !sim->finished) {
+		wrong_disk_step(sim);
+		check_step(sim);
+	}
 }
 
 static bool has_used_its_steps(const struct sim *sim)
