@@ -128,10 +128,24 @@ static bool is_missed(struct sim *sim, const struct sim_node *node, const struct
 	return has_others && truth_state_of(truth_label(sim, disk->mirror), disk) != LEG_OUT;
 }
 
+/* A table shows the error of a write or flush only when all legs have answered it. */
+static bool awaits_other_leg(const struct sim *sim, const struct sim_node *node, const struct sim_disk *disk)
+{
+	bool hangs = false;
+
+	for (unsigned i = sim_first_disk(sim, disk->mirror); i < sim_first_disk(sim, disk->mirror + 1); i++)
+		hangs |= i != disk->number && sim->disks[i].hang_ns[node->id] >= sim->now_ns;
+	for (const struct user_bio *bio = node->bios; hangs && bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id != 0 && bio->mirror == disk->mirror && bio->type != KERNEL_READ &&
+		    bio->begun_ns <= disk->causes.delivered_ns[node->id])
+			return true;
+	return false;
+}
+
 static bool holds_error(struct sim *sim, const struct sim_node *node, const struct sim_disk *disk)
 {
 	return node->up && (is_avoided(sim, disk, node->id) || is_missed(sim, node, disk) ||
-			    !tables_are_settled(node, disk->mirror));
+			    !tables_are_settled(node, disk->mirror) || awaits_other_leg(sim, node, disk));
 }
 
 static void settle_blame(struct sim *sim, struct sim_disk *disk)
