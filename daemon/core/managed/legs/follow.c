@@ -115,6 +115,18 @@ static bool must_schedule_growth(const struct context *context, const struct sup
 	       (!phase_has(context, TRAIT_JOINED) || context->superblock.proposal.wanted);
 }
 
+/*
+ * Rule 5 of LEG-CHANGES applies when a node takes up a proposal. A restarted daemon may do that before it has learned its pledge, and
+ * then votes regardless (MAY_VOTE in leg_sets.pml).
+ */
+static bool breaks_pledge(const struct context *context, const struct superblock *next)
+{
+	leg_set_t kept = superblock_kept(next, &next->proposal), voted = pledge_voted(context);
+
+	return context_participates(context) && next->generation != context->superblock.generation &&
+	       kept != superblock_in_sync(next) && voted != 0 && (kept & voted) == 0;
+}
+
 static void switch_to(struct follow *follow, const struct superblock *next)
 {
 	struct context *context = follow->context;
@@ -137,6 +149,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))
 			disks_note_requester(context, leg, requesting_node(context, leg));
 	pledge_follow(context, next);
+	INVARIANT(!breaks_pledge(context, next));
 	context->superblock = *next;
 	superblock_followed(context);
 	if (ends)

@@ -186,7 +186,7 @@ static bool prepare_slot(struct participant *participant)
 	return true;
 }
 
-/* The table of LEG-CHANGES 1, and rules 5 and 10. */
+/* The table of LEG-CHANGES 1, and rule 10. */
 static void check_vote(const struct participant *participant)
 {
 	const struct context *context = participant->context;
@@ -203,9 +203,6 @@ static void check_vote(const struct participant *participant)
 		  (ballot_is_idle(participant->ballot) && !conversion_is_writing(context)));
 	INVARIANT(IMPLIES(generation_node(superblock->generation) == context->node,
 			  (own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) == 0));
-	INVARIANT(IMPLIES(context_participates(context) && pledge_voted(context) != 0 &&
-			      kept_legs(context) != superblock_in_sync(superblock),
-			  (kept_legs(context) & pledge_voted(context)) != 0));
 	INVARIANT(IMPLIES(proposal->state == LEG_BUILDING,
 			  uuid_equal(&disks_get(context, proposal->leg)->id, &proposal->disk) &&
 			      heartbeat_is_verified(context, proposal->leg)));
