@@ -71,6 +71,15 @@ static void assert_status_says(struct small_cluster *cluster, node_id_t node, co
 	core_status_free(status);
 }
 
+static void assert_record_is_awaited(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 1);
+
+	assert_status_says(cluster, 1, "until a node has stored its record");
+	assert_contains(status->mirrors[0].trouble.help, "journalctl -u mirrorlogd");
+	core_status_free(status);
+}
+
 static void assert_forecast(struct small_cluster *cluster, const char *cause, const char *words)
 {
 	struct core_status *status = status_of(cluster, 1);
@@ -410,7 +419,7 @@ static void a_failure_waits_for_the_record_of_any_node(void **state)
 	first_disk_dies(cluster);
 	pass_ms(cluster, 90000);
 	assert_failure_proposed(cluster, leg_bit(0));
-	assert_status_says(cluster, 1, "until a node has stored its record");
+	assert_record_is_awaited(cluster);
 	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
 	record_file_of(cluster, 2)->error = 0;
 	await_legs(cluster, "og");
@@ -454,7 +463,7 @@ static void only_the_command_starts_without_a_record(void **state)
 	record_file_of(cluster, 1)->error = -EROFS;
 	command_begins(cluster, 1, &ACTIVATION);
 	pass_ms(cluster, 60000);
-	assert_status_says(cluster, 1, "until a node has stored its record");
+	assert_record_is_awaited(cluster);
 	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
 	pass_ms(cluster, 1000);
 	writes(cluster, 1, 3);

@@ -16,9 +16,11 @@
 #define RESTORE_PATHS	  "dmesg, and restore the paths to the disk"
 #define STILL_WRITES                                                                                         \
 	"fencing has not worked: node {node} was reported dead, but has written to the disks since"
-#define UNRECORDED    "a leg change ({change}) waits until a node has stored its record of it"
-#define MAKE_WRITABLE "if this lasts, make /var/lib/mirrorlogd writable on any node that uses {mirror}"
-#define POWER_OFF     "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
+#define UNRECORDED "a leg change ({change}) waits until a node has stored its record of it"
+#define MAKE_WRITABLE                                                                                        \
+	"if this lasts, make /var/lib/mirrorlogd writable on any node that uses {mirror}. For the cause: "   \
+	"dmesg; journalctl -u mirrorlogd"
+#define POWER_OFF "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
 #define START_OR_FENCE                                                                                       \
 	"if node {node} runs, there: systemctl start mirrorlogd. If it is off and no fence device has "      \
 	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
