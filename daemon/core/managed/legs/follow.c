@@ -173,8 +173,10 @@ bool follow_advance(struct follow *follow)
 	leg_set_t members = superblock_members(&context->superblock);
 
 	if (newer == NULL && context_participates(context) && !pledge_is_known(context) &&
-	    (members & ~disks_present(context)) == 0)
+	    (members & ~disks_present(context)) == 0) {
 		pledge_learn(context, superblock_ballots(context, members).kept);
+		return true;
+	}
 	if (newer != NULL)
 		switch_to(follow, newer);
 	else if (superblock_is_spread(context))
