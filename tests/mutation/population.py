@@ -5,7 +5,7 @@ import hashlib
 import pickle
 import re
 from collections.abc import Collection
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
@@ -61,7 +61,7 @@ def all_places(build: Build, jobs: int) -> list[Place]:
             files.append(file)
         else:
             used_elsewhere |= names
-    with ProcessPoolExecutor(jobs) as pool:
+    with ThreadPoolExecutor(jobs) as pool:
         parsed = dict(zip(files, pool.map(partial(parse_cached, build.root, build.directory / "mutation-cache"),
                                           files, map(build.parser_options, files))))
     graph = CallGraph(parsed)
