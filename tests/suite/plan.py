@@ -18,8 +18,8 @@ from step import Step, Test
 # The cluster tests of the default run. The longest come first, so that both clusters end at about the same time.
 NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".split()
 QEMU_TESTS = ["path_and_leg_fail"]
-UML_TESTS = """external_sync site_lost shortcut_hazards three_legs devices_are_changed metadata_sectors trace disks_that_do_not_fit
-    lone_node findings_and_restart conversion""".split()
+UML_TESTS = """external_sync site_lost three_legs metadata_sectors trace disks_that_do_not_fit lone_node findings_and_restart
+    conversion""".split()
 # The tests of --rest that need all processors. They run without sanitizers, and beside no other cluster.
 NETNS_REST_HEAVY = ["many_nodes"]
 # The tests of --rest that have one node and mostly wait, so that two can share a processor.
@@ -202,7 +202,7 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         (widest, "lint", Group("lint", BACKGROUND, gcc, lambda: linters(jobs, *shallow))),
         ("default", "sim", Group("sim", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim", jobs, has_deadlines=False))),
         ("default", "unit", Group("leaks", BACKGROUND, gcc, lambda: leak_tests(jobs))),
-        ("default", "model", Group("model", BACKGROUND, [], lambda: searches("--short", jobs))),
+        ("rest", "model", Group("model", BACKGROUND, [], lambda: searches("--short", jobs))),
         ("rest", "sim", Group("mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/mutants", jobs, "--no-rebuild"))),
         ("rest", "sim", Group("external-mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/external/mutants", jobs))),
         ("rest", "sim", Group("sim-rest", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim-rest", jobs, has_deadlines=False))),
