@@ -96,7 +96,7 @@ enum disk_role inventory_role(const struct found_mirror *mirror, const struct la
 {
 	const struct superblock *current = &mirror->current->label;
 
-	if (is_spare(disk) && is_spare(mirror->current))
+	if (is_spare(disk) && current->upkeep.is_spare)
 		return ROLE_SPARE;
 	if (leg_has_uuid(disk, &current->legs[disk->label.self].disk))
 		return current->legs[disk->label.self].state == LEG_OUT ? ROLE_FAILED : ROLE_MEMBER;
