@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -92,6 +93,44 @@ static void a_write_that_hangs_or_fails_leaves_the_loop_alone(void **state)
 	state_files_close(files);
 }
 
+static void closing_carries_out_the_queued_writes(void **state)
+{
+	struct port_test *test = *state;
+	struct state_files *files = store_in(test, test->dir);
+	struct node_fencing nodes[EXTERNAL_NODES_MAX];
+
+	state_files_perform(files, &(struct effect){.type = EFFECT_REMEMBER_FENCING,
+						    .fence = {.node = 3, .modes = 2}});
+	state_files_close(files);
+	/* On a slow disk, the thread outlasts the call. */
+	for (unsigned polls = 0; fencing_recall_nodes(test->dir, nodes) == 0 || nodes[0].modes != 2;
+	     polls++) {
+		assert_true(polls < 1000);
+		usleep(10000);
+	}
+	assert_int_equal(nodes[0].node, 3);
+}
+
+static void a_directory_that_cannot_be_flushed_fails_the_write_with_the_cause(void **state)
+{
+	struct port_test *test = *state;
+	int first = open(test->dir, O_PATH | O_CLOEXEC), second = open(test->dir, O_PATH | O_CLOEXEC), error;
+	struct rlimit limit;
+	struct stat status;
+
+	assert_true(first >= 0 && second >= 0);
+	close(first);
+	close(second);
+	/* Two descriptors are left, and the flush needs a third. */
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)second + 1, limit.rlim_max}), 0);
+	error = state_file_write(test->dir, FILE_NAME, "x", 1);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+	assert_int_equal(error, -EMFILE);
+	assert_int_equal(stat(port_test_path(test, FILE_NAME), &status), 0);
+	assert_int_equal(status.st_size, 0);
+}
+
 static void dates_match_the_c_library(void **state)
 {
 	char text[DATE_TEXT_BYTES], expected[DATE_TEXT_BYTES];
@@ -112,6 +151,10 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(the_next_boot_finds_what_was_stored, port_test_setup,
 					    port_test_teardown),
 	    cmocka_unit_test_setup_teardown(a_write_that_hangs_or_fails_leaves_the_loop_alone,
+					    port_test_setup, port_test_teardown),
+	    cmocka_unit_test_setup_teardown(closing_carries_out_the_queued_writes, port_test_setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(a_directory_that_cannot_be_flushed_fails_the_write_with_the_cause,
 					    port_test_setup, port_test_teardown),
 	    cmocka_unit_test(dates_match_the_c_library),
 	};

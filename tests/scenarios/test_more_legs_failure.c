@@ -239,6 +239,34 @@ static void two_legs_are_healed_in_turn(void **state)
 	cluster_free(cluster);
 }
 
+/* Otherwise the result would count for the disk of the other leg. */
+static void leg_keeps_its_turn_until_its_probe_has_ended(void **state)
+{
+	struct small_cluster *cluster = cluster_that_heals();
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
+	unsigned first;
+
+	(void)state;
+	only_these_disks_work(cluster, 0x2);
+	await_legs(cluster, "ogo");
+	searches_wait(cluster, true);
+	pass_ms(cluster, 2000);
+	settings_change_set(&set.settings, SETTING_SPARE_AFTER, 1);
+	succeeds(cluster, 1, set);
+	pass_ms(cluster, 1000);
+	assert_true(heal_of(cluster, 1).runs);
+	first = heal_of(cluster, 1).number;
+	heal_ends(cluster, 1, -ENOENT);
+	pass_ms(cluster, 1000);
+	assert_false(heal_of(cluster, 1).runs);
+	searches_wait(cluster, false);
+	searches_end(cluster);
+	pass_ms(cluster, 10000);
+	assert_true(heal_of(cluster, 1).runs);
+	assert_int_not_equal(heal_of(cluster, 1).number, first);
+	cluster_free(cluster);
+}
+
 static void disk_that_stays_away_does_not_hold_up_the_healing_of_another(void **state)
 {
 	struct small_cluster *cluster = cluster_that_heals();
@@ -524,6 +552,7 @@ int main(void)
 	    cmocka_unit_test(stale_disk_is_no_split_brain),
 	    cmocka_unit_test(disks_that_were_used_apart_are_a_split_brain),
 	    cmocka_unit_test(two_legs_are_healed_in_turn),
+	    cmocka_unit_test(leg_keeps_its_turn_until_its_probe_has_ended),
 	    cmocka_unit_test(disk_that_stays_away_does_not_hold_up_the_healing_of_another),
 	    cmocka_unit_test(only_the_leg_with_an_error_is_healed),
 	    cmocka_unit_test(source_fails_before_a_removed_leg_has_left_the_tables),

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Scheduled runs of `verify`, cancelling them, and the result that the superblock keeps. */
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 
 #include "tests/scenarios/disk_incidents.h"
 
@@ -156,6 +158,33 @@ static void differences_are_listed_as_ranges(void **state)
 	assert_answer(cluster, 1, &VERIFY, "3 of 64");
 	assert_int_equal(command(cluster, 1, &list, &text), 0);
 	assert_string_equal(text, "131072 131072\n4128768 65536\n");
+	cluster_free(cluster);
+}
+
+/* The head of an adopted disk is stored behind its other data. */
+static void differences_of_an_adopted_disk_are_listed_once_at_their_offsets_in_the_mirror(void **state)
+{
+	const struct control_request list = {.type = CONTROL_DIFFERENCES, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t head_bytes = label_on_disk(cluster, 0).data_offset_bytes;
+	char expected[64];
+	const char *text;
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		struct superblock label = label_on_disk(cluster, leg);
+
+		label.generation = GENERATION_FIRST_EPOCH;
+		label.adopted_bytes = label.size_bytes;
+		label_write(&label, metadata_on_disk(cluster, leg));
+	}
+	activate(cluster, 1);
+	*data_on_disk(cluster, 1, 0) = *data_on_disk(cluster, 1, CLUSTER_REGIONS - 1) = 1;
+	assert_answer(cluster, 1, &VERIFY, "2 of 64");
+	assert_int_equal(command(cluster, 1, &list, &text), 0);
+	(void)snprintf(expected, sizeof(expected), "%" PRIu64 " 65536\n%" PRIu64 " 65536\n",
+		       head_bytes - REGION_BYTES, head_bytes);
+	assert_string_equal(text, expected);
 	cluster_free(cluster);
 }
 
@@ -350,6 +379,7 @@ int main(void)
 	    cmocka_unit_test(interrupted_verify_is_due_again),
 	    cmocka_unit_test(scheduled_verify_waits_for_a_resync_of_another_node),
 	    cmocka_unit_test(differences_are_listed_as_ranges),
+	    cmocka_unit_test(differences_of_an_adopted_disk_are_listed_once_at_their_offsets_in_the_mirror),
 	    cmocka_unit_test(older_daemon_allows_only_a_manual_verify),
 	    cmocka_unit_test(second_verify_on_a_node_leaves_the_first_running),
 	    cmocka_unit_test(verify_is_refused_during_an_activation),

@@ -72,6 +72,23 @@ static void only_a_verdict_that_was_asked_for_counts(void **state)
 	assert_int_equal(watch->state, WATCH_ANSWERED);
 }
 
+static void only_a_watch_that_awaits_its_verdict_is_cancelled(void **state)
+{
+	struct fence_watch *watch = host_suspect(host, ABSENT, 0, BOOT);
+
+	(void)state;
+	host_unwatch(host, watch);
+	assert_int_equal(take_effects(EFFECT_FENCE_UNWATCH), 0);
+	for (unsigned is_answered = 0; is_answered <= 1; is_answered++) {
+		host_watch(host, watch, 0);
+		if (is_answered)
+			host_take_verdict(host, ABSENT, BOOT);
+		host_unwatch(host, watch);
+		assert_int_equal(take_effects(EFFECT_FENCE_UNWATCH), !is_answered);
+		assert_int_equal(watch->state, WATCH_SUSPECTED);
+	}
+}
+
 static void a_boot_that_reports_is_never_declared_dead(void **state)
 {
 	(void)state;
@@ -284,6 +301,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(only_a_verdict_that_was_asked_for_counts, begin, end),
+	    cmocka_unit_test_setup_teardown(only_a_watch_that_awaits_its_verdict_is_cancelled, begin, end),
 	    cmocka_unit_test_setup_teardown(a_boot_that_reports_is_never_declared_dead, begin, end),
 	    cmocka_unit_test_setup_teardown(the_oldest_watch_makes_room, begin, end),
 	    cmocka_unit_test_setup_teardown(a_probe_ends_with_its_own_answer_and_holds_until_the_mode_changes,

@@ -126,6 +126,18 @@ static void a_region_that_is_marked_again_gives_way_to_a_claim(void **state)
 	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_COPY);
 }
 
+static void a_write_that_awaits_the_resync_does_not_hide_another_wait(void **state)
+{
+	(void)state;
+	begin_as_follower(NULL);
+	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 1);
+	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_RESYNC);
+	peer_sends(XR_CLAIM, 3);
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 3), WAITS);
+	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_COPY);
+	assert_int_equal(table_status(1)->wait_node, 2);
+}
+
 static void a_repeated_flush_keeps_its_waiting_mark(void **state)
 {
 	(void)state;
@@ -465,6 +477,7 @@ int main(void)
 	    cmocka_unit_test(distrust_concerns_a_joining_table_but_not_a_quiet_one),
 	    cmocka_unit_test(without_quorum_only_a_flush_without_marks_is_answered),
 	    cmocka_unit_test(a_region_that_is_marked_again_gives_way_to_a_claim),
+	    cmocka_unit_test(a_write_that_awaits_the_resync_does_not_hide_another_wait),
 	    cmocka_unit_test(a_repeated_flush_keeps_its_waiting_mark),
 	    cmocka_unit_test(nosync_applies_to_a_blank_device_but_not_to_an_unknown_version),
 	    cmocka_unit_test(a_log_that_cannot_be_read_is_entirely_dirty),

@@ -81,6 +81,16 @@ static void a_log_device_is_read_unless_it_serves_this_log(void **state)
 	}
 }
 
+static void a_table_that_has_never_run_does_not_vouch_for_its_log_device(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	load(1, ON_DISK);
+	lone.has_read_content = false;
+	load(2, ON_DISK);
+	assert_true(lone.has_read_content);
+}
+
 static void a_table_under_inspection_can_only_be_destroyed(void **state)
 {
 	(void)state;
@@ -398,6 +408,7 @@ int main(void)
 	    cmocka_unit_test(a_reused_luid_ends_the_table_whose_dtr_was_lost),
 	    cmocka_unit_test(a_table_can_be_suspended_before_it_is_resumed_or_located),
 	    cmocka_unit_test(a_log_device_is_read_unless_it_serves_this_log),
+	    cmocka_unit_test(a_table_that_has_never_run_does_not_vouch_for_its_log_device),
 	    cmocka_unit_test(a_table_under_inspection_can_only_be_destroyed),
 	    cmocka_unit_test(a_repeated_dtr_also_waits_until_the_devices_are_closed),
 	    cmocka_unit_test(a_suspend_ends_the_requests_that_wait_for_the_join),

@@ -328,6 +328,19 @@ static void a_superblock_lasts_once_both_blocks_have_it(void **state)
 	}
 }
 
+static void the_only_superblock_of_a_disk_lasts_only_in_version_1(void **state)
+{
+	struct heartbeats heartbeats;
+
+	(void)state;
+	for (unsigned is_version_1 = 0; is_version_1 <= 1; is_version_1++) {
+		format(is_version_1 ? 1 : GENERATION_FIRST_EPOCH);
+		memset(disk.blocks[1], 0, BLOCK_BYTES);
+		heartbeats_init(&heartbeats, &superblock, (uint8_t *)disk.blocks);
+		assert_int_equal(heartbeats_lasting_generation(&heartbeats), is_version_1 ? 1 : 0);
+	}
+}
+
 /* A new disk has version 1 until a leader writes to it, and a node may write its slot there before that. */
 static void version_1_tolerates_any_block_of_a_rebuilding_disk(void **state)
 {
@@ -427,6 +440,7 @@ int main(void)
 	    cmocka_unit_test(an_unreadable_header_changes_only_when_its_owner_uses_the_disk),
 	    cmocka_unit_test(an_unreadable_block_hides_one_heartbeat_and_no_more),
 	    cmocka_unit_test(a_superblock_lasts_once_both_blocks_have_it),
+	    cmocka_unit_test(the_only_superblock_of_a_disk_lasts_only_in_version_1),
 	    cmocka_unit_test(version_1_tolerates_any_block_of_a_rebuilding_disk),
 	    cmocka_unit_test(version_1_relies_only_on_a_superblock_that_is_never_salvaged),
 	    cmocka_unit_test(version_1_does_not_rely_on_a_proposal),

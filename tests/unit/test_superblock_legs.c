@@ -312,6 +312,17 @@ static void test_several_legs_fail_together(void **state)
 	assert_false(superblock.legs[3].is_given_up);
 }
 
+static void test_failure_of_another_leg_keeps_a_source_that_is_not_the_best(void **state)
+{
+	struct superblock superblock = sample_with_legs(epoch(2), 3);
+
+	(void)state;
+	superblock.source = 0;
+	superblock.flaws.read_errors = leg_bit(0);
+	apply(&superblock, (struct leg_change){.leg = 2, .state = LEG_OUT}, false);
+	assert_int_equal(superblock.source, 0);
+}
+
 static void test_forced_failure_leaves_two_legs_plain(void **state)
 {
 	struct superblock superblock = sample_superblock(epoch(2));
@@ -366,6 +377,7 @@ int main(void)
 	    cmocka_unit_test(test_replacement_keeps_a_site_of_its_own),
 	    cmocka_unit_test(test_one_of_two_legs_stays_listed_without_a_disk),
 	    cmocka_unit_test(test_several_legs_fail_together),
+	    cmocka_unit_test(test_failure_of_another_leg_keeps_a_source_that_is_not_the_best),
 	    cmocka_unit_test(test_forced_failure_leaves_two_legs_plain),
 	    cmocka_unit_test(test_new_disk_ranks_below_the_mirror),
 	    cmocka_unit_test(test_a_mirror_has_at_least_two_legs_and_in_version_1_no_more),
