@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* When `activate --degraded` is advised, what it waits for, and which of two commands wins (discovery/degraded.h). */
+#include "daemon/core/managed/activate.h"
 #include "daemon/core/managed/probes.h"
 #include "tests/unit/situation.h"
 
@@ -202,6 +203,54 @@ static void command_is_not_advised_beside_a_lower_node_or_a_later_ballot(void **
 						HAS_DEVICES | LACKS_0 | FAILING_1 | PEER_FOLLOWS)));
 }
 
+static struct mirror *mirror_of(struct context *context)
+{
+	return (void *)((char *)context - offsetof(struct mirror, context));
+}
+
+/* The ballot may have decided already, and then the command has succeeded. */
+static void lapsed_command_is_refused_only_after_its_ballot(void **state)
+{
+	struct mirror *mirror = mirror_of(given(PHASE_ACTIVE, LACKS_1 | COMMANDED));
+	struct superblock wanted = sample_proposal(&here->superblock, 1, SELF, 1);
+
+	(void)state;
+	assert_true(ballot_begin(&mirror->ballot, &wanted));
+	here->degraded->state = DEGRADED_LAPSED;
+	assert_false(activate_refuse_if_lapsed(mirror));
+	assert_true(degraded_is_allowed(here));
+	ballot_abandon(&mirror->ballot);
+	assert_true(activate_refuse_if_lapsed(mirror));
+	assert_false(degraded_is_allowed(here));
+}
+
+static enum member_role stopped_role_with(unsigned facts)
+{
+	return mirror_record(mirror_of(given(PHASE_STOPPED, HAS_DEVICES | LACKS_1 | facts))).role;
+}
+
+static void stopped_node_offers_to_lead_only_running_nodes_that_cannot(void **state)
+{
+	(void)state;
+	assert_int_equal(stopped_role_with(COMMANDED | PEER_FOLLOWS), MEMBER_STOPPED_CAN_LEAD);
+	assert_int_equal(stopped_role_with(COMMANDED | PEER_LEADS), MEMBER_STOPPED);
+	assert_int_equal(stopped_role_with(COMMANDED | PEER_STOPPED), MEMBER_STOPPED);
+	assert_int_equal(stopped_role_with(PEER_FOLLOWS), MEMBER_STOPPED);
+}
+
+/* After a restart, open ballots on disjoint legs leave no leg that all possible votes have kept. */
+static void node_with_an_empty_pledge_follows_only_what_keeps_all_legs(void **state)
+{
+	(void)state;
+	pledge_learn(given(PHASE_ACTIVE, INHERITED), 0);
+	assert_true(pledge_admits(here, &here->superblock));
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		struct superblock failure = sample_proposal(&here->superblock, 1, PEER, leg);
+
+		assert_false(pledge_admits(here, &failure));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -217,6 +266,9 @@ int main(void)
 	    cmocka_unit_test(command_forces_nothing_while_all_disks_work),
 	    cmocka_unit_test(only_the_command_gives_up_a_reconnecting_source),
 	    cmocka_unit_test(command_is_not_advised_beside_a_lower_node_or_a_later_ballot),
+	    cmocka_unit_test(lapsed_command_is_refused_only_after_its_ballot),
+	    cmocka_unit_test(stopped_node_offers_to_lead_only_running_nodes_that_cannot),
+	    cmocka_unit_test(node_with_an_empty_pledge_follows_only_what_keeps_all_legs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

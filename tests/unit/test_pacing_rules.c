@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Background work happens only while it is needed, and each wait arms the timer itself. In a scenario, other timers would hide that. */
+#include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "tests/unit/situation.h"
 
@@ -194,6 +195,67 @@ static void report_that_a_new_view_repeats_is_no_progress(void **state)
 	}
 }
 
+/* --- reports --- */
+
+static struct core *core_of(const struct context *context)
+{
+	return (void *)((char *)context->host - offsetof(struct core, host));
+}
+
+/* The group receives the next frame, if one is due. */
+static bool broadcasts(struct core *core)
+{
+	struct reporter *reporter = &core->reporter;
+	struct frame_reader reader;
+	struct record record;
+
+	(void)reporter_advance(reporter, &core->host, &core->mirrors, &core->drains, &core->wake_ns);
+	if (!reporter->under_way)
+		return false;
+	assert_in_range(core->host.frames_sent, 1, 20);
+	assert_int_equal(frame_open(&reader, reporter->frame.bytes, bytes_writer_size(&reporter->frame)), 0);
+	while (frame_next(&reader, &record) == 1) {
+		node_reports(SELF, record);
+		record_fini(&record);
+	}
+	reporter->under_way = false;
+	reporter_restart(reporter);
+	return true;
+}
+
+static void marks_wait_for_their_pause_but_delay_no_other_report(void **state)
+{
+	struct core *core = core_of(given(PHASE_ACTIVE, 0));
+
+	(void)state;
+	(void)slot_begin_incarnation(here->slot, here->host);
+	while (broadcasts(core))
+		continue;
+	slot_mark(here->slot, 5);
+	reporter_check(&core->reporter, LIST_FIRST(&core->mirrors));
+	assert_false(broadcasts(core));
+
+	core->host.copying.stamp++;
+	reporter_restart(&core->reporter);
+	reporter_check(&core->reporter, LIST_FIRST(&core->mirrors));
+	assert_true(broadcasts(core));
+}
+
+static void report_is_complete_only_with_a_challenge_that_did_not_fit_at_first(void **state)
+{
+	struct core *core = core_of(given(PHASE_FINDING, 0));
+	struct node_report *own = &core->host.replica.nodes[SELF - 1];
+
+	(void)state;
+	own->complete = false;
+	core->host.config.frame_bytes = 1;
+	core->host.copying.stamp++;
+	here->admission->challenge = 7;
+	while (!own->complete)
+		assert_true(broadcasts(core));
+	assert_int_equal(here->reports->heartbeats[SELF - 1].record.challenge, 7);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -206,6 +268,8 @@ int main(void)
 	    cmocka_unit_test(service_note_is_stored_only_when_it_changes),
 	    cmocka_unit_test(only_a_long_drain_of_a_bounded_queue_is_progress),
 	    cmocka_unit_test(report_that_a_new_view_repeats_is_no_progress),
+	    cmocka_unit_test(marks_wait_for_their_pause_but_delay_no_other_report),
+	    cmocka_unit_test(report_is_complete_only_with_a_challenge_that_did_not_fit_at_first),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

@@ -207,6 +207,61 @@ static void cleared_regions_age_only_under_known_tables(void **state)
 	}
 }
 
+static struct mirror *mirror_of(struct context *context)
+{
+	return (void *)((char *)context - offsetof(struct mirror, context));
+}
+
+static void proposer_of_a_re_add_takes_the_work_of_the_members(void **state)
+{
+	struct mirror *mirror = mirror_of(given(PHASE_ACTIVE, OUT_1 | PEER_FOLLOWS));
+	struct record use = {.type = RECORD_MIRROR, .mirror = context_report(here, PEER)->record};
+	struct record marks = {.type = RECORD_MARKS,
+			       .regions = {.mirror = here->id,
+					   .added = window_regions((struct window){5, 1})}};
+	struct record resync = {.type = RECORD_RESYNC,
+				.regions = {.mirror = here->id,
+					    .added = window_regions((struct window){9, 1})}};
+
+	(void)state;
+	use.mirror.regions = context_regions(here);
+	node_reports(PEER, use);
+	node_reports(PEER, marks);
+	node_reports(PEER, resync);
+	record_fini(&marks);
+	record_fini(&resync);
+	here->superblock = sample_proposal(&here->superblock, 1, SELF, 1);
+	here->superblock.proposal.state = LEG_BUILDING;
+	assert_true(rebuild_work_schedule(&mirror->rebuild_work, here));
+	assert_int_equal(region_set_count(slot_resync_bits(here->slot)), 2);
+	assert_true(region_set_contains(slot_resync_bits(here->slot), 5));
+	assert_true(region_set_contains(slot_resync_bits(here->slot), 9));
+}
+
+/* Another node may have recovered the previous incarnation, so its bits and the range locks that it has read prove nothing. */
+static void queued_write_begins_again_in_a_new_incarnation(void **state)
+{
+	static const uint64_t REGION = 5;
+	struct mirror *mirror = mirror_of(given(PHASE_ACTIVE, 0));
+
+	(void)state;
+	assert_false(requests_submit(mirror, &(struct ulog_request){.type = ULOG_FLUSH,
+								    .data = (const uint8_t *)&REGION,
+								    .data_bytes = sizeof(REGION)}));
+	(void)write_round();
+	assert_false(requests_advance(mirror));
+	headers_are_read();
+
+	(void)slot_begin_incarnation(here->slot, here->host);
+	(void)write_round();
+	requests_restart(mirror);
+	assert_false(requests_advance(mirror));
+	(void)write_round();
+	assert_false(requests_advance(mirror));
+	headers_are_read();
+	assert_true(requests_advance(mirror));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -220,6 +275,8 @@ int main(void)
 	    cmocka_unit_test(change_without_effect_writes_nothing),
 	    cmocka_unit_test(header_and_bitmap_follow_each_change_of_the_resync_work),
 	    cmocka_unit_test(cleared_regions_age_only_under_known_tables),
+	    cmocka_unit_test(proposer_of_a_re_add_takes_the_work_of_the_members),
+	    cmocka_unit_test(queued_write_begins_again_in_a_new_incarnation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);
