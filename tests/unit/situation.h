@@ -90,6 +90,11 @@ uint64_t timer_s(void);	       /* until it expires; 0: it is not armed */
 unsigned count_effects(enum effect_type type);
 unsigned count_logged(const char *words);
 
+static inline struct mirror *mirror_of(struct context *context)
+{
+	return (void *)((char *)context - offsetof(struct mirror, context));
+}
+
 /* False for NULL. */
 bool says(const char *text, const char *words);
 

@@ -203,11 +203,6 @@ static void command_is_not_advised_beside_a_lower_node_or_a_later_ballot(void **
 						HAS_DEVICES | LACKS_0 | FAILING_1 | PEER_FOLLOWS)));
 }
 
-static struct mirror *mirror_of(struct context *context)
-{
-	return (void *)((char *)context - offsetof(struct mirror, context));
-}
-
 /* The ballot may have decided already, and then the command has succeeded. */
 static void lapsed_command_is_refused_only_after_its_ballot(void **state)
 {

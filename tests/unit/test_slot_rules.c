@@ -207,11 +207,6 @@ static void cleared_regions_age_only_under_known_tables(void **state)
 	}
 }
 
-static struct mirror *mirror_of(struct context *context)
-{
-	return (void *)((char *)context - offsetof(struct mirror, context));
-}
-
 static void proposer_of_a_re_add_takes_the_work_of_the_members(void **state)
 {
 	struct mirror *mirror = mirror_of(given(PHASE_ACTIVE, OUT_1 | PEER_FOLLOWS));
