@@ -30,7 +30,6 @@ struct fence_call {
 	char name[NODE_NAME_BYTES];
 	struct child *attempt;
 	uint64_t begun_ns;
-	bool has_arbiter;
 	qb_loop_timer_handle timer; /* of the next attempt, or of this one's timeout; 0: none */
 	char outcome[PRINTABLE_BYTES(REMARK_BYTES) + 64]; /* of the last failure */
 	char trouble[1024];
@@ -136,8 +135,7 @@ static void on_ended(void *context, int status, int number, const char *output)
 		return;
 	}
 	log_warnings(output);
-	call->has_arbiter = find_line(output, ARBITER_PREFIX) != NULL;
-	call->request.succeeded_fn(call->request.context);
+	call->request.succeeded_fn(call->request.context, output);
 }
 
 static void begin_attempt(struct fence_call *call)
@@ -227,9 +225,9 @@ bool fence_call_is_running(const struct fence_call *call)
 	return call != NULL && call->attempt != NULL;
 }
 
-bool fence_call_has_arbiter(const struct fence_call *call)
+bool fence_output_names_arbiter(const char *output)
 {
-	return call->has_arbiter;
+	return find_line(output, ARBITER_PREFIX) != NULL;
 }
 
 const char *fence_call_trouble(struct fence_call *call)

@@ -17,7 +17,7 @@ struct fence_request {
 	node_id_t node;
 	uint64_t delay_ns; /* before the first attempt */
 	/* The program has exited with status 0. The callee may free the call. */
-	void (*succeeded_fn)(void *context);
+	void (*succeeded_fn)(void *context, const char *output);
 	/* An attempt has failed. The callee may free the call. Optional. */
 	void (*failed_fn)(void *context);
 	void *context;
@@ -33,8 +33,8 @@ void fence_call_free(struct fence_call *call);
 
 bool fence_call_is_running(const struct fence_call *call);
 
-/* The program has succeeded, and said that it only passes requests to an arbiter (protocol/FENCING, rule 12). */
-bool fence_call_has_arbiter(const struct fence_call *call);
+/* The program has said that it only passes requests to an arbiter (protocol/FENCING, rule 12). */
+bool fence_output_names_arbiter(const char *output);
 
 /* A sentence about the last failure or about an attempt that takes long, valid until the next event. NULL if there is neither. */
 const char *fence_call_trouble(struct fence_call *call);

@@ -57,11 +57,11 @@ static void report_held(void *context)
 			&(struct event){.type = EVENT_FENCE_HELD, .token = fencer->hold_token});
 }
 
-static void on_checked(void *context)
+static void on_checked(void *context, const char *output)
 {
 	struct fencer *fencer = context;
 
-	fencer->has_arbiter = fence_call_has_arbiter(fencer->check);
+	fencer->has_arbiter = fence_output_names_arbiter(output);
 	end_check(fencer);
 	if (!fencer->config.is_checked)
 		report_held(fencer);
@@ -94,13 +94,14 @@ static void target_free(struct target *target)
 	free(target);
 }
 
-static void on_fenced(void *context)
+static void on_fenced(void *context, const char *output)
 {
 	struct target *target = context;
 	const struct event_sink *sink = &target->fencer->port.sink;
 	const struct event event = {.type = EVENT_NODE_DEAD,
 				    .node_dead = {.node = target->node, .boot = target->boot}};
 
+	(void)output;
 	log_write(LOG_NOTICE, "the fence program has fenced node %u", target->node);
 	target_free(target);
 	event_sink_post(sink, &event);
