@@ -65,7 +65,6 @@ static enum topic managed_topic(const struct record *record)
 	}
 }
 
-/* NULL for a record about nodes. */
 static void add_mirror_state(struct line *line, const struct core *core, const struct record_mirror *state)
 {
 	const struct outline mirror = outline_by_id(core, &state->mirror);
