@@ -201,7 +201,8 @@ static void ask_arbiter(struct port_test *test, bool is_inherited, const char *s
 	perform(EFFECT_FENCE_HOLD, 0);
 	run_until(test, exists(test, "checked") && has_no_child());
 	port_test_write(test, "status", status, strlen(status));
-	install(test, "touch asked; until [ -e answer ]; do sleep 0.01; done; exit $(cat status)");
+	install(test, "touch asked; for _ in $(seq 6000); do "
+		      "[ -e answer ] && exit $(cat status); sleep 0.01; done; exit 2");
 	lose_node();
 	run_until(test, exists(test, "asked"));
 	assert_int_equal(test->event_count, 1);
