@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * What daemons tell each other, in the order of corosync's CPG. A frame is a list of records, each of which
- * changes what everybody knows of its sender, and of nobody else (daemon/core/managed/replica.h).
+ * changes what everybody knows of its sender, and of nobody else (daemon/core/managed/node/replica.h).
  */
 #ifndef PROTOCOL_FRAME_H
 #define PROTOCOL_FRAME_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A node broadcasts until the group knows it as it is. */
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 

@@ -2,8 +2,8 @@
 /* The status names the cause that an administrator has to deal with first, and a command that fits it. */
 #include <errno.h>
 
-#include "daemon/core/managed/internal.h"
-#include "daemon/core/managed/refusals.h"
+#include "daemon/core/managed/node/internal.h"
+#include "daemon/core/managed/node/refusals.h"
 #include "tests/scenarios/more_legs.h"
 
 static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)

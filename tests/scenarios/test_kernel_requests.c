@@ -2,7 +2,7 @@
 /* Replies to the rare, wrong and repeated requests of the kernel. */
 #include <errno.h>
 
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "tests/scenarios/disk_incidents.h"
 #include "tests/scenarios/shared_steps.h"
 

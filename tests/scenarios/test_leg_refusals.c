@@ -2,7 +2,7 @@
 /* Which leg changes are possible, and the reason that a command gets if it cannot be carried out. */
 #include <errno.h>
 
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "tests/scenarios/more_legs.h"
 

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "daemon/core/managed/faults/lost_writes.h"
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "tests/scenarios/disk_incidents.h"
 
 #define SPREAD_MS 15000 /* by then each node has read the slot headers, and an error no longer counts */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the core tells the trace about a mirror. */
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/outline.h"
 #include "tests/scenarios/more_legs.h"

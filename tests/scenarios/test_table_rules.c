@@ -9,7 +9,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/discovery/degraded.h"
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/pledge.h"

@@ -2,7 +2,7 @@
 /* The check whether all nodes see a disk that is about to join the mirror. */
 #include <errno.h>
 
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "tests/scenarios/small_cluster.h"
 
 /* The mirror is active on nodes 1 and 2, and leg 1 is out. */

@@ -6,7 +6,7 @@
 #ifndef TESTS_UNIT_SITUATION_H
 #define TESTS_UNIT_SITUATION_H
 
-#include "daemon/core/managed/private.h"
+#include "daemon/core/managed/mirror/private.h"
 #include "tests/unit/superblock_samples.h"
 #include "tests/unit/unit.h"
 

@@ -4,9 +4,9 @@
 
 #include <errno.h>
 
-#include "daemon/core/managed/internal.h"
-#include "daemon/core/managed/probes.h"
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/internal.h"
+#include "daemon/core/managed/node/probes.h"
+#include "daemon/core/managed/node/records.h"
 #include "daemon/core/managed/status.h"
 #include "protocol/cluster/frame_extension.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* When `activate --degraded` is advised, what it waits for, and which of two commands wins (discovery/degraded.h). */
-#include "daemon/core/managed/activate.h"
-#include "daemon/core/managed/probes.h"
+#include "daemon/core/managed/mirror/activate.h"
+#include "daemon/core/managed/node/probes.h"
 #include "tests/unit/situation.h"
 
 static void only_an_active_node_that_nobody_can_lead_needs_the_command(void **state)

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "daemon/core/managed/replica.h"
+#include "daemon/core/managed/node/replica.h"
 #include "protocol/cluster/frame.h"
 #include "protocol/cluster/frame_extension.h"
 #include "tests/unit/frame_samples.h"

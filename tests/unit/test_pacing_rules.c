@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Background work happens only while it is needed, and each wait arms the timer itself. In a scenario, other timers would hide that. */
-#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "tests/unit/situation.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What node records prove, and what waits for them (protocol/RECORDS). */
 #include "daemon/core/managed/metadata/rejections.h"
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/records.h"
 #include "tests/unit/situation.h"
 
 static struct node_record *own_record(void)

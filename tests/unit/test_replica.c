@@ -3,7 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "common/bytes.h"
-#include "daemon/core/managed/replica.h"
+#include "daemon/core/managed/node/replica.h"
 
 #define MEMBER 3
 #define MANY   (REPORTED_MIRRORS_MAX + 100)

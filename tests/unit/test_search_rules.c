@@ -3,7 +3,7 @@
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/discovery/naming.h"
 #include "daemon/core/managed/discovery/selection.h"
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/records.h"
 #include "tests/unit/situation.h"
 
 #define THREE_DEVICES 7

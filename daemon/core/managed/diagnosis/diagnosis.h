@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_MANAGED_DIAGNOSIS_H
 #define DAEMON_CORE_MANAGED_DIAGNOSIS_H
 
-#include "daemon/core/managed/mirror.h"
+#include "daemon/core/managed/mirror/mirror.h"
 #include "daemon/core/managed/status.h"
 
 /* Fills in `status->trouble`, and the best state that this allows. The other fields of `status` must be set. */

@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_H
 
-#include "daemon/core/managed/mirror.h"
+#include "daemon/core/managed/mirror/mirror.h"
 
 /* Always returns true. */
 bool explain(const struct mirror *mirror, struct status_mirror *status, struct condition condition);

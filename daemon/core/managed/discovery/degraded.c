@@ -4,7 +4,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/departure.h"
-#include "daemon/core/managed/probes.h"
+#include "daemon/core/managed/node/probes.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"

@@ -6,7 +6,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/records.h"
 
 /* An older snapshot of the node or of a disk is recognized, and a record that has become unwritable is noticed in time. */
 #define RENEW_NS (60 * CORE_NS_PER_S)

@@ -10,8 +10,8 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/records.h"
-#include "daemon/core/managed/refusals.h"
+#include "daemon/core/managed/node/records.h"
+#include "daemon/core/managed/node/refusals.h"
 
 #define HEADERS_NS (2 * CORE_NS_PER_S)
 #define SEARCH_NS  (4 * CORE_NS_PER_S)

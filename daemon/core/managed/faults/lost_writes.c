@@ -6,7 +6,7 @@
 
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/records.h"
 
 #define COMMAND_NS (15 * CORE_NS_PER_S)
 

@@ -9,7 +9,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
-#include "daemon/core/managed/probes.h"
+#include "daemon/core/managed/node/probes.h"
 
 #define TIMEOUT_NS (30 * CORE_NS_PER_S)
 #define POLL_NS	   (20 * NS_PER_MS)

@@ -9,7 +9,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/records.h"
 
 leg_set_t evidence_legs(const struct context *context)
 {

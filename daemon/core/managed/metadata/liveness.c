@@ -5,7 +5,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/probes.h"
+#include "daemon/core/managed/node/probes.h"
 
 #define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
 

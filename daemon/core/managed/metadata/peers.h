@@ -8,7 +8,7 @@
 #ifndef DAEMON_CORE_MIRROR_METADATA_PEERS_H
 #define DAEMON_CORE_MIRROR_METADATA_PEERS_H
 
-#include "daemon/core/managed/host.h"
+#include "daemon/core/managed/node/host.h"
 #include "protocol/fields.h"
 
 struct peers {

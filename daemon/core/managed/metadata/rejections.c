@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/rejections.h"
 
-#include "daemon/core/managed/records.h"
+#include "daemon/core/managed/node/records.h"
 
 /* A disk that `keep` or `replace` is still preparing looks overwritten. */
 static bool was_used(const struct host *host, const struct heartbeats *disk)

@@ -9,7 +9,7 @@
 #ifndef DAEMON_CORE_MIRROR_METADATA_SLOT_H
 #define DAEMON_CORE_MIRROR_METADATA_SLOT_H
 
-#include "daemon/core/managed/host.h"
+#include "daemon/core/managed/node/host.h"
 
 /* Blocks of a slot, by their number in each bitmap. */
 struct slot_blocks {

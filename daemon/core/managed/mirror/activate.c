@@ -1,0 +1,563 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/activate.h"
+
+#include <errno.h>
+
+#include "common/invariant.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/screening.h"
+#include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/mirror/finding.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/mirror/loading.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/service.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/mirror/requests.h"
+
+#define STUCK_NS   (15 * CORE_NS_PER_S) /* corosync has noticed by then if the other members are lost, too */
+#define GIVE_UP_NS (15 * CORE_NS_PER_S) /* a new activation waits this long for a disk that accepts writes */
+
+/* --- commands --- */
+
+static bool allow_degraded(struct mirror *mirror, uint64_t command)
+{
+	const struct context *context = &mirror->context;
+	enum phase phase = context_phase(context);
+
+	if ((!phase_has(context, TRAIT_ACTIVATING) && !degraded_is_needed(context)) ||
+	    ((phase == PHASE_SETTLING || phase == PHASE_STOPPED) && nodes_others_can_serve(context)))
+		return false;
+	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
+	degraded_allow(context, true);
+	mirror->lifecycle.command = command;
+	search_hurry(context);
+	if (phase != PHASE_LOADING)
+		search_close_broken(context);
+	return true;
+}
+
+bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
+{
+	if (phase_has(&mirror->context, TRAIT_DEACTIVATING))
+		return false;
+	if (degraded && allow_degraded(mirror, command))
+		return true;
+	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
+	mirror->lifecycle.command = command;
+	if (devices_damage(&mirror->devices) != NULL)
+		devices_restore(&mirror->devices);
+	return true;
+}
+
+/* --- settling and stopped --- */
+
+static bool waits_for_degraded(struct mirror *mirror)
+{
+	struct condition obstacle = degraded_obstacle(&mirror->context);
+
+	if (obstacle.code == CONDITION_NONE)
+		return false;
+	(void)lifecycle_wait(mirror, obstacle);
+	return true;
+}
+
+static bool others_fail_the_disk_too(const struct context *context)
+{
+	return change_nodes_failing(context, ~nodes_left_behind(context), ~disks_working(context)) != 0;
+}
+
+/* A node that has used the mirror keeps waiting for the disk. A new activation ends. */
+static bool refuse_degraded(struct mirror *mirror, const char *why)
+{
+	lifecycle_answer(mirror, -EBUSY, why);
+	degraded_allow(&mirror->context, false);
+	if (!context_is_in_use(&mirror->context))
+		(void)lifecycle_move(mirror, PHASE_LEAVING);
+	return false;
+}
+
+/* A disk that other nodes use, or have used since the command, is not lost, whatever the administrator says. */
+static bool disk_is_lost(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	node_id_t unreachable = node_set_first(nodes_unreachable(context));
+
+	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
+		return false;
+	if (unreachable != NODE_NONE)
+		return lifecycle_wait(mirror, liveness_explain(context, CONDITION(WAIT_UNREACHABLE_NODE,
+										  .node = unreachable)));
+	if (!replica_is_complete(&context->host->replica))
+		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
+	if (!nodes_others_are_running(context) && degraded_is_overtaken(context))
+		return refuse_degraded(mirror,
+				       "another node has just used the disk that this one cannot "
+				       "reach, and has left newer data on it. Next: mirrorlogctl scan");
+	if (!nodes_others_are_running(context) || context_is_in_use(context) ||
+	    others_fail_the_disk_too(context))
+		return true;
+	if (mirror->lifecycle.poll_ns == 0)
+		mirror->lifecycle.poll_ns = context->host->now_ns + LIFECYCLE_MISSING_NS;
+	if (!context_is_due(context, mirror->lifecycle.poll_ns))
+		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_REACH));
+	return refuse_degraded(
+	    mirror, "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
+}
+
+/* What an administrator can do about a disk that this node lacks. */
+static enum advice missing_disk_advice(const struct context *context)
+{
+	if (!degraded_is_possible(context) || disks_lack_data(context))
+		return ADVICE_DEFAULT;
+	return context_superblock_is_old(context) ? ADVICE_DEGRADED_DISCARDS : ADVICE_DEGRADED;
+}
+
+static bool wait_for_missing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	enum condition_code code = context_superblock_is_old(context) ? WAIT_NEWER_DISK : WAIT_MISSING_DISK;
+
+	if (nodes_others_are_running(context))
+		code = WAIT_DISK_OF_OTHERS;
+	return lifecycle_wait(mirror, CONDITION(code, .advice = missing_disk_advice(context)));
+}
+
+static bool begin_incarnation(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	/* Hazard A9: the others must be able to learn of this node's death. */
+	assert(context->host->quorate && context->host->fence_held);
+	INVARIANT(devices_are_quiesced(&mirror->devices) && copier_is_idle(&mirror->copier));
+	INVARIANT(IMPLIES(context_is_in_use(context), !context_superblock_is_old(context)));
+	INVARIANT(IMPLIES(context_is_in_use(context) && !degraded_is_allowed(context),
+			  disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock)));
+	INVARIANT(context_is_in_use(context) || mirror->lifecycle.freshness == DISKS_FRESH);
+	INVARIANT(IMPLIES(degraded_forces(context),
+			  nodes_unreachable(context) == 0 && replica_is_complete(&context->host->replica)));
+	if (reconnect_is_interrupted(&mirror->reconnect))
+		slot_resync_all(context->slot, context_regions(context));
+	mirror->lifecycle.slot_version = slot_begin_incarnation(context->slot, context->host);
+	pledge_reset(context);
+	return lifecycle_move_with(mirror, PHASE_ENTERING, INCARNATION_NEW);
+}
+
+/* The disks do not show an activation that waits, so `release` or `destroy` may have given them to another use meanwhile. */
+static bool disks_are_fresh(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	leg_set_t legs = superblock_members(&context->superblock) & disks_working(context);
+	bool is_fresh = true;
+
+	if (lifecycle->freshness == DISKS_FRESH || context_is_in_use(context))
+		return true;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (leg_set_has(legs, leg) && lifecycle->freshness == DISKS_UNWATCHED)
+			heartbeat_verify(context, leg);
+		is_fresh = is_fresh && (!leg_set_has(legs, leg) || heartbeat_is_verified(context, leg));
+	}
+	lifecycle->freshness = is_fresh ? DISKS_FRESH : DISKS_RECHECKING;
+	return is_fresh;
+}
+
+static bool settle(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool degraded = degraded_is_allowed(context);
+	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
+	bool disks_are_ready = disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock);
+	/* It would step back at once. */
+	bool is_isolated = context_is_in_use(context) && isolation_is_lasting(&mirror->isolation) &&
+			   (!degraded || nodes_others_can_serve(context));
+
+	if (!lifecycle_may_begin(mirror) || (degraded && !disks_all_work(context) && !disk_is_lost(mirror))) {
+		mirror->lifecycle.freshness = DISKS_UNWATCHED;
+		return context_phase(context) == PHASE_LEAVING;
+	}
+	if (context_is_in_use(context) &&
+	    (context_superblock_is_old(context) || is_isolated ||
+	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
+		return wait_for_missing_disk(mirror);
+	if (disks_are_fresh(mirror))
+		return begin_incarnation(mirror);
+	return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
+}
+
+/* --- entering --- */
+
+/* Only a participant can fail a leg that cannot be read, and a rejected disk does not return. So the command need not wait. */
+static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	(void)lifecycle_wait(mirror,
+			     CONDITION(WAIT_REJECTED_DISK, .leg = leg, .advice = missing_disk_advice(context),
+				       .detail = disk_fault_text(disks_rejection(context, leg))));
+	if (lifecycle->give_up_ns == 0)
+		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+	if (!degraded_is_allowed(context) && context_is_due(context, lifecycle->give_up_ns))
+		lifecycle_answer(mirror, -EIO, condition_text(context, lifecycle->wait));
+	return false;
+}
+
+/* A member that has had an error, or else one whose superblocks could not be read in time. */
+static unsigned failing_leg(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	leg_set_t members = superblock_members(&context->superblock);
+
+	if ((members & ~disks_working(context)) != 0)
+		return leg_set_first(members & ~disks_working(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock_read_result(context, mirror->lifecycle.superblock_ticket,
+					   members & leg_bit(leg)) != SUPERBLOCK_KNOWN)
+			return leg;
+	return context->superblock.source;
+}
+
+static bool wait_for_failing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	unsigned leg = failing_leg(mirror);
+	const struct leg_change *proposal = &context->superblock.proposal;
+	enum misfit misfit = disks_get(context, leg)->fit.misfit;
+	node_id_t late = rules_late_node(context);
+
+	if (misfit != MISFIT_NONE)
+		return lifecycle_wait(mirror,
+				      CONDITION(WAIT_MISFIT, .leg = leg, .detail = misfit_cause(misfit),
+						.remedy = misfit_remedy(misfit)));
+	if (late != NODE_NONE && late != context->node && disks_can_serve(context))
+		return lifecycle_wait(mirror,
+				      CONDITION(WAIT_ACKNOWLEDGEMENT, .node = late, .leg = proposal->leg,
+						.detail = leg_change_name(proposal->state)));
+	if (recording_is_awaited(context))
+		return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
+	if (disks_is_rejected(context, leg))
+		return wait_for_rejected_disk(mirror, leg);
+	return lifecycle_wait(mirror, CONDITION(WAIT_FAILING_DISK, .leg = leg,
+						.advice = missing_disk_advice(context)));
+}
+
+/* `activate --degraded` on another node waits while this one runs, and without all disks this one cannot become active. */
+static bool holds_up_degraded(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return nodes_waiting_to_lead(context) != 0 && !disks_all_work(context) &&
+	       !leg_leader_is_eligible(&mirror->leader);
+}
+
+/* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
+static bool step_back(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	node_id_t winner = degraded_winner(context);
+	bool is_isolated;
+
+	if (context->incarnation == INCARNATION_CONTINUED)
+		return false;
+	is_isolated = isolation_is_lasting(&mirror->isolation);
+	if (!degraded_is_allowed(context))
+		return (is_isolated || holds_up_degraded(mirror)) && lifecycle_move(mirror, PHASE_STOPPED);
+	if (!degraded_is_outranked(context, is_isolated) || !ballot_is_idle(&mirror->ballot))
+		return false;
+	if (winner != NODE_NONE)
+		(void)refuse_degraded(
+		    mirror,
+		    effect_text(&context->host->effects,
+				"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
+				winner));
+	return lifecycle_move(mirror, PHASE_STOPPED);
+}
+
+static bool enter(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (step_back(mirror))
+		return true;
+	if (waits_for_degraded(mirror))
+		return false;
+	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
+	if (!slot_is_durable(context->slot, mirror->lifecycle.slot_version)) {
+		if (!disks_all_work(context))
+			return wait_for_failing_disk(mirror);
+		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
+	}
+	/* They may know of a newer superblock that this node's disks do not show. */
+	if (!lifecycle_group_is_complete(context) || !nodes_self_is_announced(context))
+		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
+	INVARIANT(slot_is_durable(context->slot, mirror->lifecycle.slot_version));
+	INVARIANT(replica_is_complete(&context->host->replica) &&
+		  node_set_has(nodes_running(context), context->node));
+	INVARIANT(context_report(context, context->node)->record.life == slot_header(context->slot)->life);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	mirror->lifecycle.superblock_ticket = superblock_read(context);
+	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again, unlike those in frozen legs. */
+	if (!service_is_frozen(context))
+		region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
+	linger_restart(&mirror->linger);
+	requests_restart(mirror);
+	return lifecycle_move(mirror, PHASE_SURVEYING);
+}
+
+/* --- surveying --- */
+
+/* Every open disk has passed the heartbeat check, and a new incarnation has begun with its two heartbeats. */
+static bool disks_are_proven(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (disks_data_is_rejected(context))
+		return lifecycle_wait_refused(mirror,
+					      screening_refusal(context, context->superblock.source, false));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->superblock.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
+		    !heartbeat_is_verified(context, leg))
+			return false;
+	return context->incarnation == INCARNATION_CONTINUED || heartbeat_is_settled(context);
+}
+
+/* The disks are read again after the other command is over, because its decision may have landed last. */
+static bool waits_for_rival(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	node_id_t rival = degraded_rival(context, superblock_forcers(context));
+
+	if (context->incarnation == INCARNATION_CONTINUED ||
+	    (rival == NODE_NONE && lifecycle->rereads == superblock_forcers(context)))
+		return false;
+	if (rival == NODE_NONE) {
+		lifecycle->rereads = superblock_forcers(context);
+		lifecycle->superblock_ticket = superblock_read(context);
+		return true;
+	}
+	lifecycle->rereads = 0;
+	(void)lifecycle_wait(mirror, CONDITION(WAIT_RIVAL, .node = rival));
+	return true;
+}
+
+/* Rule 7 of LEG-CHANGES: the slot is on every member, and all of them were read after that. */
+static void check_survey(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const struct lifecycle *lifecycle = &mirror->lifecycle;
+	leg_set_t members = superblock_members(&context->superblock);
+
+	assert(peers_answered(context->peers, lifecycle->headers_ticket) &&
+	       superblock_newer(context) == NULL);
+	INVARIANT(!disks_data_is_rejected(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(IMPLIES(leg_set_has(members & disks_working(context), leg),
+				  heartbeat_is_verified(context, leg)));
+	if (context->incarnation == INCARNATION_CONTINUED)
+		return;
+	INVARIANT(slot_is_durable(context->slot, lifecycle->slot_version) && heartbeat_is_settled(context));
+	INVARIANT((members & ~disks_present(context)) == 0 &&
+		  lifecycle->rereads == superblock_forcers(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		INVARIANT(IMPLIES(leg_set_has(members, leg), slot_stored_incarnation(context->slot, leg) ==
+								 slot_header(context->slot)->life));
+}
+
+/* A disk that a newer superblock has brought in may have an old copy of this node's slot (hazard M11), so it is written again. */
+static bool become_active(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (superblock_newer(context) != NULL)
+		return false; /* legs/follow.c switches to it first */
+	if (!disks_are_proven(mirror))
+		return false;
+	if (waits_for_degraded(mirror) || waits_for_rival(mirror))
+		return false;
+	if (context->incarnation == INCARNATION_CONTINUED ||
+	    context_shares_epoch(context, lifecycle->slot_generation)) {
+		check_survey(mirror);
+		slot_drop_beyond(context->slot, context_regions(context));
+		return lifecycle_move_with(mirror, PHASE_ACTIVE, INCARNATION_VOTING);
+	}
+	lifecycle->slot_generation = context->superblock.generation;
+	lifecycle->slot_version = slot_rewrite(context->slot, context_regions(context));
+	return lifecycle_move(mirror, PHASE_ENTERING);
+}
+
+/* From now on each leg change waits for this node, and every earlier one is in a superblock on at least one disk. */
+static bool survey(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (step_back(mirror))
+		return true;
+	if (!peers_answered(context->peers, lifecycle->headers_ticket))
+		return false;
+	switch (superblock_read_result(context, lifecycle->superblock_ticket,
+				       superblock_members(&context->superblock))) {
+	case SUPERBLOCK_PENDING: return false;
+	case SUPERBLOCK_KNOWN: return become_active(mirror);
+	case SUPERBLOCK_LATE:
+	case SUPERBLOCK_FAILED: break;
+	}
+	(void)wait_for_failing_disk(mirror);
+	if (context->host->now_ns >= lifecycle->poll_ns) {
+		lifecycle->poll_ns = context->host->now_ns + LIFECYCLE_POLL_NS;
+		lifecycle->superblock_ticket = superblock_read(context);
+	}
+	context_wake(context, lifecycle->poll_ns);
+	return false;
+}
+
+/* For messages: the source, unless the activation has done without it. */
+static unsigned leg_relied_on(const struct context *context)
+{
+	leg_set_t open = superblock_in_sync(&context->superblock) & disks_present(context);
+
+	return open == 0 || leg_set_has(open, context->superblock.source) ? context->superblock.source
+									  : leg_set_first(open);
+}
+
+/* The kernel may not know that an array has write-protected a disk, so only the failed writes show it. */
+static bool give_up_if_unwritable(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (lifecycle->command == 0 || context->inherited || context_devices_exist(context) ||
+	    !context_is_in_use(context) || slot_is_durable(context->slot, lifecycle->slot_version) ||
+	    !disks_lack_data(context))
+		return false;
+	if (lifecycle->give_up_ns == 0)
+		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+	if (!context_is_due(context, lifecycle->give_up_ns))
+		return false;
+	lifecycle_answer(
+	    mirror, -EIO,
+	    effect_text(&context->host->effects,
+			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
+			"write protection, reservations and paths. Next: dmesg",
+			context_number(context, leg_relied_on(context)), context->name,
+			disks_get(context, leg_relied_on(context))->path));
+	lifecycle_begin_removal(mirror);
+	return true;
+}
+
+/* Other nodes cannot recover the slot of a node that is joining, and may have to wait until its header is rewritten. */
+static bool give_up_if_unreadable(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	uint64_t since_ns = peers_failing_since_ns(context->peers) != 0
+				? peers_failing_since_ns(context->peers)
+				: mirror->lifecycle.own_bitmaps.failing_since_ns;
+
+	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||
+	    !context_is_due(context, since_ns + LIFECYCLE_MISSING_NS))
+		return false;
+	lifecycle_answer(mirror, -EIO,
+			 effect_text(&context->host->effects,
+				     "leg %u of %s (%s) cannot be read, and no other leg can take over. "
+				     "Next: check its cables and paths, then: mirrorlogctl scan",
+				     context_number(context, leg_relied_on(context)), context->name,
+				     disks_get(context, leg_relied_on(context))->path));
+	return lifecycle_move(mirror, PHASE_LEAVING);
+}
+
+/* Only a new activation gathers the evidence again. */
+static bool end_safe_start(struct mirror *mirror)
+{
+	bool is_in_use = context_is_in_use(&mirror->context);
+
+	(void)refuse_degraded(mirror, "the start without a disk was given up, because quorum, the disks or "
+				      "the node records have changed. Next: mirrorlogctl scan");
+	if (is_in_use && !context_devices_exist(&mirror->context))
+		lifecycle_begin_removal(mirror);
+	return true;
+}
+
+bool activate_refuse_if_lapsed(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!degraded_forces(context) || !degraded_has_lapsed(context) || !context->host->quorate ||
+	    !phase_has(context, TRAIT_LOADED) || !ballot_is_idle(&mirror->ballot))
+		return false;
+	if (!degraded_is_commanded(context))
+		return end_safe_start(mirror);
+	(void)refuse_degraded(
+	    mirror, "while the command waited, quorum was lost or a node outside the group used the mirror. "
+		    "Other nodes may have written to the missing disk. Next: mirrorlogctl scan");
+	if (context->incarnation == INCARNATION_NEW)
+		(void)lifecycle_move(mirror, PHASE_STOPPED);
+	return true;
+}
+
+/*
+ * A restarted daemon that cannot load its slot can neither vote nor remove its range lock. It cannot see whether other nodes wait
+ * for that, so it gives up its incarnation if any of them can continue.
+ */
+void activate_freeze_if_stuck(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (phase_has(context, TRAIT_LOADED) || !context_devices_exist(context) ||
+	    !nodes_others_gain_by_stop(context) ||
+	    !(lifecycle_is_blocked(mirror) ||
+	      (context_has_superblock(context) && !disks_can_serve(context)))) {
+		lifecycle->freeze_ns = 0;
+		return;
+	}
+	if (lifecycle->freeze_ns == 0)
+		lifecycle->freeze_ns = context->host->now_ns + STUCK_NS;
+	if (context_is_due(context, lifecycle->freeze_ns))
+		devices_freeze(&mirror->devices);
+}
+
+bool activate_advance(struct mirror *mirror)
+{
+	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror) ||
+	    activate_refuse_if_lapsed(mirror))
+		return true;
+	switch (context_phase(&mirror->context)) {
+	case PHASE_FINDING: return finding_advance(mirror);
+	case PHASE_LOADING: return loading_advance(mirror);
+	case PHASE_SETTLING:
+	case PHASE_STOPPED: return settle(mirror);
+	case PHASE_ENTERING: return enter(mirror);
+	default: return survey(mirror);
+	}
+}
+
+/* A suspended mirror stays in PHASE_STOPPED, where other nodes know that it has stopped. */
+bool activate_halt(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *why = effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, context->newer_disk);
+
+	if (!phase_has(context, TRAIT_LOADED)) {
+		lifecycle_refuse(mirror, why);
+		return context_phase(context) == PHASE_ENDED;
+	}
+	lifecycle_answer(mirror, -EINVAL, why);
+	if (context_is_active(context)) {
+		change_end(context, why);
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	}
+	devices_stop_inherited(&mirror->devices);
+	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
+	if (context->incarnation != INCARNATION_NEW)
+		return lifecycle_wait_refused(mirror, why);
+	return lifecycle_move(mirror, PHASE_STOPPED);
+}

@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/deactivate.h"
+
+#include <errno.h>
+
+#include "common/invariant.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/local/control.h"
+
+#define DEACTIVATED "the mirror was deactivated"
+
+#define RELEASE_NS                                                                                           \
+	(5 * CORE_NS_PER_S) /* the command waits this long for a disk that can record the deactivation */
+
+/*
+ * An inherited slot must be read first, because other nodes wait until it is released. A node without a cluster skips that if it
+ * cannot read it.
+ */
+static bool activation_can_be_cancelled(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool abandons_slot = context->host->config.alone && lifecycle_is_blocked(mirror);
+
+	return (phase_has(context, TRAIT_ACTIVATING) || context_is_active(context)) &&
+	       !context_devices_exist(context) &&
+	       (!context->inherited || context_is_in_use(context) || abandons_slot);
+}
+
+static bool io_has_stopped(const struct context *context)
+{
+	return context_devices_exist(context) &&
+	       (context_phase(context) == PHASE_STOPPED ||
+		(context_is_in_use(context) && !phase_has(context, TRAIT_DEACTIVATING) &&
+		 disks_data_is_rejected(context)));
+}
+
+const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	bool abandons;
+
+	if (context_phase(context) == PHASE_ABANDONING)
+		return "the mirror is already being deactivated";
+	/* The devices are gone, and a disk may be missing for the rest. */
+	if (phase_has(context, TRAIT_PAST_REMOVAL)) {
+		lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `deactivate`");
+		lifecycle->command = command;
+		lifecycle->is_forced = force;
+		return NULL;
+	}
+	/* A restarted daemon has no disk left from which it could load its slot, so that stays as after a crash. */
+	abandons = !phase_has(context, TRAIT_LOADED) && disks_data_is_rejected(context) &&
+		   context_has_superblock(context) && devices_remove_inherited(&mirror->devices);
+	if (!abandons && !activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
+		if (!context_is_active(context))
+			return lifecycle->wait.code != CONDITION_NONE
+				   ? condition_text(context, lifecycle->wait)
+				   : "the mirror is already being activated or deactivated";
+		if (context->superblock.proposal.wanted) {
+			effect_answer_result(&context->host->effects, &command, -EBUSY, CONTROL_LEG_CHANGE,
+					     RESULT(RESULT_LEG_CHANGE));
+			return NULL;
+		}
+	}
+	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);
+	lifecycle->command = command;
+	lifecycle->is_forced = force;
+	lifecycle->abandoned = context_phase(context);
+	/* A slot that is not in use yet needs no release. */
+	if (context_is_in_use(context))
+		lifecycle_begin_removal(mirror);
+	else
+		(void)lifecycle_move(mirror, abandons ? PHASE_ABANDONING : PHASE_LEAVING);
+	return NULL;
+}
+
+static bool abandon_devices(struct mirror *mirror)
+{
+	struct devices *devices = &mirror->devices;
+
+	if (devices_applying(devices) != NULL)
+		return false;
+	if (devices_error(devices) == 0)
+		return lifecycle_move(mirror, PHASE_LEAVING);
+	lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+	devices_cancel_removal(devices);
+	table_presuspend(tables_inherited(&mirror->tables), false);
+	search_hurry(&mirror->context);
+	return lifecycle_move(mirror, mirror->lifecycle.abandoned);
+}
+
+static bool remove_devices(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct devices *devices = &mirror->devices;
+
+	if (devices_applying(devices) != NULL)
+		return false;
+	if (devices_error(devices) != 0 && devices_last_plan(devices)->remove &&
+	    context_devices_exist(context)) {
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+		devices_cancel_removal(devices);
+		return lifecycle_move(mirror, context_participates(context) &&
+						      context->devices.now != DEVICES_SUSPENDED
+						  ? PHASE_ACTIVE
+						  : PHASE_HOLDING);
+	}
+	if (context->devices.now != DEVICES_REMOVED)
+		return false;
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	mirror->lifecycle.retry_ns = context->host->now_ns + RELEASE_NS;
+	return lifecycle_move(mirror, PHASE_DROPPING);
+}
+
+/* No node can fail the leg that this one lacks. So its slot is released on the others, and stays in use there (departure.h). */
+static bool leaves_disk_behind(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return !context_participates(context) && !disks_all_work(context) && !disks_lack_data(context) &&
+	       !nodes_others_are_running(context) && context_is_due(context, mirror->lifecycle.retry_ns);
+}
+
+/* No bit is cleared during a proposal, and only a participant can end that. The marks then stay in the released slot. */
+static bool leaves_proposal_behind(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return !context_participates(context) && context->superblock.proposal.wanted &&
+	       disks_all_work(context) && nodes_leader(context) == NODE_NONE &&
+	       context_is_due(context, mirror->lifecycle.retry_ns);
+}
+
+static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
+{
+	return slot_is_durable(&mirror->slot, version) ||
+	       (leaves_disk_behind(mirror) && (slot_is_on_a_leg_in_sync(&mirror->slot, version) ||
+					       context_superblock_is_old(&mirror->context)));
+}
+
+/* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
+static bool awaits_failure(const struct context *context)
+{
+	return context_participates(context) &&
+	       (disks_suspects(context) & degraded_failable_legs(context)) != 0;
+}
+
+/*
+ * A heartbeat carries a superblock, and would overwrite the one that mirrorlogctl gives that disk next. If this node leaves the
+ * group, only its slot makes the reservation wait.
+ */
+static bool writes_to_former_disk(const struct context *context)
+{
+	return disk_io_is_pending(context, FOR_HEARTBEAT, ~superblock_members(&context->superblock));
+}
+
+void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (errors[leg] != 0)
+			mirror->lifecycle.flushed &= ~leg_bit(leg);
+}
+
+/* The node that resyncs the marks of a released slot could not flush this node's writes (hazard B7). */
+static bool is_flushed(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	leg_set_t open = superblock_members(&context->superblock) & disks_present(context);
+
+	if (disk_io_is_pending(context, FOR_RELEASE_FLUSH, ALL_LEGS))
+		return false;
+	if (region_set_is_empty(slot_marks(context->slot)) ||
+	    (open & disks_working(context) & ~mirror->lifecycle.flushed) == 0)
+		return true;
+	/* A disk that has failed lately may take the slot all the same. */
+	mirror->lifecycle.flushed = open;
+	disk_io_flush(context, FOR_RELEASE_FLUSH, open);
+	return false;
+}
+
+/* No disk is left that could record the deactivation, so the slot stays as after a crash. */
+static bool leaves_slot_in_use(const struct mirror *mirror)
+{
+	return disks_data_is_rejected(&mirror->context) ||
+	       (mirror->lifecycle.is_forced && disks_lack_data(&mirror->context) &&
+		ballot_is_idle(&mirror->ballot) && !writes_to_former_disk(&mirror->context));
+}
+
+static bool release_slot(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	/* Other nodes no longer wait for this one, so it must have stopped writing. */
+	assert(copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot));
+	INVARIANT(!context_devices_exist(context) && slot_recovery_is_idle(&mirror->recovery));
+	INVARIANT(!reservation_has_tool(&mirror->reservation) &&
+		  (disk_io_legs(context, FOR_HEARTBEAT) & ~superblock_members(&context->superblock)) == 0);
+	INVARIANT(region_set_is_subset(slot_marks(context->slot), slot_resync_bits(context->slot)));
+	INVARIANT(IMPLIES(context_participates(context),
+			  region_set_is_empty(slot_marks(context->slot)) && disks_all_work(context) &&
+			      linger_is_idle(&mirror->linger) &&
+			      peers_answered(context->peers, mirror->lifecycle.headers_ticket)));
+	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,
+						      nodes_self_is_declared_dead(context));
+	return lifecycle_move_with(mirror, PHASE_LEAVING, INCARNATION_RELEASED);
+}
+
+/*
+ * Write-intent bits are cleared only after a flush, even in regions that are also in the resync bitmap. The node that resyncs them
+ * could not flush this node's writes (hazard B7, write caches).
+ */
+static bool drop_marks(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct slot *slot = context->slot;
+
+	if (lost_writes_is_busy(&mirror->lost_writes) && !context_is_due(context, mirror->lifecycle.retry_ns))
+		return false;
+	if (leaves_slot_in_use(mirror) && copier_is_idle(&mirror->copier))
+		return lifecycle_move(mirror, PHASE_LEAVING);
+	if (disks_lack_data(context))
+		search_close_broken(context);
+	if (linger_needs_resync(&mirror->linger))
+		slot_add_resync(slot, slot_marks(slot));
+	/* This node stops, and tells the others. The command need not wait for the disk to come back. */
+	if (isolation_is_lasting(&mirror->isolation)) {
+		lifecycle_end_incarnation(mirror);
+		lifecycle_answer(mirror, 0, "");
+	}
+	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
+	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context) ||
+	    reservation_has_tool(&mirror->reservation))
+		return false;
+	if (writes_to_former_disk(context))
+		return false;
+	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
+		slot_add_resync(slot, slot_marks(slot));
+		return is_flushed(mirror) && release_slot(mirror);
+	}
+	return region_set_is_empty(slot_marks(slot)) && disks_all_work(context) &&
+	       linger_is_idle(&mirror->linger) &&
+	       peers_answered(context->peers, mirror->lifecycle.headers_ticket) && release_slot(mirror);
+}
+
+static bool leave(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	const struct slot *slot = context->slot;
+
+	if (leaves_slot_in_use(mirror))
+		lifecycle_end_incarnation(mirror);
+	/* No write may land after the next activation has read the slot. */
+	if (disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS) ||
+	    (context->incarnation == INCARNATION_RELEASED &&
+	     (!slot_is_stored(mirror, lifecycle->slot_version) ||
+	      !slot_is_stored(mirror, slot_resync_version(slot)))))
+		return false;
+	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
+	if (context->incarnation == INCARNATION_RELEASED &&
+	    slot_resync_version(slot) > lifecycle->slot_version)
+		return lifecycle_move(mirror, PHASE_DROPPING);
+	INVARIANT(IMPLIES(context->incarnation == INCARNATION_RELEASED,
+			  slot_is_on_a_leg_in_sync(slot, lifecycle->slot_version) ||
+			      context_superblock_is_old(context)));
+	heartbeat_stop(context);
+	return lifecycle_move(mirror, PHASE_FINISHING);
+}
+
+static bool finish(struct mirror *mirror)
+{
+	if (!heartbeat_is_settled(&mirror->context) || reservation_has_tool(&mirror->reservation))
+		return false;
+	grow_cancel(&mirror->grow, DEACTIVATED);
+	change_end(&mirror->context, DEACTIVATED);
+	lifecycle_answer(mirror, 0, "");
+	INVARIANT(!disk_io_is_pending(&mirror->context, FOR_HEARTBEAT, ALL_LEGS) &&
+		  !reservation_has_tool(&mirror->reservation));
+	lifecycle_end(mirror);
+	return true;
+}
+
+static bool has_conflict(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_has_conflict(context, leg))
+			return true;
+	return false;
+}
+
+/* The devices are gone, and the slot is released when a disk takes writes again. A fenced node may never see that. */
+static void answer_without_disks(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool awaits_disk = context->devices.now == DEVICES_REMOVED &&
+			   (disks_lack_data(context) || awaits_failure(context) || has_conflict(context));
+
+	if ((awaits_disk || reservation_has_tool(&mirror->reservation)) &&
+	    context_is_due(context, mirror->lifecycle.retry_ns))
+		lifecycle_answer(mirror, 0, "");
+}
+
+/* The deactivation waits for a mirrorlogctl, which must not wait for its leg change in turn. */
+static void cancel_request_of_tool(const struct context *context)
+{
+	if (change_has_command(context) && change_request(context)->state == LEG_BUILDING &&
+	    !context->superblock.proposal.wanted)
+		change_end(context, DEACTIVATED);
+}
+
+bool deactivate_advance(struct mirror *mirror)
+{
+	if (phase_has(&mirror->context, TRAIT_PAST_REMOVAL)) {
+		cancel_request_of_tool(&mirror->context);
+		answer_without_disks(mirror);
+	}
+	switch (context_phase(&mirror->context)) {
+	case PHASE_ABANDONING: return abandon_devices(mirror);
+	case PHASE_REMOVING: return remove_devices(mirror);
+	case PHASE_DROPPING: return drop_marks(mirror);
+	case PHASE_LEAVING: return leave(mirror);
+	case PHASE_FINISHING: return finish(mirror);
+	default: return false;
+	}
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/finding.h"
+
+#include <string.h>
+
+#include "common/invariant.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/screening.h"
+#include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/node/refusals.h"
+
+/*
+ * The UUIDs and names of this node's mirrors are unique. A command gives only one of the two, so a clash shows when the disks have
+ * been found. Before the mirror has a UUID: returns a refusal if these disks belong to a mirror that this node has already.
+ */
+static const char *rival_has_disks(const struct mirror *mirror, const struct found_disk *disks, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		const struct mirror *rival;
+		struct superblock superblock;
+
+		if (superblock_decode(disks[i].label, &superblock) != SUPERBLOCK_GOOD)
+			continue;
+		rival = mirror_by_id(mirror->list, &superblock.mirror);
+		if (rival != NULL)
+			return effect_text(
+			    &mirror->context.host->effects,
+			    "another command has activated this mirror as %s. Next: mirrorlogctl "
+			    "status %s",
+			    rival->context.name, rival->context.name);
+	}
+	return NULL;
+}
+
+/* After the mirror has got its superblock: returns a refusal if another one has the name in it. */
+static const char *rival_has_name(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const struct mirror *rival;
+
+	MIRROR_FOREACH (rival, mirror->list)
+		if (rival != mirror && context_is_identified(&rival->context) &&
+		    strcmp(rival->context.name, context->superblock.name) == 0)
+			return effect_text(
+			    &context->host->effects,
+			    "its name %s belongs to the mirror %s on this node. Next: mirrorlogctl "
+			    "rename %s NEWNAME",
+			    context->superblock.name, rival->context.id_text, context->id_text);
+	return NULL;
+}
+
+static bool begin_loading(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	INVARIANT(context_is_identified(context) && context->node <= context->superblock.slots);
+	INVARIANT(context->inherited || degraded_is_allowed(context) ||
+		  (superblock_members(&context->superblock) & ~disks_present(context)) == 0);
+	INVARIANT((superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
+	refusals_forget(context->host, &context->id);
+	search_hurry(context);
+	mirror->lifecycle.found_ns = context->host->now_ns;
+	degraded_note_generation(context);
+	heartbeat_remember(context, true);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
+	return lifecycle_move(mirror, PHASE_LOADING);
+}
+
+bool finding_search_ended(struct mirror *mirror, const struct found_disk *disks, size_t count)
+{
+	const struct context *context = &mirror->context;
+	bool is_first = !context_is_identified(context);
+	const char *refusal, *clash = is_first ? rival_has_disks(mirror, disks, count) : NULL;
+
+	if (clash != NULL) {
+		lifecycle_refuse(mirror, clash);
+		return false;
+	}
+	refusal = search_choose(context, disks, count);
+	if (screening_is_pending(context))
+		return true;
+	if (!context->inherited && context_is_identified(context))
+		clash = rival_has_name(mirror);
+	if (clash != NULL || refusal != NULL) {
+		lifecycle_refuse(mirror, clash != NULL ? clash : refusal);
+		return true;
+	}
+	failed_disk_found(&mirror->failed_disk, context, disks, count);
+	refusal = search_conclude(context, evidence_judge(context, evidence_legs(context), false));
+	if (refusal == NULL)
+		(void)begin_loading(mirror);
+	else if (context_devices_exist(context))
+		lifecycle_refuse(mirror, refusal);
+	else
+		safe_start_begin(&mirror->safe_start, context);
+	return true;
+}
+
+static bool judge_missing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct safe_start *start = &mirror->safe_start;
+	const char *refusal;
+
+	switch (safe_start_judge(start, context)) {
+	case START_PENDING: return false;
+	case START_DELAYED: (void)lifecycle_wait(mirror, safe_start_wait(start, context)); return true;
+	case START_DECIDED: break;
+	}
+	refusal = context->inherited ? NULL : rival_has_name(mirror);
+	if (refusal == NULL)
+		refusal = search_conclude(context, safe_start_evidence(start));
+	if (refusal == NULL)
+		return begin_loading(mirror);
+	if (!context->inherited)
+		safe_start_note_refusal(start, context, refusal);
+	lifecycle_refuse(mirror, refusal);
+	return true;
+}
+
+/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
+bool finding_advance(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (safe_start_is_judging(&mirror->safe_start))
+		return judge_missing_disk(mirror);
+	if (!context->inherited) {
+		if (!lifecycle_may_begin(mirror))
+			return false;
+		/* Their records may reject a disk. */
+		if (!replica_is_complete(&context->host->replica))
+			return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
+		if (mirror->lifecycle.wait.code != WAIT_START_DELAY)
+			(void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE));
+	}
+	return search_start(context, context_is_identified(context) ? "" : context->name);
+}

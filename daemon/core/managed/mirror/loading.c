@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/loading.h"
+
+#include "common/invariant.h"
+#include "daemon/core/managed/discovery/admission.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/unreadable.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
+#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/service.h"
+
+/* Another machine that uses the mirror under this node's ID, or under any ID if this node has no cluster. */
+static node_id_t foreign_user(const struct context *context)
+{
+	const struct core_config *config = &context->host->config;
+
+	NODE_FOREACH (node, peers_in_use(context->peers)) {
+		const struct slot_header *header = peers_header(context->peers, node);
+
+		/* The devices show that the slot is this machine's. */
+		if (node == context->node && context_devices_exist(context) &&
+		    peers_unreadable(context->peers, node))
+			continue;
+		if ((node == context->node || config->alone) &&
+		    !unreadable_is_left_to_admission(context, node) && header->machine != config->machine &&
+		    !host_knows_dead(context->host, node, header->machine, header->boot))
+			return node;
+	}
+	return NODE_NONE;
+}
+
+static const char *foreign_user_text(const struct context *context, node_id_t node)
+{
+	if (peers_unreadable(context->peers, node))
+		return effect_text(
+		    &context->host->effects,
+		    "the slot header of node %u is damaged or needs a newer release. Next, if no other "
+		    "machine has %s active with that node ID: mirrorlogctl confirm-dead %u",
+		    node, context->name, node);
+	return effect_text(
+	    &context->host->effects,
+	    "another machine uses %s as node %u. If it is running, both need the same corosync.conf, with a "
+	    "nodeid for each. If it is dead: mirrorlogctl confirm-dead %u",
+	    context->name, node, node);
+}
+
+static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
+{
+	const struct context *context = &mirror->context;
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	(void)host_suspect(context->host, node, header->machine, header->boot);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	lifecycle_refuse(mirror, foreign_user_text(context, node));
+}
+
+static void search_again(struct mirror *mirror)
+{
+	admission_reset(&mirror->context);
+	/* The proof for a safe start holds only for the disks that were found. */
+	if (!degraded_is_commanded(&mirror->context))
+		degraded_allow(&mirror->context, false);
+	(void)lifecycle_move(mirror, PHASE_FINDING);
+}
+
+/* A node that is still loading follows no newer superblock, and holds up `activate --degraded` on the others. */
+static bool has_lost_its_slot(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context->inherited && !disks_can_serve(context) && !mirror->lifecycle.own_bitmaps.reading &&
+	       context_is_due(context, mirror->lifecycle.found_ns + LIFECYCLE_MISSING_NS);
+}
+
+/* No read of the slots can end then, nor if the only disk that has them was rejected. The next search gives the reason. */
+static bool abandon_slot_read(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool is_rejected = disks_any_has_rejection(context) && disks_read_handle(context) == 0;
+
+	if ((!is_rejected && !has_lost_its_slot(mirror)) || !heartbeat_is_settled(context))
+		return false;
+	search_again(mirror);
+	return true;
+}
+
+/* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
+static bool is_admitted(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct condition wait;
+
+	switch (admission_request(context, &wait)) {
+	case ADMISSION_GRANTED: (void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE)); return true;
+	case ADMISSION_PENDING: return lifecycle_wait(mirror, wait);
+	case ADMISSION_REJECTED: search_again(mirror); return false;
+	case ADMISSION_DIVERGED:
+		lifecycle_refuse(mirror,
+				 effect_text(&context->host->effects,
+					     "split brain: node %u uses another disk of %s, which this node "
+					     "cannot reach. Next, on "
+					     "node %u: mirrorlogctl status",
+					     admission_diverged_node(context), context->name,
+					     admission_diverged_node(context)));
+		return false;
+	case ADMISSION_TWIN:
+		lifecycle_refuse(
+		    mirror, effect_text(&context->host->effects,
+					"another host with this machine ID has %s active. Next: deactivate "
+					"it there. To share it, give each host its own /etc/machine-id, "
+					"and join them in one cluster",
+					context->name));
+		return false;
+	}
+	return false;
+}
+
+/*
+ * The inherited devices belong to an incarnation of this boot that no other node has recovered. If they are suspended, the previous daemon
+ * may have reported a stop, and other nodes then ignore the marks of that incarnation.
+ */
+static bool incarnation_continues(const struct context *context, const struct slot_header *header)
+{
+	const struct core_config *config = &context->host->config;
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	if (!context_devices_exist(context) || context->was_suspended || service_is_frozen(context) ||
+	    peers_is_recovered(context->peers, context->node))
+		return false;
+	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
+	if (peers_unreadable(context->peers, context->node))
+		return !proposal->wanted || leg_change_is_failure(proposal);
+	return header->state == SLOT_IN_USE && header->machine == config->machine &&
+	       header->boot == config->boot;
+}
+
+static bool take_over_slot(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
+	struct slot_header header = *peers_header(context->peers, context->node);
+
+	INVARIANT(!own->reading && own->node == context->node &&
+		  peers_answered(context->peers, mirror->lifecycle.headers_ticket));
+	header.lock = (struct window){0};
+	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
+				 context_devices_exist(context);
+	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
+	if (header.state == SLOT_LEFT && peers_is_recovered(context->peers, context->node))
+		region_set_clear(&own->resync_bits);
+	if (context_devices_exist(context))
+		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
+	slot_load(context->slot, context_regions(context), &header, &own->marks, &own->beyond);
+	bitmaps_take_over_resync(own, context->slot);
+	region_set_clear(&own->resync_bits);
+	reconnect_load(&mirror->reconnect);
+	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
+	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
+		slot_add_resync(context->slot, slot_marks(context->slot));
+	unreadable_reclaim(context);
+	if (context->inherited)
+		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
+	mirror->lifecycle.slot_generation = context->superblock.generation;
+	if (incarnation_continues(context, &header)) {
+		INVARIANT(context->inherited && context_devices_exist(context) && !context->was_suspended &&
+			  !service_is_frozen(context));
+		INVARIANT(slot_header(context->slot)->boot == context->host->config.boot &&
+			  !peers_is_recovered(context->peers, context->node));
+		pledge_inherit(context, context->legs_ran);
+		return lifecycle_move_with(mirror, PHASE_SURVEYING, INCARNATION_CONTINUED);
+	}
+	/* The devices of an incarnation that is over must not write before the new one begins. */
+	if (context_devices_exist(context))
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	return lifecycle_move(mirror, context->inherited ? PHASE_STOPPED : PHASE_SETTLING);
+}
+
+bool loading_advance(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	node_id_t foreign;
+
+	if (!context_is_due(context, lifecycle->retry_ns) ||
+	    !peers_answered(context->peers, lifecycle->headers_ticket))
+		return abandon_slot_read(mirror);
+	foreign = foreign_user(context);
+	if (foreign != NODE_NONE) {
+		refuse_foreign_user(mirror, foreign);
+		return context_phase(context) == PHASE_ENDED;
+	}
+	if (!is_admitted(mirror))
+		return context_phase(context) != PHASE_LOADING;
+	if (unreadable_awaits_heartbeats(context))
+		return false;
+	if (liveness_awaits_own_mode(context))
+		return false;
+	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) ||
+	    !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
+		context_wake(context, lifecycle->own_bitmaps.retry_ns);
+		return abandon_slot_read(mirror);
+	}
+	return take_over_slot(mirror);
+}

@@ -1,0 +1,838 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/mirror.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+
+#include "common/invariant.h"
+#include "common/memory.h"
+#include "daemon/core/managed/mirror/activate.h"
+#include "daemon/core/managed/mirror/deactivate.h"
+#include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/mirror/finding.h"
+#include "daemon/core/managed/mirror/invariants.h"
+#include "daemon/core/managed/legs/conversion.h"
+#include "daemon/core/managed/legs/request.h"
+#include "daemon/core/managed/legs/sites.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/metadata/disk_io.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/service.h"
+#include "daemon/core/managed/metadata/slot_io.h"
+#include "daemon/core/managed/mirror/requests.h"
+#include "daemon/core/managed/mirror/serve.h"
+
+/* No chain of steps without waiting is longer. */
+#define STEPS_MAX 10000
+
+/* --- creating and finding mirrors --- */
+
+static void create_metadata(struct mirror *mirror)
+{
+	struct context *context = &mirror->context;
+
+	context->slot = &mirror->slot;
+	context->peers = &mirror->peers;
+	context->cleared = &mirror->cleared;
+	context->disks = &mirror->disks;
+	context->disk_io = &mirror->disk_io;
+	context->change = &mirror->change;
+	context->progress = &mirror->progress;
+	context->pledge = &mirror->pledge;
+	pledge_reset(context);
+	context->service = &mirror->service;
+	context->own_blocks = mirror->own_blocks;
+	context->heartbeat = &mirror->heartbeat;
+	context->liveness = &mirror->liveness;
+	context->admission = &mirror->admission;
+	admission_init(&mirror->admission);
+	context->screening = &mirror->screening;
+	context->departures = mirror->departures;
+	context->degraded = &mirror->degraded;
+	context->unreadable = &mirror->unreadable;
+	context->reader = &mirror->reader;
+	superblock_init(&mirror->reader, context);
+	context->recording = &mirror->recording;
+	context->search = &mirror->search;
+	mirror->search = (struct search){.context = context};
+}
+
+static void create_modules(struct mirror *mirror, bool devices_exist)
+{
+	struct context *context = &mirror->context;
+
+	active_init(&mirror->active);
+	mirror->yield = (struct yield){.context = context, .active = &mirror->active};
+	mirror->extents = (struct extents){.context = context,
+					   .yield = &mirror->yield,
+					   .widening.busy_misses = context->host->config.widening_misses};
+	linger_init(&mirror->linger, context, &mirror->active, &mirror->yield, &mirror->extents);
+	mirror->writes = (struct writes){.context = context,
+					 .active = &mirror->active,
+					 .yield = &mirror->yield,
+					 .linger = &mirror->linger,
+					 .extents = &mirror->extents};
+
+	kernel_tables_init(&mirror->tables, context, &mirror->active, &mirror->writes);
+	reconnect_init(&mirror->reconnect, context, &mirror->tables);
+	shortcut_init(&mirror->shortcut, context, &mirror->active, &mirror->yield, &mirror->linger);
+	dm_devices_init(&mirror->devices, context, &mirror->yield, &mirror->tables, &mirror->reconnect,
+			&mirror->shortcut, devices_exist);
+	mirror->io_health = (struct io_health){.context = context, .devices = &mirror->devices};
+
+	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
+	slot_recovery_init(&mirror->recovery, context);
+
+	mirror->failure = (struct failure){.context = context,
+					   .devices = &mirror->devices,
+					   .isolation = &mirror->isolation};
+	mirror->error_reload = (struct error_reload){.context = context,
+						     .devices = &mirror->devices,
+						     .read_repair = &mirror->copier.read_repair};
+	mirror->lost_writes = (struct lost_writes){.context = context};
+	mirror->follow = (struct follow){.context = context};
+	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery,
+			 &mirror->ballot, &mirror->rebuild_work);
+	rebuild_check_init(&mirror->rebuild_check, context);
+	mirror->local_reads = (struct local_reads){.context = context,
+						   .devices = &mirror->devices,
+						   .check = &mirror->rebuild_check,
+						   .read_repair = &mirror->copier.read_repair};
+	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
+	survivor_init(&mirror->survivor, context);
+	ballot_init(&mirror->ballot, context);
+	mirror->leader = (struct leader){.context = context,
+					 .ballot = &mirror->ballot,
+					 .grow = &mirror->grow,
+					 .check = &mirror->rebuild_check,
+					 .survivor = &mirror->survivor};
+	mirror->blocker = (struct blocker){.context = context};
+	mirror->hang = (struct hang){.context = context};
+	mirror->isolation = (struct isolation){.context = context,
+					       .copier = &mirror->copier,
+					       .ballot = &mirror->ballot};
+	mirror->visibility = (struct visibility){.context = context};
+	mirror->reservation = (struct reservation){.context = context, .devices = &mirror->devices};
+
+	upkeep_init(&mirror->upkeep, context, &mirror->copier.verify, &mirror->visibility);
+
+	TAILQ_INIT(&mirror->requests.queue);
+}
+
+static struct mirror *create(struct host *host, uint32_t number, const char *name, bool devices_exist)
+{
+	struct mirror *mirror = memory_new(sizeof(*mirror));
+	struct context *context = &mirror->context;
+
+	context->host = host;
+	context->node = host->config.node;
+	context->number = number;
+	context->wake_ns = &mirror->wake_ns;
+	(void)snprintf(context->name, sizeof(context->name), "%s", name);
+	create_metadata(mirror);
+	create_modules(mirror, devices_exist);
+	return mirror;
+}
+
+void mirror_activate(struct mirror_list *list, struct host *host, uint32_t number,
+		     const struct control_request *command, uint64_t token)
+{
+	struct mirror *mirror = create(host, number, command->name, false);
+
+	mirror->list = list;
+	context_identify(&mirror->context, &(struct uuid){0}); /* until its disks are found */
+	degraded_allow(&mirror->context, command->degraded);
+	mirror->lifecycle.command = token;
+	(void)activate_advance(mirror);
+	LIST_INSERT_HEAD(list, mirror, entry);
+}
+
+void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number,
+		    const struct standing_mirror *standing)
+{
+	struct mirror *mirror = create(host, number, standing->name, standing->stands);
+
+	mirror->list = list;
+	context_identify(&mirror->context, &standing->mirror);
+	mirror->context.inherited = true;
+	mirror->service = standing->service;
+	mirror->context.was_suspended = standing->is_suspended && standing->service.state != SERVICE_RUNNING;
+	for (unsigned leg = 0; leg < LEGS && !mirror->context.was_suspended; leg++)
+		mirror->context.legs_ran |= standing->leg_runs[leg] ? leg_bit(leg) : 0;
+	mirror->lifecycle.handed_over = standing->handed_over;
+	cleared_read_note(&mirror->context, standing->note);
+	heartbeat_inherit(&mirror->context, standing);
+	disks_inherit(&mirror->context, standing->leg_disks);
+	hang_inherit(&mirror->hang, standing->leg_disks);
+	reservation_inherit(&mirror->reservation);
+	/* The slot may still be in use, and leg changes would wait for it. */
+	if (!standing->stands)
+		log_mirror(&mirror->context, LOG_NOTICE,
+			   "the previous daemon exited while activating or deactivating this mirror. "
+			   "Activating it again");
+	/* The table may have been made for other legs (hazards K5 and K9). */
+	devices_reload(&mirror->devices, false);
+	(void)activate_advance(mirror);
+	LIST_INSERT_HEAD(list, mirror, entry);
+}
+
+static void free_modules(struct mirror *mirror)
+{
+	requests_fini(mirror);
+	upkeep_fini(&mirror->upkeep);
+	rebuild_work_fini(&mirror->rebuild_work);
+	rebuild_check_fini(&mirror->rebuild_check);
+	slot_recovery_fini(&mirror->recovery);
+	copier_fini(&mirror->copier);
+	shortcut_fini(&mirror->shortcut);
+	kernel_tables_fini(&mirror->tables);
+	linger_fini(&mirror->linger);
+	extents_fini(&mirror->extents);
+}
+
+void mirror_free(struct mirror *mirror)
+{
+	LIST_REMOVE(mirror, entry);
+	search_close_all(&mirror->context);
+	bitmaps_fini(&mirror->lifecycle.own_bitmaps);
+	free_modules(mirror);
+	unreadable_fini(&mirror->unreadable);
+	cleared_fini(&mirror->cleared);
+	slot_fini(&mirror->slot);
+	replica_mirror_end(mirror->context.reports);
+	free(mirror);
+}
+
+struct mirror *mirror_next(const struct mirror *mirror)
+{
+	return LIST_NEXT(mirror, entry);
+}
+
+struct mirror *mirror_by_name(const struct mirror_list *list, const char *name)
+{
+	struct mirror *mirror, *searching = NULL;
+	struct uuid id;
+
+	LIST_FOREACH (mirror, list, entry) {
+		if (strcmp(mirror->context.name, name) != 0)
+			continue;
+		if (context_is_identified(&mirror->context))
+			return mirror;
+		searching = mirror;
+	}
+	if (uuid_from_text(name, &id) && !uuid_is_zero(&id))
+		mirror = mirror_by_id(list, &id);
+	return mirror != NULL ? mirror : searching;
+}
+
+struct mirror *mirror_by_id(const struct mirror_list *list, const struct uuid *id)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (uuid_equal(&mirror->context.id, id))
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_token(const struct mirror_list *list, uint64_t token)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (mirror->context.number == TOKEN_MIRROR(token))
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_log(struct mirror_list *list, const char *id_text)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (strcmp(mirror->context.id_text, id_text) == 0)
+			break;
+	if (mirror != NULL && mirror != LIST_FIRST(list)) {
+		LIST_REMOVE(mirror, entry);
+		LIST_INSERT_HEAD(list, mirror, entry);
+	}
+	return mirror;
+}
+
+/* --- stepping --- */
+
+static bool resume_deferred_command(struct mirror *mirror)
+{
+	uint64_t token = mirror->lifecycle.deferred_token;
+	const char *refusal;
+
+	if (token == 0 || context_phase(&mirror->context) == PHASE_HOLDING)
+		return false;
+	mirror->lifecycle.deferred_token = 0;
+	refusal = mirror_handle_command(mirror, &mirror->lifecycle.deferred, token);
+	if (refusal != NULL)
+		effect_answer(&mirror->context.host->effects, &token, -EBUSY, refusal);
+	return true;
+}
+
+static void note_if_stranded(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if ((context_phase(context) != PHASE_STOPPED && !mirror_is_frozen(mirror)) ||
+	    !context_devices_exist(context) || !nodes_others_can_serve(context))
+		mirror->lifecycle.stranded_ns = 0;
+	else if (mirror->lifecycle.stranded_ns == 0)
+		mirror->lifecycle.stranded_ns = context->host->now_ns;
+}
+
+static bool step_lifecycle(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool wants_to_serve = phase_has(context, TRAIT_ACTIVATING) || context_is_active(context);
+
+	if (resume_deferred_command(mirror))
+		return true;
+	if (context_phase(&mirror->context) == PHASE_ABANDONING)
+		return deactivate_advance(mirror);
+	note_if_stranded(mirror);
+	activate_freeze_if_stuck(mirror);
+	if (context_needs_upgrade(context) && wants_to_serve)
+		return activate_halt(mirror);
+	unreadable_advance(context);
+	liveness_advance(context);
+	departure_advance(context);
+	degraded_advance(context);
+	safe_start_note_loss(&mirror->safe_start, context);
+	if (wants_to_serve && disks_any_has_rejection(context))
+		devices_stop_inherited(&mirror->devices);
+	if (phase_has(context, TRAIT_ACTIVATING))
+		return activate_advance(mirror);
+	if (phase_has(context, TRAIT_DEACTIVATING))
+		return deactivate_advance(mirror);
+	return activate_refuse_if_lapsed(mirror) || serve_advance(mirror);
+}
+
+/* All mirrors should keep the legs of one site. */
+static node_set_t nodes_without_other_data(const struct mirror *mirror)
+{
+	const struct mirror *other;
+	node_set_t nodes = 0;
+
+	if (!change_failure_is_pending(&mirror->context))
+		return 0;
+	MIRROR_FOREACH (other, mirror->list)
+		nodes |= other == mirror ? 0 : sites_nodes_without_data(&other->context);
+	return nodes;
+}
+
+/* The superblock is brought up to date, and its disks are opened, before this node acknowledges or leads under it. */
+static bool step_legs(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context_is_in_use(context))
+		return false;
+	recording_advance(context);
+	follow_poll(&mirror->follow);
+	superblock_advance(context);
+	context_wake(context, ballot_blocked_until_ns(&mirror->ballot));
+	context_wake(context, rebuild_check_retry_ns(&mirror->rebuild_check));
+	if (change_pending_failures(context) != 0)
+		cleared_invalidate(context, change_pending_failures(context));
+	leg_request_check(context);
+	failed_disk_advance(&mirror->failed_disk, context);
+	failure_request_change(&mirror->failure);
+	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
+	return follow_advance(&mirror->follow) || search_advance(context) ||
+	       error_reload_advance(&mirror->error_reload, mirror_requests(mirror).count > 0) ||
+	       participant_advance(&mirror->participant) ||
+	       survivor_advance(&mirror->survivor, nodes_without_other_data(mirror)) ||
+	       leg_leader_advance(&mirror->leader);
+}
+
+/*
+ * Leg changes do not wait for a node that does not participate. So a disk that it has open may have left the mirror, and hold other
+ * data by now. The node reads the newer superblock before it writes. One that is stopping must first release its range lock.
+ */
+static bool defers_slot(const struct context *context)
+{
+	return !context_participates(context) &&
+	       (context_superblock_is_old(context) || conversion_is_writing(context)) &&
+	       !context_needs_upgrade(context) && !phase_has(context, TRAIT_ENDING_WRITES);
+}
+
+static bool step_slot_io(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (slot_io_write_is_due(context) && !defers_slot(context) &&
+	    slot_io_write(context, disks_for_slot(context) & ~unreadable_withholds_slot(context)))
+		return true;
+	slot_io_read_headers(context);
+	disks_wake_after_errors(context);
+	return false;
+}
+
+/*
+ * The first module that can take a step takes it, and the next round begins at the top. So requests of the kernel come first,
+ * and every module sees the effects of those before it. The slot is written last, so that one write carries all changes.
+ */
+static bool step(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	service_update(context);
+	lost_writes_advance(&mirror->lost_writes);
+	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) ||
+	    reservation_advance(&mirror->reservation) || step_lifecycle(mirror) || step_legs(mirror) ||
+	    grow_advance(&mirror->grow) || local_reads_advance(&mirror->local_reads) ||
+	    devices_advance(&mirror->devices) || linger_advance(&mirror->linger) ||
+	    copier_advance(&mirror->copier) || slot_recovery_advance(&mirror->recovery))
+		return true;
+	if (!context_has_superblock(context))
+		return false;
+	if (fitting_advance(context) || admission_advance(context) || heartbeat_advance(context) ||
+	    visibility_advance(&mirror->visibility))
+		return true;
+	return context_phase(context) != PHASE_FINISHING && step_slot_io(mirror);
+}
+
+void mirror_advance(struct mirror *mirror)
+{
+	unsigned steps = 0;
+
+	mirror->wake_ns = NEVER_NS;
+	sites_note_reports(&mirror->sites, &mirror->context);
+	while (context_phase(&mirror->context) != PHASE_ENDED && step(mirror)) {
+		steps++;
+		assert(steps < STEPS_MAX);
+		if (invariants_are_checked())
+			mirror_check_invariants(mirror);
+	}
+	/* After the steps, which begin the I/O that these watch. */
+	if (context_phase(&mirror->context) == PHASE_ENDED)
+		return;
+	hang_advance(&mirror->hang);
+	progress_advance(&mirror->context, devices_applying(&mirror->devices) != NULL);
+	if (invariants_are_checked()) {
+		mirror_check_invariants(mirror);
+		mirror_check_waits(mirror);
+	}
+}
+
+uint64_t mirror_wake_ns(const struct mirror *mirror)
+{
+	return mirror->wake_ns;
+}
+
+void mirror_wake_now(struct mirror *mirror)
+{
+	mirror->wake_ns = 0;
+}
+
+/* --- I/O completions --- */
+
+/* Nothing on a disk in a newer format is interpreted. */
+static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
+{
+	const char *path = disks_get(context, TOKEN_LEG(event->token))->path;
+	const uint8_t *bytes = unreadable_filter(context, event);
+
+	return bytes != NULL && superblock_detect_newer_format(context, path, bytes, event->io.size) ? NULL
+												     : bytes;
+}
+
+void mirror_handle_io(struct mirror *mirror, const struct event *event)
+{
+	const struct context *context = &mirror->context;
+	enum purpose purpose = TOKEN_PURPOSE(event->token);
+	unsigned leg = TOKEN_LEG(event->token);
+	const int *errors = event->io.errors;
+	size_t size = event->io.size;
+	const struct disk_request request = disk_io_ended(context, event);
+	bool is_awaited = request.legs != 0;
+	bool is_flushed = false;
+
+	lost_writes_io_ended(&mirror->lost_writes, &request, event);
+	if (request.type == EFFECT_FLUSH)
+		is_flushed = disk_io_flush_ended(context, &request, errors);
+	switch (purpose) {
+	case FOR_SLOT_WRITE:
+		if (slot_io_write_ended(context, &request, event))
+			writes_headers_read(&mirror->writes);
+		break;
+	case FOR_HEADERS:
+		if (is_awaited)
+			peers_take(context->peers, context->host, leg, unreadable_filter(context, event),
+				   size);
+		break;
+	case FOR_OWN_BITMAPS:
+		bitmaps_take(&mirror->lifecycle.own_bitmaps, context->host, &context->superblock,
+			     unreadable_filter(context, event), size);
+		break;
+	case FOR_RECOVERY:
+		slot_recovery_bitmaps_read(&mirror->recovery, unreadable_filter(context, event), size);
+		break;
+	case FOR_REBUILD_CHECK:
+		rebuild_check_bitmaps_read(&mirror->rebuild_check, unreadable_filter(context, event), size);
+		break;
+	case FOR_REBUILD_WORK: rebuild_work_bitmaps_read(&mirror->rebuild_work, context, event); break;
+	case FOR_BITMAP_CHECK: unreadable_bitmaps_read(context, event); break;
+	case FOR_HEARTBEAT:
+		if (is_awaited)
+			heartbeat_write_ended(context, &request, errors[0]);
+		break;
+	case FOR_HEARTBEATS:
+		if (is_awaited) {
+			const uint8_t *bytes = superblocks_read(context, event);
+
+			heartbeat_read_ended(context, &request, bytes, size);
+			if (bytes != NULL && heartbeat_is_verified(context, leg))
+				superblock_overtake_read(context, leg, bytes, size);
+		}
+		search_close_rejected(context);
+		break;
+	case FOR_SUPERBLOCKS:
+		if (is_awaited)
+			superblock_read_ended(context, &request, superblocks_read(context, event), size);
+		break;
+	case FOR_CLEARING_FLUSH: linger_flushed(&mirror->linger, is_flushed); break;
+	case FOR_RELEASE_FLUSH: deactivate_flushed(mirror, errors); break;
+	case FOR_LEG_FLUSH: participant_flushed(&mirror->participant, is_flushed); break;
+	case FOR_COPY_FLUSH: copier_flushed(&mirror->copier, is_flushed); break;
+	case FOR_RANGE_LOCK:
+		copier_slots_read(&mirror->copier, unreadable_filter(context, event), size);
+		break;
+	case FOR_COPY: copier_copied(&mirror->copier, event); break;
+	case FOR_SURVIVOR_FLUSH: survivor_flushed(&mirror->survivor, leg, is_flushed); break;
+	default: break;
+	}
+}
+
+/* --- other events --- */
+
+bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *request)
+{
+	return requests_submit(mirror, request);
+}
+
+void mirror_handle_tables(struct mirror *mirror, const struct event *event)
+{
+	if (TOKEN_PURPOSE(event->token) == FOR_ROUTE) {
+		shortcut_helper_ended(&mirror->shortcut, event);
+		return;
+	}
+	devices_applied(&mirror->devices, event);
+	io_health_plan_ended(&mirror->io_health);
+}
+
+void mirror_distrust_tables(struct mirror *mirror, struct distrust distrust)
+{
+	if (!context_devices_exist(&mirror->context) && devices_applying(&mirror->devices) == NULL)
+		return;
+	if (mirror->requests.data_request_ns < distrust.since_ns)
+		return;
+	if (distrust.is_suspicion)
+		reconnect_suspect(&mirror->reconnect);
+	else
+		reconnect_distrust(&mirror->reconnect);
+}
+
+bool mirror_distrust_is_stored(const struct mirror *mirror)
+{
+	return reconnect_distrust_is_stored(&mirror->reconnect);
+}
+
+void mirror_handle_health(struct mirror *mirror, const struct event *event)
+{
+	devices_health_arrived(&mirror->devices, &event->health.letters, event->token != 0);
+	lost_writes_health_arrived(&mirror->lost_writes, &event->health.letters);
+}
+
+void mirror_handle_healed(struct mirror *mirror, const struct event *event)
+{
+	heal_ended(mirror->upkeep.heal, event->healed.error, event->healed.text);
+}
+
+void mirror_handle_idle(struct mirror *mirror, const struct event *event)
+{
+	reservation_polled(&mirror->reservation, event->idle.tool_runs);
+}
+
+bool mirror_handle_found(struct mirror *mirror, const struct event *event)
+{
+	spares_found(mirror->upkeep.spares, event);
+	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
+		return false;
+	if (TOKEN_PURPOSE(event->token) == FOR_VISIBILITY) {
+		visibility_found(&mirror->visibility, event->found.disks, event->found.count);
+		return false;
+	}
+	if (TOKEN_PURPOSE(event->token) == FOR_FAILED_DISK) {
+		failed_disk_found(&mirror->failed_disk, &mirror->context, event->found.disks,
+				  event->found.count);
+		return false;
+	}
+	if (context_phase(&mirror->context) == PHASE_ABANDONING) {
+		search_discard(&mirror->context);
+		return false;
+	}
+	if (context_phase(&mirror->context) != PHASE_FINDING)
+		search_ended(&mirror->context, event->found.disks, event->found.count);
+	else if (!finding_search_ended(mirror, event->found.disks, event->found.count))
+		return false;
+	search_check_inherited(&mirror->context, event);
+	return true;
+}
+
+static const char *accept_block(struct mirror *mirror, uint64_t block, uint64_t token)
+{
+	const char *refusal = bad_blocks_accept(&mirror->copier.bad, block);
+
+	if (refusal == NULL)
+		effect_answer(&mirror->context.host->effects, &token, 0, "");
+	return refusal;
+}
+
+const char *mirror_handle_command(struct mirror *mirror, const struct control_request *command,
+				  uint64_t token)
+{
+	bool deactivates = command->type == CONTROL_DEACTIVATE || command->type == CONTROL_DEACTIVATE_FORCED;
+
+	if (mirror_is_isolated(mirror) &&
+	    (deactivates || (command->type == CONTROL_ACTIVATE && command->degraded))) {
+		mirror->lifecycle.deferred = *command;
+		mirror->lifecycle.deferred_token = token;
+		degraded_allow(&mirror->context,
+			       command->degraded && !nodes_others_can_serve(&mirror->context));
+		(void)serve_stop(mirror);
+		return NULL;
+	}
+	switch (command->type) {
+	case CONTROL_ACTIVATE:
+		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
+	case CONTROL_DEACTIVATE: return deactivate_start(mirror, false, token);
+	case CONTROL_DEACTIVATE_FORCED: return deactivate_start(mirror, true, token);
+	case CONTROL_VERIFY:
+	case CONTROL_VERIFY_DUE: return scrub_start(mirror->upkeep.scrub, command, token);
+	case CONTROL_ACCEPT_BLOCK: return accept_block(mirror, command->block, token);
+	case CONTROL_ACCEPT_LOSS: return lost_writes_accept(&mirror->lost_writes, token);
+	case CONTROL_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
+	case CONTROL_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
+	case CONTROL_SET: return settings_start(mirror->upkeep.settings, command, token);
+	case CONTROL_SPARE_ADDED:
+	case CONTROL_SPARE_REMOVED:
+		spares_hurry(mirror->upkeep.spares);
+		return settings_start(mirror->upkeep.settings, command, token);
+	case CONTROL_CHANGE_LEG:
+	case CONTROL_HEAL_LEG:
+		if (!context_is_active(&mirror->context))
+			return "it is not active here";
+		return leg_request_start(&mirror->context, &command->change,
+					 command->type == CONTROL_HEAL_LEG, token);
+	case CONTROL_GROW:
+	case CONTROL_GROW_TO: return grow_start(&mirror->grow, command->size_bytes, token);
+	case CONTROL_RESERVE:
+	case CONTROL_RESERVE_IF_POSSIBLE:
+		return reservation_start(&mirror->reservation, &command->change.disk, token);
+	case CONTROL_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);
+	default: return "no such command";
+	}
+}
+
+void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect)
+{
+	devices_inspect(&mirror->devices, result, inspect);
+}
+
+void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
+{
+	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample);
+
+	progress_sample(&mirror->context, now_ns, &sample->mirror.queues[IO_WRITES], is_flowing);
+}
+
+/* --- for the status and the broadcasts --- */
+
+const struct context *mirror_context(const struct mirror *mirror)
+{
+	return &mirror->context;
+}
+
+const struct devices *mirror_devices(const struct mirror *mirror)
+{
+	return &mirror->devices;
+}
+
+uint64_t mirror_routed_regions(const struct mirror *mirror)
+{
+	return shortcut_regions(&mirror->shortcut);
+}
+
+uint64_t mirror_lost_writes_s(const struct mirror *mirror)
+{
+	return lost_writes_since_s(&mirror->lost_writes);
+}
+
+enum site_state mirror_site_state(const struct mirror *mirror, leg_set_t hung)
+{
+	return sites_state(&mirror->sites, &mirror->context, hung);
+}
+
+enum read_reason mirror_read_reason(const struct mirror *mirror)
+{
+	return local_reads_reason(&mirror->local_reads);
+}
+
+const struct io_health *mirror_io_health(const struct mirror *mirror)
+{
+	return &mirror->io_health;
+}
+
+const struct copier *mirror_copier(const struct mirror *mirror)
+{
+	return &mirror->copier;
+}
+
+const struct survivor *mirror_survivor(const struct mirror *mirror)
+{
+	return &mirror->survivor;
+}
+
+const struct reservation *mirror_reservation(const struct mirror *mirror)
+{
+	return &mirror->reservation;
+}
+
+const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
+{
+	return &mirror->upkeep;
+}
+
+const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg)
+{
+	return failed_disk_diverged(&mirror->failed_disk, leg);
+}
+
+bool mirror_is_isolated(const struct mirror *mirror)
+{
+	return context_is_active(&mirror->context) && isolation_was_lasting(&mirror->isolation);
+}
+
+uint64_t mirror_stranded_since_ns(const struct mirror *mirror)
+{
+	return mirror->lifecycle.stranded_ns;
+}
+
+struct condition mirror_wait(const struct mirror *mirror)
+{
+	return mirror->lifecycle.wait;
+}
+
+uint64_t mirror_wait_since_ns(const struct mirror *mirror)
+{
+	return mirror->lifecycle.wait_ns;
+}
+
+bool mirror_is_blocked(const struct mirror *mirror)
+{
+	return lifecycle_is_blocked(mirror);
+}
+
+/* An error that this daemon has not seen yet stays in the status of the table, unless that is being replaced. */
+bool mirror_can_hand_over(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context_is_active(context) && devices_are_current(&mirror->devices) &&
+	       disks_all_work(context) && !disk_io_is_flushing(context) &&
+	       slot_resync_is_durable(context->slot);
+}
+
+struct request_summary mirror_requests(const struct mirror *mirror)
+{
+	return requests_summary(&mirror->requests);
+}
+
+static enum member_role role(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context_participates(context) && conversion_is_writing(context))
+		return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
+	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
+	if (context_phase(context) == PHASE_STOPPED)
+		return degraded_is_allowed(context) && nodes_others_are_running(context) &&
+			       !nodes_others_can_serve(context)
+			   ? MEMBER_STOPPED_CAN_LEAD
+			   : MEMBER_STOPPED;
+	/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
+	if (phase_has(context, TRAIT_PAST_REMOVAL) && !context_participates(context) &&
+	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) &&
+	    (!disks_all_work(context) || isolation_was_lasting(&mirror->isolation)))
+		return MEMBER_STOPPED;
+	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
+}
+
+/* The I/O of a previous daemon may be in flight until the first search has ended (hazard R2). */
+bool mirror_is_frozen(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!service_is_frozen(context) || !devices_are_quiesced(&mirror->devices))
+		return false;
+	if (!phase_has(context, TRAIT_LOADED))
+		return context_has_superblock(context) || lifecycle_is_blocked(mirror);
+	return context_phase(context) == PHASE_STOPPED && !conversion_is_writing(context);
+}
+
+/* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
+struct record_ended mirror_ended_record(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct record_ended record = {.mirror = context->id};
+
+	if (context_phase(context) != PHASE_STOPPED || service_is_frozen(context))
+		return record;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->superblock.legs[leg].state == LEG_GOOD &&
+		    slot_stored_incarnation(context->slot, leg) != slot_header(context->slot)->life)
+			record.lives[leg] = slot_stored_incarnation(context->slot, leg);
+	return record;
+}
+
+struct record_mirror mirror_record(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct record_mirror record = {
+	    .mirror = context->id,
+	    .life = slot_header(context->slot)->life,
+	    .regions = grow_regions(&mirror->grow),
+	    .generation = context->superblock.generation,
+	    .lock = slot_header(context->slot)->lock,
+	    .wanted = schedule_yield_request(&mirror->copier.schedule),
+	    .role = role(mirror),
+	};
+
+	/* The others would ignore the marks of a stopped incarnation that is named here. */
+	if (mirror_is_frozen(mirror))
+		record.life = 0;
+	if (change_request(context)->wanted)
+		record.request = *change_request(context);
+	return record;
+}
+
+bool mirror_is_recording_recovery(const struct mirror *mirror)
+{
+	return slot_recovery_is_recording(&mirror->recovery) && disks_all_work(&mirror->context);
+}
+
+struct record_visibility mirror_visibility_record(const struct mirror *mirror)
+{
+	return visibility_record(&mirror->visibility);
+}

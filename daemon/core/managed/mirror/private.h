@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The parts of a mirror. Only the files directly in this folder include this header.
+ *
+ * The state of each module is embedded here and begins as zeroes. mirror.c connects the modules. After that, only a module's own
+ * file uses its fields; tests/lint/layers checks that.
+ */
+#ifndef DAEMON_CORE_MANAGED_MIRROR_PRIVATE_H
+#define DAEMON_CORE_MANAGED_MIRROR_PRIVATE_H
+
+#include "daemon/core/managed/discovery/admission.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/recording.h"
+#include "daemon/core/managed/discovery/safe_start.h"
+#include "daemon/core/managed/discovery/screening.h"
+#include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/discovery/unreadable.h"
+#include "daemon/core/managed/faults/blocker.h"
+#include "daemon/core/managed/faults/error_reload.h"
+#include "daemon/core/managed/faults/failed_disk.h"
+#include "daemon/core/managed/faults/failure.h"
+#include "daemon/core/managed/faults/hang.h"
+#include "daemon/core/managed/faults/isolation.h"
+#include "daemon/core/managed/faults/lost_writes.h"
+#include "daemon/core/managed/legs/follow.h"
+#include "daemon/core/managed/legs/leader.h"
+#include "daemon/core/managed/legs/local_reads.h"
+#include "daemon/core/managed/legs/participant.h"
+#include "daemon/core/managed/legs/reservation.h"
+#include "daemon/core/managed/legs/sites.h"
+#include "daemon/core/managed/legs/survivor.h"
+#include "daemon/core/managed/legs/visibility.h"
+#include "daemon/core/managed/metadata/bitmaps.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/departure.h"
+#include "daemon/core/managed/metadata/disk_io.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/progress.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/mirror/mirror.h"
+#include "daemon/core/managed/mirror/requests.h"
+#include "daemon/core/managed/upkeep/upkeep.h"
+
+/* Shared by lifecycle.c and the files that handle the phases. */
+struct lifecycle {
+	uint64_t command; /* that waits for the activation or deactivation; 0: none */
+	struct condition wait;
+	uint64_t wait_ns;		 /* when that began */
+	char refusal[STATUS_TEXT_BYTES]; /* the detail of WAIT_REFUSED */
+
+	bool is_forced;	      /* that command does not wait for the last leg in sync */
+	enum phase abandoned; /* which PHASE_ABANDONING has interrupted */
+	leg_set_t flushed;    /* since the devices were removed, unless that flush is pending */
+	bool handed_over;     /* see core_hand_over() */
+	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness; /* see disks_are_fresh() */
+	struct bitmaps own_bitmaps;
+	uint64_t headers_ticket, superblock_ticket;
+	uint64_t slot_version;	  /* that must become durable, for an incarnation that is new or released */
+	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
+	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
+	uint64_t found_ns, retry_ns, poll_ns, give_up_ns;
+	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
+	struct control_request deferred;
+	uint64_t stranded_ns; /* since when this node has been stopped while another serves; 0: it is not */
+	uint64_t freeze_ns;   /* see activate_freeze_if_stuck(); 0: it is not stuck */
+	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
+};
+
+struct mirror {
+	LIST_ENTRY(mirror) entry;
+	const struct mirror_list *list;
+	uint64_t wake_ns;
+	struct context context;
+
+	/* Reached through the context, whose pointers let the modules of metadata/ and discovery/ change their own state. */
+	struct slot slot;
+	struct peers peers;
+	struct cleared cleared;
+	struct disks disks;
+	struct disk_io disk_io;
+	struct change change;
+	struct progress progress;
+	struct pledge pledge;
+	struct service_note service;
+	struct own_blocks own_blocks[LEGS];
+	struct heartbeat_writer heartbeat;
+	struct liveness liveness;
+	struct admission admission;
+	struct screening screening;
+	struct departure departures[SLOTS_MAX];
+	struct degraded degraded;
+	struct unreadable unreadable;
+	struct superblock_reader reader;
+	struct search search;
+	struct recording recording;
+
+	struct active active;
+	struct yield yield;
+	struct extents extents;
+	struct linger linger;
+	struct writes writes;
+
+	struct tables tables;
+	struct reconnect reconnect;
+	struct shortcut shortcut;
+	struct devices devices;
+	struct io_health io_health;
+
+	struct copier copier;
+	struct slot_recovery recovery;
+
+	struct failure failure;
+	struct error_reload error_reload;
+	struct follow follow;
+	struct participant participant;
+	struct rebuild_work rebuild_work;
+	struct rebuild_check rebuild_check;
+	struct local_reads local_reads;
+	struct grow grow;
+	struct ballot ballot;
+	struct leader leader;
+	struct survivor survivor;
+	struct sites sites;
+	struct blocker blocker;
+	struct hang hang;
+	struct isolation isolation;
+	struct visibility visibility;
+	struct reservation reservation;
+	struct failed_disk failed_disk;
+	struct lost_writes lost_writes;
+
+	struct upkeep_parts upkeep;
+
+	struct safe_start safe_start;
+	struct requests requests;
+	struct lifecycle lifecycle;
+};
+
+#endif

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/serve.h"
+
+#include <errno.h>
+#include <syslog.h>
+
+#include "common/invariant.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+#define IDLE_POLL_NS (30 * CORE_NS_PER_S)
+
+/* How many nodes use the mirror; 0 unless all of them are members. */
+static unsigned count_members(const struct context *context)
+{
+	if (nodes_unreachable(context) != 0 || !lifecycle_group_is_complete(context))
+		return 0;
+	return node_set_count(nodes_using(context));
+}
+
+/* A slot write goes to both disks at once, so only a read shows which of them hangs. */
+static bool slot_write_hangs(const struct context *context)
+{
+	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SLOT_WRITE, ALL_LEGS);
+
+	return begun_ns != NEVER_NS && context_is_due(context, begun_ns + LIFECYCLE_POLL_NS);
+}
+
+/*
+ * The slot headers show whether a slot was recovered during a partition, this node's included, and whether a node has left regions
+ * to resync. They are read once more when all nodes are together again, because all their writes have landed by then.
+ */
+static void poll_metadata(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	unsigned members = count_members(context);
+	bool often = members == 0 || slot_write_hangs(context);
+	uint64_t now_ns = context->host->now_ns;
+
+	if (members != lifecycle->members || now_ns >= lifecycle->poll_ns ||
+	    (often && now_ns + LIFECYCLE_POLL_NS < lifecycle->poll_ns)) {
+		lifecycle->poll_ns = now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS);
+		nodes_poll_headers(context);
+		(void)superblock_read(context);
+	}
+	lifecycle->members = members;
+	context_wake(context, lifecycle->poll_ns);
+	INVARIANT(context_awaits(context, lifecycle->poll_ns));
+	INVARIANT(lifecycle->poll_ns <= now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS));
+}
+
+/* The kernel may have written to the source alone. The flag is cleared once its table is gone and the other leg is rebuilding. */
+static bool repair_interrupted_reconnect(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!reconnect_is_interrupted(&mirror->reconnect))
+		return false;
+	slot_resync_all(context->slot, context_regions(context));
+	if (!slot_resync_is_durable(context->slot))
+		return false;
+	/* This node may have acknowledged the end of a rebuild before the failure. */
+	if (reconnect_needs_reload(&mirror->reconnect) ||
+	    (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD))
+		return false;
+	if (!devices_are_current(&mirror->devices) || !change_request_rebuild(context))
+		return false;
+	INVARIANT(!devices_reload_is_pending(&mirror->devices) && devices_applying(&mirror->devices) == NULL);
+	INVARIANT(!context_is_redundant(context) &&
+		  !(context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD));
+	reconnect_repaired(&mirror->reconnect);
+	return true;
+}
+
+bool serve_stop(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	log_mirror(context, LOG_ERR,
+		   "this node cannot take part in a leg change, because a disk is missing or does "
+		   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
+	change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
+	return lifecycle_move(mirror, PHASE_HOLDING);
+}
+
+/* `activate` succeeds only if the devices are there. */
+static void answer_activation(struct mirror *mirror)
+{
+	const struct devices *devices = &mirror->devices;
+	const struct device_damage *damage = devices_damage(devices);
+
+	if (damage == NULL && devices_are_current(devices))
+		lifecycle_answer(mirror, 0, safe_start_take_loss(&mirror->safe_start, &mirror->context));
+	else if (damage != NULL && devices_error(devices) != 0)
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+	else if (damage != NULL && devices_are_current(devices))
+		lifecycle_answer(mirror, -EEXIST,
+				 effect_text(&mirror->context.host->effects,
+					     "%s %s. Next: mirrorlogctl status", damage->device,
+					     devices_damage_text(devices)));
+}
+
+static bool serve(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct devices *devices = &mirror->devices;
+
+	poll_metadata(mirror);
+	if (nodes_self_is_declared_dead(context)) {
+		log_mirror(context, LOG_ERR,
+			   "other nodes declared this node dead, and are resyncing the regions that it was "
+			   "writing. I/O is suspended until the mirror reactivates automatically");
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	}
+	if (isolation_must_stop(&mirror->isolation))
+		return serve_stop(mirror);
+	if (mirror->lifecycle.command != 0)
+		answer_activation(mirror);
+	if (mirror->lifecycle.command != 0 && devices_creation_has_failed(devices)) {
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+		lifecycle_begin_removal(mirror);
+		return true;
+	}
+	return repair_interrupted_reconnect(mirror);
+}
+
+static bool hold(struct mirror *mirror)
+{
+	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(&mirror->copier) ||
+	    !slot_recovery_is_idle(&mirror->recovery))
+		return false;
+	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
+	slot_add_resync(mirror->context.slot, slot_marks(mirror->context.slot));
+	/* Other nodes now continue without this one. */
+	assert(devices_applying(&mirror->devices) == NULL && mirror->context.devices.now != DEVICES_LIVE &&
+	       !copier_is_writing(&mirror->copier));
+	INVARIANT(region_set_is_subset(slot_marks(mirror->context.slot),
+				       slot_resync_bits(mirror->context.slot)));
+	return lifecycle_move(mirror, PHASE_STOPPED);
+}
+
+bool serve_advance(struct mirror *mirror)
+{
+	return context_is_active(&mirror->context) ? serve(mirror) : hold(mirror);
+}

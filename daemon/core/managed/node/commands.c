@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/node/commands.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/node/internal.h"
+#include "daemon/core/managed/legs/reservation.h"
+#include "daemon/core/managed/node/probes.h"
+#include "protocol/local/control.h"
+
+static void answer(struct core *core, uint64_t token, int error, const char *text)
+{
+	effect_answer(&core->host.effects, &token, error, text);
+}
+
+static void pass_to_mirror(struct core *core, struct mirror *mirror, const struct control_request *command,
+			   uint64_t token)
+{
+	const char *refusal = mirror_handle_command(mirror, command, token);
+
+	if (refusal != NULL)
+		answer(core, token, -EBUSY, refusal);
+}
+
+static void activate(struct core *core, const struct control_request *command, uint64_t token)
+{
+	struct mirror *mirror = mirror_by_name(&core->mirrors, command->name);
+
+	if (mirror != NULL && context_is_active(mirror_context(mirror)) &&
+	    context_devices_exist(mirror_context(mirror)) && devices_damage(mirror_devices(mirror)) == NULL &&
+	    !(command->degraded &&
+	      (mirror_is_isolated(mirror) || degraded_is_needed(mirror_context(mirror))))) {
+		answer(core, token, 0, "");
+		return;
+	}
+	if (core->host.config.node > SLOTS_MAX) {
+		answer(
+		    core, token, -EINVAL,
+		    effect_text(&core->host.effects,
+				"this node has the ID %u, which corosync may have derived from its IP "
+				"address, but managed mirrors allow %d at most. Next: give each node a "
+				"nodeid from 1 to 16 in corosync.conf, then restart corosync and mirrorlogd",
+				core->host.config.node, SLOTS_MAX));
+		return;
+	}
+	/* By the time quorum returns, the lost disk may be back and the other one gone. */
+	if (command->degraded && !core->host.quorate) {
+		answer(core, token, -EAGAIN,
+		       "a degraded activation requires quorum. Next: mirrorlogctl status, and try again when "
+		       "there is quorum");
+		return;
+	}
+	if (mirror != NULL)
+		pass_to_mirror(core, mirror, command, token);
+	else
+		mirror_activate(&core->mirrors, &core->host, ++core->mirror_number, command, token);
+}
+
+static void set_resync_limits(struct core *core, const struct event *event)
+{
+	struct record_copying *copying = &core->host.copying;
+
+	copying->stamp = copying->stamp >= event->wall_s ? copying->stamp + 1 : event->wall_s;
+	if (event->command.type == CONTROL_COPY_RATE)
+		copying->rate_bytes = event->command.rate_bytes;
+	else
+		copying->paused = event->command.type == CONTROL_COPY_PAUSE;
+	answer(core, event->token, 0, "");
+}
+
+static void confirm_dead(struct core *core, const struct event *event)
+{
+	node_id_t node = event->command.node;
+	char text[128];
+
+	if (!core->host.quorate) {
+		answer(core, event->token, -EAGAIN, "without quorum no node can be declared dead");
+	} else if (host_confirm_dead(&core->host, node) || probes_is_pending(&core->host, node)) {
+		probes_confirm(&core->host, node);
+		answer(core, event->token, 0, "");
+	} else if (replica_is_member(&core->host.replica, node)) {
+		(void)snprintf(text, sizeof(text),
+			       "node %u is alive, and a member of the group: power it off first", node);
+		answer(core, event->token, -EBUSY, text);
+	} else {
+		(void)snprintf(text, sizeof(text),
+			       "node %u uses no mirror that this node knows: nothing to confirm", node);
+		answer(core, event->token, -ENOENT, text);
+	}
+}
+
+/*
+ * A node that cannot get the reservation checks that no other has it. The sender already has its lock, so a reservation that this
+ * node does not know yet waits for it.
+ */
+static void reserve_if_possible(struct core *core, const struct event *event)
+{
+	struct mirror *mirror = mirror_by_name(&core->mirrors, event->command.name);
+	node_id_t node = NODE_NONE;
+	struct uuid id;
+
+	if (mirror != NULL && mirror_handle_command(mirror, &event->command, event->token) == NULL)
+		return;
+	if (uuid_from_text(event->command.name, &id))
+		node = replica_reserving_node(&core->host.replica, &id);
+	if (node == NODE_NONE)
+		answer(core, event->token, 0, "");
+	else
+		answer(core, event->token, -EBUSY,
+		       effect_text(&core->host.effects, RESERVATION_HELD_TEXT, node));
+}
+
+/* A node announces itself before its last check of the disks, and until its last write has ended. A new view has to hear that again. */
+static void check_unused(struct core *core, const struct event *event)
+{
+	const struct replica *replica = &core->host.replica;
+	uint64_t token = event->token;
+	node_id_t node = NODE_NONE;
+	struct uuid id;
+
+	if (uuid_from_text(event->command.name, &id))
+		node = replica_using_node(replica, &id);
+	if (node == NODE_NONE)
+		node = node_set_first(replica_incomplete(replica));
+	if (node == NODE_NONE)
+		answer(core, token, 0, "");
+	else
+		effect_answer_result(&core->host.effects, &token, -EBUSY,
+				     effect_text(&core->host.effects, CONTROL_IN_USE "%u", node),
+				     RESULT(RESULT_IN_USE, .node = node));
+}
+
+void commands_handle(struct core *core, const struct event *event)
+{
+	const struct control_request *command = &event->command;
+	struct mirror *mirror;
+	char text[128];
+
+	switch (command->type) {
+	case CONTROL_ACTIVATE: activate(core, command, event->token); return;
+	case CONTROL_COPY_PAUSE:
+	case CONTROL_COPY_RESUME:
+	case CONTROL_COPY_RATE: set_resync_limits(core, event); return;
+	case CONTROL_CONFIRM_DEAD: confirm_dead(core, event); return;
+	case CONTROL_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
+	case CONTROL_CHECK_UNUSED: check_unused(core, event); return;
+	default: break;
+	}
+	mirror = mirror_by_name(&core->mirrors, command->name);
+	if (mirror == NULL) {
+		(void)snprintf(text, sizeof(text), "no mirror %s is active on this node", command->name);
+		answer(core, event->token, -ENOENT, text);
+		return;
+	}
+	pass_to_mirror(core, mirror, command, event->token);
+}

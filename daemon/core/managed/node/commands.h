@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands of an administrator for managed mirrors. */
+#ifndef DAEMON_CORE_MANAGED_NODE_COMMANDS_H
+#define DAEMON_CORE_MANAGED_NODE_COMMANDS_H
+
+#include "daemon/core/managed/core.h"
+
+/* Each EVENT_COMMAND gets exactly one answer, now or later. */
+void commands_handle(struct core *core, const struct event *event);
+
+#endif

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/node/host.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "common/invariant.h"
+
+/* The generator "splitmix64". */
+uint64_t host_random(struct host *host)
+{
+	uint64_t value;
+
+	do {
+		value = host->random += UINT64_C(0x9e3779b97f4a7c15);
+		value = (value ^ value >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
+		value = (value ^ value >> 27) * UINT64_C(0x94d049bb133111eb);
+		value ^= value >> 31;
+	} while (value == 0);
+	return value;
+}
+
+static struct fence_watch *watch_find(const struct host *host, node_id_t node, uint64_t boot)
+{
+	for (unsigned i = 0; i < host->watch_count; i++)
+		if (host->watches[i].node == node && host->watches[i].boot == boot)
+			return (struct fence_watch *)&host->watches[i];
+	return NULL;
+}
+
+static bool has_reported(const struct host *host, node_id_t node, uint64_t boot)
+{
+	return replica_is_member(&host->replica, node) && host->replica.nodes[node - 1].boot == boot;
+}
+
+bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+{
+	const struct fence_watch *watch = watch_find(host, node, boot);
+	const struct node_report *report = &host->replica.nodes[node - 1];
+
+	if (has_reported(host, node, boot))
+		return false;
+	if (watch != NULL && watch->state == WATCH_DEAD)
+		return true;
+	if (report->boot != 0 && report->machine == machine && report->boot != boot)
+		return true;
+	return replica_says_dead(&host->replica, node, boot);
+}
+
+/* The oldest one makes room: it is asked for again if it still matters. */
+static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+{
+	struct fence_watch *watch;
+
+	if (host->watch_count == FENCE_WATCHES_MAX) {
+		host_unwatch(host, &host->watches[0]);
+		memmove(&host->watches[0], &host->watches[1], --host->watch_count * sizeof(host->watches[0]));
+	}
+	watch = &host->watches[host->watch_count++];
+	*watch = (struct fence_watch){.node = node, .machine = machine, .boot = boot};
+	return watch;
+}
+
+static void declare_dead(struct host *host, struct fence_watch *watch)
+{
+	assert(!has_reported(host, watch->node, watch->boot));
+	host_unwatch(host, watch);
+	host->has_new_death |= watch->state != WATCH_DEAD;
+	watch->state = WATCH_DEAD;
+}
+
+void host_set_dead(struct host *host, node_id_t node, uint64_t boot)
+{
+	if (has_reported(host, node, boot))
+		return;
+	declare_dead(host, host_suspect(host, node, 0, boot));
+}
+
+struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+{
+	struct fence_watch *watch = watch_find(host, node, boot);
+
+	return watch != NULL ? watch : watch_add(host, node, machine, boot);
+}
+
+bool host_confirm_dead(struct host *host, node_id_t node)
+{
+	bool found = false;
+
+	for (unsigned i = 0; i < host->watch_count; i++) {
+		struct fence_watch *watch = &host->watches[i];
+
+		if (watch->node != node || has_reported(host, node, watch->boot))
+			continue;
+		/* A member may be alive although a former boot of it is dead. */
+		found |= !host_knows_dead(host, node, watch->machine, watch->boot) ||
+			 !replica_is_member(&host->replica, node);
+		declare_dead(host, watch);
+	}
+	return found;
+}
+
+static struct effect *add_effect(struct host *host, enum effect_type type, const struct fence_watch *watch)
+{
+	struct effect *effect = effect_add(&host->effects, type, 0);
+
+	effect->fence.node = watch->node;
+	effect->fence.boot = watch->boot;
+	return effect;
+}
+
+void host_watch(struct host *host, struct fence_watch *watch, unsigned rank)
+{
+	if (watch->state != WATCH_SUSPECTED)
+		return;
+	INVARIANT(watch->node != host->config.node && host_proof_for(host, watch->node) != FENCING_NONE);
+	INVARIANT(!has_reported(host, watch->node, watch->boot) &&
+		  !replica_says_dead(&host->replica, watch->node, watch->boot));
+	watch->state = WATCH_ASKED;
+	add_effect(host, EFFECT_FENCE_WATCH, watch)->fence.rank = rank;
+}
+
+void host_unwatch(struct host *host, struct fence_watch *watch)
+{
+	if (watch->state == WATCH_ASKED)
+		(void)add_effect(host, EFFECT_FENCE_UNWATCH, watch);
+	if (watch->state == WATCH_ASKED || watch->state == WATCH_ANSWERED)
+		watch->state = WATCH_SUSPECTED;
+}
+
+void host_take_verdict(struct host *host, node_id_t node, uint64_t boot)
+{
+	struct fence_watch *watch = watch_find(host, node, boot);
+
+	if (watch == NULL || watch->state != WATCH_ASKED)
+		return;
+	watch->state = WATCH_ANSWERED;
+	watch->verdict_ns = host->now_ns;
+}
+
+enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot)
+{
+	const struct fence_watch *watch = watch_find(host, node, boot);
+
+	return watch != NULL ? watch->state : WATCH_SUSPECTED;
+}
+
+fencing_set_t host_modes_of(const struct host *host, node_id_t node)
+{
+	const struct known_modes *modes = &host->modes[node - 1];
+
+	return modes->recent != 0 ? modes->recent : modes->former;
+}
+
+enum fencing host_proof_for(const struct host *host, node_id_t node)
+{
+	return fencing_proof(host->config.fencing, host_modes_of(host, node));
+}
+
+bool host_node_reports(struct host *host, node_id_t node)
+{
+	for (unsigned i = 0; i < host->watch_count; i++) {
+		struct fence_watch *watch = &host->watches[i];
+
+		if (watch->node != node || !has_reported(host, node, watch->boot))
+			continue;
+		host_unwatch(host, watch);
+		memmove(watch, watch + 1, (--host->watch_count - i) * sizeof(*watch));
+		return true;
+	}
+	return false;
+}
+
+static uint32_t timeout_s(uint64_t timeout_ns)
+{
+	return timeout_ns == NEVER_NS ? 0 : (uint32_t)(timeout_ns / CORE_NS_PER_S);
+}
+
+struct record_options host_options(const struct host *host)
+{
+	const struct core_config *config = &host->config;
+	struct record_options options = {.fence_timeout_s = timeout_s(config->fence_timeout_ns),
+					 .hang_timeout_s = timeout_s(config->hang_timeout_ns),
+					 .fence_delay_ms = (uint32_t)(config->fence_delay_ns / NS_PER_MS),
+					 .writes_zeroes = config->writes_zeroes};
+
+	if (config->fence_program != NULL)
+		(void)snprintf(options.fence_program, sizeof(options.fence_program), "%s",
+			       config->fence_program);
+	return options;
+}
+
+void host_check_invariants(const struct host *host)
+{
+	for (unsigned i = 0; i < host->watch_count; i++) {
+		const struct fence_watch *watch = &host->watches[i];
+
+		INVARIANT(watch_find(host, watch->node, watch->boot) == watch);
+		INVARIANT(IMPLIES(watch->state != WATCH_SUSPECTED,
+				  !has_reported(host, watch->node, watch->boot)));
+	}
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What all mirrors of this node share. */
+#ifndef DAEMON_CORE_HOST_H
+#define DAEMON_CORE_HOST_H
+
+#include "common/duration.h"
+#include "daemon/core/managed/core.h"
+#include "daemon/core/managed/node/effects.h"
+#include "daemon/core/managed/node/replica.h"
+
+#define NEVER_NS UINT64_MAX
+
+enum watch_state {
+	WATCH_SUSPECTED,
+	WATCH_ASKED,	/* EFFECT_FENCE_WATCH stands */
+	WATCH_ANSWERED, /* fencing has given its verdict */
+	WATCH_REFUTED,	/* the node's heartbeats have advanced after that */
+	WATCH_DEAD,
+};
+
+/* A boot that this node knows to be dead, or wants to hear of. */
+struct fence_watch {
+	node_id_t node;
+	uint64_t machine, boot;
+	enum watch_state state;
+	uint64_t verdict_ns; /* when fencing has answered */
+	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
+};
+#define FENCE_WATCHES_MAX 256
+
+/* What is known of a node outside the group (probes.h). */
+struct probe_state {
+	uint64_t serial; /* of the probe in progress; 0: none */
+	uint64_t started_ns;
+	uint64_t joined_ns; /* when this daemon saw it join; 0: it is no member */
+	bool idle;
+};
+
+/* The fencing mode of another node. */
+struct known_modes {
+	fencing_set_t recent; /* it has announced these, or may be writing with them */
+	fencing_set_t former; /* from heartbeats of any age; they count if nothing else is known */
+};
+
+/* The state of records.h. */
+struct records {
+	LIST_HEAD(, own_record) list;
+	unsigned unsent;
+	uint64_t last_token;
+	uint64_t due_ns; /* no store begins earlier */
+};
+
+struct host {
+	struct core_config config;
+	uint64_t now_ns, wall_s; /* of the event that is handled */
+	uint64_t random;
+	struct effect_list effects;
+
+	bool is_stopping;    /* EVENT_STOPPING has come */
+	bool knows_standing; /* EVENT_STANDING has come; the group may be joined before */
+
+	struct replica replica;
+	bool quorate;
+	node_set_t configured;	       /* corosync's node list; all while that is not known */
+	struct record_copying copying; /* limits that count: the newest that anybody has reported */
+
+	bool fence_held;	   /* others can learn of this node's death (hazard A9) */
+	unsigned heartbeat_writes; /* in flight. One to a former disk can outlive its mirror */
+	uint64_t expel_ns;	   /* no further node is expelled before then */
+	struct fence_watch watches[FENCE_WATCHES_MAX];
+	unsigned watch_count;
+	bool has_new_death;		      /* since the last frame was built */
+	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
+	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */
+
+	struct records records;
+	LIST_HEAD(, refusal) refusals; /* Owner: refusals.c */
+
+	uint64_t requests, frames_sent, frames_delivered, slot_writes, header_reads;
+};
+
+/* A number that is not 0. */
+uint64_t host_random(struct host *host);
+
+/* True when that boot of that node can write nothing any more: fenced, confirmed dead, or the same machine has booted
+ * again. A silent node is not dead. */
+bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
+
+/* Keep that a boot is dead. */
+void host_set_dead(struct host *host, node_id_t node, uint64_t boot);
+
+/* Keep that this boot is in the way: an administrator may say that it is dead. The result is valid until the next watch is added. */
+struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
+
+/* Ask fencing about that boot, or take the question back. `rank` is that of the effect. */
+void host_watch(struct host *host, struct fence_watch *watch, unsigned rank);
+void host_unwatch(struct host *host, struct fence_watch *watch);
+
+/* Fencing has answered. The boot counts as dead only when its heartbeats agree (metadata/liveness.h). */
+void host_take_verdict(struct host *host, node_id_t node, uint64_t boot);
+enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot);
+
+/* The modes that the node may have, and how this one learns of its death. */
+fencing_set_t host_modes_of(const struct host *host, node_id_t node);
+enum fencing host_proof_for(const struct host *host, node_id_t node);
+
+/* An administrator says that the node is dead: each of its boots that is in the way and does not report. False: none is. */
+bool host_confirm_dead(struct host *host, node_id_t node);
+
+/* The node reports: its boot is not dead, whoever believed so. Returns true when this node did. */
+bool host_node_reports(struct host *host, node_id_t node);
+
+/* The options in effect, as this node reports them. */
+struct record_options host_options(const struct host *host);
+
+void host_check_invariants(const struct host *host);
+
+#endif

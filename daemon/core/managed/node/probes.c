@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/node/probes.h"
+
+#include "common/invariant.h"
+
+static bool lacks_proof(const struct host *host, node_id_t node)
+{
+	return fencing_idle_proof(host->config.fencing, host_modes_of(host, node)) == FENCING_NONE;
+}
+
+static void add_effect(struct host *host, enum effect_type type, node_id_t node)
+{
+	struct effect *effect = effect_add(&host->effects, type, 0);
+
+	effect->fence.node = node;
+	effect->fence.boot = host->probes[node - 1].serial;
+	effect->fence.probe = true;
+	effect->fence.lacks_proof = lacks_proof(host, node);
+}
+
+static bool has_slot(node_id_t node)
+{
+	return node != NODE_NONE && node <= SLOTS_MAX;
+}
+
+bool probes_is_pending(const struct host *host, node_id_t node)
+{
+	return has_slot(node) && host->probes[node - 1].serial != 0;
+}
+
+static void finish(struct host *host, node_id_t node, bool idle)
+{
+	if (probes_is_pending(host, node))
+		add_effect(host, EFFECT_FENCE_UNWATCH, node);
+	host->probes[node - 1].serial = 0;
+	host->probes[node - 1].idle = idle;
+}
+
+void probes_start(struct host *host, node_id_t node)
+{
+	struct probe_state *probe = &host->probes[node - 1];
+
+	if (!host->quorate || replica_is_member(&host->replica, node) || probe->idle || probe->serial != 0)
+		return;
+	INVARIANT(probe->serial == 0);
+	probe->serial = host_random(host);
+	probe->started_ns = host->now_ns;
+	add_effect(host, EFFECT_FENCE_WATCH, node);
+}
+
+void probes_answer(struct host *host, node_id_t node, uint64_t serial)
+{
+	if (probes_is_pending(host, node) && host->probes[node - 1].serial == serial)
+		finish(host, node, true);
+}
+
+void probes_confirm(struct host *host, node_id_t node)
+{
+	if (has_slot(node) && !replica_is_member(&host->replica, node))
+		finish(host, node, true);
+}
+
+void probes_invalidate(struct host *host)
+{
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		struct probe_state *probe = &host->probes[node - 1];
+		bool member = replica_is_member(&host->replica, node);
+
+		if (member || !host->quorate)
+			finish(host, node, false);
+		if (!member)
+			probe->joined_ns = 0;
+		else if (probe->joined_ns == 0)
+			probe->joined_ns = host->now_ns;
+	}
+}
+
+void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced)
+{
+	if (has_slot(node))
+		host->modes[node - 1] = (struct known_modes){.recent = announced};
+}
+
+void probes_add_modes(struct host *host, node_id_t node, struct known_modes found)
+{
+	bool lacked_proof = lacks_proof(host, node);
+
+	host->modes[node - 1].recent |= found.recent;
+	host->modes[node - 1].former |= found.former;
+	if (lacks_proof(host, node) != lacked_proof)
+		finish(host, node, false);
+}
+
+void probes_check_invariants(const struct host *host)
+{
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct probe_state *probe = &host->probes[node - 1];
+		bool is_member = node_set_has(host->replica.members, node);
+
+		INVARIANT(is_member ? !probe->idle && probe->serial == 0 : probe->joined_ns == 0);
+		INVARIANT(IMPLIES(probe->serial != 0, host->quorate && !probe->idle));
+	}
+}

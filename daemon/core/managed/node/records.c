@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/node/records.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "common/invariant.h"
+#include "common/memory.h"
+
+#define RETRY_NS (2 * CORE_NS_PER_S)
+#define HANG_NS	 (5 * CORE_NS_PER_S)
+
+struct own_record {
+	LIST_ENTRY(own_record) entry;
+	struct node_record record;
+	bool is_changed;  /* since the last store began, or that has failed */
+	bool was_written; /* by this daemon */
+	bool is_unsent;
+	uint64_t token; /* of the store in progress; 0: none */
+	uint64_t retry_ns, unwritable_ns;
+};
+
+void records_fini(struct host *host)
+{
+	for (struct own_record *own = LIST_FIRST(&host->records.list), *next; own != NULL; own = next) {
+		next = LIST_NEXT(own, entry);
+		free(own);
+	}
+}
+
+static struct own_record *find(const struct host *host, const struct uuid *mirror)
+{
+	struct own_record *own;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		if (uuid_equal(&own->record.mirror, mirror))
+			break;
+	return own;
+}
+
+static void send_soon(struct host *host, struct own_record *own)
+{
+	host->records.unsent += !own->is_unsent;
+	own->is_unsent = true;
+}
+
+struct own_record *records_open(struct host *host, const struct uuid *mirror)
+{
+	struct own_record *own = find(host, mirror);
+
+	if (own == NULL) {
+		own = memory_new(sizeof(*own));
+		own->record.mirror = *mirror;
+		own->unwritable_ns = NEVER_NS;
+		LIST_INSERT_HEAD(&host->records.list, own, entry);
+	}
+	return own;
+}
+
+bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES])
+{
+	struct node_record record;
+
+	if (!node_record_decode(sector, host->config.node, host->config.machine, &record))
+		return false;
+	records_open(host, &record.mirror)->record = record;
+	return true;
+}
+
+const struct node_record *records_read(const struct own_record *own)
+{
+	return &own->record;
+}
+
+struct node_record *records_change(struct host *host, struct own_record *own)
+{
+	if (records_is_stored(own))
+		own->unwritable_ns = host->now_ns + HANG_NS;
+	own->is_changed = true;
+	host->records.due_ns = 0;
+	send_soon(host, own);
+	return &own->record;
+}
+
+const struct node_record *records_of(const struct host *host, node_id_t node, const struct uuid *mirror)
+{
+	const struct record_remembered *report;
+
+	if (node == host->config.node) {
+		const struct own_record *own = find(host, mirror);
+
+		return own != NULL ? &own->record : NULL;
+	}
+	report = replica_remembered(&host->replica, node, mirror);
+	return report != NULL ? &report->record : NULL;
+}
+
+/* --- storing --- */
+
+bool records_is_stored(const struct own_record *own)
+{
+	return !own->is_changed && own->token == 0;
+}
+
+uint64_t records_unwritable_ns(const struct own_record *own)
+{
+	return own->unwritable_ns;
+}
+
+bool records_any_is_unwritable(const struct host *host, uint64_t now_ns)
+{
+	const struct own_record *own;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		if (now_ns >= own->unwritable_ns)
+			return true;
+	return false;
+}
+
+static void store(struct host *host, struct own_record *own)
+{
+	uint8_t *sector = effect_memory(&host->effects, SECTOR_BYTES);
+	struct effect *effect;
+
+	/* Two stores could land in either order. */
+	assert(own->token == 0);
+	INVARIANT(own->is_changed && host->now_ns >= own->retry_ns);
+	node_record_encode(&own->record, host->config.node, host->config.machine, sector);
+	own->is_changed = false;
+	own->was_written = true;
+	own->token = ++host->records.last_token;
+	effect = effect_add(&host->effects, EFFECT_STORE, own->token);
+	effect->store.mirror = own->record.mirror;
+	effect->store.sector = sector;
+}
+
+uint64_t records_advance(struct host *host)
+{
+	struct records *records = &host->records;
+	struct own_record *own;
+
+	if (host->now_ns < records->due_ns)
+		return records->due_ns;
+	records->due_ns = NEVER_NS;
+	LIST_FOREACH (own, &records->list, entry) {
+		if (!own->is_changed || own->token != 0)
+			continue;
+		if (host->now_ns >= own->retry_ns)
+			store(host, own);
+		else if (own->retry_ns < records->due_ns)
+			records->due_ns = own->retry_ns;
+	}
+	return records->due_ns;
+}
+
+const struct uuid *records_stored(struct host *host, const struct event *event)
+{
+	struct own_record *own;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		if (own->token == event->token)
+			break;
+	assert(own != NULL);
+	own->token = 0;
+	host->records.due_ns = 0;
+	if (event->store_error != 0) {
+		own->is_changed = true;
+		own->unwritable_ns = host->now_ns;
+		own->retry_ns = host->now_ns + RETRY_NS;
+	} else {
+		own->unwritable_ns = own->is_changed ? host->now_ns + HANG_NS : NEVER_NS;
+	}
+	if (records_is_stored(own) && own->record.decision != 0)
+		send_soon(host, own);
+	return &own->record.mirror;
+}
+
+/* --- broadcasting --- */
+
+void records_send_again(struct host *host)
+{
+	struct own_record *own;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		send_soon(host, own);
+}
+
+bool records_are_sent(const struct host *host)
+{
+	return host->records.unsent == 0;
+}
+
+struct record_remembered records_take_unsent(struct host *host)
+{
+	struct own_record *own = LIST_FIRST(&host->records.list);
+
+	while (!own->is_unsent)
+		own = LIST_NEXT(own, entry);
+	own->is_unsent = false;
+	host->records.unsent--;
+	/* The previous daemon may have died before its flush, so a record that was only loaded does not count as stored. */
+	return (struct record_remembered){.is_stored = records_is_stored(own) && own->was_written,
+					  .record = own->record};
+}
+
+/* --- invariants --- */
+
+void records_check_invariants(const struct host *host)
+{
+	const struct own_record *own;
+	unsigned unsent = 0;
+
+	LIST_FOREACH (own, &host->records.list, entry) {
+		unsent += own->is_unsent;
+		INVARIANT((own->unwritable_ns != NEVER_NS) == (own->is_changed || own->token != 0));
+		INVARIANT(IMPLIES(own->is_changed && own->token == 0,
+				  host->now_ns < own->retry_ns && host->records.due_ns <= own->retry_ns));
+	}
+	INVARIANT(unsent == host->records.unsent);
+}

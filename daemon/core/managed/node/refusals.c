@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/node/refusals.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+
+struct refusal {
+	LIST_ENTRY(refusal) entry;
+	uint64_t since_ns;
+	uint64_t current_in;	      /* the generation that was judged as current; 0: none */
+	struct status_refusal status; /* without a text until the first attempt has ended */
+};
+
+void refusals_fini(struct host *host)
+{
+	for (struct refusal *refusal = LIST_FIRST(&host->refusals), *next; refusal != NULL; refusal = next) {
+		next = LIST_NEXT(refusal, entry);
+		free(refusal);
+	}
+}
+
+static struct refusal *find_or_add(struct host *host, const struct uuid *mirror)
+{
+	struct refusal *refusal;
+
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		if (uuid_equal(&refusal->status.mirror, mirror))
+			return refusal;
+	refusal = memory_new(sizeof(*refusal));
+	refusal->since_ns = host->now_ns;
+	refusal->status.mirror = *mirror;
+	LIST_INSERT_HEAD(&host->refusals, refusal, entry);
+	return refusal;
+}
+
+uint64_t refusals_since_ns(struct host *host, const struct uuid *mirror)
+{
+	return find_or_add(host, mirror)->since_ns;
+}
+
+void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in)
+{
+	struct refusal *refusal = find_or_add(host, &status->mirror);
+
+	refusal->status = *status;
+	refusal->current_in = current_in;
+}
+
+void refusals_check(struct host *host, const struct node_record *record)
+{
+	struct refusal *refusal;
+
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		if (uuid_equal(&refusal->status.mirror, &record->mirror) && refusal->current_in != 0 &&
+		    (record->generation > refusal->current_in || record->decision > refusal->current_in))
+			refusal->status.text[0] = '\0';
+}
+
+void refusals_forget(struct host *host, const struct uuid *mirror)
+{
+	struct refusal *refusal = find_or_add(host, mirror);
+
+	LIST_REMOVE(refusal, entry);
+	free(refusal);
+}
+
+void refusals_describe(const struct host *host, struct core_status *status)
+{
+	const struct refusal *refusal;
+	size_t count = 0;
+
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		count++;
+	if (count == 0)
+		return;
+	status->refusals = memory_new(count * sizeof(*status->refusals));
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		if (*refusal->status.text != '\0')
+			status->refusals[status->refusal_count++] = refusal->status;
+}

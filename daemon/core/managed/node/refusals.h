@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The mirrors whose last activation on this node was refused for lack of a disk, or waits for one. */
+#ifndef DAEMON_CORE_MANAGED_NODE_REFUSALS_H
+#define DAEMON_CORE_MANAGED_NODE_REFUSALS_H
+
+#include "daemon/core/managed/node/host.h"
+#include "daemon/core/managed/status.h"
+
+void refusals_fini(struct host *host);
+
+/* When the first of these attempts began. It is now if there was none. */
+uint64_t refusals_since_ns(struct host *host, const struct uuid *mirror);
+
+/* `current_in` is the generation of the visible disks if they have all writes, and otherwise 0. */
+void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
+
+/* Withdraws a refusal that calls the visible data current, if the record goes beyond the generation that was visible. */
+void refusals_check(struct host *host, const struct node_record *record);
+
+void refusals_forget(struct host *host, const struct uuid *mirror);
+
+void refusals_describe(const struct host *host, struct core_status *status);
+
+#endif
