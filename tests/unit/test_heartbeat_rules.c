@@ -263,8 +263,9 @@ static void periodic_read_omits_only_nodes_that_have_never_used_the_mirror(void 
 	assert_int_equal(nodes_in_periodic_read(), SELF);
 	for (unsigned facts = 0; facts <= VERSION_1; facts += VERSION_1) {
 		admitted_with(facts);
-		node_reports(PEER, (struct record){.type = RECORD_HEARTBEAT,
-						   .heartbeat = {here->id, HEARTBEAT_JOINING}});
+		node_reports(PEER,
+			     (struct record){.type = RECORD_HEARTBEAT,
+					     .heartbeat = {.mirror = here->id, .role = HEARTBEAT_JOINING}});
 		assert_int_equal(nodes_in_periodic_read(), PEER);
 		if (facts == VERSION_1)
 			(void)peer_writes_superblock();
