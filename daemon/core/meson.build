@@ -135,6 +135,7 @@ core_sources = files(
   'external/membership.c',
   'external/responder.c',
   'external/instances.c',
+  'external/sites.c',
   'external/construct.c',
   'external/targets.c',
   'external/io_samples.c',

@@ -103,8 +103,28 @@ static void only_the_successor_of_a_table_inherits_its_wait(void **state)
 		if (row->resumes)
 			ask(row->table, ULOG_RESUME);
 		ask(1, ULOG_DTR);
+		hold(0);
 		assert_int_equal(table_status(2)->io_wait_ns, row->inherits ? CORE_NS_PER_S : 0);
 	}
+}
+
+static void a_wait_that_ends_between_two_tables_is_not_inherited(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	for (unsigned i = 0; i < 3; i++)
+		take(&(struct io_sample){.mirror.queues[IO_WRITES].in_flight = 1});
+	ask(1, ULOG_POSTSUSPEND);
+	construct(2, SYNCED);
+	list_target(2, SYNCED, 1);
+	hold(LISTINGS);
+	ask(2, ULOG_RESUME);
+	ask(1, ULOG_DTR);
+	take(&(struct io_sample){.mirror.open = true});
+	assert_int_equal(external_list_sampled(lone.core, NULL, 0), 0);
+	hold(0);
+	assert_int_equal(table_status(2)->io_wait_ns, 0);
 }
 
 int main(void)
@@ -114,6 +134,7 @@ int main(void)
 	    cmocka_unit_test(a_read_is_excused_only_behind_writes_of_the_mirror_and_while_the_leg_reads),
 	    cmocka_unit_test(io_is_blocked_throughout_a_suspend_that_the_kernel_does_not_show_yet),
 	    cmocka_unit_test(only_the_successor_of_a_table_inherits_its_wait),
+	    cmocka_unit_test(a_wait_that_ends_between_two_tables_is_not_inherited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, lone_end);
