@@ -127,6 +127,27 @@ static void a_wait_that_ends_between_two_tables_is_not_inherited(void **state)
 	assert_int_equal(table_status(2)->io_wait_ns, 0);
 }
 
+static void only_a_failed_table_passes_a_wait_through_its_suspend(void **state)
+{
+	const struct io_sample busy = {.mirror.queues[IO_WRITES].in_flight = 1};
+
+	(void)state;
+	for (unsigned is_failed = 0; is_failed < 2; is_failed++) {
+		lone_begin(NULL);
+		activate(1, SYNCED);
+		if (is_failed)
+			post((struct event){.type = EVENT_DISTRUST});
+		for (unsigned i = 0; i < 30; i++)
+			take(&busy);
+		ask(1, ULOG_PRESUSPEND);
+		ask(1, ULOG_POSTSUSPEND);
+		ask(1, ULOG_RESUME);
+		take(&busy);
+		assert_int_equal(table_status(1)->io_wait_ns,
+				 is_failed ? 15 * CORE_NS_PER_S : CORE_NS_PER_S / 2);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -135,6 +156,7 @@ int main(void)
 	    cmocka_unit_test(io_is_blocked_throughout_a_suspend_that_the_kernel_does_not_show_yet),
 	    cmocka_unit_test(only_the_successor_of_a_table_inherits_its_wait),
 	    cmocka_unit_test(a_wait_that_ends_between_two_tables_is_not_inherited),
+	    cmocka_unit_test(only_a_failed_table_passes_a_wait_through_its_suspend),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, lone_end);
