@@ -86,6 +86,8 @@ struct loop {
 		struct wakes *wakes;
 		struct node_fencing nodes[EXTERNAL_NODES_MAX]; /* for EVENT_START */
 		size_t node_count;
+		uint64_t *debts; /* likewise */
+		size_t debt_count;
 	} external;
 	struct io_sampler *io_sampler;
 	struct listener_watch *listeners; /* NULL until the daemon serves, and with a fake kernel */
@@ -329,6 +331,8 @@ static void start_external(struct loop *loop, const char *listing)
 
 	start.nodes = loop->external.nodes;
 	start.node_count = loop->external.node_count;
+	start.debts = loop->external.debts;
+	start.debt_count = loop->external.debt_count;
 	start.files = files;
 	start.targets = targets;
 	event_sink_post(&loop->external.config.sink, &(struct event){.type = EVENT_START, .start = &start});
@@ -385,6 +389,7 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 		fencing_remember_node(loop->config.run_dir, effect->fence.node, effect->fence.modes);
 		state_files_perform(loop->state_files, effect);
 		break;
+	case EFFECT_DEBT:
 	case EFFECT_STORE: state_files_perform(loop->state_files, effect); break;
 	case EFFECT_FIND:
 	case EFFECT_REMEMBER:
@@ -444,7 +449,7 @@ static void event_post(void *context, const struct event *event)
 	assert(!loop->stepping);
 	if (may_end_a_table(event))
 		check_failed_requests_in_event(loop);
-	if (event->type == EVENT_KERNEL && is_external(loop, &event->kernel)) {
+	if (event->type == EVENT_DEBT || (event->type == EVENT_KERNEL && is_external(loop, &event->kernel))) {
 		external_post(loop, event);
 		return;
 	}
@@ -595,6 +600,8 @@ static void recall_state(struct loop *loop)
 				  loop->options->state_dir, state->records[i].name);
 	for (size_t i = 0; i < state->node_count; i++)
 		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
+	loop->external.debts = state->debts;
+	loop->external.debt_count = state->debt_count;
 	free(state);
 	free(mirrors);
 	loop->external.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
@@ -822,6 +829,7 @@ static void close_external(struct loop *loop)
 	wakes_free(loop->external.wakes);
 	target_list_free(loop->external.targets);
 	external_free(loop->external.core);
+	free(loop->external.debts);
 	table_files_free(loop->external.files);
 }
 

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "daemon/port/system/log.h"
 
 #define THREAD_NAME   "state-files"
+#define DEBT_PREFIX   "resync."
 #define LOAD_S	      15
 #define URGENT_LOAD_S 2
 #define CLOSE_S	      1
@@ -24,6 +26,7 @@ struct file_write {
 	STAILQ_ENTRY(file_write) entry;
 	struct state_files *files;
 	uint64_t token; /* 0: it gets no answer */
+	enum event_type answer;
 	char name[UUID_TEXT_BYTES];
 	uint8_t bytes[SECTOR_BYTES];
 	size_t size;
@@ -76,6 +79,17 @@ static void load_record(int dir_fd, const char *name, struct stored_state *state
 		*place = record;
 }
 
+/* The name alone counts, because a crash or a full file system can leave the file empty. */
+static void load_debt(const char *key, struct stored_state *state)
+{
+	if (strspn(key, "0123456789abcdef") != 16 || key[16] != '\0')
+		return;
+	state->debts = reallocarray(state->debts, state->debt_count + 1, sizeof(*state->debts));
+	if (state->debts == NULL)
+		abort(); /* see port_alloc() */
+	state->debts[state->debt_count++] = strtoull(key, NULL, 16);
+}
+
 static void load_run(struct job *job)
 {
 	const struct load *load = (struct load *)job;
@@ -86,6 +100,8 @@ static void load_run(struct job *job)
 	while (dir != NULL && (entry = readdir(dir)) != NULL)
 		if (uuid_from_text(entry->d_name, &id))
 			load_record(dirfd(dir), entry->d_name, load->state);
+		else if (strncmp(entry->d_name, DEBT_PREFIX, strlen(DEBT_PREFIX)) == 0)
+			load_debt(entry->d_name + strlen(DEBT_PREFIX), load->state);
 	if (dir != NULL)
 		(void)closedir(dir);
 	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
@@ -163,6 +179,19 @@ static void write_run(struct job *job)
 	request->error = state_file_write(request->files->dir, request->name, request->bytes, request->size);
 }
 
+static void erase_run(struct job *job)
+{
+	struct file_write *request = (struct file_write *)job;
+	int dir_fd = open(request->files->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+	if (dir_fd >= 0 && unlinkat(dir_fd, request->name, 0) == 0)
+		request->error = sync_directory(dir_fd, ".");
+	else if (errno != ENOENT)
+		request->error = -errno;
+	if (dir_fd >= 0)
+		close(dir_fd);
+}
+
 static void write_finish(struct job *job)
 {
 	struct file_write *request = (struct file_write *)job;
@@ -176,7 +205,7 @@ static void write_finish(struct job *job)
 			  strerror(-request->error));
 	files->last_error = request->error;
 	if (request->token != 0)
-		event_sink_post(&files->sink, &(struct event){.type = EVENT_STORED,
+		event_sink_post(&files->sink, &(struct event){.type = request->answer,
 							      .token = request->token,
 							      .store_error = request->error});
 	free(request);
@@ -190,9 +219,20 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 	request->files = files;
 	if (effect->type == EFFECT_STORE) {
 		request->token = effect->token;
+		request->answer = EVENT_STORED;
 		uuid_format(&effect->store.mirror, request->name);
 		request->size = SECTOR_BYTES;
 		memcpy(request->bytes, effect->store.sector, SECTOR_BYTES);
+	} else if (effect->type == EFFECT_DEBT) {
+		request->token = effect->token;
+		request->answer = EVENT_DEBT;
+		(void)snprintf(request->name, sizeof(request->name), DEBT_PREFIX "%016" PRIx64,
+			       effect->token);
+		if (effect->debt != NULL)
+			request->size = (size_t)snprintf((char *)request->bytes, SECTOR_BYTES, "%s\n",
+							 effect->debt);
+		else
+			request->job.run_fn = erase_run;
 	} else {
 		(void)snprintf(request->name, sizeof(request->name), FENCING_NODE_FILE, effect->fence.node);
 		request->bytes[request->size++] = effect->fence.modes;

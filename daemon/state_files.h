@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state directory: node records, and the fencing modes of other nodes. It may lie on a disk that hangs, so only threads touch it.
+ * The state directory: node records, the debts of external logs, and the fencing modes of other nodes. It may lie on a disk that
+ * hangs, so only threads touch it.
  */
 #ifndef DAEMON_STATE_FILES_H
 #define DAEMON_STATE_FILES_H
@@ -26,12 +27,14 @@ struct stored_state {
 	size_t record_count;
 	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 	size_t node_count;
+	uint64_t *debts; /* their keys; the caller frees it */
+	size_t debt_count;
 };
 
 /* It is empty if the directory does not answer in time, which is short if I/O waits for this daemon. The caller frees it. */
 struct stored_state *state_files_load(struct state_files *files, bool is_urgent);
 
-/* EFFECT_STORE and EFFECT_REMEMBER_FENCING. */
+/* EFFECT_STORE, EFFECT_DEBT and EFFECT_REMEMBER_FENCING. */
 void state_files_perform(struct state_files *files, const struct effect *effect);
 
 /* Overwrites the start of a file, and blocks until that is durable. Returns 0 or a negative errno. */

@@ -62,6 +62,7 @@ enum event_type {
 	EVENT_START, /* once, before any EVENT_KERNEL: what the previous daemon has left. Cluster events may come earlier */
 	EVENT_EXIT, /* the last event. A daemon without tables tells the group, so that nobody waits for its node */
 	EVENT_TARGETS,	 /* answers EFFECT_LIST_TARGETS */
+	EVENT_DEBT,	 /* answers EFFECT_DEBT, also after an error */
 	EVENT_INSPECTED, /* answers EFFECT_INSPECT */
 	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
 };
@@ -250,8 +251,9 @@ enum effect_type {
 	EFFECT_WAKE, /* make the kernel's worker run, by a read at `start_sector` that may block indefinitely. No answer */
 	EFFECT_REMEMBER_FENCING, /* keep the mode of another node for the next daemon */
 	EFFECT_FILE_REMOVE,	 /* unmap and delete the table file. No answer */
-	EFFECT_INSPECT,		 /* examine a prospective log device without writing to it */
-	EFFECT_TABLE_IO,	 /* an operation on the legs or the log device of a table */
+	EFFECT_DEBT,	 /* store or erase a debt durably. The token is its key. One at a time for each */
+	EFFECT_INSPECT,	 /* examine a prospective log device without writing to it */
+	EFFECT_TABLE_IO, /* an operation on the legs or the log device of a table */
 };
 
 enum copy_kind {
@@ -341,6 +343,7 @@ struct effect {
 			struct uuid mirror;
 			struct uuid target; /* writes to a disk with another disk_key() do not count */
 		} idle;
+		const char *debt;   /* the UUID of its log; NULL: erase it */
 		const char *health; /* name of the mirror */
 		struct {
 			int priority; /* LOG_ERR .. LOG_DEBUG of syslog(3) */

@@ -136,6 +136,7 @@ core_sources = files(
   'external/responder.c',
   'external/instances.c',
   'external/sites.c',
+  'external/debts.c',
   'external/construct.c',
   'external/targets.c',
   'external/io_samples.c',

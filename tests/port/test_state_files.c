@@ -145,6 +145,29 @@ static void dates_match_the_c_library(void **state)
 	assert_string_equal(text, expected);
 }
 
+static void a_debt_is_found_until_it_is_erased(void **state)
+{
+	struct port_test *test = *state;
+	struct state_files *files = NULL;
+	struct stored_state *stored;
+
+	assert_int_equal(state_file_write(test->dir, "resync.0000000000000005~", "x", 1), 0);
+	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
+	state_files_perform(files,
+			    &(struct effect){.type = EFFECT_DEBT, .token = UINT64_MAX, .debt = "../a"});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = "b"});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
+	port_test_run(test, 3);
+	assert_int_equal(test->events[2].event.type, EVENT_DEBT);
+	assert_int_equal(test->events[2].event.token, 3);
+	stored = state_files_load(files, false);
+	assert_int_equal(stored->debt_count, 1);
+	assert_int_equal(stored->debts[0], UINT64_MAX);
+	free(stored->debts);
+	free(stored);
+	state_files_close(files);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -157,6 +180,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_directory_that_cannot_be_flushed_fails_the_write_with_the_cause,
 					    port_test_setup, port_test_teardown),
 	    cmocka_unit_test(dates_match_the_c_library),
+	    cmocka_unit_test_setup_teardown(a_debt_is_found_until_it_is_erased, port_test_setup,
+					    port_test_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -136,6 +136,7 @@ static void perform(void *context, const struct effect *effect)
 	case EFFECT_TABLE_IO: start_io(effect->token, effect->table_io); break;
 	case EFFECT_FILE_REMOVE: remove_file(effect->token); break;
 	case EFFECT_FENCE_HOLD: (void)enqueue(LOCKS, EVENT_FENCE_HELD, 0); break;
+	case EFFECT_DEBT: (void)enqueue(DEBTS, EVENT_DEBT, effect->token); break;
 	case EFFECT_LIST_TARGETS: (void)enqueue(LISTINGS, EVENT_TARGETS, 0); break;
 	case EFFECT_WAKE: lone.woken_region = (region_t)(effect->wake->start_sector / REGION_SECTORS); break;
 	case EFFECT_INSPECT:

@@ -28,7 +28,13 @@
 
 /* What can be held. */
 #define IO(kind) (1u << EXTERNAL_IO_##kind)
-enum { FRAMES = IO(KINDS), LISTINGS = FRAMES << 1, INSPECTIONS = FRAMES << 2, LOCKS = FRAMES << 3 };
+enum {
+	FRAMES = IO(KINDS),
+	LISTINGS = FRAMES << 1,
+	INSPECTIONS = FRAMES << 2,
+	LOCKS = FRAMES << 3,
+	DEBTS = FRAMES << 4
+};
 
 extern struct lone_core {
 	struct external *core;
