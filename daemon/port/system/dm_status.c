@@ -30,7 +30,7 @@ static int call_mapper(unsigned long command, struct dm_ioctl *request)
 	return error;
 }
 
-/* One line for each target of the live table. The caller frees the answer. Returns NULL after an error. */
+/* One line for each target of the live table. The caller frees the answer. Returns NULL after an error, and sets errno. */
 static struct dm_ioctl *read_lines(dev_t device, uint32_t flags)
 {
 	int error = 0;
@@ -50,6 +50,7 @@ static struct dm_ioctl *read_lines(dev_t device, uint32_t flags)
 			return request;
 		free(request);
 	}
+	errno = error != 0 ? -error : EOVERFLOW;
 	return NULL;
 }
 
@@ -107,7 +108,7 @@ int dm_measurement_matches(dev_t device, uint64_t start_sector, bool (*match_fn)
 		return -EOPNOTSUPP;
 	answer = read_lines(device, DM_IMA_MEASUREMENT_FLAG);
 	if (answer == NULL)
-		return -EIO;
+		return -errno;
 	for (unsigned i = 0; !matches && i < answer->target_count; i++) {
 		const char *text = next_line(answer, &target);
 
