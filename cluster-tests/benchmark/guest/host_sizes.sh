@@ -34,9 +34,14 @@ small_writes() {
 	done
 }
 
+# is_limited DEVICE: also true on a kernel that has no such limit
+is_limited() {
+	! grep -qx 0 "/sys/class/bdi/$(dmsetup info -c --noheadings -o major,minor "$1")/strict_limit"
+}
+
 # time_writer FILE_SYSTEM DEVICE on|off: leaves microseconds in /tmp/writer.$3 and /tmp/small.$3
 time_writer() {
-	sleep 2
+	[ "$3" = off ] || await is_limited "$2"
 	mount -t "$1" "/dev/mapper/$2" /mnt
 	touch /mnt/file
 	small_writes >"/tmp/small.$3" &
