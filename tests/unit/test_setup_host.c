@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
 #include "daemon/port/system/kernel_modules.h"
@@ -19,7 +20,7 @@
 static const struct host {
 	const char *findings, *release;
 	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
-	bool panics, has_large_sectors, is_nvme;
+	bool panics, has_large_sectors, is_nvme, has_external;
 } HOSTS[] = {
     {"", .release = "6.8.0"},
     {"kernel-defect:hung-task ", "6.8.0", .panics = true},
@@ -27,6 +28,9 @@ static const struct host {
     {"", "6.12.0", .panics = true, .has_large_sectors = true},
     {"kernel-defect:misaligned-io ", .release = "6.18.1"},
     {"", .release = "7.3.0"},
+    {"kernel-defect:failed-flush ", "5.17.15", .has_external = true},
+    {"", .release = "5.17.15"},
+    {"", "5.18.0", .has_external = true},
     {"nvme-multipath:disk ", "6.1", .is_nvme = true},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map2/5 chk; echo map/on"},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map/-"},
@@ -159,8 +163,10 @@ static void each_host_has_its_findings(void **state)
 		findings[0] = '\0';
 		disk.traits.sector_bytes = host->has_large_sectors ? 4096 : 512;
 		assert_int_equal(setenv("ANSWER", host->multipathd != NULL ? host->multipathd : "", 1), 0);
+		setup.status = host->has_external ? json_tokener_parse("{\"logs\": [{}]}") : NULL;
 		check_kernel(&setup);
 		check_queueing(&setup);
+		json_object_put(setup.status);
 		assert_string_equal(findings, host->findings);
 	}
 }

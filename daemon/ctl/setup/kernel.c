@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
 #include "daemon/port/system/kernel_defects.h"
@@ -77,7 +78,7 @@ static void check_defect(struct report *report, enum kernel_defect defect, const
 			   });
 }
 
-/* No kernel has a fix, so a finding could never be cleared. */
+/* For a defect that may not matter here, or that no kernel has fixed, so that a finding could never be cleared. */
 static void mention_defect(struct report *report, enum kernel_defect defect)
 {
 	const char *warning = kernel_defect_warning(defect, NULL);
@@ -111,6 +112,11 @@ void check_kernel(struct setup *setup)
 	if (has_large_sectors(&setup->found))
 		check_defect(report, DEFECT_LARGE_SECTORS, "large-sectors",
 			     "an application gets errors, or a healthy leg is failed");
+	if (array_count(member(setup->status, "logs")) > 0)
+		check_defect(report, DEFECT_FAILED_FLUSH, "failed-flush",
+			     "later writes then reach one leg only, and can be lost");
+	else
+		mention_defect(report, DEFECT_FAILED_FLUSH);
 	mention_defect(report, DEFECT_IGNORED_ERRORS);
 	mention_defect(report, DEFECT_OPEN_GROUP);
 }
