@@ -2,6 +2,7 @@
 /* The status names the cause that an administrator has to deal with first, and a command that fits it. */
 #include <errno.h>
 
+#include "daemon/core/managed/diagnosis/explain.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/node/refusals.h"
 #include "tests/scenarios/more_legs.h"
@@ -507,6 +508,21 @@ static void each_text_is_expanded_and_bounded_and_says_what_degraded_would_lose(
 	cluster_free(cluster);
 }
 
+static void the_wording_does_not_decide_whether_a_long_wait_gets_general_advice(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct mirror *mirror = mirror_by_name(&core_of(cluster, 1)->mirrors, MIRROR);
+	struct status_mirror status = {.oldest_wait_ns = IO_OUTAGE_NS};
+
+	(void)state;
+	(void)explain(mirror, &status,
+		      CONDITION(WAIT_REFUSED, .detail = "Next, on each node: mirrorlogctl scan"));
+	assert_string_equal(status.trouble.help, "");
+	(void)explain(mirror, &status, CONDITION(CONDITION_PHASE, .detail = "Next: "));
+	assert_non_null(strstr(status.trouble.help, "slow disk"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -534,6 +550,7 @@ int main(void)
 	    cmocka_unit_test(a_stopped_node_is_to_rewrite_its_own_header),
 	    cmocka_unit_test(the_marks_of_all_active_nodes_count_once),
 	    cmocka_unit_test(a_failure_by_error_shows_from_its_proposal_until_after_its_witness),
+	    cmocka_unit_test(the_wording_does_not_decide_whether_a_long_wait_gets_general_advice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

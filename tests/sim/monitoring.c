@@ -200,7 +200,7 @@ static bool names_command(const struct status_trouble *trouble)
 {
 	static const char *const COMMANDS[] = {"mirrorlogctl ", "dmesg",       "dmsetup ",
 					       "systemctl ",	"journalctl ", "corosync-quorumtool ",
-					       "reboot "};
+					       "reboot ",	"lsblk "};
 
 	for (size_t i = 0; i < sizeof(COMMANDS) / sizeof(COMMANDS[0]); i++)
 		if (strstr(trouble->help, COMMANDS[i]) != NULL || strstr(trouble->text, COMMANDS[i]) != NULL)

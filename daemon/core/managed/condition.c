@@ -32,7 +32,7 @@
 static const struct {
 	enum mirror_state state;
 	enum status_reason keyword;
-	const char *sentence, *advice;
+	const char *sentence, *advice; /* the advice is NULL if the sentence includes it */
 } CONDITIONS[CONDITIONS_END] = {
     [CONDITION_NONE] = {MIRROR_GOOD, REASON_NONE, "", ""},
 
@@ -59,7 +59,7 @@ static const struct {
 			 "checking whether other nodes can reach the disk that this one cannot reach", ""},
 
     [WAIT_QUORUM] = {MIRROR_FAILED, REASON_QUORUM, "waiting for quorum", ""},
-    [WAIT_REFUSED] = {MIRROR_FAILED, REASON_DISK, "{detail}", ""},
+    [WAIT_REFUSED] = {MIRROR_FAILED, REASON_DISK, "{detail}", NULL},
     [WAIT_UNREACHABLE_NODE] = {MIRROR_FAILED, REASON_FENCING,
 			       "waiting until the daemon of node {node} is back, or that node is dead",
 			       "on node {node}: systemctl start mirrorlogd. Only if it is off, here: "
@@ -335,6 +335,19 @@ enum mirror_state condition_state(enum condition_code code)
 	return CONDITIONS[code].state;
 }
 
+static const char *advice_of(struct condition condition)
+{
+	return condition.advice == ADVICE_DEFAULT ? CONDITIONS[condition.code].advice
+						  : ADVICE[condition.advice];
+}
+
+bool condition_has_advice(struct condition condition)
+{
+	const char *advice = advice_of(condition);
+
+	return advice == NULL || *advice != '\0';
+}
+
 static bool gives_up_disk(enum advice advice)
 {
 	return advice == ADVICE_DEGRADED || advice == ADVICE_DEGRADED_DISCARDS ||
@@ -352,13 +365,12 @@ static void append_evidence(const struct context *context, char text[STATUS_TEXT
 void condition_describe(const struct context *context, struct condition condition,
 			struct status_trouble *trouble)
 {
-	const char *advice = condition.advice == ADVICE_DEFAULT ? CONDITIONS[condition.code].advice
-								: ADVICE[condition.advice];
+	const char *advice = advice_of(condition);
 
 	trouble->reason = CONDITIONS[condition.code].keyword;
 	trouble->node = condition.node;
 	expand(context, &condition, CONDITIONS[condition.code].sentence, trouble->text);
-	expand(context, &condition, advice, trouble->help);
+	expand(context, &condition, advice != NULL ? advice : "", trouble->help);
 	if (gives_up_disk(condition.advice))
 		append_evidence(context, trouble->text);
 }

@@ -143,6 +143,9 @@ const char *condition_leg_name(const struct context *context, unsigned leg, char
 /* The best state that a mirror can have in that condition. */
 enum mirror_state condition_state(enum condition_code code);
 
+/* True if it says what to do, in its advice or in its sentence. */
+bool condition_has_advice(struct condition condition);
+
 /* Sets the keyword, node, sentence and advice of `trouble`. */
 void condition_describe(const struct context *context, struct condition condition,
 			struct status_trouble *trouble);

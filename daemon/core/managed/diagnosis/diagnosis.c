@@ -2,7 +2,6 @@
 #include "daemon/core/managed/diagnosis/diagnosis.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "daemon/core/managed/diagnosis/explain_disks.h"
 #include "daemon/core/managed/diagnosis/explain_legs.h"
@@ -75,7 +74,7 @@ static bool explain_stall(const struct mirror *mirror, struct status_mirror *sta
 	return explain(mirror, status, CONDITION(CONDITION_STALLED));
 }
 
-static void explain_first_cause(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
+void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	bool is_rebuilding = superblock_rebuilding(&mirror_context(mirror)->superblock) != 0;
 
@@ -97,22 +96,6 @@ static void explain_first_cause(const struct mirror *mirror, uint64_t now_ns, st
 		return;
 	(void)(explain_copying(mirror, status) || explain_building(mirror, status));
 	explain_replacement(mirror, status);
-}
-
-/* A routine wait has no advice, but needs some once it holds up I/O. That for corosync and quorum is in the node's status. */
-static bool lacks_advice(const struct host *host, const struct status_mirror *status)
-{
-	return status->oldest_wait_ns >= IO_OUTAGE_NS && status->trouble.help[0] == '\0' &&
-	       strstr(status->trouble.text, "Next: ") == NULL && host->quorate &&
-	       replica_is_member(&host->replica, host->config.node);
-}
-
-void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
-{
-	explain_first_cause(mirror, now_ns, status);
-	if (lacks_advice(mirror_context(mirror)->host, status))
-		status_help(&status->trouble,
-			    "look for a slow disk or daemon. On each node: dmesg; journalctl -u mirrorlogd");
 }
 
 void diagnose_node(const struct host *host, struct core_status *status)

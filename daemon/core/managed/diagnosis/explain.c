@@ -34,9 +34,20 @@ void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)
 	va_end(arguments);
 }
 
+/* A routine wait has no advice, but needs some once it holds up I/O. That for corosync and quorum is in the node's status. */
+static bool lacks_advice(const struct host *host, const struct status_mirror *status,
+			 struct condition condition)
+{
+	return status->oldest_wait_ns >= IO_OUTAGE_NS && !condition_has_advice(condition) && host->quorate &&
+	       replica_is_member(&host->replica, host->config.node);
+}
+
 bool explain(const struct mirror *mirror, struct status_mirror *status, struct condition condition)
 {
 	condition_describe(mirror_context(mirror), condition, &status->trouble);
+	if (lacks_advice(mirror_context(mirror)->host, status, condition))
+		status_help(&status->trouble,
+			    "look for a slow disk or daemon. On each node: dmesg; journalctl -u mirrorlogd");
 	status->state = condition_state(condition.code);
 	return true;
 }

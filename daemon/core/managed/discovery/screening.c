@@ -271,7 +271,8 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 			   ? effect_text(effects,
 					 "Next, to use the other leg: mirrorlogctl activate %s --degraded",
 					 context->name)
-			   : "The other leg can be used alone once there is quorum";
+			   : "The other leg can be used alone once there is quorum. Next: "
+			     "corosync-quorumtool -s";
 	else if (context->inherited && !disks_data_is_rejected(context))
 		next = "No other disk is complete. Next: bring back the right disk, or reboot this node";
 	else
