@@ -12,6 +12,7 @@
 #include "common/option_words.h"
 #include "common/rate.h"
 #include "config.h"
+#include "protocol/timeouts.h"
 
 enum long_option {
 	OPTION_PIDFILE = 256,
@@ -150,9 +151,9 @@ static bool timeout_parse(struct options *options, const char *name, const char 
 	uint64_t seconds;
 
 	if (!duration_parse_seconds(value, OPTIONS_TIMEOUT_MAX_S, &seconds) ||
-	    (seconds != 0 && seconds < OPTIONS_TIMEOUT_MIN_S))
+	    (seconds != 0 && seconds < TIMEOUT_MIN_S))
 		return refuse(options, "--%s=%s: must be %d to %d seconds, as in 30s or 2m, or 0 for never",
-			      name, value, OPTIONS_TIMEOUT_MIN_S, OPTIONS_TIMEOUT_MAX_S);
+			      name, value, TIMEOUT_MIN_S, OPTIONS_TIMEOUT_MAX_S);
 	*ret_ns = seconds == 0 ? UINT64_MAX : seconds * NS_PER_S;
 	return true;
 }
@@ -270,7 +271,7 @@ static void defaults_set(struct options *options)
 	    .fence_program = FENCE_PROGRAM_DEFAULT,
 	    .fence_delay_ns = 10 * NS_PER_S,
 	    .resync_zeroes = RESYNC_ZEROES_SKIP,
-	    .linger_ns = OPTIONS_LINGER_DEFAULT_S * NS_PER_S,
+	    .linger_ns = LINGER_DEFAULT_S * NS_PER_S,
 	};
 }
 

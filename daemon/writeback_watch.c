@@ -15,6 +15,7 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/table_lines.h"
+#include "daemon/core/timers.h"
 
 #define CHANGES_MAX 256
 

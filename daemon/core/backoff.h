@@ -4,10 +4,7 @@
 #define DAEMON_CORE_BACKOFF_H
 
 #include "daemon/core/core.h"
-
-#define BACKOFF_MAX_NS (2 * CORE_NS_PER_S) /* as often as the heartbeats */
-
-#define BACKOFF_RETRY_NS (CORE_NS_PER_S / 10)
+#include "daemon/core/timers.h"
 
 static inline uint64_t backoff_share_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns,
 					unsigned divisor)
@@ -19,12 +16,12 @@ static inline uint64_t backoff_share_ns(uint64_t *since_ns, uint64_t now_ns, uin
 	pause_ns = (now_ns - *since_ns) / divisor;
 	if (pause_ns < first_ns)
 		pause_ns = first_ns;
-	return now_ns + (pause_ns < BACKOFF_MAX_NS ? pause_ns : BACKOFF_MAX_NS);
+	return now_ns + (pause_ns < HEARTBEAT_NS ? pause_ns : HEARTBEAT_NS);
 }
 
 /*
  * When to poll again. `*since_ns` holds the time of the first attempt; the caller sets it to 0 when the wait is over. The pause is
- * a twelfth of the time that has passed, but at least `first_ns` and at most BACKOFF_MAX_NS.
+ * a twelfth of the time that has passed, but at least `first_ns` and at most HEARTBEAT_NS.
  */
 static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns)
 {
@@ -34,7 +31,7 @@ static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint
 /* The same after an I/O error. Several kinds of metadata I/O fail together, so the pause is a quarter of the time. */
 static inline uint64_t backoff_retry_ns(uint64_t *since_ns, uint64_t now_ns)
 {
-	return backoff_share_ns(since_ns, now_ns, BACKOFF_RETRY_NS, 4);
+	return backoff_share_ns(since_ns, now_ns, MOMENT_NS, 4);
 }
 
 /* The pause after `previous`, which is 0 before the first one. All values have the same unit. */

@@ -3,6 +3,7 @@
 
 #include "common/duration.h"
 #include "common/invariant.h"
+#include "daemon/core/timers.h"
 
 /* A few slow requests are no backlog. */
 #define STREAK_MIN 4
@@ -16,7 +17,7 @@ static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, uint32_t total
 	uint64_t explained_ns = (uint32_t)(total_ms - leg->total_ms) * NS_PER_MS * 2;
 	uint64_t elapsed_ns = now_ns - leg->worked_ns;
 
-	if (!has_writes || elapsed_ns >= IO_SLOW_NS) {
+	if (!has_writes || elapsed_ns >= DISK_SILENT_NS) {
 		*leg = (struct leg_flow){.total_ms = total_ms, .begun_ns = now_ns, .worked_ns = now_ns};
 		return 0;
 	}

@@ -14,6 +14,7 @@
 
 #include "common/duration.h"
 #include "common/invariant.h"
+#include "daemon/core/timers.h"
 
 /* A healthy device must be less than half busy, and yet be found busy by 20 or more samples in a row, to seem stuck. */
 #define COMPLETED_WEIGHT 2
@@ -79,8 +80,7 @@ static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 	uint64_t completed_ns = (uint32_t)(now->total_ms - queue->last.total_ms) * NS_PER_MS *
 				COMPLETED_WEIGHT;
 	/* Nothing is known about a long gap between two samples. */
-	uint64_t busy_ns = queue->unexplained_ns +
-			   (elapsed_ns < IO_PERIOD_MAX_NS ? elapsed_ns : IO_PERIOD_MAX_NS);
+	uint64_t busy_ns = queue->unexplained_ns + (elapsed_ns < POLL_WATCH_NS ? elapsed_ns : POLL_WATCH_NS);
 
 	queue->unexplained_ns = queue->was_busy && busy_ns > completed_ns ? busy_ns - completed_ns : 0;
 	/* The first sample may have found a request that then completed, so the period after it proves nothing. */
@@ -206,5 +206,5 @@ uint64_t io_wait_ns(const struct io_wait *wait)
 
 uint64_t io_sample_period_ns(uint64_t round)
 {
-	return IO_PERIOD_MAX_NS - XXH3_64bits(&round, sizeof(round)) % (IO_PERIOD_MAX_NS / 2);
+	return POLL_WATCH_NS - XXH3_64bits(&round, sizeof(round)) % (POLL_WATCH_NS / 2);
 }

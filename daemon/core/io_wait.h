@@ -12,13 +12,6 @@
 
 #include "protocol/kernel/mirror_target.h"
 
-/* A wait of this length is an outage: the mirror is reported as failed. */
-#define IO_OUTAGE_NS UINT64_C(10000000000)
-/* Shorter waits than this are normal on a busy disk, and are not blamed on it. */
-#define IO_SLOW_NS UINT64_C(5000000000)
-/* The longest time between two samples. At a sample, a wait is underestimated by at most twice as much. */
-#define IO_PERIOD_MAX_NS UINT64_C(500000000)
-
 #define IO_CHECKPOINTS 40 /* an outage at the shortest period */
 
 enum io_direction { IO_READS, IO_WRITES, IO_DIRECTIONS }; /* flushes and discards are writes */

@@ -4,6 +4,7 @@
 #include "common/duration.h"
 #include "common/invariant.h"
 #include "daemon/core/core.h"
+#include "daemon/core/timers.h"
 
 #define EXTENT_BYTES (UINT64_C(64) << 20)
 #define EXTENTS_MIN  64 /* in a mirror */
@@ -11,17 +12,11 @@
 /* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
 #define HYSTERESIS 8
 
-#define PAUSE_NS (2 * CORE_NS_PER_S) /* without any write, after which a writer is not busy */
-
 /* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
 
-/* A writer that takes half of those steps in this time has twice the rate of the last one, and skips the rest. */
-#define BURST_NS (250 * NS_PER_MS)
-
-/* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took, up to a limit. */
-#define SLOW_MARK_NS	 (8 * NS_PER_MS)
+/* A slow mark counts as up to this many; see SLOW_MARK_NS. */
 #define SLOW_MARK_MISSES 6
 
 uint32_t widening_extent_regions(uint64_t region_bytes, uint64_t regions)
@@ -45,7 +40,8 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 		widening->misses = widening->load = 0;
 	}
 	widening->load += load;
-	if (now_ns < widening->second_ns + BURST_NS && widening->load >= full_load / 2 &&
+	/* A writer that takes half of the steps so soon has twice the rate of the last one, and skips the rest. */
+	if (now_ns < widening->second_ns + ACTIVITY_NS / 4 && widening->load >= full_load / 2 &&
 	    widening->load < full_load)
 		widening->load = full_load;
 	widening->busy |= widening->load >= widening->busy_misses;
@@ -53,7 +49,7 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 
 void widening_note_write(struct widening *widening, uint64_t now_ns)
 {
-	widening->busy &= now_ns < widening->written_ns + PAUSE_NS;
+	widening->busy &= now_ns < widening->written_ns + 2 * ACTIVITY_NS;
 	widening->written_ns = now_ns;
 }
 

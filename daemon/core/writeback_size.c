@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/writeback_size.h"
 
-#define QUEUE_MS	  1400
+#include "daemon/core/timers.h"
+
 #define STAT_SECTOR_BYTES UINT64_C(512)
 #define DECAY_DIVISOR	  32
 
@@ -16,7 +17,7 @@ static uint64_t rate_bytes(struct write_totals before, struct write_totals after
 	uint64_t mean_ms = (uint32_t)(after.total_ms - before.total_ms) /
 			   larger((uint32_t)(after.requests - before.requests), 1);
 
-	return (uint32_t)(after.sectors - before.sectors) * STAT_SECTOR_BYTES * QUEUE_MS /
+	return (uint32_t)(after.sectors - before.sectors) * STAT_SECTOR_BYTES * WRITEBACK_QUEUE_MS /
 	       larger(period_ms, mean_ms);
 }
 
@@ -24,7 +25,7 @@ uint64_t writeback_quick_bytes(struct write_totals before, struct write_totals a
 {
 	uint64_t requests = (uint32_t)(after.requests - before.requests);
 
-	return (uint32_t)(after.total_ms - before.total_ms) < requests * QUEUE_MS / 4
+	return (uint32_t)(after.total_ms - before.total_ms) < requests * WRITEBACK_QUEUE_MS / 4
 		   ? rate_bytes(before, after, period_ms)
 		   : 0;
 }
@@ -39,7 +40,7 @@ uint64_t writeback_next_bytes(uint64_t limit_bytes, struct write_totals before, 
 	uint64_t requests = (uint32_t)(after.requests - before.requests);
 	uint64_t total_ms = (uint32_t)(after.total_ms - before.total_ms);
 
-	if (total_ms > requests * QUEUE_MS)
+	if (total_ms > requests * WRITEBACK_QUEUE_MS)
 		limit_bytes = larger(limit_bytes / 2, WRITEBACK_MIN_BYTES);
 	else if (limit_bytes > WRITEBACK_INITIAL_BYTES)
 		limit_bytes = larger(limit_bytes - limit_bytes / DECAY_DIVISOR, WRITEBACK_INITIAL_BYTES);

@@ -11,7 +11,6 @@
 #define WRITEBACK_INITIAL_BYTES (UINT64_C(6) << 20)
 #define WRITEBACK_MIN_BYTES	(UINT64_C(1) << 20)
 #define WRITEBACK_MAX_BYTES	(UINT64_C(1) << 40)
-#define WRITEBACK_PERIOD_MS	750 /* the shortest time over which a rate is measured */
 
 /* A device's writes. The numbers wrap around. */
 struct write_totals {

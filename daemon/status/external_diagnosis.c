@@ -8,6 +8,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/core/io_wait.h"
+#include "daemon/core/timers.h"
 
 /* A resume that replaces the table must not flush, because the old table may hold writes back. */
 #define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
@@ -259,7 +260,7 @@ static const struct external_leg_status *find_hung_leg(const struct external_tab
 	const struct external_leg_status *hung = NULL;
 
 	for (const struct external_leg_status *leg = table->legs; leg < table->legs + table->leg_count; leg++)
-		if (leg->wait_ns >= IO_SLOW_NS && (hung == NULL || leg->wait_ns > hung->wait_ns))
+		if (leg->wait_ns >= DISK_SILENT_NS && (hung == NULL || leg->wait_ns > hung->wait_ns))
 			hung = leg;
 	return hung;
 }

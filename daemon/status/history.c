@@ -12,6 +12,7 @@
 #include "common/memory.h"
 #include "daemon/status/problem.h"
 #include "protocol/fields.h"
+#include "daemon/core/timers.h"
 
 #define MANAGED_LINE_BYTES  480
 #define EXTERNAL_LINE_BYTES (DIAGNOSIS_NAME_BYTES + DIAGNOSIS_TEXT_BYTES + DIAGNOSIS_HELP_BYTES + 64)
@@ -23,9 +24,6 @@
 
 /* Nodes do not boot at the same moment, so a wait for the cluster to form is no warning at first. */
 #define STARTUP_NS (300 * CORE_NS_PER_S)
-
-/* A write that waits this long is an outage for the application. */
-#define WAIT_NS (10 * CORE_NS_PER_S)
 
 /* The resync rate is averaged over one to two of these periods. */
 #define RATE_PERIOD_NS (10 * CORE_NS_PER_S)
@@ -355,7 +353,7 @@ static void follow_wait(const struct history *history, struct record *record,
 	/* While the mirror is reactivated, the kernel holds all writes and sends no requests. */
 	if (!mirror->active && record->longest_wait_ns > 0)
 		return;
-	if (mirror->oldest_wait_ns < WAIT_NS) {
+	if (mirror->oldest_wait_ns < IO_OUTAGE_NS) {
 		if (record->longest_wait_ns > 0)
 			say(history, record, LOG_NOTICE, "I/O continues after %s",
 			    duration_text(record->longest_wait_ns / CORE_NS_PER_S, text));

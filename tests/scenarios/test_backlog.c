@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A long queue of writes that moves is no outage, and causes no timeout (hazard K24). One that does not move still does. */
 #include "tests/scenarios/more_legs.h"
+#include "daemon/core/timers.h"
 
 #define PERIOD_MS	  500
 #define WRITES_PER_PERIOD 10

@@ -4,6 +4,7 @@
 
 #include "daemon/core/managed/status.h"
 #include "tests/scenarios/disk_incidents.h"
+#include "daemon/core/timers.h"
 
 #define PERIOD_MS 500
 

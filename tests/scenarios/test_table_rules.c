@@ -14,6 +14,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "tests/scenarios/small_cluster.h"
+#include "daemon/core/timers.h"
 
 #define LISTED	     3
 #define TEXT_BYTES   64

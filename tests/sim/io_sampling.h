@@ -5,9 +5,10 @@
 
 #include "daemon/core/io_wait.h"
 #include "tests/model/kernel.h"
+#include "daemon/core/timers.h"
 
 /* The status must show a wait that has lasted this long. */
-#define SAMPLED_OUTAGE_NS (IO_OUTAGE_NS + 2 * IO_PERIOD_MAX_NS)
+#define SAMPLED_OUTAGE_NS (IO_OUTAGE_NS + 2 * POLL_WATCH_NS)
 /* It must show an error from this long after it, until as long before IO_OUTAGE_NS have passed. */
 #define SAMPLED_ERROR_NS UINT64_C(1000000000)
 

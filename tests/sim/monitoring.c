@@ -4,6 +4,7 @@
 
 #include "daemon/core/managed/status.h"
 #include "tests/sim/sim.h"
+#include "daemon/core/timers.h"
 
 #define NOTICE_NS (3 * SECOND) /* until the next heartbeat has failed */
 

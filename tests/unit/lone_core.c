@@ -6,6 +6,7 @@
 #include <syslog.h>
 
 #include "common/memory.h"
+#include "daemon/core/timers.h"
 
 #define QUEUE_MAX 16
 #define FILES_MAX 4
@@ -250,7 +251,7 @@ void lone_create(const struct external_config *config)
 	lone.now_ns = CORE_NS_PER_S;
 	port.config = config != NULL ? *config
 				     : (struct external_config){.fencing = FENCING_DLM,
-								.linger_ns = EXTERNAL_LINGER_NS_DEFAULT};
+								.linger_ns = LINGER_DEFAULT_S * NS_PER_S};
 	port.config.node = 1;
 	for (node_id_t node = 1; node <= NODES_MAX; node++)
 		port.nodes[node - 1] = node;

@@ -3,6 +3,7 @@
 #include "tests/unit/lone_core.h"
 
 #include "daemon/core/external/io_samples.h"
+#include "daemon/core/timers.h"
 
 /* For the first table. */
 static void take(const struct io_sample *sample)

@@ -3,6 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "daemon/core/io_wait.h"
+#include "daemon/core/timers.h"
 
 #define MS	  UINT64_C(1000000)
 #define QUEUE_MAX 64
@@ -124,7 +125,7 @@ static void busy_device_raises_no_alarm(void **state)
 		FOR_BOTH_KERNELS(device)
 		{
 			run(device, 300000, loads[i][0], loads[i][1]);
-			assert_in_range(device->longest_estimate_ms, 0, IO_SLOW_NS / MS);
+			assert_in_range(device->longest_estimate_ms, 0, DISK_SILENT_NS / MS);
 		}
 }
 

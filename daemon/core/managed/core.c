@@ -20,6 +20,7 @@
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/widening.h"
 #include "protocol/timeouts.h"
+#include "daemon/core/timers.h"
 
 #define DEFAULT(value, otherwise) ((value) == 0 ? (otherwise) : (value))
 
@@ -42,7 +43,7 @@ struct core *core_new(const struct core_config *config)
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);
-	own->calm_ns = DEFAULT(config->calm_ns, 10 * CORE_NS_PER_S);
+	own->calm_ns = DEFAULT(config->calm_ns, DISRUPTION_NS);
 	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, HANG_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, FENCE_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	core->host.configured = config->alone ? node_bit(config->node) : ALL_NODES;

@@ -16,6 +16,7 @@
 #include "daemon/core/managed/upkeep/claim.h"
 #include "daemon/core/managed/upkeep/outage.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
+#include "daemon/core/timers.h"
 
 /* --- one mirror --- */
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
+#include "protocol/timeouts.h"
 
 /* In the run directory. Each disk has FIND_READERS_MAX bytes in it, and each pending read locks one. */
 #define LOCK_FILE    "search.lock"

@@ -8,9 +8,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/monitor/status_text.h"
 #include "daemon/ctl/monitor/watch.h"
-
-/* I/O that waits this long is an outage. An older daemon does not always report it as a failure. */
-#define WAIT_CRITICAL_MS 10000
+#include "protocol/timeouts.h"
 
 const char *health_word(enum health health)
 {
@@ -28,9 +26,10 @@ static bool all_legs_good(struct json_object *mirror)
 
 enum health check_mirror_health(struct json_object *mirror)
 {
+	/* An older daemon does not always report an outage as a failure. */
 	if (strcmp(member_text(mirror, "state"), "failed") == 0 ||
 	    member_number(mirror, "lost_writes_s") != 0 ||
-	    member_number(mirror, "oldest_wait_ms") >= WAIT_CRITICAL_MS)
+	    member_number(mirror, "oldest_wait_ms") >= IO_OUTAGE_S * UINT64_C(1000))
 		return HEALTH_CRITICAL;
 	/* Copying what a dead node left is everyday business. A leg that is not good is not, nor what needs help. */
 	if (!all_legs_good(mirror) || *member_text(mirror, "help") != '\0' ||
@@ -57,7 +56,7 @@ void check_mirror_print(FILE *out, struct json_object *mirror)
 	char advice[REPAIR_ADVICE_BYTES];
 
 	fprintf(out, "%s %s", log_title(mirror), member_text(mirror, "state"));
-	if (wait_ms >= WAIT_CRITICAL_MS)
+	if (wait_ms >= IO_OUTAGE_S * UINT64_C(1000))
 		fprintf(out, ", I/O has waited for %" PRIu64 " s", wait_ms / 1000);
 	if (member_flag(mirror, "io_errors"))
 		fputs(", I/O fails", out);

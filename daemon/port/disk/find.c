@@ -21,6 +21,7 @@
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/disk/signature.h"
+#include "protocol/timeouts.h"
 
 #define BLOCK_CLASS "/sys/class/block"
 

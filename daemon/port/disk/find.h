@@ -18,9 +18,7 @@
 #include "common/disk_name.h"
 #include "protocol/disk/fit.h"
 
-/* A disk that does not answer within this time is left out: time enough to spin up. */
-#define FIND_WAIT_S 10
-/* The same when all legs of a mirror that is looked for were found. */
+/* Instead of FIND_WAIT_S when all legs of a mirror that is looked for were found. */
 #define FIND_REST_S 1
 
 /* Reads that may be pending on one disk: a disk that hangs collects no more. */

@@ -16,12 +16,12 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/fields.h"
+#include "protocol/timeouts.h"
 
 /* Between two looks whether the I/O of a former daemon has ended. */
 #define FORMER_POLL_NS 20000000
-/* A search gives udev two seconds, so that a disk can be used right after it was attached. */
-#define UDEV_POLL_NS 50000000
-#define UDEV_POLLS   40
+#define UDEV_POLL_NS   50000000
+#define UDEV_POLLS     ((int)(UDEV_WAIT_S * NS_PER_S / UDEV_POLL_NS))
 
 /* Where one EFFECT_FIND has come to. */
 enum search_stage {

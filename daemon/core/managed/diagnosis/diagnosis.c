@@ -7,6 +7,7 @@
 #include "daemon/core/managed/diagnosis/explain_legs.h"
 #include "daemon/core/managed/diagnosis/explain_nodes.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/timers.h"
 
 static bool explain_tables(const struct mirror *mirror, struct status_mirror *status)
 {

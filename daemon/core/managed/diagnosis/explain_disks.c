@@ -8,6 +8,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
 
 /* Metadata I/O that takes longer is worth a sentence. */
 #define LONG_NS CORE_NS_PER_S
@@ -79,7 +80,7 @@ bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
 	leg_set_t hanging = 0;
 
 	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {
-		hanging |= leg->wait_ns >= IO_SLOW_NS ? leg_bit(leg->index) : 0;
+		hanging |= leg->wait_ns >= DISK_SILENT_NS ? leg_bit(leg->index) : 0;
 		if (leg->wait_ns > slowest->wait_ns)
 			slowest = leg;
 	}

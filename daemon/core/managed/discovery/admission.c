@@ -5,11 +5,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define PATIENCE_NS   (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S) /* with one slow node or disk among several */
-#define WATCH_NS      (HEARTBEAT_WATCH_S * CORE_NS_PER_S)
-#define WATCH_POLL_NS (500 * NS_PER_MS)
-#define CATCH_UP_NS   (5 * CORE_NS_PER_S) /* a newer superblock that was not read by then is out of reach */
+#include "daemon/core/timers.h"
 
 enum admission_state { NOT_BEGUN, CHALLENGING, VERIFYING, ADMITTED };
 
@@ -77,7 +73,7 @@ static uint64_t open_challenges(const struct context *context)
 /* No heartbeat is written under an outdated superblock, so an answer would prove nothing yet. */
 static bool is_catching_up(const struct context *context)
 {
-	uint64_t end_ns = context->admission->round_ns + CATCH_UP_NS;
+	uint64_t end_ns = context->admission->round_ns + DISK_SILENT_NS;
 
 	if (!context_superblock_is_old(context))
 		return false;
@@ -116,7 +112,7 @@ static node_id_t awaited_node(const struct context *context)
 	const struct heartbeat_report *nodes = context->reports->heartbeats;
 	uint64_t own_arrival = nodes[context->node - 1].arrival;
 	uint64_t challenges = open_challenges(context),
-		 patience_ns = context->admission->begun_ns + PATIENCE_NS;
+		 patience_ns = context->admission->begun_ns + DISK_SLOW_NS;
 	node_id_t late = NODE_NONE;
 	bool answered = false;
 
@@ -212,7 +208,7 @@ static bool twin_is_possible(const struct context *context)
 {
 	const struct admission *admission = context->admission;
 
-	if (admission->vouched || admission->verify_ns >= admission->begun_ns + WATCH_NS)
+	if (admission->vouched || admission->verify_ns >= admission->begun_ns + HEARTBEAT_WATCH_NS)
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
@@ -246,7 +242,7 @@ static void verify_begin(const struct context *context)
 /* A disk that fails or hangs is left unverified, so that this node can take part in failing its leg. It is not used. */
 static bool verify_is_over(const struct context *context)
 {
-	uint64_t patience_ns = context->admission->verify_ns + PATIENCE_NS;
+	uint64_t patience_ns = context->admission->verify_ns + DISK_SLOW_NS;
 	unsigned verified = 0, pending = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -305,15 +301,15 @@ enum admission_result admission_request(const struct context *context, struct co
 		return ADMISSION_DIVERGED;
 	if (twin_is_possible(context)) {
 		*ret_wait = CONDITION(WAIT_TWIN_WATCH);
-		if (context->host->now_ns >= admission->verify_ns + WATCH_POLL_NS)
+		if (context->host->now_ns >= admission->verify_ns + POLL_WATCH_NS)
 			verify_begin(context);
-		context_wake(context, admission->verify_ns + WATCH_POLL_NS);
+		context_wake(context, admission->verify_ns + POLL_WATCH_NS);
 		return ADMISSION_PENDING;
 	}
 	INVARIANT(admission->challenge != 0 || context_devices_exist(context));
 	INVARIANT(context->inherited || admission->vouched ||
 		  !heartbeat_shows_active(context, context->node) ||
-		  context->host->now_ns >= admission->begun_ns + WATCH_NS);
+		  context->host->now_ns >= admission->begun_ns + HEARTBEAT_WATCH_NS);
 	machine_move(&admission->state, ADMITTED);
 	heartbeat_start(context);
 	return ADMISSION_GRANTED;
@@ -331,5 +327,5 @@ void admission_check_waits(const struct context *context)
 	INVARIANT(IMPLIES(admission->state.now != ADMITTED, admission->answering == 0));
 	INVARIANT(IMPLIES(admission->answered != admission->answering,
 			  !heartbeat_round_is_over(context, admission->round) ||
-			      context_awaits(context, admission->round_ns + CATCH_UP_NS)));
+			      context_awaits(context, admission->round_ns + DISK_SILENT_NS)));
 }

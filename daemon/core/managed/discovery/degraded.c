@@ -9,12 +9,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-#define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
-/* A daemon of release 0.2 sends no STANDING record. It gets this long after joining to report its mirrors. */
-#define LEGACY_LOAD_NS (10 * CORE_NS_PER_S)
-/* Every change of the ring suspends quorum for a moment (hazard A5). */
-#define QUORUM_GAP_NS CORE_NS_PER_S
+#include "daemon/core/timers.h"
 
 void degraded_allow(const struct context *context, bool allowed)
 {
@@ -185,7 +180,7 @@ static void watch_quorum(const struct context *context)
 	if (host->quorate)
 		degraded->lapses_ns = 0;
 	else if (degraded->lapses_ns == 0)
-		degraded->lapses_ns = host->now_ns + QUORUM_GAP_NS;
+		degraded->lapses_ns = host->now_ns + REACTION_NS;
 }
 
 /*
@@ -248,7 +243,7 @@ void degraded_advance(const struct context *context)
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		if (node_set_has(nodes_unaccounted(context), node)) {
 			probes_start(host, node);
-			context_wake(context, host->probes[node - 1].started_ns + PROBE_NS);
+			context_wake(context, host->probes[node - 1].started_ns + KERNEL_CALL_NS);
 		} else if (may_have_unreported_devices(context, node)) {
 			context_wake(context, host->probes[node - 1].joined_ns + LEGACY_LOAD_NS);
 		}
@@ -262,7 +257,7 @@ bool degraded_awaits(const struct context *context, node_id_t node)
 	return (gives_up_disk(context) ||
 		(context->degraded->rival == node && !context_participates(context))) &&
 	       node <= context->superblock.slots && probes_is_pending(host, node) &&
-	       host->now_ns >= host->probes[node - 1].started_ns + PROBE_NS;
+	       host->now_ns >= host->probes[node - 1].started_ns + KERNEL_CALL_NS;
 }
 
 static bool all_are_accounted_for(const struct context *context)

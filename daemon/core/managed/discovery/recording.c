@@ -7,9 +7,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
-
-/* An older snapshot of the node or of a disk is recognized, and a record that has become unwritable is noticed in time. */
-#define RENEW_NS (60 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 static bool is_relied_on(const struct context *context)
 {
@@ -74,7 +72,7 @@ static void record_epoch(const struct context *context)
 	INVARIANT((superblock_in_sync(superblock) & ~disks_present(context)) == 0);
 	INVARIANT(IMPLIES(recording->generation == superblock->generation,
 			  is_relied_on(context) &&
-			      context->host->now_ns >= recording->renewed_ns + RENEW_NS));
+			      context->host->now_ns >= recording->renewed_ns + REFRESH_NS));
 	record->stamp = context->host->wall_s > record->stamp ? context->host->wall_s : record->stamp + 1;
 	record->generation = superblock->generation;
 	record->decision = 0;
@@ -98,8 +96,9 @@ static bool epoch_is_due(const struct context *context)
 
 	if (!context_participates(context) || superblock->proposal.wanted)
 		return false;
+	/* A renewal exposes an older snapshot of the node or of a disk, and a record that has become unwritable. */
 	if (recording->generation == superblock->generation &&
-	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + RENEW_NS)))
+	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + REFRESH_NS)))
 		return false;
 	return (superblock_in_sync(superblock) & ~disks_present(context)) == 0;
 }
@@ -216,7 +215,7 @@ void recording_check_waits(const struct context *context)
 	    (in_sync & ~disks_present(context)) == 0) {
 		INVARIANT(record->generation == superblock->generation);
 		INVARIANT(IMPLIES(is_relied_on(context),
-				  context_awaits(context, recording->renewed_ns + RENEW_NS)));
+				  context_awaits(context, recording->renewed_ns + REFRESH_NS)));
 	}
 	/* A disk that may miss writes must not pass as current after a power cut. */
 	for (leg_set_t legs =

@@ -12,11 +12,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/managed/node/refusals.h"
-
-#define HEADERS_NS (2 * CORE_NS_PER_S)
-#define SEARCH_NS  (4 * CORE_NS_PER_S)
-/* Another node has completed its own start by then. */
-#define GRACE_NS (15 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 static uint64_t delay_s(const struct context *context)
 {
@@ -58,7 +54,7 @@ static bool gather_evidence(struct safe_start *start, const struct context *cont
 		return true;
 	if (start->headers_ticket == 0)
 		start->headers_ticket = peers_ask(context->peers);
-	return context_is_due(context, start->found_ns + HEADERS_NS);
+	return context_is_due(context, start->found_ns + DISK_SLOW_NS);
 }
 
 /* Those disks then show it if this node loses the only record of the start. */
@@ -103,9 +99,11 @@ enum start_decision safe_start_judge(struct safe_start *start, const struct cont
 	is_left_to_others = nodes_others_are_running(context) || context_superblock_is_old(context) ||
 			    !is_known_on_missing_disks(context);
 	due_ns = refusals_since_ns(context->host, &context->id) + delay_s(context) * CORE_NS_PER_S +
-		 (is_left_to_others ? GRACE_NS : 0);
+		 (is_left_to_others ? COMMAND_NS : 0);
 	if (now_ns < due_ns) {
-		search_not_after(context, due_ns < now_ns + SEARCH_NS ? due_ns : now_ns + SEARCH_NS);
+		search_not_after(context, due_ns < now_ns + SEARCH_URGENT_NS / 2
+					      ? due_ns
+					      : now_ns + SEARCH_URGENT_NS / 2);
 		return START_DELAYED;
 	}
 	if (start->evidence.kind == EVIDENCE_CURRENT && !is_left_to_others && degraded_is_possible(context))
@@ -167,5 +165,6 @@ void safe_start_check_waits(const struct safe_start *start, const struct context
 	if (start->found_ns == 0 || context_phase(context) != PHASE_FINDING || context_needs_upgrade(context))
 		return;
 	INVARIANT(start->evidence.kind == EVIDENCE_UNREAD && !nodes_others_are_running(context));
-	INVARIANT(peers_are_awaited(context->peers) && context_awaits(context, start->found_ns + HEADERS_NS));
+	INVARIANT(peers_are_awaited(context->peers) &&
+		  context_awaits(context, start->found_ns + DISK_SLOW_NS));
 }

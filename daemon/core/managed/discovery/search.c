@@ -16,10 +16,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-#define PAUSE_NS	CORE_NS_PER_S /* doubles after each search */
-#define PAUSE_MAX_NS	(30 * CORE_NS_PER_S)
-#define PAUSE_URGENT_NS (8 * CORE_NS_PER_S) /* the limit while I/O or another node may wait for the disk */
+#include "daemon/core/timers.h"
 
 /* --- opening and closing --- */
 
@@ -159,8 +156,8 @@ static void back_off(struct search *search)
 
 	INVARIANT(search->running);
 	search->running = search->rescan = false;
-	search->pause_ns = backoff_double(search->pause_ns, PAUSE_NS,
-					  is_urgent ? PAUSE_URGENT_NS : PAUSE_MAX_NS);
+	search->pause_ns = backoff_double(search->pause_ns, RETRY_LATER_NS,
+					  is_urgent ? SEARCH_URGENT_NS : POLL_IDLE_NS);
 	search->next_ns = context->host->now_ns + search->pause_ns;
 }
 

@@ -8,10 +8,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/salvage.h"
-
-#define REREAD_NS     CORE_NS_PER_S
-#define OWN_HEADER_NS (10 * CORE_NS_PER_S)
-#define CHECK_NS      (30 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 void unreadable_fini(struct unreadable *unreadable)
 {
@@ -128,7 +125,7 @@ static void read_own_header(const struct context *context)
 		unreadable->headers_read = peers_reads_begun(context->peers);
 		unreadable->headers_ns = context->host->now_ns;
 	}
-	if (context_is_due(context, unreadable->headers_ns + OWN_HEADER_NS))
+	if (context_is_due(context, unreadable->headers_ns + POLL_HEADER_NS))
 		(void)peers_ask(context->peers);
 }
 
@@ -146,7 +143,7 @@ static void watch_headers(const struct context *context)
 	if (!own && unreadable_node(context) == NODE_NONE)
 		return;
 	if (host->now_ns >= context->unreadable->reread_ns) {
-		context->unreadable->reread_ns = host->now_ns + REREAD_NS;
+		context->unreadable->reread_ns = host->now_ns + RETRY_LATER_NS;
 		nodes_poll_headers(context);
 		if (own) {
 			effect_log(&host->effects, LOG_WARNING,
@@ -175,7 +172,7 @@ static void check_bitmaps(const struct context *context)
 	if (unreadable->check_ns == 0 || (context_is_due(context, unreadable->check_ns) &&
 					  bitmaps_advance(&unreadable->own, context, FOR_BITMAP_CHECK))) {
 		bitmaps_begin(&unreadable->own, context->node);
-		unreadable->check_ns = context->host->now_ns + CHECK_NS;
+		unreadable->check_ns = context->host->now_ns + POLL_IDLE_NS;
 	}
 	context_wake(context, unreadable->check_ns);
 	context_wake(context, unreadable->own.retry_ns);

@@ -2,15 +2,13 @@
 #include "daemon/core/managed/dm/avoidance.h"
 
 #include "common/invariant.h"
-
-#define AVOID_NS (2 * CORE_NS_PER_S) /* a zone stays out of the route for this long after a yield request */
+#include "daemon/core/timers.h"
 
 /* At first a zone reaches that many requests ahead, but at most that part of the mirror. */
 #define FIRST_REQUESTS 256
 #define FIRST_SHARE    32
 
-/* The reach doubles if the zone has to move sooner than this, up to that part of the mirror. */
-#define STAY_NS	  CORE_NS_PER_S
+/* The reach doubles if the zone has to move soon, up to that part of the mirror. */
 #define MAX_SHARE 8
 
 static uint32_t at_most(uint64_t regions, uint64_t limit)
@@ -35,7 +33,7 @@ static void follow_request(const struct context *context, struct avoided_zone *z
 	else if (request.first >= zone->window.first &&
 		 window_limit(extended(context, request, zone->reach / 4)) <= window_limit(zone->window))
 		return;
-	else if (now_ns < zone->moved_ns + STAY_NS)
+	else if (now_ns < zone->moved_ns + ACTIVITY_NS)
 		zone->reach = at_most(2 * (uint64_t)zone->reach, regions / MAX_SHARE);
 	zone->window = extended(context, request, zone->reach);
 	zone->moved_ns = now_ns;
@@ -49,7 +47,7 @@ void avoidance_update(struct avoidance *avoidance)
 		if (request.count == 0)
 			continue;
 		follow_request(avoidance->context, &avoidance->zones[node - 1], request);
-		avoidance->zones[node - 1].until_ns = avoidance->context->host->now_ns + AVOID_NS;
+		avoidance->zones[node - 1].until_ns = avoidance->context->host->now_ns + 2 * ACTIVITY_NS;
 		INVARIANT(window_contains(avoidance->zones[node - 1].window, request.first));
 		avoidance->nodes |= node_bit(node);
 	}

@@ -8,8 +8,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
-
-#define RETRY_NS CORE_NS_PER_S
+#include "daemon/core/timers.h"
 
 /* A second attempt avoids the tables that the kernel may have refused in the first. */
 #define ATTEMPTS 2
@@ -469,7 +468,7 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (strcmp(text, devices->error_text) != 0)
 		log_mirror(context, LOG_ERR, "%s", text);
 	(void)snprintf(devices->error_text, sizeof(devices->error_text), "%s", text);
-	devices->retry_ns = context->host->now_ns + RETRY_NS;
+	devices->retry_ns = context->host->now_ns + RETRY_LATER_NS;
 	move_process(devices, PROCESS_BACKING_OFF);
 	if (devices->plan.remove)
 		return;

@@ -5,6 +5,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/timers.h"
 
 static uint64_t longer(uint64_t a_ns, uint64_t b_ns)
 {

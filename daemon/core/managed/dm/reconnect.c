@@ -6,9 +6,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
-
-#define HELPER_NS (2 * CORE_NS_PER_S)  /* a table helper that is not blocked has suspended a leg by then */
-#define RESUME_NS (30 * CORE_NS_PER_S) /* a kernel that reconnects has sent RESUME by then */
+#include "daemon/core/timers.h"
 
 enum reconnect_state { RECONNECT_CLOSED, RECONNECT_PERSISTING, RECONNECT_OPEN, RECONNECT_INTERRUPTED };
 
@@ -155,8 +153,9 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		return true;
 	}
 	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
-	if (!disks_all_work(context) && !(helper_runs && leg_is_leaving(context) &&
-					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
+	if (!disks_all_work(context) &&
+	    !(helper_runs && leg_is_leaving(context) &&
+	      context_is_due(context, change_proposal_ns(context) + KERNEL_CALL_NS))) {
 		*version = 0;
 		reconnect_check(reconnect);
 		return false;
@@ -190,7 +189,8 @@ bool reconnect_needs_reload(const struct reconnect *reconnect)
 
 	if (owes_reload(reconnect))
 		return true;
-	return reconnected_ns != NEVER_NS && context_is_due(reconnect->context, reconnected_ns + RESUME_NS);
+	return reconnected_ns != NEVER_NS &&
+	       context_is_due(reconnect->context, reconnected_ns + RECONNECT_NS);
 }
 
 void reconnect_reload_begins(struct reconnect *reconnect)

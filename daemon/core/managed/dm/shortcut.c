@@ -11,14 +11,10 @@
 #include "daemon/core/managed/dm/plan.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/timers.h"
 
-/* The helper waits this long for the writes in flight, and twice as long after each failure (hazard S4). */
-#define PATIENCE_MIN_MS	   25
-#define PATIENCE_MAX_MS	   800
+/* Writes wait during a swap, so a longer pause follows a failure (hazard S4). */
 #define RETRY_PAUSE_FACTOR 8
-
-/* A part of the mirror without a write between two polls leaves the route (hazard W5). */
-#define POLL_NS (30 * CORE_NS_PER_S)
 
 enum shortcut_state { SHORTCUT_IDLE, SHORTCUT_ROUTING, SHORTCUT_POLLING, SHORTCUT_BROKEN };
 
@@ -39,7 +35,7 @@ void shortcut_init(struct shortcut *shortcut, const struct context *context, str
 				      .traffic.context = context,
 				      .state.states = STATES,
 				      .routed.is_route = true,
-				      .patience_ms = PATIENCE_MIN_MS};
+				      .patience_ms = QUIESCE_MIN_NS / NS_PER_MS};
 	active_add_holder(active, &shortcut->routed);
 }
 
@@ -220,7 +216,7 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 					  (struct window){(region_t)first, (uint32_t)(end - first)});
 		INVARIANT(plan->runs.count <= shortcut->context->host->config.route_runs);
 		if (plan->is_first)
-			shortcut->poll_ns = now_ns(shortcut) + POLL_NS;
+			shortcut->poll_ns = now_ns(shortcut) + LINGER_NS;
 		region_set_union_with(&shortcut->routed.regions, &shortcut->adding);
 	} else {
 		region_set_clear(&shortcut->adding);
@@ -268,9 +264,10 @@ static void route_changed(struct shortcut *shortcut)
 	linger_expire(shortcut->linger, &shortcut->leaving);
 	region_set_union_with(&shortcut->fresh, &shortcut->adding);
 	region_set_clear(&shortcut->idle);
-	shortcut->patience_ms = PATIENCE_MIN_MS;
+	shortcut->patience_ms = QUIESCE_MIN_NS / NS_PER_MS;
 }
 
+/* A part of the mirror without a write between two polls leaves the route (hazard W5). */
 static void route_polled(struct shortcut *shortcut, const struct route_runs *written)
 {
 	region_set_copy(&shortcut->idle, &shortcut->routed.regions);
@@ -279,14 +276,14 @@ static void route_polled(struct shortcut *shortcut, const struct route_runs *wri
 		region_set_remove_range(&shortcut->idle, written->items[i].first,
 					window_limit(written->items[i]));
 	region_set_clear(&shortcut->fresh);
-	shortcut->poll_ns = now_ns(shortcut) + POLL_NS;
+	shortcut->poll_ns = now_ns(shortcut) + LINGER_NS;
 }
 
 static void back_off(struct shortcut *shortcut)
 {
 	shortcut->retry_ns = now_ns(shortcut) + RETRY_PAUSE_FACTOR * NS_PER_MS * shortcut->patience_ms;
-	shortcut->patience_ms = (unsigned)backoff_double(shortcut->patience_ms, PATIENCE_MIN_MS,
-							 PATIENCE_MAX_MS);
+	shortcut->patience_ms = (unsigned)backoff_double(shortcut->patience_ms, QUIESCE_MIN_NS / NS_PER_MS,
+							 QUIESCE_MAX_NS / NS_PER_MS);
 }
 
 void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
@@ -297,7 +294,7 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 	INVARIANT(shortcut_is_busy(shortcut));
 	/* A swap that is given up once is normal under load. */
 	if (event->tables.error != 0 &&
-	    (event->tables.error != -EAGAIN || 2 * shortcut->patience_ms == PATIENCE_MAX_MS))
+	    (event->tables.error != -EAGAIN || 2 * shortcut->patience_ms == QUIESCE_MAX_NS / NS_PER_MS))
 		log_mirror(shortcut->context, LOG_NOTICE, "the write shortcut was not changed: %s",
 			   event->tables.text);
 	if (!is_clean)

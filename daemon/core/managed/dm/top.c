@@ -6,11 +6,10 @@
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/timers.h"
 
-/* NAME gets 1 s to drain, and twice as long after each failure. All I/O waits meanwhile, so a longer pause follows (hazard S4). */
-#define RESTACK_MAX_S	     16
+/* All I/O waits while NAME drains, so a longer pause follows a failure (hazard S4). */
 #define RESTACK_PAUSE_FACTOR 4
-#define URGENT_PAUSE_NS	     CORE_NS_PER_S
 
 void top_init(struct top *top, const struct context *context, const struct table_plan *applied)
 {
@@ -84,7 +83,7 @@ void top_restack_ended(struct top *top, const struct table_plan *plan, int error
 		return;
 	}
 	log_mirror(top->context, LOG_NOTICE, "%s", text);
-	top->urgent_restack_ns = top->context->host->now_ns + URGENT_PAUSE_NS;
+	top->urgent_restack_ns = top->context->host->now_ns + RETRY_LATER_NS;
 	top->restack_ns = top->context->host->now_ns + RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * top->restack_s;
 	top->restack_s = (unsigned)backoff_double(top->restack_s, 1, RESTACK_MAX_S);
 }

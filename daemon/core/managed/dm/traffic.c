@@ -3,16 +3,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
-
-#define SAMPLE_MIN_NS (100 * NS_PER_MS)
-#define SAMPLE_MAX_NS CORE_NS_PER_S
-
-/* The pauses between additions double, for as long as one follows the other. */
-#define PAUSE_MIN_NS (100 * NS_PER_MS)
-#define PAUSE_MAX_NS (4 * CORE_NS_PER_S)
-
-/* A steady writer is routed after this time, however small the gain, so that it continues without the daemon. */
-#define STEADY_NS (10 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* After a useless route, the next is computed when this part of the time since the first refusal has passed again. */
 #define RETRY_DIVISOR 4
@@ -29,7 +20,7 @@ static uint64_t now_ns(const struct traffic *traffic)
 
 static void begin_sample(struct traffic *traffic)
 {
-	if (now_ns(traffic) >= traffic->begun_ns + STEADY_NS)
+	if (now_ns(traffic) >= traffic->begun_ns + DISRUPTION_NS)
 		traffic->declined_ns = 0;
 	region_set_clear(&traffic->regions);
 	traffic->writes = traffic->misses = 0;
@@ -38,7 +29,7 @@ static void begin_sample(struct traffic *traffic)
 
 void traffic_note_write(struct traffic *traffic, region_t region, bool is_miss)
 {
-	if (now_ns(traffic) >= traffic->begun_ns + SAMPLE_MAX_NS)
+	if (now_ns(traffic) >= traffic->begun_ns + ACTIVITY_NS)
 		begin_sample(traffic);
 	region_set_add(&traffic->regions, region);
 	traffic->writes++;
@@ -52,7 +43,7 @@ bool traffic_is_heavy(const struct traffic *traffic)
 
 bool traffic_is_due(const struct traffic *traffic)
 {
-	return traffic_is_heavy(traffic) && now_ns(traffic) >= traffic->begun_ns + SAMPLE_MIN_NS &&
+	return traffic_is_heavy(traffic) && now_ns(traffic) >= traffic->begun_ns + MOMENT_NS &&
 	       now_ns(traffic) >= traffic->next_ns;
 }
 
@@ -67,15 +58,16 @@ static bool would_be_halved(struct traffic *traffic, const struct region_set *ad
 
 static void begin_pause(struct traffic *traffic)
 {
-	if (now_ns(traffic) >= traffic->next_ns + PAUSE_MAX_NS)
+	if (now_ns(traffic) >= traffic->next_ns + 4 * ACTIVITY_NS)
 		traffic->pause_ns = 0;
-	traffic->pause_ns = backoff_double(traffic->pause_ns, PAUSE_MIN_NS, PAUSE_MAX_NS);
+	traffic->pause_ns = backoff_double(traffic->pause_ns, MOMENT_NS, 4 * ACTIVITY_NS);
 	traffic->next_ns = now_ns(traffic) + traffic->pause_ns;
 }
 
+/* A steady writer is routed however small the gain, so that it continues without the daemon. */
 static bool is_overdue(const struct traffic *traffic)
 {
-	return traffic->declined_ns != 0 && now_ns(traffic) >= traffic->declined_ns + STEADY_NS;
+	return traffic->declined_ns != 0 && now_ns(traffic) >= traffic->declined_ns + DISRUPTION_NS;
 }
 
 static bool decline(struct traffic *traffic)

@@ -13,10 +13,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
-
-/* Requests are spread out, so that each is judged by the votes that the previous one has left. */
-#define RANK_NS	 CORE_NS_PER_S
-#define PAUSE_NS (30 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* --- who blocks --- */
 
@@ -89,7 +86,7 @@ static bool own_disk_hangs(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state != LEG_OUT &&
 		    !leg_set_has(leg_change_legs(proposal), leg) && disks_works(context, leg) &&
-		    disk_io_silence_ns(context, leg) > PAUSE_NS / 2)
+		    disk_io_silence_ns(context, leg) > FENCED_NS / 2)
 			return true;
 	return false;
 }
@@ -139,12 +136,13 @@ static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 	return proposal->state == LEG_OUT ? node_bit(blocker->node) : nodes_members(context);
 }
 
+/* Requests are spread out, so that each is judged by the votes that the previous one has left. */
 static uint64_t due_ns(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;
 	unsigned rank = node_set_count(nodes_using(context) & nodes_lower(context) &
 				       ~node_bit(blocker->node));
-	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns + rank * RANK_NS;
+	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns + rank * REACTION_NS;
 
 	return at_ns > context->host->expel_ns ? at_ns : context->host->expel_ns;
 }
@@ -165,7 +163,7 @@ static void expel(struct blocker *blocker, const char *what)
 	effect = effect_add(&host->effects, EFFECT_EXPEL, 0);
 	effect->fence.node = blocker->node;
 	effect->fence.lacks_proof = host_proof_for(host, blocker->node) == FENCING_NONE;
-	host->expel_ns = host->now_ns + PAUSE_NS;
+	host->expel_ns = host->now_ns + FENCED_NS;
 	restart(blocker, blocker->node);
 }
 

@@ -3,10 +3,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
-
-#define FAIL_RELOAD_NS	   CORE_NS_PER_S	/* between reloads while all I/O fails */
-#define SECTOR_RELOAD_NS   (50 * NS_PER_MS)	/* between reloads after a sector that is bad on both legs */
-#define DIVERTED_RELOAD_NS (10 * CORE_NS_PER_S) /* between reloads after errors that a retry has cured */
+#include "daemon/core/timers.h"
 
 /* No disk stores the write-intent bits, or returns the range locks. */
 static bool metadata_io_fails(const struct context *context)
@@ -80,18 +77,18 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 		writes_fail |= devices_leg_fails_writes(devices, leg);
 	writes_fail &= all_in_sync_legs_fail(reload);
 	if (writes_fail || !can_read(reload))
-		pause_ns = !writes_fail && disks_all_work(context) ? SECTOR_RELOAD_NS : FAIL_RELOAD_NS;
+		pause_ns = !writes_fail && disks_all_work(context) ? RETRY_SOON_NS : RETRY_LATER_NS;
 	else if (source_holds_writes(reload))
-		pause_ns = FAIL_RELOAD_NS;
+		pause_ns = RETRY_LATER_NS;
 	else if (devices_reads_are_diverted(devices) && !repairs)
-		pause_ns = DIVERTED_RELOAD_NS;
+		pause_ns = DISRUPTION_NS;
 	else
 		return false;
 	if (!context_is_due(context, devices_reloaded_ns(devices) + pause_ns))
 		return false;
 	INVARIANT(context_devices_exist(context) && !context_devices_are_halted(context));
 	INVARIANT(!context->superblock.proposal.wanted && devices_applying(devices) == NULL);
-	INVARIANT(context->host->now_ns >= devices_reloaded_ns(devices) + SECTOR_RELOAD_NS);
+	INVARIANT(context->host->now_ns >= devices_reloaded_ns(devices) + RETRY_SOON_NS);
 	devices_reload(devices, writes_fail);
 	return true;
 }

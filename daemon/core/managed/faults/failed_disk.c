@@ -7,8 +7,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "protocol/disk/selection.h"
-
-#define PAUSE_NS (30 * CORE_NS_PER_S) /* a search reads all disks of the host */
+#include "daemon/core/timers.h"
 
 /* Only a disk that this daemon saw leave cannot have been used alone. */
 static bool is_unknown(const struct failed_disk *failed, const struct context *context)
@@ -49,7 +48,7 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 	struct superblock own = context->superblock, superblock;
 
 	own.self = own.source;
-	failed->next_ns = context->host->now_ns + PAUSE_NS;
+	failed->next_ns = context->host->now_ns + POLL_IDLE_NS;
 	memset(failed->diverged, 0, sizeof(failed->diverged));
 	for (size_t i = 0; i < count; i++)
 		if (superblock_decode(disks[i].label, &superblock) == SUPERBLOCK_GOOD &&

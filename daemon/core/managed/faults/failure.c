@@ -11,10 +11,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-#define PROBE_NS (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the kept ones is younger */
-#define CONFLICT_NS                                                                                          \
-	(30 * CORE_NS_PER_S) /* until a leg with a reservation conflict is failed like any other */
+#include "daemon/core/timers.h"
 
 /* A table keeps reporting errors that are over. Its reload may have to wait until another leg is out. */
 static bool status_is_current(const struct failure *failure, unsigned leg)
@@ -54,7 +51,7 @@ static leg_set_t failed_legs(const struct failure *failure)
 static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg, PROBE_NS))
+		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg, DISK_SLOW_NS))
 			return false;
 	return true;
 }
@@ -68,7 +65,7 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 	const struct context *context = failure->context;
 
 	if (disks_has_conflict(context, leg))
-		return !context_is_due(context, disks_conflict_since_ns(context, leg) + CONFLICT_NS);
+		return !context_is_due(context, disks_conflict_since_ns(context, leg) + FENCED_NS);
 	if (!devices_leg_fails_writes(failure->devices, leg) || disks_get(context, leg)->handle == 0)
 		return false;
 	if (failure->probe_ns[leg] == 0) {
@@ -76,7 +73,7 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 		(void)slot_rewrite_header(context->slot);
 	}
 	return !slot_was_tried_since(context->slot, failure->probe_ns[leg]) &&
-	       !context_is_due(context, failure->probe_ns[leg] + PROBE_NS);
+	       !context_is_due(context, failure->probe_ns[leg] + DISK_SLOW_NS);
 }
 
 /* A request that this node cannot even vote for would keep `activate --degraded` on the opposite side from leading. */

@@ -7,8 +7,8 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
 
-#define REPEAT_NS (1250 * NS_PER_MS)
 #define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */
 
 static bool can_do_without(const struct context *context, unsigned suspect)
@@ -95,14 +95,14 @@ static void watch_leg(struct hang *hang, unsigned leg)
 			fail_queued(hang, leg);
 		suspect->suspicion = suspicion;
 		/* If both disks hung, this one gets some time to return after the other. */
-		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING ? timeout_ns / 3 : REPEAT_NS);
+		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING ? timeout_ns / 3 : FAIL_QUEUED_NS);
 	}
 	if (suspicion == SUSPICION_PENDING && now_ns + timeout_ns > suspect->due_ns + pending_ns)
 		suspect->due_ns = now_ns + timeout_ns - pending_ns;
 	if (suspicion == SUSPICION_NONE || !context_is_due(context, suspect->due_ns))
 		return;
 	fail_queued(hang, leg);
-	suspect->due_ns = now_ns + REPEAT_NS;
+	suspect->due_ns = now_ns + FAIL_QUEUED_NS;
 	context_wake(context, suspect->due_ns);
 }
 

@@ -3,11 +3,7 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define LASTING_NS (5 * CORE_NS_PER_S)
-
-/* A disk that was opened again has failed again by then, if it is only readable. */
-#define RETRY_NS CORE_NS_PER_S
+#include "daemon/core/timers.h"
 
 /* A kept leg that this node lacks is failed too, unless it is the source during a log reconnect (hazard K2). */
 static bool can_vote(const struct context *context)
@@ -48,20 +44,20 @@ bool isolation_is_lasting(struct isolation *isolation)
 	if (blocks)
 		isolation->blocking_until_ns = NEVER_NS;
 	else if (isolation->blocking_until_ns == NEVER_NS)
-		isolation->blocking_until_ns = now_ns + RETRY_NS;
+		isolation->blocking_until_ns = now_ns + REACTION_NS;
 	if (!nodes_are_ahead(context) && !blocks) {
 		isolation->since_ns = isolation->view_ticket = 0;
 		return false;
 	}
 	if (isolation->since_ns == 0)
 		isolation->since_ns = blocks ? isolation->blocking_since_ns : now_ns;
-	return context_is_due(context, isolation->since_ns + LASTING_NS);
+	return context_is_due(context, isolation->since_ns + ISOLATION_NS);
 }
 
 bool isolation_was_lasting(const struct isolation *isolation)
 {
 	return isolation->since_ns != 0 &&
-	       isolation->context->host->now_ns >= isolation->since_ns + LASTING_NS;
+	       isolation->context->host->now_ns >= isolation->since_ns + ISOLATION_NS;
 }
 
 bool isolation_must_stop(struct isolation *isolation)

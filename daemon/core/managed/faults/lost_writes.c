@@ -7,8 +7,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
-
-#define COMMAND_NS (15 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* However wrong a clock is, later alarms must be able to outrank this one. */
 #define WALL_MAX_S (UINT32_MAX - (UINT32_C(1) << 24))

@@ -2,9 +2,7 @@
 #include "daemon/core/managed/intent/extents.h"
 
 #include "common/invariant.h"
-
-#define IDLE_NS	 (30 * CORE_NS_PER_S) /* an extent is given up after one to two such periods without a write */
-#define PAUSE_NS CORE_NS_PER_S	      /* without any write, after which a resync gets all extents */
+#include "daemon/core/timers.h"
 
 void extents_forget(struct extents *extents)
 {
@@ -155,7 +153,7 @@ void extents_adopt(struct extents *extents, struct region_set *regions)
 static bool resync_goes_first(const struct extents *extents)
 {
 	return yield_is_requested(extents->yield) &&
-	       context_is_due(extents->context, extents->widening.written_ns + PAUSE_NS);
+	       context_is_due(extents->context, extents->widening.written_ns + ACTIVITY_NS);
 }
 
 static void take_older(struct extents *extents, struct region_set *regions)
@@ -172,8 +170,8 @@ void extents_take_due(struct extents *extents, struct region_set *regions)
 	const struct context *context = extents->context;
 
 	while (!aging_set_is_empty(&extents->used) &&
-	       (resync_goes_first(extents) || context_is_due(context, extents->used.begun_ns + IDLE_NS)))
+	       (resync_goes_first(extents) || context_is_due(context, extents->used.begun_ns + LINGER_NS)))
 		take_older(extents, regions);
 	INVARIANT(aging_set_is_empty(&extents->used) ||
-		  context_awaits(context, extents->used.begun_ns + IDLE_NS));
+		  context_awaits(context, extents->used.begun_ns + LINGER_NS));
 }

@@ -7,12 +7,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-/* Lingering regions are resynced after a crash, which should take no longer than this. */
-#define RESYNC_S 30
-
-/* A bit is cleared after one to two such periods without a write. */
-#define GENERATION_NS (30 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 #define ASSUMED_BYTES_PER_S (UINT64_C(256) << 20)
 
@@ -163,8 +158,9 @@ static uint64_t generation_limit(const struct linger *linger)
 	const struct context *context = linger->context;
 	uint64_t limit = context->host->config.linger_regions;
 
-	return limit != 0 ? limit
-			  : linger->resync_bytes_per_s * RESYNC_S / 2 / context->superblock.region_bytes;
+	return limit != 0
+		   ? limit
+		   : linger->resync_bytes_per_s * CRASH_RESYNC_S / 2 / context->superblock.region_bytes;
 }
 
 static bool is_over_limit(const struct linger *linger)
@@ -175,7 +171,7 @@ static bool is_over_limit(const struct linger *linger)
 static bool generation_is_old(const struct linger *linger)
 {
 	return !aging_set_is_empty(&linger->idle) &&
-	       context_is_due(linger->context, linger->idle.begun_ns + GENERATION_NS);
+	       context_is_due(linger->context, linger->idle.begun_ns + LINGER_NS);
 }
 
 bool linger_is_due(const struct linger *linger)

@@ -4,9 +4,9 @@
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
 
-#define LOCK_POLL_NS (5 * NS_PER_MS)
-#define AHEAD_MAX    16
+#define AHEAD_MAX 16
 
 static const struct machine_state STAGES[] = {
     [WRITE_ARRIVED] = {"arrived", TO(WRITE_ARRIVED) | TO(WRITE_MARKED)},
@@ -179,7 +179,7 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
 	write->blocked_by = node;
 	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
-					  LOCK_POLL_NS);
+					  POLL_LOCK_NS);
 	context_wake(writes->context, write->retry_ns);
 	machine_move(&write->stage, WRITE_BLOCKED);
 	return true;

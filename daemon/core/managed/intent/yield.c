@@ -3,10 +3,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define YIELD_NS  (250 * NS_PER_MS) /* resync goes first for this long after the bits were cleared */
-#define ACTIVE_NS (500 * NS_PER_MS) /* a region may stay active for this long before the table is reloaded */
-#define RELOAD_NS (2 * CORE_NS_PER_S) /* new writes wait for this long for that reload */
+#include "daemon/core/timers.h"
 
 static bool is_narrow(const struct yield *yield, struct window window)
 {
@@ -77,7 +74,7 @@ void yield_cleared(struct yield *yield, const struct region_set *regions)
 
 		if (window_meets(request->window, regions) &&
 		    !window_meets(request->window, slot_marks(context->slot)))
-			request->until_ns = context->host->now_ns + YIELD_NS;
+			request->until_ns = context->host->now_ns + RESYNC_SLICE_NS;
 	}
 }
 
@@ -101,7 +98,7 @@ void yield_note_write(struct yield *yield, region_t region)
 
 		if (request->is_urgent && request->until_ns == 0 &&
 		    window_contains(request->window, region) && !has_active_region(yield, request->window))
-			request->until_ns = yield->context->host->now_ns + YIELD_NS;
+			request->until_ns = yield->context->host->now_ns + RESYNC_SLICE_NS;
 	}
 }
 
@@ -131,7 +128,7 @@ bool yield_needs_reload(struct yield *yield)
 		}
 		if (request->active_ns == 0)
 			request->active_ns = context->host->now_ns;
-		needed |= context_is_due(context, request->active_ns + ACTIVE_NS);
+		needed |= context_is_due(context, request->active_ns + 2 * RESYNC_SLICE_NS);
 	}
 	/* A write that waits for a lock would return after each reload, and mark all its regions again. */
 	return needed && !active_has_blocked_write(yield->active);
@@ -140,7 +137,7 @@ bool yield_needs_reload(struct yield *yield)
 void yield_reload_begins(struct yield *yield)
 {
 	for (unsigned i = 0; i < SLOTS_MAX; i++)
-		yield->requests[i].until_ns = yield->context->host->now_ns + RELOAD_NS;
+		yield->requests[i].until_ns = yield->context->host->now_ns + KERNEL_CALL_NS;
 }
 
 void yield_check_waits(const struct yield *yield)

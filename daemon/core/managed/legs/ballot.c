@@ -15,9 +15,7 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/superblock_v1.h"
-
-#define BLOCKED_NS (10 * CORE_NS_PER_S)
-#define DUEL_NS	   (20 * NS_PER_MS) /* for each node ID, so that two leaders do not outbid each other in step */
+#include "daemon/core/timers.h"
 
 enum ballot_state {
 	BALLOT_IDLE,
@@ -83,8 +81,9 @@ static bool lose(struct ballot *ballot)
 
 	if (generation_base(retry->basis) != generation_base(ballot->basis))
 		*retry = (struct ballot_retry){.basis = ballot->basis};
-	retry->due_ns = context->host->now_ns + retry->pause_ns + context->node * DUEL_NS;
-	retry->pause_ns = backoff_double(retry->pause_ns, DUEL_NS, BACKOFF_MAX_NS);
+	/* The node ID keeps two leaders from outbidding each other in step. */
+	retry->due_ns = context->host->now_ns + retry->pause_ns + context->node * POLL_DISK_NS;
+	retry->pause_ns = backoff_double(retry->pause_ns, POLL_DISK_NS, HEARTBEAT_NS);
 	return end(ballot);
 }
 
@@ -102,7 +101,7 @@ static bool fail(struct ballot *ballot)
 	leg_set_t working = ballot->kept & disks_working(ballot->context);
 
 	if (ballot->wanted.proposal.wanted && (working == 0 || working == ballot->kept))
-		ballot->blocked_until_ns = ballot->context->host->now_ns + BLOCKED_NS;
+		ballot->blocked_until_ns = ballot->context->host->now_ns + DISK_ERROR_NS;
 	return lose(ballot);
 }
 
@@ -295,7 +294,7 @@ static bool propose(struct ballot *ballot)
 	    ballot->basis + 2 * DEGRADED_EPOCHS * GENERATION_EPOCH >= GENERATION_END) {
 		log_mirror(context, LOG_ERR,
 			   "its superblock has the last possible generation, so nothing can be changed");
-		ballot->blocked_until_ns = context->host->now_ns + BLOCKED_NS;
+		ballot->blocked_until_ns = context->host->now_ns + DISK_ERROR_NS;
 		return lose(ballot);
 	}
 	INVARIANT(context->superblock.generation == ballot->basis && superblock_newer(context) == NULL);

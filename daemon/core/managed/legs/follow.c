@@ -13,8 +13,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-#define POLL_NS (20 * NS_PER_MS)
+#include "daemon/core/timers.h"
 
 /* The highest generation that another node is known to follow. */
 static uint64_t announced_generation(const struct context *context)
@@ -40,7 +39,7 @@ static uint64_t next_poll_ns(struct follow *follow)
 	uint64_t now_ns = context->host->now_ns;
 	bool is_retry = awaits_member(context) && !context->superblock.proposal.wanted;
 	uint64_t next_ns = is_retry ? backoff_retry_ns(&follow->polling_since_ns, now_ns)
-				    : backoff_next_ns(&follow->polling_since_ns, now_ns, POLL_NS);
+				    : backoff_next_ns(&follow->polling_since_ns, now_ns, POLL_DISK_NS);
 
 	return now_ns + (next_ns - now_ns) * leg_set_count(context->superblock.listed) / LEGS_MIN;
 }
@@ -58,7 +57,7 @@ void follow_poll(struct follow *follow)
 	/* It falls when a node leaves, which puts nothing new on the disks. */
 	if (announced > follow->announced) {
 		follow->polling_since_ns = 0;
-		if (follow->poll_ns > context->host->now_ns + POLL_NS)
+		if (follow->poll_ns > context->host->now_ns + POLL_DISK_NS)
 			follow->poll_ns = context->host->now_ns;
 	}
 	follow->announced = announced;
@@ -157,7 +156,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	search_close_unneeded(context);
 	if (next->proposal.wanted)
 		(void)peers_ask(context->peers);
-	follow->poll_ns = context->host->now_ns + POLL_NS;
+	follow->poll_ns = context->host->now_ns + POLL_DISK_NS;
 	follow->polling_since_ns = 0;
 	slot_retry_soon(context->slot, context->host);
 	search_hurry(context);

@@ -23,35 +23,10 @@
 #include "protocol/disk/lineage.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/superblock_v1.h"
-
-/* A change that can wait is aborted unless all nodes acknowledge it within this time, or one still drains. */
-#define ABORT_NS (10 * CORE_NS_PER_S)
-
-/* Each new leader begins a new round, so all rounds together have a limit, too. */
-#define ALL_ROUNDS_NS (3 * ABORT_NS)
-
-/* A proposal that no node can lead any more is replaced after this time. */
-#define ORPHAN_NS (5 * CORE_NS_PER_S)
-
-/* After this time, any node copies the epoch to a leg in sync that lacks it. */
-#define SPREAD_NS CORE_NS_PER_S
-
-#define OBJECT_NS (2 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* In one epoch. The rival may have an objection of its own, and one of the two must stop. */
 #define OUTBIDS_MAX 5
-
-/* A rival that has no objection has heard of the higher ballot by then, and no longer leads. */
-#define OUTBID_NS CORE_NS_PER_S
-
-/* A disk whose I/O has been pending for this long may hang. */
-#define HANG_NS (2 * CORE_NS_PER_S)
-
-/* After this time, a node whose disks do not answer leaves the lead to another one. */
-#define HAND_OVER_NS (12 * CORE_NS_PER_S)
-
-/* A leg that fails sooner than this after its last change is flapping. */
-#define STABLE_S 3600
 
 /* --- who leads --- */
 
@@ -142,7 +117,7 @@ static bool proposal_is_orphaned(const struct leader *leader)
 	const struct context *context = leader->context;
 
 	return context->superblock.proposal.wanted && nodes_leader(context) == NODE_NONE &&
-	       may_lead(leader) && context_is_due(context, change_proposal_ns(context) + ORPHAN_NS);
+	       may_lead(leader) && context_is_due(context, change_proposal_ns(context) + TURN_NS);
 }
 
 /* The leader first gets some time to abort its proposal, which stops no node. */
@@ -152,7 +127,7 @@ static bool objects(const struct leader *leader)
 	struct leg_change objection = participant_objection(context, leader->ballot);
 
 	return objection.wanted && may_lead(leader) &&
-	       context_is_due(context, disks_suspect_since_ns(context, objection.leg) + OBJECT_NS);
+	       context_is_due(context, disks_suspect_since_ns(context, objection.leg) + DISK_SLOW_NS);
 }
 
 static bool is_leader(const struct leader *leader)
@@ -196,7 +171,7 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 		INVARIANT(disks_without_cache(context) != 0 && context_participates(context));
 		leader->outbids = outbids(leader) + 1;
 		leader->outbid = context->superblock.generation;
-		leader->outbid_ns = context->host->now_ns + OUTBID_NS;
+		leader->outbid_ns = context->host->now_ns + REACTION_NS;
 	}
 	log_mirror(context, LOG_DEBUG, "proposing a leg change: leg %u %s",
 		   context_number(context, change->leg), leg_change_name(change->state));
@@ -206,7 +181,9 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 /* An abort keeps all legs, so it would wait for the very disk that is to be failed. */
 static bool abort_would_hang(const struct context *context)
 {
-	return disk_io_stuck_legs(context, leg_change_failing(&context->superblock.proposal), HANG_NS) != 0;
+	leg_set_t failing = leg_change_failing(&context->superblock.proposal);
+
+	return disk_io_stuck_legs(context, failing, DISK_SLOW_NS) != 0;
 }
 
 /* Ends the epoch without a change, unless an earlier ballot may have decided one. */
@@ -343,7 +320,7 @@ static void update_upkeep(const struct context *context, const struct leg_change
 			continue;
 		if (rules_failure_cause(context, leg) == CAUSE_ADMINISTRATOR)
 			upkeep->failed_by_error &= ~leg_bit(leg);
-		if (context->host->wall_s >= context->superblock.legs[leg].since_s + STABLE_S)
+		if (context->host->wall_s >= context->superblock.legs[leg].since_s + FLAPPING_NS / NS_PER_S)
 			upkeep->recent_failures = 0;
 	}
 	if ((upkeep->failed_by_error & failing) != 0 && upkeep->recent_failures < UINT8_MAX)
@@ -451,8 +428,8 @@ static bool decide(struct leader *leader)
 static bool proposal_has_timed_out(const struct context *context)
 {
 	if ((nodes_using(context) & ~replica_supporting(&context->host->replica, FEATURE_PROGRESS)) != 0)
-		return context_is_due(context, change_proposal_ns(context) + ABORT_NS);
-	return progress_has_timed_out(context, change_proposal_ns(context), ABORT_NS);
+		return context_is_due(context, change_proposal_ns(context) + VOTE_NS);
+	return progress_has_timed_out(context, change_proposal_ns(context), VOTE_NS);
 }
 
 /* An abort needs all legs, and the others that the proposal fails may not work. */
@@ -521,7 +498,7 @@ static bool collect(struct leader *leader)
 	if (nodes_is_finished(context, missing))
 		return abort_proposal(leader, missing);
 	if (!proposal_has_timed_out(context) &&
-	    !progress_has_timed_out(context, change_first_round_ns(context), ALL_ROUNDS_NS))
+	    !progress_has_timed_out(context, change_first_round_ns(context), LEG_CHANGE_NS))
 		return false;
 	if (!abort_proposal(leader, missing))
 		return false;
@@ -622,7 +599,7 @@ bool leg_leader_advance(struct leader *leader)
 	struct leg_change failure;
 
 	if (!superblock_is_spread(context) && ballot_is_idle(leader->ballot) && may_spread(context) &&
-	    context_is_due(context, change_proposal_ns(context) + SPREAD_NS))
+	    context_is_due(context, change_proposal_ns(context) + REACTION_NS))
 		ballot_spread(leader->ballot);
 	if (!is_leader(leader)) {
 		ballot_resign(leader->ballot);

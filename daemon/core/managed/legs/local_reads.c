@@ -10,13 +10,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
-
-/* The death of a node stalls corosync. These two must be well below the time until that node is fenced. */
-#define PROBE_NS   (500 * NS_PER_MS)
-#define SILENCE_NS CORE_NS_PER_S
-
-/* The pause after a read error doubles, unless the last one was this long ago. */
-#define ERROR_PAUSE_MAX_NS (3600 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* The leg to read from, if it is in sync; 0 if that is the source anyway. */
 static leg_set_t wanted_leg(const struct context *context)
@@ -57,11 +51,11 @@ static bool group_is_silent(struct local_reads *reads)
 	const struct context *context = reads->context;
 
 	if (reads->probe_ticket != 0 && !nodes_view_is_checked(context, reads->probe_ticket))
-		return context_is_due(context, reads->probe_ns + SILENCE_NS);
-	if (context_is_due(context, reads->probe_ns + PROBE_NS)) {
+		return context_is_due(context, reads->probe_ns + ECHO_NS);
+	if (context_is_due(context, reads->probe_ns + ECHO_NS / 2)) {
 		reads->probe_ticket = nodes_check_view(context);
 		reads->probe_ns = context->host->now_ns;
-		context_wake(context, reads->probe_ns + SILENCE_NS);
+		context_wake(context, reads->probe_ns + ECHO_NS);
 	}
 	return false;
 }
@@ -112,10 +106,10 @@ static bool repair_after_read_error(struct local_reads *reads)
 	if (!reads->has_read_error)
 		return false;
 	reads->has_read_error = false;
-	if (now_ns > reads->error_ns + 2 * ERROR_PAUSE_MAX_NS)
+	if (now_ns > reads->error_ns + 2 * FLAPPING_NS)
 		reads->error_pause_ns = 0;
 	reads->error_pause_ns = backoff_double(reads->error_pause_ns, context->host->config.calm_ns,
-					       ERROR_PAUSE_MAX_NS);
+					       FLAPPING_NS);
 	reads->error_ns = now_ns;
 	if (!context_is_active(context) || !context_is_redundant(context))
 		return true;
@@ -226,5 +220,5 @@ void local_reads_check_waits(const struct local_reads *reads)
 	INVARIANT(superblock_rebuilding(&context->superblock) == 0 && disks_all_work(context));
 	INVARIANT(host->now_ns >= reads->calm_from_ns &&
 		  host->now_ns >= reads->error_ns + reads->error_pause_ns);
-	INVARIANT(context_awaits(context, reads->probe_ns + SILENCE_NS));
+	INVARIANT(context_awaits(context, reads->probe_ns + ECHO_NS));
 }

@@ -15,8 +15,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
-
-#define HANG_NS (30 * CORE_NS_PER_S) /* a disk that is silent for this long has failed, too */
+#include "daemon/core/timers.h"
 
 enum participant_state {
 	PARTICIPANT_IDLE,
@@ -156,7 +155,7 @@ struct leg_change participant_objection(const struct context *context, const str
 		failure = rules_widen(context, failure, leg_change_legs(&superblock->proposal));
 	kept = superblock_kept(superblock, &failure);
 	failure.wanted = rules_allow(context, &failure) && ballot_is_possible(ballot, kept);
-	failure.wanted &= disk_io_stuck_legs(context, kept, HANG_NS) == 0;
+	failure.wanted &= disk_io_stuck_legs(context, kept, DISK_HUNG_NS) == 0;
 	return failure;
 }
 

@@ -6,11 +6,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define INTERVAL_NS CORE_NS_PER_S
-/* After a proposal that was not acknowledged. It doubles with each. */
-#define PAUSE_NS     (10 * CORE_NS_PER_S)
-#define PAUSE_MAX_NS (160 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 enum check_state { CHECK_IDLE, CHECK_READING_HEADERS, CHECK_READING_BITMAPS };
 
@@ -44,7 +40,7 @@ uint64_t rebuild_check_retry_ns(const struct rebuild_check *check)
 
 void rebuild_check_back_off(struct rebuild_check *check)
 {
-	check->pause_ns = backoff_double(check->pause_ns, PAUSE_NS, PAUSE_MAX_NS);
+	check->pause_ns = backoff_double(check->pause_ns, DISRUPTION_NS, 16 * DISRUPTION_NS);
 	check->next_ns = check->context->host->now_ns + check->pause_ns;
 }
 
@@ -88,7 +84,7 @@ static enum rebuild_result begin(struct rebuild_check *check)
 	if (rules_resync_is_pending(context) || !context_is_due(context, check->next_ns))
 		return REBUILD_WAITING;
 	check->generation = context->superblock.generation;
-	check->next_ns = context->host->now_ns + INTERVAL_NS;
+	check->next_ns = context->host->now_ns + RETRY_LATER_NS;
 	check->ticket = peers_ask(context->peers);
 	bitmaps_begin(&check->bitmaps, 1);
 	return move(check, CHECK_READING_HEADERS);

@@ -10,9 +10,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/node/probes.h"
-
-#define TIMEOUT_NS (30 * CORE_NS_PER_S)
-#define POLL_NS	   (20 * NS_PER_MS)
+#include "daemon/core/timers.h"
 
 static bool brings_in_disk(const struct context *context, const struct leg_change *change)
 {
@@ -252,7 +250,7 @@ static bool serve_command(struct reservation *reservation)
 			      effect_text(&context->host->effects, "%u", numbers_of_members(context)),
 			      RESULT(RESULT_RESERVED, .member_legs = numbers_of_members(context)));
 	}
-	return progress_has_timed_out(context, reservation->begun_ns, TIMEOUT_NS) &&
+	return progress_has_timed_out(context, reservation->begun_ns, LEG_CHANGE_NS) &&
 	       answer(reservation, -EBUSY, why, RESULT(RESULT_NONE));
 }
 
@@ -312,7 +310,7 @@ void reservation_polled(struct reservation *reservation, bool tool_runs)
 	reservation->inherits_tool &= tool_runs;
 	reservation->poll = POLL_NONE;
 	reservation->poll_ns = backoff_next_ns(&reservation->polling_since_ns,
-					       reservation->context->host->now_ns, POLL_NS);
+					       reservation->context->host->now_ns, POLL_DISK_NS);
 }
 
 struct record_reservation reservation_record(const struct reservation *reservation)

@@ -7,8 +7,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-#define LATE_NS CORE_NS_PER_S
+#include "daemon/core/timers.h"
 
 bool rules_is_new_disk(const struct context *context, const struct leg_change *change)
 {
@@ -218,7 +217,7 @@ node_set_t rules_missing_nodes(const struct context *context)
 node_id_t rules_late_node(const struct context *context)
 {
 	bool is_late = context->superblock.proposal.wanted &&
-		       context->host->now_ns >= change_proposal_ns(context) + LATE_NS;
+		       context->host->now_ns >= change_proposal_ns(context) + REACTION_NS;
 
 	return is_late ? rules_missing_node(context) : NODE_NONE;
 }

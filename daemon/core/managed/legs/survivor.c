@@ -10,11 +10,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
-
-#define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
-
-/* When the storage link is cut, I/O across it can fail this much later at one site than at the other. */
-#define SITE_PATIENCE_NS (20 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 enum check_state { CHECK_NONE, CHECK_FLUSHING, CHECK_READING, CHECK_PASSED };
 
@@ -157,7 +153,7 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 		      nodes_running(context) & replica_supporting(&context->host->replica, FEATURE_SURVIVOR))
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (leg_set_has(legs, leg) && check_is_expected(context, node, leg))
-				return !context_is_due(context, survivor->requested_ns + PATIENCE_NS);
+				return !context_is_due(context, survivor->requested_ns + TURN_NS);
 	return false;
 }
 
@@ -216,7 +212,7 @@ static unsigned or_own_leg(const struct survivor *survivor, unsigned best)
 		if (works_on(context, context_report(context, node), best))
 			return best;
 	if (disks_works(context, best) || !disks_can_serve(context) || survivor->requested_ns == 0 ||
-	    !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS))
+	    !context_is_due(context, survivor->requested_ns + SITE_SKEW_NS))
 		return best;
 	return ranking_best(&context->superblock, disks_serving(context), RANKING_ANY_SITE);
 }
@@ -230,8 +226,7 @@ struct leg_change survivor_choose_failure(const struct survivor *survivor)
 					? site_verdict(context, favoured)
 					: SITE_GIVES_UP;
 
-	if ((verdict == SITE_UNDECIDED &&
-	     !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS)) ||
+	if ((verdict == SITE_UNDECIDED && !context_is_due(context, survivor->requested_ns + SITE_SKEW_NS)) ||
 	    awaits_checks(survivor, verdict == SITE_NEEDS_LEG ? leg_bit(favoured) : legs_to_check(context)))
 		return (struct leg_change){.wanted = false};
 	return failure_besides(context, or_own_leg(survivor,

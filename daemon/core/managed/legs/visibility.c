@@ -7,13 +7,10 @@
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-/* A search waits up to 10 s for disks that hang, and 2 s for udev. */
-#define TIMEOUT_NS (15 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* One search can miss a disk that responds slowly, or that another program has opened for a moment. */
 #define SEARCHES_MAX 3
-#define RETRY_NS     CORE_NS_PER_S
 
 static bool is_asking(const struct visibility *visibility)
 {
@@ -75,7 +72,7 @@ void visibility_found(struct visibility *visibility, const struct found_disk *di
 	INVARIANT(visibility->searching);
 	visibility->searching = false;
 	visibility->searches++;
-	visibility->retry_ns = context->host->now_ns + RETRY_NS;
+	visibility->retry_ns = context->host->now_ns + RETRY_LATER_NS;
 	visibility->result = MISFIT_MISSING;
 	for (size_t i = 0; i < count; i++) {
 		struct superblock superblock;
@@ -113,7 +110,7 @@ static void check_begin(struct visibility *visibility, const struct uuid *disk)
 {
 	visibility->request = host_random(visibility->context->host);
 	visibility->disk = *disk;
-	visibility->deadline_ns = visibility->context->host->now_ns + TIMEOUT_NS;
+	visibility->deadline_ns = visibility->context->host->now_ns + COMMAND_NS;
 }
 
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command)

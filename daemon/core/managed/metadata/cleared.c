@@ -2,9 +2,7 @@
 #include "daemon/core/managed/metadata/cleared.h"
 
 #include "common/invariant.h"
-
-/* Every node knows of a disk failure within this time. */
-#define PERIOD_NS (60 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 void cleared_fini(struct cleared *cleared)
 {
@@ -23,8 +21,8 @@ void cleared_add(const struct context *context, const struct region_set *regions
 	struct aging_set *set = &context->cleared->regions;
 
 	if (may_age(context)) {
-		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
-		aging_set_rotate(set, context->host->now_ns, PERIOD_NS);
+		aging_set_expire(set, context->host->now_ns, ERROR_KNOWN_NS);
+		aging_set_rotate(set, context->host->now_ns, ERROR_KNOWN_NS);
 	}
 	region_set_union_with(&set->current, regions);
 }
@@ -36,7 +34,7 @@ void cleared_write_note(const struct context *context, struct bytes_writer *writ
 
 	region_set_copy(&recent.current, &set->current);
 	region_set_copy(&recent.previous, &set->previous);
-	aging_set_expire(&recent, context->host->now_ns, PERIOD_NS);
+	aging_set_expire(&recent, context->host->now_ns, ERROR_KNOWN_NS);
 	region_set_union_with(&recent.current, &recent.previous);
 	bytes_write_u64(writer, slot_header(context->slot)->life);
 	region_set_serialize(&recent.current, writer);
@@ -87,7 +85,7 @@ void cleared_invalidate(const struct context *context, leg_set_t legs)
 							    : slot_add_rebuild;
 
 	if (may_age(context))
-		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
+		aging_set_expire(set, context->host->now_ns, ERROR_KNOWN_NS);
 	slot_add_resync(context->slot, slot_marks(context->slot));
 	add(context->slot, &set->current);
 	add(context->slot, &set->previous);

@@ -3,8 +3,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define RELEASE_NS (CORE_NS_PER_S / 2) /* a slot that was released is read as such by then */
+#include "daemon/core/timers.h"
 
 bool departure_is_blocked(const struct record_standing *standing, const struct uuid *mirror)
 {
@@ -40,13 +39,14 @@ static void watch_node(const struct context *context, node_id_t node)
 	if (departure->incarnation != incarnation)
 		*departure = (struct departure){.incarnation = incarnation,
 						.since_ns = context->host->now_ns};
-	if (!context_is_due(context, departure->since_ns + RELEASE_NS))
+	/* A slot that was released is read as such by then. */
+	if (!context_is_due(context, departure->since_ns + POLL_WATCH_NS))
 		return;
 	INVARIANT(node_set_has(nodes_members(context) & ~nodes_announced(context), node) &&
 		  node != context->node);
 	INVARIANT(replica_is_complete(&context->host->replica) &&
 		  !context->host->replica.nodes[node - 1].standing.loading);
-	INVARIANT(context->host->now_ns >= departure->since_ns + RELEASE_NS);
+	INVARIANT(context->host->now_ns >= departure->since_ns + POLL_WATCH_NS);
 	if (departure->view_ticket == 0)
 		departure->view_ticket = nodes_check_view(context);
 	if (nodes_view_is_checked(context, departure->view_ticket))

@@ -2,8 +2,7 @@
 #include "daemon/core/managed/metadata/disk_health.h"
 
 #include "daemon/core/core.h"
-
-#define ERROR_NS (10 * CORE_NS_PER_S) /* an error counts for this long */
+#include "daemon/core/timers.h"
 
 /* --- access --- */
 
@@ -48,13 +47,13 @@ void disk_health_fail(struct disk_health *health, enum disk_access why, uint64_t
 
 	if (access == ACCESS_WORKING || access == ACCESS_GIVEN_UP)
 		health->access = why;
-	health->failed_until_ns = now_ns + ERROR_NS;
+	health->failed_until_ns = now_ns + DISK_ERROR_NS;
 }
 
 void disk_health_prolong_error(struct disk_health *health, uint64_t now_ns)
 {
 	if (health->failed_until_ns > now_ns)
-		health->failed_until_ns = now_ns + ERROR_NS;
+		health->failed_until_ns = now_ns + DISK_ERROR_NS;
 }
 
 void disk_health_forget_error(struct disk_health *health)
@@ -92,7 +91,7 @@ void disk_health_trust_cache(struct disk_health *health)
 
 uint64_t disk_health_conflict_since_ns(const struct disk_health *health, uint64_t now_ns)
 {
-	return now_ns < health->conflict_ns + ERROR_NS ? health->conflict_since_ns : 0;
+	return now_ns < health->conflict_ns + DISK_ERROR_NS ? health->conflict_since_ns : 0;
 }
 
 void disk_health_note_conflict(struct disk_health *health, uint64_t now_ns)

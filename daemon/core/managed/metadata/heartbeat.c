@@ -9,8 +9,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/rejections.h"
-
-#define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* --- receipts --- */
 
@@ -227,9 +226,9 @@ static bool rounds_advance(const struct context *context)
 	}
 	if (writer->state != WRITER_RUNNING)
 		return false;
-	if (context->host->now_ns >= writer->round_ns + INTERVAL_NS)
+	if (context->host->now_ns >= writer->round_ns + HEARTBEAT_NS)
 		begin_periodic_round(context);
-	context_wake(context, writer->round_ns + INTERVAL_NS);
+	context_wake(context, writer->round_ns + HEARTBEAT_NS);
 	return false;
 }
 
@@ -559,7 +558,7 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	if (bytes == NULL) {
-		cycle->retry_ns = context->host->now_ns + INTERVAL_NS;
+		cycle->retry_ns = context->host->now_ns + HEARTBEAT_NS;
 		cycle->round_ended = context->heartbeat->round;
 		own_blocks_write_ended(context, leg, -EIO);
 		return;
@@ -630,7 +629,7 @@ void heartbeat_check_waits(const struct context *context)
 			      (context_phase(context) == PHASE_FINISHING ? WRITER_STOPPED : WRITER_RUNNING)));
 	INVARIANT(IMPLIES(writer->state == WRITER_NEW, writer->round == 0));
 	INVARIANT(IMPLIES(writer->state == WRITER_RUNNING,
-			  context_awaits(context, writer->round_ns + INTERVAL_NS)));
+			  context_awaits(context, writer->round_ns + HEARTBEAT_NS)));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		check_cycle(context, leg);
 }

@@ -6,11 +6,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/probes.h"
-
-#define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
-
-/* Two missed heartbeats. With the reads around it, this delays the recovery by less than 5 s. */
-#define SILENCE_NS (2 * INTERVAL_NS + CORE_NS_PER_S / 2)
+#include "daemon/core/timers.h"
 
 /* NULL unless the disk is open and a member. */
 static const struct heartbeats *member_disk(const struct context *context, unsigned leg)
@@ -39,7 +35,7 @@ static void refute_verdict(const struct context *context, node_id_t node, uint64
 {
 	struct fence_watch *watch = watch_of(context, node);
 
-	if (watch->state != WATCH_ANSWERED || written_ns < watch->verdict_ns + INTERVAL_NS)
+	if (watch->state != WATCH_ANSWERED || written_ns < watch->verdict_ns + HEARTBEAT_NS)
 		return;
 	INVARIANT(watch->verdict_ns != 0 && watch->verdict_ns < written_ns);
 	watch->state = WATCH_REFUTED;
@@ -172,7 +168,7 @@ static bool is_silent(const struct context *context, const struct fence_watch *w
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct observed_disk *seen = &context->liveness->legs[leg];
-		uint64_t due_ns = later(later(seen->since_ns, watch->alive_ns) + SILENCE_NS,
+		uint64_t due_ns = later(later(seen->since_ns, watch->alive_ns) + HEARTBEAT_MISSED_NS,
 					watch->verdict_ns + 1);
 
 		if (context->superblock.legs[leg].state != LEG_GOOD || member_disk(context, leg) == NULL)
@@ -194,8 +190,9 @@ static void check_death(const struct context *context, const struct fence_watch 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint64_t read_ns = liveness->legs[leg].reading.begun_ns;
 
-		if (read_ns > watch->verdict_ns && read_ns >= liveness->legs[leg].since_ns + SILENCE_NS &&
-		    read_ns >= liveness->advanced_ns[watch->node - 1] + SILENCE_NS)
+		if (read_ns > watch->verdict_ns &&
+		    read_ns >= liveness->legs[leg].since_ns + HEARTBEAT_MISSED_NS &&
+		    read_ns >= liveness->advanced_ns[watch->node - 1] + HEARTBEAT_MISSED_NS)
 			witnesses |= leg_bit(leg);
 	}
 	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
@@ -226,8 +223,8 @@ static void judge(const struct context *context, node_id_t node)
 		context_wake(context, context->host->now_ns + 1);
 		return;
 	}
-	poll_at(context, context->liveness->polled_ns + INTERVAL_NS);
-	context_wake(context, context->liveness->polled_ns + INTERVAL_NS);
+	poll_at(context, context->liveness->polled_ns + HEARTBEAT_NS);
+	context_wake(context, context->liveness->polled_ns + HEARTBEAT_NS);
 }
 
 void liveness_advance(const struct context *context)
@@ -290,7 +287,7 @@ void liveness_check_waits(const struct context *context)
 				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
 				  proof != FENCING_NONE &&
-				      context_awaits(context, liveness->polled_ns + INTERVAL_NS)));
+				      context_awaits(context, liveness->polled_ns + HEARTBEAT_NS)));
 		INVARIANT(IMPLIES(state == WATCH_DEAD, context_awaits(context, host->now_ns + 1)));
 	}
 }

@@ -2,9 +2,7 @@
 #include "daemon/core/managed/metadata/progress.h"
 
 #include "daemon/core/managed/metadata/nodes.h"
-
-/* Shorter drains are not reported. */
-#define REPORT_NS CORE_NS_PER_S
+#include "daemon/core/timers.h"
 
 /*
  * A leg change suspends several devices in turn, and the queue can fill again before each. If even more writes pass, they bypass
@@ -30,7 +28,7 @@ void progress_sample(const struct context *context, uint64_t now_ns, const struc
 	if (writes->in_flight > drain->most_in_flight)
 		drain->most_in_flight = writes->in_flight;
 	progress->last = *writes;
-	if (is_flowing && progress_is_credible(context) && now_ns >= drain->begun_ns + REPORT_NS)
+	if (is_flowing && progress_is_credible(context) && now_ns >= drain->begun_ns + REACTION_NS)
 		progress->count++;
 }
 
@@ -47,7 +45,7 @@ void progress_advance(const struct context *context, bool helper_runs)
 						     .begun_ns = now_ns};
 	/* A sample does not step the mirror, so its result would not be broadcast. */
 	if (drains && progress->last.in_flight > 0)
-		context_wake(context, now_ns + REPORT_NS);
+		context_wake(context, now_ns + REACTION_NS);
 	NODE_FOREACH (node, nodes_using(context)) {
 		uint32_t count = context_report(context, node)->draining.count;
 

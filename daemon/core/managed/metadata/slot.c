@@ -7,6 +7,7 @@
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/peers.h"
+#include "daemon/core/timers.h"
 
 /* Rewriting this many unchanged blocks costs less than a further request. */
 #define GAP_BLOCKS_MAX 16
@@ -574,7 +575,7 @@ void slot_end_round(struct slot *slot, const struct host *host, const struct sup
 void slot_retry_soon(struct slot *slot, const struct host *host)
 {
 	slot->failing_since_ns = 0;
-	if (slot->retry_ns > host->now_ns + BACKOFF_RETRY_NS)
+	if (slot->retry_ns > host->now_ns + MOMENT_NS)
 		slot->retry_ns = host->now_ns;
 }
 

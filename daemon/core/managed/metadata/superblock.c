@@ -11,8 +11,7 @@
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/disk/superblock_v1.h"
-
-#define HANG_NS (2 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 void superblock_init(struct superblock_reader *reader, struct context *context)
 {
@@ -179,7 +178,7 @@ static uint64_t late_from_ns(const struct context *context, unsigned leg)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SUPERBLOCKS, leg_bit(leg));
 
-	return (begun_ns == NEVER_NS ? context->host->now_ns : begun_ns) + HANG_NS;
+	return (begun_ns == NEVER_NS ? context->host->now_ns : begun_ns) + DISK_SLOW_NS;
 }
 
 static enum superblock_result leg_result(const struct context *context, uint64_t ticket, unsigned leg)

@@ -20,9 +20,7 @@
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/mirror/requests.h"
-
-#define STUCK_NS   (15 * CORE_NS_PER_S) /* corosync has noticed by then if the other members are lost, too */
-#define GIVE_UP_NS (15 * CORE_NS_PER_S) /* a new activation waits this long for a disk that accepts writes */
+#include "daemon/core/timers.h"
 
 /* --- commands --- */
 
@@ -104,7 +102,7 @@ static bool disk_is_lost(struct mirror *mirror)
 	    others_fail_the_disk_too(context))
 		return true;
 	if (mirror->lifecycle.poll_ns == 0)
-		mirror->lifecycle.poll_ns = context->host->now_ns + LIFECYCLE_MISSING_NS;
+		mirror->lifecycle.poll_ns = context->host->now_ns + ISOLATION_NS;
 	if (!context_is_due(context, mirror->lifecycle.poll_ns))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_REACH));
 	return refuse_degraded(
@@ -203,7 +201,7 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 			     CONDITION(WAIT_REJECTED_DISK, .leg = leg, .advice = missing_disk_advice(context),
 				       .detail = disk_fault_text(disks_rejection(context, leg))));
 	if (lifecycle->give_up_ns == 0)
-		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+		lifecycle->give_up_ns = context->host->now_ns + COMMAND_NS;
 	if (!degraded_is_allowed(context) && context_is_due(context, lifecycle->give_up_ns))
 		lifecycle_answer(mirror, -EIO, condition_text(context, lifecycle->wait));
 	return false;
@@ -413,7 +411,7 @@ static bool survey(struct mirror *mirror)
 	}
 	(void)wait_for_failing_disk(mirror);
 	if (context->host->now_ns >= lifecycle->poll_ns) {
-		lifecycle->poll_ns = context->host->now_ns + LIFECYCLE_POLL_NS;
+		lifecycle->poll_ns = context->host->now_ns + RETRY_LATER_NS;
 		lifecycle->superblock_ticket = superblock_read(context);
 	}
 	context_wake(context, lifecycle->poll_ns);
@@ -440,7 +438,7 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	    !disks_lack_data(context))
 		return false;
 	if (lifecycle->give_up_ns == 0)
-		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+		lifecycle->give_up_ns = context->host->now_ns + COMMAND_NS;
 	if (!context_is_due(context, lifecycle->give_up_ns))
 		return false;
 	lifecycle_answer(
@@ -463,7 +461,7 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 				: mirror->lifecycle.own_bitmaps.failing_since_ns;
 
 	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||
-	    !context_is_due(context, since_ns + LIFECYCLE_MISSING_NS))
+	    !context_is_due(context, since_ns + ISOLATION_NS))
 		return false;
 	lifecycle_answer(mirror, -EIO,
 			 effect_text(&context->host->effects,
@@ -520,7 +518,7 @@ void activate_freeze_if_stuck(struct mirror *mirror)
 		return;
 	}
 	if (lifecycle->freeze_ns == 0)
-		lifecycle->freeze_ns = context->host->now_ns + STUCK_NS;
+		lifecycle->freeze_ns = context->host->now_ns + HALT_NS;
 	if (context_is_due(context, lifecycle->freeze_ns))
 		devices_freeze(&mirror->devices);
 }

@@ -13,11 +13,9 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/local/control.h"
+#include "daemon/core/timers.h"
 
 #define DEACTIVATED "the mirror was deactivated"
-
-#define RELEASE_NS                                                                                           \
-	(5 * CORE_NS_PER_S) /* the command waits this long for a disk that can record the deactivation */
 
 /*
  * An inherited slot must be read first, because other nodes wait until it is released. A node without a cluster skips that if it
@@ -116,7 +114,7 @@ static bool remove_devices(struct mirror *mirror)
 	if (context->devices.now != DEVICES_REMOVED)
 		return false;
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
-	mirror->lifecycle.retry_ns = context->host->now_ns + RELEASE_NS;
+	mirror->lifecycle.retry_ns = context->host->now_ns + DISK_SILENT_NS;
 	return lifecycle_move(mirror, PHASE_DROPPING);
 }
 

@@ -8,8 +8,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define RETRY_NS CORE_NS_PER_S /* until a refused mirror with inherited devices is tried again */
+#include "daemon/core/timers.h"
 
 static bool permits(enum phase phase, enum incarnation incarnation)
 {
@@ -113,7 +112,7 @@ void lifecycle_refuse(struct mirror *mirror, const char *why)
 	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
 		(void)lifecycle_wait_refused(mirror, why);
 		devices_stop_inherited(&mirror->devices);
-		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
+		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_LATER_NS;
 		return;
 	}
 	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);

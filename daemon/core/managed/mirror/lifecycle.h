@@ -5,12 +5,6 @@
 
 #include "daemon/core/managed/mirror/private.h"
 
-/* Between reads while a node is unreachable or a disk does not answer. */
-#define LIFECYCLE_POLL_NS CORE_NS_PER_S
-
-/* Other nodes have noticed by then that they have lost a disk, too. */
-#define LIFECYCLE_MISSING_NS (5 * CORE_NS_PER_S)
-
 /* Enter the next phase. That ends an incarnation whose state it does not permit. Both always return true (progress). */
 bool lifecycle_move(struct mirror *mirror, enum phase next);
 bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnation incarnation);

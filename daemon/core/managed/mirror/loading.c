@@ -12,6 +12,7 @@
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/service.h"
+#include "daemon/core/timers.h"
 
 /* Another machine that uses the mirror under this node's ID, or under any ID if this node has no cluster. */
 static node_id_t foreign_user(const struct context *context)
@@ -73,7 +74,7 @@ static bool has_lost_its_slot(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	return context->inherited && !disks_can_serve(context) && !mirror->lifecycle.own_bitmaps.reading &&
-	       context_is_due(context, mirror->lifecycle.found_ns + LIFECYCLE_MISSING_NS);
+	       context_is_due(context, mirror->lifecycle.found_ns + ISOLATION_NS);
 }
 
 /* No read of the slots can end then, nor if the only disk that has them was rejected. The next search gives the reason. */

@@ -13,14 +13,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/mirror/private.h"
 #include "protocol/kernel/constructor.h"
-
-/* The kernel's repeated requests break the count in table_awaits_sync_count(), so RESUME waits no longer than this. */
-#define SYNC_COUNT_NS (5 * CORE_NS_PER_S)
-
-#define BLOCKING_NS CORE_NS_PER_S
-
-#define REPEAT_NS (14 * CORE_NS_PER_S) /* the kernel repeats a request after 15 s */
-#define SLOW_NS	  (100 * NS_PER_MS)    /* a longer wait is logged for debugging */
+#include "daemon/core/timers.h"
 
 struct queued_request {
 	TAILQ_ENTRY(queued_request) entry;
@@ -170,8 +163,9 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 	/* The kernel has just reset its in-sync hint. The full sync count of a status query restores it (hazard K22). */
 	bool awaits_hint = table_is_new(table) && !status_is_read(&mirror->devices, queued);
 
+	/* The kernel's repeated requests break the count in table_awaits_sync_count(), so the wait is limited. */
 	if ((awaits_hint || table_awaits_sync_count(table)) &&
-	    !context_is_due(context, queued->arrived_ns + SYNC_COUNT_NS))
+	    !context_is_due(context, queued->arrived_ns + KERNEL_REQUEST_NS))
 		return false;
 	/* A previous daemon has accepted this table, and its table process resumes it only now. Like any new devices, it waits for
 	 * the end of a leg change. It is then reloaded. */
@@ -270,7 +264,7 @@ static bool may_block_previous_helper(struct mirror *mirror, const struct queued
 {
 	return table == tables_inherited(&mirror->tables) && !table_is_ending(table) &&
 	       devices_applying(&mirror->devices) != NULL &&
-	       context_is_due(&mirror->context, queued->arrived_ns + BLOCKING_NS);
+	       context_is_due(&mirror->context, queued->arrived_ns + REACTION_NS);
 }
 
 static bool handle_write(struct mirror *mirror, struct queued_request *queued, struct table *table)
@@ -422,7 +416,7 @@ static bool holds_up_stop(struct mirror *mirror, const struct table *table)
 	uint64_t since_ns = devices_stopping_since_ns(&mirror->devices);
 
 	return table == tables_inherited(&mirror->tables) && since_ns != NEVER_NS &&
-	       context_is_due(&mirror->context, since_ns + BLOCKING_NS);
+	       context_is_due(&mirror->context, since_ns + REACTION_NS);
 }
 
 /* Lets that reload end. It needs no superblock, and admits no write. Only a reconnect must be recorded first (hazard K2). */
@@ -523,8 +517,8 @@ static bool merge_repeated(struct mirror *mirror, const struct ulog_request *req
 	struct queued_request *queued;
 
 	TAILQ_FOREACH (queued, &mirror->requests.queue, entry)
-		if (now_ns >= queued->repeated_ns + REPEAT_NS && queued->request.luid == request->luid &&
-		    queued->request.type == request->type &&
+		if (now_ns >= queued->repeated_ns + KERNEL_REPEAT_NS - REACTION_NS &&
+		    queued->request.luid == request->luid && queued->request.type == request->type &&
 		    queued->request.data_bytes == request->data_bytes &&
 		    memcmp(queued->data, request->data, request->data_bytes) == 0) {
 			queued->request.seq = request->seq;
@@ -561,7 +555,7 @@ static void log_if_slow(const struct context *context, const struct queued_reque
 	uint64_t waited_ns = context->host->now_ns - queued->arrived_ns;
 	unsigned long long waited_ms = waited_ns / NS_PER_MS;
 
-	if (waited_ns < SLOW_NS)
+	if (waited_ns < MOMENT_NS)
 		return;
 	if (queued->write.blocked_by != NODE_NONE)
 		log_mirror(context, LOG_DEBUG,
@@ -623,7 +617,7 @@ static void check_wait(const struct mirror *mirror, const struct queued_request 
 			write_check_waits(&mirror->writes, &queued->write);
 		break;
 	case ULOG_RESUME:
-		INVARIANT(context_awaits(context, queued->arrived_ns + SYNC_COUNT_NS) ||
+		INVARIANT(context_awaits(context, queued->arrived_ns + KERNEL_REQUEST_NS) ||
 			  context->superblock.proposal.wanted);
 		break;
 	case ULOG_POSTSUSPEND:

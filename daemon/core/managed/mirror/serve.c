@@ -10,8 +10,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-#define IDLE_POLL_NS (30 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 /* How many nodes use the mirror; 0 unless all of them are members. */
 static unsigned count_members(const struct context *context)
@@ -26,7 +25,7 @@ static bool slot_write_hangs(const struct context *context)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SLOT_WRITE, ALL_LEGS);
 
-	return begun_ns != NEVER_NS && context_is_due(context, begun_ns + LIFECYCLE_POLL_NS);
+	return begun_ns != NEVER_NS && context_is_due(context, begun_ns + RETRY_LATER_NS);
 }
 
 /*
@@ -42,15 +41,15 @@ static void poll_metadata(struct mirror *mirror)
 	uint64_t now_ns = context->host->now_ns;
 
 	if (members != lifecycle->members || now_ns >= lifecycle->poll_ns ||
-	    (often && now_ns + LIFECYCLE_POLL_NS < lifecycle->poll_ns)) {
-		lifecycle->poll_ns = now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS);
+	    (often && now_ns + RETRY_LATER_NS < lifecycle->poll_ns)) {
+		lifecycle->poll_ns = now_ns + (often ? RETRY_LATER_NS : POLL_IDLE_NS);
 		nodes_poll_headers(context);
 		(void)superblock_read(context);
 	}
 	lifecycle->members = members;
 	context_wake(context, lifecycle->poll_ns);
 	INVARIANT(context_awaits(context, lifecycle->poll_ns));
-	INVARIANT(lifecycle->poll_ns <= now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS));
+	INVARIANT(lifecycle->poll_ns <= now_ns + (often ? RETRY_LATER_NS : POLL_IDLE_NS));
 }
 
 /* The kernel may have written to the source alone. The flag is cleared once its table is gone and the other leg is rebuilding. */

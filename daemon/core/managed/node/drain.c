@@ -7,9 +7,7 @@
 #include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/reservation.h"
-
-#define POLL_NS	       (20 * NS_PER_MS)
-#define FAIL_QUEUED_NS (2 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 static void drain_free(struct drain *drain)
 {
@@ -53,7 +51,7 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 	uuid_format(&drain->reply.mirror, id);
 	effect_fail_queued(&host->effects, mirror == NULL ? id : mirror_context(mirror)->name, drain->disk,
 			   (struct device_number){0});
-	drain->fail_queued_ns = host->now_ns + FAIL_QUEUED_NS;
+	drain->fail_queued_ns = host->now_ns + DISK_SLOW_NS;
 }
 
 /* The I/O in flight is checked last, when no more can begin. */
@@ -120,7 +118,7 @@ void drains_checked(struct drains *drains, const struct host *host, const struct
 	mirror = mirror_by_id(mirrors, &drain->reply.mirror);
 	drain->token = 0;
 	drain->disk = event->idle.disk;
-	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_NS);
+	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_DISK_NS);
 	if (event->idle.has_io)
 		drain->reply.state = DRAIN_IO;
 	else if (event->idle.tool_runs &&

@@ -6,9 +6,7 @@
 
 #include "common/invariant.h"
 #include "common/memory.h"
-
-#define RETRY_NS (2 * CORE_NS_PER_S)
-#define HANG_NS	 (5 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 struct own_record {
 	LIST_ENTRY(own_record) entry;
@@ -75,7 +73,7 @@ const struct node_record *records_read(const struct own_record *own)
 struct node_record *records_change(struct host *host, struct own_record *own)
 {
 	if (records_is_stored(own))
-		own->unwritable_ns = host->now_ns + HANG_NS;
+		own->unwritable_ns = host->now_ns + DISK_SILENT_NS;
 	own->is_changed = true;
 	host->records.due_ns = 0;
 	send_soon(host, own);
@@ -166,9 +164,9 @@ const struct uuid *records_stored(struct host *host, const struct event *event)
 	if (event->store_error != 0) {
 		own->is_changed = true;
 		own->unwritable_ns = host->now_ns;
-		own->retry_ns = host->now_ns + RETRY_NS;
+		own->retry_ns = host->now_ns + HEARTBEAT_NS;
 	} else {
-		own->unwritable_ns = own->is_changed ? host->now_ns + HANG_NS : NEVER_NS;
+		own->unwritable_ns = own->is_changed ? host->now_ns + DISK_SILENT_NS : NEVER_NS;
 	}
 	if (records_is_stored(own) && own->record.decision != 0)
 		send_soon(host, own);

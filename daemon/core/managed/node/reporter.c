@@ -13,10 +13,7 @@
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/managed/upkeep/outage.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
-
-/* Marks alone are told so often at most: nobody waits for them ... */
-#define MARKS_PAUSE_NS (100 * NS_PER_MS)
-#define MARKS_SHARE_NS (20 * NS_PER_MS) /* see marks_pause_ns() */
+#include "daemon/core/timers.h"
 
 #define RUN_BYTES_MAX 10 /* of a run of regions in a frame */
 
@@ -320,15 +317,15 @@ static bool has_left_wanted(const struct mirror *mirror, const struct report *ow
  */
 static uint64_t marks_pause_ns(const struct context *context, const struct report *own)
 {
-	uint64_t shared_ns = node_set_count(nodes_using(context)) * MARKS_SHARE_NS;
+	uint64_t shared_ns = node_set_count(nodes_using(context)) * MOMENT_NS / 5;
 
-	if (shared_ns <= MARKS_PAUSE_NS || own->record.stamp < slot_awaited_version(context->slot))
-		return MARKS_PAUSE_NS;
+	if (shared_ns <= MOMENT_NS || own->record.stamp < slot_awaited_version(context->slot))
+		return MOMENT_NS;
 	NODE_FOREACH (node, nodes_using(context)) {
 		const struct record_mirror *record = &context_report(context, node)->record;
 
 		if (record->lock.count > 0 || record->wanted.count > 0)
-			return MARKS_PAUSE_NS;
+			return MOMENT_NS;
 	}
 	return shared_ns;
 }

@@ -6,13 +6,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-/* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
-#define RETRY_NS      (30 * CORE_NS_PER_S)
-#define RETRY_EACH_NS (5 * CORE_NS_PER_S)
-#define RETRY_MAX_NS  (300 * CORE_NS_PER_S)
-
-#define WRITTEN_NS (5 * CORE_NS_PER_S) /* a region may be written all the time, but never in its bad block */
+#include "daemon/core/timers.h"
 
 void bad_blocks_fini(struct bad_blocks *bad)
 {
@@ -57,12 +51,12 @@ static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offse
 			       .count = 1};
 }
 
+/* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
 static uint64_t pause_ns(const struct bad_blocks *bad)
 {
-	uint64_t others = region_set_count(&bad->lost) - 1;
+	uint64_t others = region_set_count(&bad->lost) - 1, most = 9 * POLL_IDLE_NS / RETRY_REGION_NS;
 
-	return others < (RETRY_MAX_NS - RETRY_NS) / RETRY_EACH_NS ? RETRY_NS + others * RETRY_EACH_NS
-								  : RETRY_MAX_NS;
+	return POLL_IDLE_NS + (others < most ? others : most) * RETRY_REGION_NS;
 }
 
 void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t disk_offset_bytes)
@@ -73,7 +67,8 @@ void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t 
 	region_set_add_range(&bad->lost, window.first, window_limit(window));
 	INVARIANT(window_meets(window, &bad->regions) && window_meets(window, &bad->lost));
 	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
-	bad->written_retry_ns = bad->context->host->now_ns + WRITTEN_NS;
+	/* A region may be written all the time, but never in its bad block. */
+	bad->written_retry_ns = bad->context->host->now_ns + RETRY_REGION_NS;
 	if (bad->lost_bytes != 0)
 		return;
 	bad->lost_bytes = disk_offset_bytes;

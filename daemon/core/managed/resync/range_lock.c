@@ -8,13 +8,9 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
 
-#define ERROR_RETRY_NS (50 * NS_PER_MS)
-#define RIVAL_WAIT_NS  (20 * NS_PER_MS) /* for another node's lock */
-#define RIVAL_WAITS    5		/* then this node moves on */
-
-/* Broadcasts are not delivered while corosync forms a ring, which takes 7 s by default. */
-#define COHERENCE_NS (10 * CORE_NS_PER_S)
+#define RIVAL_WAITS 5 /* for the lock of another node, then this one moves on */
 
 enum lock_state { LOCK_FREE, LOCK_PERSISTING, LOCK_CHECKING, LOCK_WAITING, LOCK_VERIFYING, LOCK_GRANTED };
 
@@ -160,7 +156,7 @@ static void check_coherence(struct range_lock *lock, node_id_t on_disk, node_id_
 
 	if (stamp != lock->suspect_stamp)
 		lock->suspect_ns = context->host->now_ns;
-	incoherent = stamp != 0 && context->host->now_ns >= lock->suspect_ns + COHERENCE_NS;
+	incoherent = stamp != 0 && context->host->now_ns >= lock->suspect_ns + MEMBERSHIP_NS;
 	if (incoherent && !lock->incoherent)
 		log_mirror(context, LOG_ERR,
 			   "node %u has written metadata to the disks that this node does not see there. "
@@ -195,7 +191,7 @@ static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 		range_lock_release(lock);
 		return;
 	}
-	schedule_delay(lock->schedule, RIVAL_WAIT_NS);
+	schedule_delay(lock->schedule, POLL_DISK_NS);
 	machine_move(&lock->state, LOCK_WAITING);
 }
 
@@ -207,7 +203,7 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 
 	INVARIANT(lock->state.now == LOCK_CHECKING);
 	if (bytes == NULL || size < headers || !allowed) {
-		schedule_delay(lock->schedule, ERROR_RETRY_NS);
+		schedule_delay(lock->schedule, RETRY_SOON_NS);
 		range_lock_release(lock);
 		return;
 	}

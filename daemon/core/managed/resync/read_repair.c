@@ -2,13 +2,11 @@
 #include "daemon/core/managed/resync/read_repair.h"
 
 #include "common/invariant.h"
-
-#define READS_NS    (60 * CORE_NS_PER_S) /* a disk may retry for half a minute before it reports an error */
-#define INTERVAL_NS (10 * CORE_NS_PER_S) /* between repairs, because each reload pauses writes */
+#include "daemon/core/timers.h"
 
 void read_repair_note_read(struct read_repair *repair, region_t region)
 {
-	aging_set_rotate(&repair->reads, repair->context->host->now_ns, READS_NS);
+	aging_set_rotate(&repair->reads, repair->context->host->now_ns, ERROR_KNOWN_NS);
 	region_set_add(&repair->reads.current, region);
 }
 
@@ -26,7 +24,7 @@ void read_repair_request(struct read_repair *repair)
 	if (!context_is_redundant(context) || !region_set_is_empty(&repair->pending) ||
 	    !context_is_due(context, repair->next_request_ns))
 		return;
-	repair->next_request_ns = context->host->now_ns + INTERVAL_NS;
+	repair->next_request_ns = context->host->now_ns + DISRUPTION_NS;
 	read_repair_schedule(repair);
 }
 

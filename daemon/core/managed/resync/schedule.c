@@ -4,32 +4,20 @@
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
 
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK) /* examined at a time for a free window */
 
-#define LARGE_NS	  (250 * NS_PER_MS) /* the largest window takes this long */
-#define LARGE_WINDOWS_MIN 8		    /* and the mirror has at least so many of them */
+#define LARGE_WINDOWS_MIN 8 /* and the mirror has at least so many of them */
 
 #define YIELD_WINDOWS 8 /* requested at once by a verify */
-#define PATIENT_NS                                                                                           \
-	(50 * NS_PER_MS) /* a resync waits this long for all of its request, and copies nothing else */
-#define SLIDING_PATIENT_NS (150 * NS_PER_MS) /* few writes meet a sliding request, and little else is free */
-#define URGENT_NS	   (200 * NS_PER_MS) /* until a single one of them is requested */
-#define OVERDUE_NS	   CORE_NS_PER_S     /* a node has cleared its idle bits by then */
-#define REST_FACTOR	   3 /* the pause after a request of a verify, relative to its duration */
-#define REST_MAX_NS	   CORE_NS_PER_S
-#define REST_SHARE	   32 /* the pause is shorter after a request for less than this part of the marked regions */
+#define REST_FACTOR   3 /* the pause after a request of a verify, relative to its duration */
+#define REST_SHARE    32 /* the pause is shorter after a request for less than this part of the marked regions */
 
 /* A sliding request never lets up, so its windows grow only to this part of a writer's marks. */
 #define STRIDE_SHARE 512
 
-#define CATCH_UP_NS (500 * NS_PER_MS) /* under a rate limit, so much lost time is made up for */
-
-#define WRITERS_POLL_NS (50 * NS_PER_MS)
-#define BUSY_NS		(5 * NS_PER_MS)
-#define BUSY_MAX_NS	(1280 * NS_PER_MS)
-#define BLOCKED_WINDOWS 16		    /* in a row */
-#define BLOCKED_NS	(5 * CORE_NS_PER_S) /* an attempt takes about five requests */
+#define BLOCKED_WINDOWS 16 /* in a row */
 
 #define SPEED_SAMPLE_BYTES (UINT64_C(64) << 20) /* the measured speed counts after this much */
 
@@ -135,7 +123,7 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 	if (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns) {
 		begin_yield(schedule, region);
 	} else if (schedule->yield.count > basic &&
-		   now_ns(schedule) >= schedule->yield_renewed_ns + URGENT_NS) {
+		   now_ns(schedule) >= schedule->yield_renewed_ns + YIELD_NARROW_NS) {
 		set_yield(schedule, window_from(schedule, region, basic));
 		schedule->slides = false;
 	}
@@ -211,12 +199,12 @@ void schedule_withdraw_yield(struct schedule *schedule)
 	rest_ns = rest_after_yield_ns(schedule);
 	schedule->yield.count = schedule->ahead.count = 0;
 	schedule->slides = false;
-	schedule->rest_until_ns = now_ns(schedule) + (rest_ns < REST_MAX_NS ? rest_ns : REST_MAX_NS);
+	schedule->rest_until_ns = now_ns(schedule) + (rest_ns < RETRY_LATER_NS ? rest_ns : RETRY_LATER_NS);
 }
 
 bool schedule_yield_is_overdue(const struct schedule *schedule)
 {
-	return schedule->yield.count > 0 && now_ns(schedule) >= schedule->yield_renewed_ns + OVERDUE_NS;
+	return schedule->yield.count > 0 && now_ns(schedule) >= schedule->yield_renewed_ns + REACTION_NS;
 }
 
 /* --- where --- */
@@ -278,7 +266,7 @@ static bool awaits_yield(const struct schedule *schedule)
 {
 	return schedule->yield.count > 0 && nodes_marking(schedule->context, schedule->yield) != NODE_NONE &&
 	       !context_is_due(schedule->context, schedule->yield_begun_ns +
-						      (schedule->slides ? SLIDING_PATIENT_NS : PATIENT_NS));
+						      (schedule->slides ? YIELD_SLIDING_NS : YIELD_WHOLE_NS));
 }
 
 /* The regions of the yield request come first. The search for others wraps around once. */
@@ -324,7 +312,7 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 	INVARIANT(!window_meets(window, slot_copied(schedule->context->slot)));
 	INVARIANT(nodes_marking(schedule->context, window) == NODE_NONE ||
 		  (windows_overlap(window, schedule->yield) &&
-		   now_ns(schedule) >= schedule->yield_renewed_ns + OVERDUE_NS));
+		   now_ns(schedule) >= schedule->yield_renewed_ns + REACTION_NS));
 	plan_ahead(schedule, work, window);
 	return window;
 }
@@ -353,11 +341,11 @@ static void adapt_windows(struct schedule *schedule, struct window window, uint6
 	uint64_t regions = (uint64_t)context_window_regions(schedule->context) << schedule->doublings;
 	uint64_t doubled = 2 * regions;
 
-	if (took_ns > LARGE_NS)
-		schedule->doublings = took_ns > 2 * LARGE_NS || schedule->doublings == 0
+	if (took_ns > RESYNC_SLICE_NS)
+		schedule->doublings = took_ns > 2 * RESYNC_SLICE_NS || schedule->doublings == 0
 					  ? 0
 					  : schedule->doublings - 1;
-	else if (window.count > regions / 2 && took_ns * doubled < LARGE_NS * window.count &&
+	else if (window.count > regions / 2 && took_ns * doubled < RESYNC_SLICE_NS * window.count &&
 		 doubled <= (uint64_t)REGIONS_IN_BLOCK &&
 		 doubled <= context_regions(schedule->context) / LARGE_WINDOWS_MIN)
 		schedule->doublings++;
@@ -367,7 +355,7 @@ static void adapt_windows(struct schedule *schedule, struct window window, uint6
 
 uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 {
-	uint64_t start_ns, overdue_ns = schedule->yield_renewed_ns + OVERDUE_NS;
+	uint64_t start_ns, overdue_ns = schedule->yield_renewed_ns + REACTION_NS;
 
 	/* The node that has probably blocked the windows is back, or dead. */
 	if (schedule_is_blocked(schedule) &&
@@ -416,7 +404,7 @@ void schedule_wait_for_writers(struct schedule *schedule)
 		return;
 	if (awaits_yield(schedule))
 		return;
-	schedule_delay(schedule, WRITERS_POLL_NS);
+	schedule_delay(schedule, RETRY_SOON_NS);
 	if (schedule->yield.count == 0 && schedule->rest_until_ns < schedule->retry_ns)
 		schedule->retry_ns = schedule->rest_until_ns;
 	context_wake(schedule->context, schedule->retry_ns);
@@ -425,12 +413,12 @@ void schedule_wait_for_writers(struct schedule *schedule)
 
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
-	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, BUSY_NS, BUSY_MAX_NS);
+	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, POLL_LOCK_NS, 256 * POLL_LOCK_NS);
 	/* The marks of an unreachable node are not known in advance, and it yields none. */
 	if (nodes_unreachable(schedule->context) != 0)
 		schedule->doublings = 0;
 	schedule_skip(schedule, window);
-	schedule_delay(schedule, schedule_is_blocked(schedule) ? BLOCKED_NS : schedule->busy_pause_ns);
+	schedule_delay(schedule, schedule_is_blocked(schedule) ? RETRY_REGION_NS : schedule->busy_pause_ns);
 	schedule->busy_windows += !schedule_is_blocked(schedule);
 	schedule->unreachable = node_set_first(nodes_unreachable(schedule->context));
 }
@@ -469,8 +457,8 @@ static uint64_t window_bytes(const struct schedule *schedule, struct window wind
 
 void schedule_limit_rate(struct schedule *schedule, struct window window)
 {
-	if (schedule->rate_until_ns + CATCH_UP_NS < schedule->clock_ns)
-		schedule->rate_until_ns = schedule->clock_ns - CATCH_UP_NS;
+	if (schedule->rate_until_ns + 2 * RESYNC_SLICE_NS < schedule->clock_ns)
+		schedule->rate_until_ns = schedule->clock_ns - 2 * RESYNC_SLICE_NS;
 	schedule->rate_until_ns += rate_ns(schedule, window.count);
 }
 
@@ -487,7 +475,7 @@ void schedule_count_window(struct schedule *schedule, struct window window)
 	schedule_limit_rate(schedule, window);
 	adapt_ahead_delay(schedule, took_ns);
 	/* Unallocated blocks are read much faster than data is copied, so they must not size a window that writers wait for. */
-	if (schedule->skipped_bytes > bytes / 2 && took_ns <= LARGE_NS)
+	if (schedule->skipped_bytes > bytes / 2 && took_ns <= RESYNC_SLICE_NS)
 		return;
 	schedule->measured_bytes += bytes;
 	count_time(schedule);

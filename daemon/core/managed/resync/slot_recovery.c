@@ -8,15 +8,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-/* The lowest active node recovers a slot. Each other one waits this long for every active node below it. */
-#define RANK_NS (5 * CORE_NS_PER_S)
-
-/*
- * Nodes that activate the mirror together do not know of each other yet, and would resync the same regions twice. So each waits
- * this long for every lower node ID, but only for a released slot: that of a dead node may hold a range lock.
- */
-#define TURN_NS (100 * NS_PER_MS)
+#include "daemon/core/timers.h"
 
 enum recovery_state {
 	RECOVERY_IDLE,
@@ -92,9 +84,10 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 		}
 		if (*abandoned_ns == 0)
 			*abandoned_ns = context->host->now_ns;
-		due_ns = *abandoned_ns + active_nodes_below(context) * RANK_NS;
+		due_ns = *abandoned_ns + active_nodes_below(context) * TURN_NS;
+		/* Nodes that activate together would all resync it. A dead node's slot may hold a lock, and cannot wait. */
 		if (peers_header(context->peers, node)->state == SLOT_LEFT)
-			due_ns += (context->node - 1) * TURN_NS;
+			due_ns += (context->node - 1) * MOMENT_NS;
 		if (context_is_due(context, due_ns))
 			return node;
 	}

@@ -13,18 +13,10 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
+#include "daemon/core/timers.h"
 
 /* Each probe reads the start of all disks on all nodes. */
 #define PROBES_PER_DELAY 8
-#define PROBE_MIN_NS	 CORE_NS_PER_S
-#define PROBE_MAX_NS	 (30 * CORE_NS_PER_S)
-
-/* Doubles after each attempt, because an aborted leg change holds up writes. */
-#define RETRY_MIN_NS (15 * CORE_NS_PER_S)
-#define RETRY_MAX_NS (600 * CORE_NS_PER_S)
-
-/* An attempt that hangs keeps its claim, and so blocks all others. */
-#define ATTEMPT_NS (300 * CORE_NS_PER_S)
 
 enum heal_state { HEAL_IDLE, HEAL_CLAIMING, HEAL_RUNNING, HEAL_STOPPING };
 
@@ -109,8 +101,8 @@ static void follow_nodes(const struct context *context, struct outage *outage)
 	outage->running = running;
 	for (enum heal_method method = HEAL_RE_ADD; method < HEAL_METHODS_END; method++) {
 		outage->pause_ns[method] = 0;
-		if (outage->retry_ns[method] > context->host->now_ns + RETRY_MIN_NS)
-			outage->retry_ns[method] = context->host->now_ns + RETRY_MIN_NS;
+		if (outage->retry_ns[method] > context->host->now_ns + COMMAND_NS)
+			outage->retry_ns[method] = context->host->now_ns + COMMAND_NS;
 	}
 }
 
@@ -143,9 +135,9 @@ static void take_probe(struct heal *heal, bool is_seen, uint64_t delay_ns)
 	if (!is_seen || outage->seen_ns == 0)
 		outage->seen_ns = is_seen ? now_ns : 0;
 	outage->is_steady = is_seen && now_ns >= outage->seen_ns + delay_ns;
-	if (pause_ns < PROBE_MIN_NS)
-		pause_ns = PROBE_MIN_NS;
-	outage->probe_ns = now_ns + (pause_ns < PROBE_MAX_NS ? pause_ns : PROBE_MAX_NS);
+	if (pause_ns < RETRY_LATER_NS)
+		pause_ns = RETRY_LATER_NS;
+	outage->probe_ns = now_ns + (pause_ns < POLL_IDLE_NS ? pause_ns : POLL_IDLE_NS);
 }
 
 /* Returns true if a probe has begun. */
@@ -270,7 +262,7 @@ static bool stop_if_needed(struct heal *heal)
 	const struct context *context = heal->context;
 
 	if (context_is_active(context) && context->host->quorate &&
-	    !progress_has_timed_out(context, heal->begun_ns, ATTEMPT_NS))
+	    !progress_has_timed_out(context, heal->begun_ns, STALL_NS))
 		return false;
 	(void)effect_add(&context->host->effects, EFFECT_HEAL_STOP, heal->token);
 	return move(heal, HEAL_STOPPING);
@@ -308,7 +300,7 @@ void heal_ended(struct heal *heal, int error, const char *text)
 	uint64_t *pause_ns = &heal->outage->pause_ns[heal->method];
 
 	INVARIANT(heal->state.now == HEAL_RUNNING || heal->state.now == HEAL_STOPPING);
-	*pause_ns = backoff_double(*pause_ns, RETRY_MIN_NS, RETRY_MAX_NS);
+	*pause_ns = backoff_double(*pause_ns, COMMAND_NS, 2 * STALL_NS);
 	heal->outage->retry_ns[heal->method] = heal->context->host->now_ns + *pause_ns;
 	if (heal->method == HEAL_RE_ADD)
 		forget_probes(heal);

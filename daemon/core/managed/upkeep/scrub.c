@@ -14,16 +14,7 @@
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
 #include "protocol/local/control.h"
-
-/* For the leader to record a result, and for other nodes to cancel. */
-#define PATIENCE_NS (5 * CORE_NS_PER_S)
-
-/* Without any progress, a scheduled run stops waiting for a resync, and any run ends. */
-#define RESYNC_STALL_NS (60 * CORE_NS_PER_S)
-#define STALL_NS	(300 * CORE_NS_PER_S)
-
-/* Each ballot interrupts the copies on all nodes, so a running verify collects its flaws for this long. */
-#define FLAWS_INTERVAL_NS (10 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 #define RANGE_TEXT_BYTES (44 + sizeof(CONTROL_UNREADABLE))
 
@@ -123,7 +114,7 @@ const struct flaws *scrub_flaws_to_record(const struct scrub *scrub)
 
 	if (!known_flaws_await_record(known) ||
 	    (scrub->state.now == SCRUB_RUNNING &&
-	     context->host->now_ns < change_proposal_ns(context) + FLAWS_INTERVAL_NS))
+	     context->host->now_ns < change_proposal_ns(context) + DISRUPTION_NS))
 		return NULL;
 	return known_flaws_get(known);
 }
@@ -239,8 +230,7 @@ static bool await_record(struct scrub *scrub)
 	const struct context *context = scrub->context;
 
 	if ((scrub->is_unrecorded || scrub_flaws_to_record(scrub) != NULL) &&
-	    claim_refusal(context) == NULL &&
-	    !progress_has_timed_out(context, scrub->recording_ns, PATIENCE_NS))
+	    claim_refusal(context) == NULL && !progress_has_timed_out(context, scrub->recording_ns, TURN_NS))
 		return false;
 	if (scrub->last.outcome == VERIFY_CANCELLED)
 		return end_with(scrub, -ECANCELED, CONTROL_CANCELLED, RESULT_CANCELLED);
@@ -397,7 +387,8 @@ static bool watch(struct scrub *scrub)
 	if (scrub->has_stalled)
 		return finish(scrub, VERIFY_INTERRUPTED);
 	/* Regions that await a resync would raise a false alarm, and nobody watches a scheduled run. */
-	awaits_resync = scrub->dirty_regions > 0 && !is_overdue(context, scrub->resynced_ns, RESYNC_STALL_NS);
+	awaits_resync = scrub->dirty_regions > 0 &&
+			!is_overdue(context, scrub->resynced_ns, 2 * POLL_IDLE_NS);
 	return verify_hold(scrub->verify,
 			   scrub->age_s != 0 && (context->host->copying.paused || awaits_resync));
 }
@@ -431,7 +422,7 @@ static bool await_cancellation(struct scrub *scrub)
 	    (!context->host->quorate || replica_is_complete(&context->host->replica)))
 		effect_answer(&context->host->effects, &scrub->cancel_command, 0, "");
 	else if (!context_is_active(context) ||
-		 progress_has_timed_out(context, scrub->cancel_begun_ns, 2 * PATIENCE_NS))
+		 progress_has_timed_out(context, scrub->cancel_begun_ns, 2 * TURN_NS))
 		effect_answer(&context->host->effects, &scrub->cancel_command, -EAGAIN,
 			      "the verify has not ended in time. Next: mirrorlogctl status");
 	return !scrub_cancels(scrub);

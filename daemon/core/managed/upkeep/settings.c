@@ -8,8 +8,8 @@
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
+#include "daemon/core/timers.h"
 
-#define TIMEOUT_NS	 (15 * CORE_NS_PER_S)
 #define SPARES_UNCHANGED (-1)
 
 struct settings {
@@ -122,7 +122,7 @@ bool settings_advance(struct settings *settings)
 	    upkeep_settings_are_equal(&wanted, &context->superblock.upkeep.settings))
 		effect_answer(&context->host->effects, &settings->command, 0, slot_warning(settings));
 	else if (!context_is_active(context) || !all_nodes_know(context, &settings->change) ||
-		 progress_has_timed_out(context, settings->begun_ns, TIMEOUT_NS))
+		 progress_has_timed_out(context, settings->begun_ns, COMMAND_NS))
 		effect_answer(&context->host->effects, &settings->command, -EAGAIN,
 			      "the settings were not recorded in time. Next: mirrorlogctl status");
 	INVARIANT(settings->command == 0 || context_is_active(context));

@@ -9,13 +9,7 @@
 #include "common/shell_word.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
-
-/* A search reads the start of all disks of the host. It misses a spare that mirrorlogctl has open, so a loss is checked soon. */
-#define PAUSE_NS   (60 * CORE_NS_PER_S)
-#define RECHECK_NS (2 * CORE_NS_PER_S)
-
-/* Longer than a refused `spare add` leaves its superblock on the disk. */
-#define STEADY_NS (30 * CORE_NS_PER_S)
+#include "daemon/core/timers.h"
 
 struct spare {
 	struct uuid id;
@@ -140,8 +134,9 @@ static void own_search_ended(struct spares *spares)
 
 	INVARIANT(spares->searching && spares->steady == 0);
 	spares->searching = false;
+	/* A refused `spare add` leaves its superblock on the disk for a while. */
 	for (size_t i = 0; i < spares->count && spares->steady < UINT8_MAX; i++)
-		if (context->host->now_ns >= spares->items[i].since_ns + STEADY_NS &&
+		if (context->host->now_ns >= spares->items[i].since_ns + 2 * COMMAND_NS &&
 		    !has_joined(context, &spares->items[i]))
 			spares->steady++;
 }
@@ -164,7 +159,9 @@ void spares_found(struct spares *spares, const struct event *event)
 	free(previous);
 	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
 		own_search_ended(spares);
-	spares->next_ns = context->host->now_ns + (spares->count < previous_count ? RECHECK_NS : PAUSE_NS);
+	/* A search misses a spare that mirrorlogctl has open, so a loss is checked soon. */
+	spares->next_ns = context->host->now_ns +
+			  (spares->count < previous_count ? 2 * RETRY_LATER_NS : REFRESH_NS);
 }
 
 uint8_t spares_steady(const struct spares *spares)
