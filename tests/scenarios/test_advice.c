@@ -130,7 +130,7 @@ static void the_disk_that_hangs_is_told_from_the_good_one(void **state)
 	pass_ms(cluster, 5000);
 	status = status_of(cluster, 1);
 	assert_string_equal(status->mirrors[0].trouble.text,
-			    "leg 1 (/dev/sdb) has not answered a read for 4 s");
+			    "leg 1 (/dev/sdb) has not answered a read for 3 s");
 	core_status_free(status);
 	reads_wait(cluster, 1, false);
 	writes_wait(cluster, false);

@@ -4,6 +4,7 @@
 
 #include "protocol/disk/superblock_v1.h"
 #include "tests/unit/situation.h"
+#include "daemon/core/timers.h"
 
 static void late_errors_of_a_failed_leg_change_nothing(void **state)
 {
@@ -116,11 +117,11 @@ static void only_requests_that_a_ballot_needs_make_a_disk_stuck(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
 		disk_io_read(given(PHASE_ACTIVE, 0), CASES[i].purpose, 1, &(struct extent){0}, 1);
-		assert_int_equal(disk_io_is_probing(here, 1, CORE_NS_PER_S), CASES[i].is_probing);
-		assert_false(disk_io_is_probing(here, 0, CORE_NS_PER_S));
-		pass_s(1);
-		assert_false(disk_io_is_probing(here, 1, CORE_NS_PER_S));
-		assert_int_equal(disk_io_stuck_legs(here, FIRST_LEGS, CORE_NS_PER_S),
+		assert_int_equal(disk_io_is_probing(here, 1), CASES[i].is_probing);
+		assert_false(disk_io_is_probing(here, 0));
+		pass_s(DISK_SLOW_NS / NS_PER_S);
+		assert_false(disk_io_is_probing(here, 1));
+		assert_int_equal(disk_io_stuck_legs(here, FIRST_LEGS, DISK_SLOW_NS),
 				 CASES[i].is_stuck ? leg_bit(1) : 0);
 		assert_int_equal(disk_io_silence_ns(here, 1) != 0, CASES[i].is_silent);
 		assert_int_equal(disk_io_begun_ns(here, CASES[i].purpose, leg_bit(0)), NEVER_NS);

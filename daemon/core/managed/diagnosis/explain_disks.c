@@ -10,9 +10,6 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
-/* Metadata I/O that takes longer is worth a sentence. */
-#define LONG_NS CORE_NS_PER_S
-
 bool explain_conflict(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -102,7 +99,7 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 		uint64_t begun_ns = disk_io_begun_ns(context, FOR_SUPERBLOCKS, leg_bit(leg));
 
 		if (context->superblock.legs[leg].state == LEG_OUT || !leg_set_has(reading, leg) ||
-		    now_ns < begun_ns + LONG_NS)
+		    now_ns < begun_ns + DISK_SLOW_NS)
 			continue;
 		return explain_hang(mirror, status, reading,
 				    CONDITION(CONDITION_HUNG_READ, .leg = leg,
@@ -119,7 +116,7 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 	char name[LEG_NAME_BYTES], names[STATUS_TEXT_BYTES] = "";
 	leg_set_t writing = disk_io_legs(context, FOR_SLOT_WRITE);
 
-	if (writing == 0 || now_ns < begun_ns + LONG_NS)
+	if (writing == 0 || now_ns < begun_ns + DISK_SLOW_NS)
 		return explain_hanging_read(mirror, now_ns, status);
 	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, status))
 		return true; /* that names one of them */

@@ -51,7 +51,7 @@ static leg_set_t failed_legs(const struct failure *failure)
 static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg, DISK_SLOW_NS))
+		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg))
 			return false;
 	return true;
 }

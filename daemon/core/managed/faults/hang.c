@@ -9,15 +9,13 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
-#define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */
-
 static bool can_do_without(const struct context *context, unsigned suspect)
 {
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(suspect);
 
 	for (unsigned leg = 0; leg < LEGS && context->host->quorate; leg++)
 		if (leg_set_has(others, leg) && disks_works(context, leg) &&
-		    disk_io_silence_ns(context, leg) < ANSWER_NS)
+		    disk_io_silence_ns(context, leg) < DISK_SILENT_NS)
 			return true;
 	return false;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/invariant.h"
+#include "daemon/core/timers.h"
 
 #define REQUEST_FOREACH(each, io)                                                                            \
 	for (struct disk_request * (each) = (io)->requests; (each) < (io)->requests + (io)->count; (each)++)
@@ -243,11 +244,11 @@ leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint
 	return stuck;
 }
 
-bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t for_ns)
+bool disk_io_is_probing(const struct context *context, unsigned leg)
 {
 	REQUEST_FOREACH (request, context->disk_io)
 		if (is_probe(request) && waits_for_disk(context, request, leg) &&
-		    !context_is_due(context, request->begun_ns + for_ns))
+		    !context_is_due(context, request->begun_ns + DISK_SLOW_NS))
 			return true;
 	return false;
 }

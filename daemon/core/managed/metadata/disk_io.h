@@ -68,11 +68,11 @@ static inline bool disk_io_is_pending(const struct context *context, enum purpos
  */
 bool disk_io_is_flushing(const struct context *context);
 
-/* --- does the disk hang? Each caller has its own threshold --- */
+/* --- does the disk hang? It is slow, silent or hung after the times in timers.h --- */
 
 /*
  * For how long the open disk has not answered the heartbeat cycle; 0 only if that has nothing in flight. The cycle never rests for
- * long, so a silent disk probably answers no request at all.
+ * long, so such a disk probably answers no request at all.
  */
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
 
@@ -85,8 +85,8 @@ uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
 /* Those of the legs on which that was so long ago. It arms the timer for the others. */
 leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint64_t for_ns);
 
-/* A heartbeat or superblock request is about to show whether the disk works, and is younger than this. It arms the timer. */
-bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t for_ns);
+/* A heartbeat or superblock request is about to show whether the disk works, and is not slow yet. It arms the timer. */
+bool disk_io_is_probing(const struct context *context, unsigned leg);
 
 void disk_io_check_invariants(const struct context *context);
 

@@ -25,7 +25,7 @@ static bool slot_write_hangs(const struct context *context)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SLOT_WRITE, ALL_LEGS);
 
-	return begun_ns != NEVER_NS && context_is_due(context, begun_ns + RETRY_LATER_NS);
+	return begun_ns != NEVER_NS && context_is_due(context, begun_ns + DISK_SLOW_NS);
 }
 
 /*
