@@ -4,6 +4,7 @@
 
 #include "protocol/feature_flags.h"
 #include "tests/scenarios/small_cluster.h"
+#include "daemon/core/timers.h"
 
 static const struct control_request RESERVE = {.type = CONTROL_RESERVE, .name = MIRROR};
 
@@ -64,7 +65,7 @@ static void expect_timeout(struct small_cluster *cluster, node_id_t node, const 
 	const char *text = "";
 
 	reserve_begins(cluster, node);
-	pass_ms(cluster, 29000);
+	pass_ms(cluster, LEG_CHANGE_NS / NS_PER_MS - 1000);
 	assert_int_equal(command_ends(cluster, node, &text), -EBUSY);
 	expect_text(text, expected);
 	tool_runs(cluster, node, false);

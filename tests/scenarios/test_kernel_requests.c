@@ -5,6 +5,7 @@
 #include "daemon/core/managed/node/internal.h"
 #include "tests/scenarios/disk_incidents.h"
 #include "tests/scenarios/shared_steps.h"
+#include "daemon/core/timers.h"
 
 #define TABLE "8192 clustered-core 128"
 
@@ -123,7 +124,8 @@ static void queries_about_regions_cover_all_nodes(void **state)
 
 	(void)state;
 	writes(cluster, 1, WRITTEN);
-	pass_ms(cluster, 31000); /* node 2 reads that the slot of node 3 is recovered */
+	/* node 2 reads that the slot of node 3 is recovered */
+	pass_ms(cluster, POLL_IDLE_NS / NS_PER_MS + 1000);
 	for (region_t region = 0; region < CLUSTER_REGIONS; region++) {
 		assert_int_equal(ask(cluster, 2, ULOG_IS_CLEAN, region).value,
 				 region != COPIED && region != WRITTEN);

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "daemon/core/timers.h"
+
 static void a_leg_that_fails_writes_goes_out_on_all_nodes(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -101,7 +103,8 @@ static void who_waits_for_a_slow_node_looks_rarely(void **state)
 	node_hangs(cluster, 3);
 	leg_fails(cluster, 1, 1, true);
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
-	pass_ms(cluster, 6000); /* the leader waits for its check of the surviving leg */
+	/* the leader waits for its check of the surviving leg */
+	pass_ms(cluster, TURN_NS / NS_PER_MS + 1000);
 	reads = reads_within_ms(cluster, 10000);
 	assert_in_range(reads, 10, 200);
 	cluster_free(cluster);

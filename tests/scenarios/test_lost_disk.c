@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "daemon/core/timers.h"
+
 /* Leg 1 was out when `writer` lost power. `lone` sees no other disk, and an administrator has it go on with that one. The other
  * node sees leg 0 alone, and its label does not say so. */
 static void one_disk_is_given_up_and_found_again(node_id_t writer, node_id_t lone)
@@ -296,7 +298,8 @@ static void a_node_that_begins_without_the_disk_that_stays_holds_up_nobody(void 
 	tables_wait(cluster, true);
 	leg_fails(cluster, 0, 2, true);
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
-	pass_ms(cluster, 5100); /* the leader waits for node 3 to check the surviving leg */
+	/* the leader waits for node 3 to check the surviving leg */
+	pass_ms(cluster, TURN_NS / NS_PER_MS + 100);
 	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	leg_fails(cluster, 1, 3, true);
 	writes_wait(cluster, false);

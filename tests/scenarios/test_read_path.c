@@ -3,8 +3,9 @@
 #include <errno.h>
 
 #include "tests/scenarios/disk_incidents.h"
+#include "daemon/core/timers.h"
 
-#define DIVERTED_MS 10000
+#define DIVERTED_MS (DISRUPTION_NS / NS_PER_MS)
 
 static uint64_t table_changes(struct small_cluster *cluster)
 {

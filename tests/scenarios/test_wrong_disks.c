@@ -5,6 +5,7 @@
 
 #include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/disk_incidents.h"
+#include "daemon/core/timers.h"
 
 #define FAILOVER_MS 200 /* from the rejection until the leg is out */
 
@@ -221,7 +222,8 @@ static void leg_is_still_checked_while_it_is_being_failed(void **state)
 	(void)state;
 	node_hangs(cluster, 2);
 	command_begins(cluster, 1, &failure);
-	pass_ms(cluster, 6000); /* the leader waits 5 s for node 2 to check the surviving leg */
+	/* the leader waits for node 2 to check the surviving leg */
+	pass_ms(cluster, TURN_NS / NS_PER_MS + 1000);
 	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	*unused_sector(cluster, 1) = 1;
 	await_next_check(cluster);
