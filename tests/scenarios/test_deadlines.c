@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "protocol/timeouts.h"
+
 #define SECONDS(count) ((count)*CORE_NS_PER_S)
 #define NEVER	       UINT64_MAX
 
@@ -234,10 +236,9 @@ static void member_that_does_not_rewrite_its_slot_header_is_expelled(void **stat
 }
 
 /* A third leg is out. */
-static struct small_cluster *write_waits_for_a_copy(node_id_t writer, node_id_t copier)
+static struct small_cluster *block_write_by_a_copy(struct small_cluster *cluster, node_id_t writer,
+						   node_id_t copier)
 {
-	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(20));
-
 	pass_ms(cluster, 1000);
 	succeeds(cluster, 1, addition_of(cluster, 2));
 	await_legs(cluster, "ggg");
@@ -249,6 +250,11 @@ static struct small_cluster *write_waits_for_a_copy(node_id_t writer, node_id_t 
 	assert_int_not_equal(header_on_disk(cluster, 0, copier).lock.count, 0);
 	assert_false(ask(cluster, writer, ULOG_FLUSH, 7).given);
 	return cluster;
+}
+
+static struct small_cluster *write_waits_for_a_copy(node_id_t writer, node_id_t copier)
+{
+	return block_write_by_a_copy(cluster_with_deadlines(0, SECONDS(20)), writer, copier);
 }
 
 static void slow_copy_does_not_take_the_blame_for_a_blocked_failure(void **state)
@@ -294,6 +300,33 @@ static void node_that_is_behind_expels_no_lock_holder(void **state)
 	heartbeats_wait(cluster, 3);
 	epoch_ends(cluster, 1);
 	assert_int_equal(count_after(cluster, 7, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
+static void hanging_disk_expels_no_lock_holder_at_the_shortest_deadline(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(TIMEOUT_MIN_S));
+
+	(void)state;
+	reads_wait(block_write_by_a_copy(cluster, 3, 2), 1, true);
+	assert_int_equal(count_after(cluster, 25, EFFECT_EXPEL), 0);
+	reads_wait(cluster, 1, false);
+	assert_int_equal(count_after(cluster, 25, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
+/* Nobody writes heartbeats to the leg that is being failed. */
+static void late_voter_expels_no_healthy_lock_holder(void **state)
+{
+	struct small_cluster *cluster = write_waits_for_a_copy(3, 2);
+
+	(void)state;
+	pass_ms(cluster, INTERVAL_MS);
+	helper_gets_stuck(cluster);
+	leg_fails(cluster, 1, 3, true);
+	pass_ms(cluster, 30000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_null(strstr(last_error_of(cluster, 3), "does not finish resyncing"));
 	cluster_free(cluster);
 }
 
@@ -385,6 +418,8 @@ int main(void)
 	    cmocka_unit_test(slow_copy_does_not_take_the_blame_for_a_blocked_failure),
 	    cmocka_unit_test(slow_copier_is_expelled_only_when_its_heartbeats_stop),
 	    cmocka_unit_test(node_that_is_behind_expels_no_lock_holder),
+	    cmocka_unit_test(hanging_disk_expels_no_lock_holder_at_the_shortest_deadline),
+	    cmocka_unit_test(late_voter_expels_no_healthy_lock_holder),
 	    cmocka_unit_test(proposal_and_range_lock_do_not_excuse_each_other),
 	    cmocka_unit_test(joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled),
 	    cmocka_unit_test(leader_that_cannot_see_the_votes_expels_nobody),

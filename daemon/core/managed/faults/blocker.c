@@ -66,27 +66,35 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 		context->host->replica.nodes[node - 1].features.compatible != 0);
 }
 
-/* A disk that this node has closed says nothing against the other node. */
+/* Any other disk says nothing against a node: it may take no heartbeats, or not show them here. */
+static bool stays_and_works(const struct context *context, unsigned leg)
+{
+	return context->superblock.legs[leg].state != LEG_OUT &&
+	       !leg_set_has(leg_change_legs(&context->superblock.proposal), leg) && disks_works(context, leg);
+}
+
 static bool heartbeats_have_advanced(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state != LEG_OUT && heartbeat_disk(context, leg) != NULL &&
+		if (stays_and_works(context, leg) &&
 		    heartbeat_count(context, blocker->node, leg) == blocker->heartbeats[leg])
 			return false;
 	return true;
 }
 
+/* This node's own I/O has taken so much of the timeout that it may be to blame itself. */
+static bool is_own_delay(const struct context *context, uint64_t waited_ns)
+{
+	return waited_ns >= context->host->config.fence_timeout_ns / 4;
+}
+
 /* The same disk may keep the other node waiting. */
 static bool own_disk_hangs(const struct context *context)
 {
-	const struct leg_change *proposal = &context->superblock.proposal;
-
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state != LEG_OUT &&
-		    !leg_set_has(leg_change_legs(proposal), leg) && disks_works(context, leg) &&
-		    disk_io_silence_ns(context, leg) > FENCED_NS / 2)
+		if (stays_and_works(context, leg) && is_own_delay(context, disk_io_silence_ns(context, leg)))
 			return true;
 	return false;
 }
@@ -96,8 +104,7 @@ static bool headers_are_outdated(const struct context *context)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_HEADERS, leg_bit(disks_read_leg(context)));
 
-	return begun_ns != NEVER_NS &&
-	       context->host->now_ns - begun_ns >= context->host->config.fence_timeout_ns / 4;
+	return begun_ns != NEVER_NS && is_own_delay(context, context->host->now_ns - begun_ns);
 }
 
 /* An unreadable header does not show whether its node uses the mirror, but an announcement or a heartbeat does. */
