@@ -56,6 +56,7 @@ enum event_type {
 	EVENT_TIMER,   /* the core's deadline has passed */
 	EVENT_DISTRUST, /* requests may have failed in the kernel, so a table may have written to one leg (hazard K21) */
 
+	EVENT_COMMAND_ENDED, /* the client of the unanswered command with this token has gone. It still gets its answer */
 	EVENT_STOPPING, /* for managed mirrors: the daemon exits soon, when core_hand_over_is_pending() allows it */
 
 	/* For external tables only. */

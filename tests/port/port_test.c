@@ -105,6 +105,7 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_DEBT:
 	case EVENT_STORED:
 	case EVENT_COMMAND:
+	case EVENT_COMMAND_ENDED:
 	case EVENT_TIMER: break;
 	}
 }

@@ -26,7 +26,7 @@ struct fixture {
 	unsigned commands;
 	struct control_request command; /* the last one; its name is in `name` */
 	char name[MIRROR_NAME_BYTES];
-	uint64_t token;
+	uint64_t token, ended_token;
 	bool answer_at_once;
 	int core_error, external_error;		 /* of the answers that come at once */
 	struct control_request external_request; /* the last one */
@@ -51,6 +51,11 @@ static void on_event(void *context, const struct event *event)
 {
 	struct fixture *fixture = context;
 
+	if (event->type == EVENT_COMMAND_ENDED) {
+		assert_int_not_equal(event->token, fixture->ended_token);
+		fixture->ended_token = event->token;
+		return;
+	}
 	assert_int_equal(event->type, EVENT_COMMAND);
 	assert_int_not_equal(event->token, 0);
 	fixture->commands++;
@@ -382,20 +387,49 @@ static void error_without_text_has_that_of_its_number(void **state)
 }
 
 /* Who leaves takes nothing with him: the core goes on, and its answer goes nowhere. */
+static int client_with_command(const struct fixture *fixture)
+{
+	int client = connect_to(fixture);
+
+	assert_int_equal(send(client, "{\"command\":\"copy-pause\"}\n", 25, 0), 25);
+	return client;
+}
+
+static void serve_other_clients(struct fixture *fixture)
+{
+	for (unsigned turn = 0; turn < 10; turn++)
+		json_object_put(status_get(fixture));
+}
+
 static void client_leaves_before_the_answer(void **state)
 {
 	struct fixture *fixture = *state;
-	int client = connect_to(fixture);
+	int client = client_with_command(fixture);
 
 	fixture->answer_at_once = false;
-	assert_int_equal(send(client, "{\"command\":\"copy-pause\"}\n", 25, 0), 25);
-	while (fixture->commands == 0)
-		json_object_put(status_get(fixture));
+	assert_return_code(shutdown(client, SHUT_WR), errno);
+	serve_other_clients(fixture);
+	assert_int_equal(fixture->commands, 1);
+	assert_int_equal(fixture->ended_token, 0);
 	close(client);
-	json_object_put(status_get(fixture));
-	json_object_put(status_get(fixture));
+	serve_other_clients(fixture);
+	assert_int_equal(fixture->ended_token, fixture->token);
 	core_answer(fixture, fixture->token, 0, "");
 	json_object_put(status_get(fixture));
+}
+
+static void client_leaves_before_its_command_is_read(void **state)
+{
+	struct fixture *fixture = *state;
+
+	close(client_with_command(fixture));
+	serve_other_clients(fixture);
+	assert_int_equal(fixture->ended_token, 0);
+	fixture->answer_at_once = false;
+	close(client_with_command(fixture));
+	serve_other_clients(fixture);
+	assert_int_equal(fixture->commands, 2);
+	assert_int_equal(fixture->ended_token, fixture->token);
 }
 
 /* --- while the daemon starts --- */
@@ -622,6 +656,7 @@ int main(void)
 	    WITH_SOCKET(late_answers_find_their_client),
 	    WITH_SOCKET(error_without_text_has_that_of_its_number),
 	    WITH_SOCKET(client_leaves_before_the_answer),
+	    WITH_SOCKET(client_leaves_before_its_command_is_read),
 	    WITH_SOCKET(start_is_explained),
 	    WITH_SOCKET(long_line_is_answered_then_closed),
 	    WITH_SOCKET(idle_clients_make_room),

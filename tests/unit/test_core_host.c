@@ -166,6 +166,7 @@ static void results_for_a_mirror_that_has_ended_are_ignored(void **state)
 {
 	const struct event events[] = {{.type = EVENT_TABLES},
 				       {.type = EVENT_HEALED},
+				       {.type = EVENT_COMMAND_ENDED, .token = 1},
 				       {.type = EVENT_IDLE_CHECKED},
 				       {.type = EVENT_FOUND},
 				       {.type = EVENT_HEALTH, .health.name = "data"}};

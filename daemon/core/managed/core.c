@@ -399,6 +399,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_NODE_DEAD: on_node_dead(core, event); break;
 	case EVENT_FENCE_HELD: core->host.fence_held = true; break;
 	case EVENT_COMMAND: commands_handle(core, event); break;
+	case EVENT_COMMAND_ENDED: commands_handle_end(core, event->token); break;
 	default: abort(); /* an event for external tables */
 	}
 	all_advance(core);

@@ -300,16 +300,29 @@ static int client_serve(struct client *client, bool readable)
 	return client->answer == NULL ? 0 : answer_send(client);
 }
 
+static void client_end(struct client *client)
+{
+	const struct control *control = client->control;
+	const struct event event = {.type = EVENT_COMMAND_ENDED, .token = client->token};
+
+	client_drop(client);
+	if (event.token == 0)
+		return;
+	log_write(LOG_DEBUG, "mirrorlogctl has ended while its command is pending");
+	event_sink_post(&control->config.sink, &event);
+}
+
 static int32_t client_event(int32_t fd, int32_t revents, void *data)
 {
 	struct client *client = data;
 	struct control *control = client->control;
 
 	(void)fd;
-	/* The core goes on with a command whose client has gone. */
+	/* A client may have gone before its command is read. One that only stops sending causes no POLLHUP. */
 	if (client->token != 0 || (revents & (POLLERR | POLLNVAL)) != 0 ||
-	    client_serve(client, (revents & (POLLIN | POLLHUP)) != 0) != 0) {
-		client_drop(client);
+	    client_serve(client, (revents & (POLLIN | POLLHUP)) != 0) != 0 ||
+	    (client->token != 0 && (revents & POLLHUP) != 0)) {
+		client_end(client);
 		return 0;
 	}
 	TAILQ_REMOVE(&control->clients, client, entry);

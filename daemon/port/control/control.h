@@ -38,7 +38,8 @@ struct control;
  * locked the directory. Returns 0 or a negative errno; -ENAMETOOLONG: the path does not fit a socket address.
  *
  * The socket answers while the daemon is starting; commands are refused then, with what it waits for. Later each command
- * for managed mirrors is posted as EVENT_COMMAND, from a callback of the loop.
+ * for managed mirrors is posted as EVENT_COMMAND, from a callback of the loop. EVENT_COMMAND_ENDED follows if its
+ * client closes the connection before the answer.
  */
 int control_open(const struct port_config *config, const struct control_source *source,
 		 struct control **ret_control);

@@ -40,6 +40,12 @@ bool degraded_is_commanded(const struct context *context)
 	return degraded_is_allowed(context) && context->degraded->proven == 0;
 }
 
+void degraded_withdraw(const struct context *context)
+{
+	if (degraded_is_commanded(context))
+		context->degraded->state = DEGRADED_LAPSED;
+}
+
 void degraded_note_generation(const struct context *context)
 {
 	uint64_t own = context->superblock.generation;

@@ -42,6 +42,9 @@ bool degraded_is_allowed(const struct context *context);
 void degraded_allow_proven(const struct context *context);
 bool degraded_is_commanded(const struct context *context);
 
+/* The consent of a command lapses. A safe start continues. */
+void degraded_withdraw(const struct context *context);
+
 /* This node may give up the disks that do not work, without knowing what they record. */
 bool degraded_forces(const struct context *context);
 

@@ -54,6 +54,12 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 	return true;
 }
 
+void activate_command_ended(struct mirror *mirror)
+{
+	mirror->lifecycle.deferred.degraded = false;
+	degraded_withdraw(&mirror->context);
+}
+
 /* --- settling and stopped --- */
 
 static bool waits_for_degraded(struct mirror *mirror)

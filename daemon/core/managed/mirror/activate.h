@@ -17,6 +17,9 @@ bool activate_refuse_if_lapsed(struct mirror *mirror);
  */
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 
+/* The client of the latest `activate` or `deactivate` has gone. That withdraws --degraded; anything else continues. */
+void activate_command_ended(struct mirror *mirror);
+
 /* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
 bool activate_halt(struct mirror *mirror);
 

@@ -645,6 +645,15 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 	}
 }
 
+/* A deferred command has replaced the consent of an earlier one. */
+void mirror_handle_command_end(struct mirror *mirror, uint64_t token)
+{
+	const struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (token == (lifecycle->deferred_token != 0 ? lifecycle->deferred_token : lifecycle->command))
+		activate_command_ended(mirror);
+}
+
 void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect)
 {
 	devices_inspect(&mirror->devices, result, inspect);

@@ -62,6 +62,7 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event);
 /* Returns NULL if the command is or will be answered, or why it is refused. */
 const char *mirror_handle_command(struct mirror *mirror, const struct control_request *command,
 				  uint64_t token);
+void mirror_handle_command_end(struct mirror *mirror, uint64_t token);
 
 /* Needs no mirror_advance(). */
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample);

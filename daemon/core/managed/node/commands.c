@@ -156,3 +156,11 @@ void commands_handle(struct core *core, const struct event *event)
 	}
 	pass_to_mirror(core, mirror, command, event->token);
 }
+
+void commands_handle_end(struct core *core, uint64_t token)
+{
+	struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		mirror_handle_command_end(mirror, token);
+}

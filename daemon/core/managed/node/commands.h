@@ -7,5 +7,6 @@
 
 /* Each EVENT_COMMAND gets exactly one answer, now or later. */
 void commands_handle(struct core *core, const struct event *event);
+void commands_handle_end(struct core *core, uint64_t token);
 
 #endif
