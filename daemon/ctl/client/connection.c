@@ -124,8 +124,11 @@ static int progress_say(void *context)
 						    : member_text(answer.object, "text"),
 		       *help == '\0' ? "" : ". Next: ", help);
 	if (*text != '\0' && strcmp(text, progress->said) != 0) {
-		(void)strcpy(progress->said, text);
 		(void)complain("%s", text);
+		if (progress->request->degraded && progress->said[0] == '\0')
+			(void)complain("keep this command running, and use a second terminal for others, "
+				       "such as confirm-dead");
+		(void)strcpy(progress->said, text);
 	}
 	json_object_put(answer.object);
 	if (progress->silence_ms <= INT_MAX / 2)
@@ -206,7 +209,7 @@ static struct answer explain_absence(const char *run_dir)
 	return answer;
 }
 
-static struct answer ask_failure(const char *run_dir, int error)
+static struct answer ask_failure(const char *run_dir, const struct control_request *request, int error)
 {
 	switch (-error) {
 	case ENOENT:
@@ -219,17 +222,25 @@ static struct answer ask_failure(const char *run_dir, int error)
 		    "mirrorlogd runs, but has not answered for %d s. Next: journalctl -u mirrorlogd",
 		    PATIENCE_MS / 1000);
 	case EPIPE:
-	case ECONNRESET: return failure(STATUS_NO_DAEMON, "mirrorlogd ended before it answered");
+	case ECONNRESET:
+		return failure(
+		    STATUS_NO_DAEMON, "mirrorlogd ended before it answered%s",
+		    request->degraded
+			? ". Its log shows whether it has given up a disk. Next: mirrorlogctl status"
+			: "");
 	default: return failure(STATUS_FAILED, "cannot talk to mirrorlogd: %s", strerror(-error));
 	}
 }
 
-/* The next daemon goes on with an activation, and with a deactivation when it is asked again. */
+/*
+ * The next daemon goes on with an activation, and with a deactivation when it is asked again. --degraded is not repeated: that
+ * daemon could not tell whether more would be lost than when the command was given.
+ */
 static bool goes_on(const struct control_request *request, int error)
 {
 	return (request->type == CONTROL_ACTIVATE || request->type == CONTROL_DEACTIVATE ||
 		request->type == CONTROL_DEACTIVATE_FORCED) &&
-	       (error == -EPIPE || error == -ECONNRESET);
+	       !request->degraded && (error == -EPIPE || error == -ECONNRESET);
 }
 
 /* A daemon that has just been started needs a moment until it can take commands. */
@@ -256,7 +267,7 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 	int error = ask_patiently(run_dir, request, &answer.object);
 
 	if (error != 0)
-		return ask_failure(run_dir, error);
+		return ask_failure(run_dir, request, error);
 	old_answer_complete(request->type, answer.object);
 	answer.result = result_decode(answer.object);
 	if (!member_flag(answer.object, "ok")) {
