@@ -11,7 +11,8 @@
 static bool is_asked(const struct sim_node *node, unsigned mirror)
 {
 	for (unsigned i = 0; i < SIM_COMMANDS; i++)
-		if (node->commands[i].token && node->commands[i].mirror == mirror)
+		if (node->commands[i].token && node->commands[i].mirror == mirror &&
+		    !node->commands[i].has_ended)
 			return true;
 	return false;
 }
@@ -37,7 +38,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 		i++;
 	if (i == SIM_COMMANDS || !node->core)
 		return 0;
-	node->commands[i].token = sim_number(sim);
+	node->commands[i] = (struct sim_command){.token = sim_number(sim)};
 	node->reply = (struct admin_reply){.awaited = node->commands[i].token};
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
@@ -53,6 +54,38 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	input->event.command = command;
 	host_post(sim, number, input, NULL, sim_latency(sim, 50 * US));
 	return node->commands[i].token;
+}
+
+static struct sim_command *pending_command(struct sim_node *node, uint64_t token)
+{
+	for (unsigned i = 0; i < SIM_COMMANDS; i++)
+		if (token != 0 && node->commands[i].token == token)
+			return &node->commands[i];
+	return NULL;
+}
+
+void admin_interrupt(struct sim *sim, unsigned node)
+{
+	for (unsigned i = 0; i < SIM_COMMANDS; i++)
+		host_post(sim, node, host_input(EVENT_COMMAND_ENDED, sim->nodes[node].commands[i].token, 0),
+			  NULL, MS);
+}
+
+bool admin_note_input(struct sim *sim, unsigned node, const struct event *event)
+{
+	struct sim_command *command;
+
+	if (event->type != EVENT_COMMAND && event->type != EVENT_COMMAND_ENDED)
+		return true;
+	command = pending_command(&sim->nodes[node], event->token);
+	if (command == NULL || command->has_ended)
+		return false;
+	if (event->type == EVENT_COMMAND_ENDED)
+		command->has_ended = true;
+	else if (command->patience_ns != 0)
+		host_post(sim, node, host_input(EVENT_COMMAND_ENDED, event->token, 0), NULL,
+			  command->patience_ns);
+	return true;
 }
 
 void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
@@ -136,6 +169,24 @@ static bool is_degraded(struct sim *sim, unsigned number, unsigned mirror)
 	return lost && good;
 }
 
+/* --degraded may be interrupted after 1 ms to 16 s. That has its own random numbers, so it changes no other run. */
+static void command_activation(struct sim *sim, unsigned node, unsigned mirror, bool degraded)
+{
+	uint64_t token = admin_command(sim, node, mirror,
+				       (struct control_request){.type = CONTROL_ACTIVATE,
+								.degraded = degraded});
+	struct sim_command *command = pending_command(&sim->nodes[node], token);
+	struct random random;
+	uint64_t least_ns;
+
+	if (command == NULL || !degraded || sim->settling || sim->lasting.stage == LASTING_NOW)
+		return;
+	random_seed(&random, sim->options.seed ^ sim->now_ns);
+	least_ns = MS << random_below(&random, 14);
+	if (random_chance(&random, 40))
+		command->patience_ns = least_ns + random_below(&random, least_ns);
+}
+
 static void activate(struct sim *sim, unsigned number, unsigned mirror)
 {
 	struct sim_device *device = &sim->nodes[number].devices[mirror];
@@ -143,10 +194,7 @@ static void activate(struct sim *sim, unsigned number, unsigned mirror)
 	if (sim->now_ns < device->rest_until_ns)
 		return;
 	device->closed = false;
-	admin_command(sim, number, mirror,
-		      (struct control_request){.type = CONTROL_ACTIVATE,
-					       .degraded = is_degraded(sim, number, mirror) &&
-							   sim_chance(sim, 30)});
+	command_activation(sim, number, mirror, is_degraded(sim, number, mirror) && sim_chance(sim, 30));
 }
 
 static bool disks_are_well(struct sim *sim, unsigned mirror)
@@ -322,9 +370,7 @@ void admin_event(struct sim *sim, unsigned number)
 		} else if (advises_degraded(known) &&
 			   (lasting_needs_admin(sim) || is_degraded(sim, number, mirror))) {
 			if (sim_chance(sim, 30))
-				admin_command(sim, number, mirror,
-					      (struct control_request){.type = CONTROL_ACTIVATE,
-								       .degraded = true});
+				command_activation(sim, number, mirror, true);
 		} else if (known->active && healer_is_enabled(sim) && !sim->settling &&
 			   known->upkeep.settings.values[SETTING_SPARE_AFTER] == 0) {
 			enable_healing(sim, number, mirror);

@@ -693,6 +693,7 @@ static uint64_t write_begin(struct sim *sim, const struct disk_io *io, unsigned 
 	if (is_superblock) {
 		trace_records(sim, io, which, "leaves for");
 		truth_write_begins(sim, io->node, io->mirror, io->bytes);
+		consent_write_begins(sim, io->node, io->mirror, io->bytes);
 	}
 	return fault_aim(sim, io->node, io->disks[which], is_superblock, delay_ns);
 }

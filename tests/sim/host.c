@@ -64,7 +64,8 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 
 	event->now_ns = sim->now_ns;
 	event->wall_s = (uint64_t)(1700000000 + node->clock_skew_s) + sim->now_ns / SECOND;
-	if (event->type == EVENT_VIEW || event->type == EVENT_COMMAND || event->type == EVENT_NODE_DEAD)
+	if (event->type == EVENT_VIEW || event->type == EVENT_COMMAND || event->type == EVENT_COMMAND_ENDED ||
+	    event->type == EVENT_NODE_DEAD)
 		request_rate_note_change(sim, 0);
 	core_step(node->core, event, &effects);
 	perform_all(sim, number, &effects);
@@ -119,6 +120,7 @@ static void trace_input(struct sim *sim, unsigned node, const struct event *even
 	    [EVENT_TABLES] = "tables",
 	    [EVENT_HEALTH] = "health",
 	    [EVENT_COMMAND] = "command",
+	    [EVENT_COMMAND_ENDED] = "command interrupted",
 	    [EVENT_TIMER] = "timer",
 	    [EVENT_HEALED] = "healed",
 	    [EVENT_IDLE_CHECKED] = "idle checked",
@@ -165,6 +167,8 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 			return;
 		request->read = true;
 	}
+	if (!admin_note_input(sim, planned->node, &input->event))
+		return;
 	if (input->event.type == EVENT_DELIVER && sim->mixes_fencing)
 		group_note_mode(node, &input->event);
 	/* EFFECT_FENCE_RELEASE has taken the wish back (daemon/port/cluster/dlm.h). */
@@ -432,6 +436,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_CHECK_IDLE: tool_check_idle(sim, node->id, effect); break;
 	case EFFECT_LOG:
 		wrong_disk_message(sim, node->id, effect->log.text);
+		consent_note_log(sim, node->id, effect->log.text);
 		sim_trace(sim, node->id, "| %s", effect->log.text);
 		story(sim, node->id, "log: %s", effect->log.text);
 		break;

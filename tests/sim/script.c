@@ -459,6 +459,8 @@ static bool command_event(struct sim *sim, const char *verb, unsigned node, unsi
 	else if (!strcmp(verb, "degraded"))
 		admin_command(sim, node, 0,
 			      (struct control_request){.type = CONTROL_ACTIVATE, .degraded = true});
+	else if (!strcmp(verb, "interrupt"))
+		admin_interrupt(sim, node);
 	else if (!strcmp(verb, "fail"))
 		admin_change(sim, node, 0, number, LEG_OUT);
 	else if (!strcmp(verb, "re-add"))

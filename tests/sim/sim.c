@@ -201,7 +201,8 @@ static enum failure_class class_of(int guarantee)
 	case 3:
 	case 4:
 	case 7:
-	case 13: return FAILURE_DATA;
+	case 13:
+	case 16: return FAILURE_DATA;
 	case 5:
 	case 6:
 	case 9: return FAILURE_HANG;

@@ -295,6 +295,10 @@ struct sim_mirror {
 	unsigned copies[SIM_WATCHED];
 	struct mirror_causes causes;
 	struct published published[SIM_EPOCHS];
+	struct last_accept {
+		bool had_consent;
+		uint64_t forced_ballot; /* the highest whose accept record was written */
+	} accepts[SIM_NODES + 1];
 	struct alarm_record alarm;
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
@@ -485,11 +489,13 @@ struct sim_node {
 	struct open_disk open[SIM_HANDLES];
 	uint64_t kernel_channel_ns, cpg_channel_ns;
 	bool sending; /* EFFECT_SEND was not delivered yet */
-	struct {
+	struct sim_command {
 		uint64_t token; /* 0: unused */
 		enum control_request_type type;
 		bool degraded;
-		uint32_t lost_disks; /* that had failed, and that this node could not reach at the command */
+		bool has_ended;	      /* the daemon was told that its client has gone */
+		uint64_t patience_ns; /* from its arrival until it is interrupted; 0: it is not */
+		uint32_t lost_disks;  /* that had failed, and that this node could not reach at the command */
 		unsigned mirror;
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
 	struct admin_reply reply;
@@ -818,6 +824,8 @@ uint64_t users_value(unsigned watched, unsigned block, uint64_t number);
 /* admin.c */
 void admin_event(struct sim *sim, unsigned node);
 void admin_answer(struct sim *sim, unsigned node, const struct effect *effect);
+bool admin_note_input(struct sim *sim, unsigned node, const struct event *event); /* false: drop it */
+void admin_interrupt(struct sim *sim, unsigned node);				  /* all its commands */
 /* Returns the token of the command; 0 if none was given. */
 uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct control_request command);
 /* These take the number of a leg. */
@@ -836,6 +844,10 @@ void healer_start(struct sim *sim, unsigned node, const struct effect *effect);
 void healer_stop(struct sim *sim, unsigned node, uint64_t token);
 void healer_event(struct sim *sim, const struct sim_event *event);
 void healer_tool_ended(struct sim *sim, unsigned node, unsigned mirror, uint64_t serial, int error);
+
+/* consent.c */
+void consent_note_log(struct sim *sim, unsigned node, const char *text);
+void consent_write_begins(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES]);
 
 /* node_records.c */
 void node_records_boot(struct sim *sim, struct sim_node *node);
