@@ -89,6 +89,12 @@ void command_begins(struct small_cluster *cluster, node_id_t node,
 		    const struct control_request *command); /* and nobody waits for its answer */
 int command_ends(struct small_cluster *cluster, node_id_t node, const char **ret_text); /* wait for it */
 
+/* As command_begins(), but nothing happens yet. */
+void command_is_sent(struct small_cluster *cluster, node_id_t node, const struct control_request *command);
+/* Run until the node has handled one more event. Returns false once its command is answered. */
+bool command_takes_step(struct small_cluster *cluster, node_id_t node);
+void command_is_interrupted(struct small_cluster *cluster, node_id_t node); /* before any other event */
+
 /* The program that a daemon has started to heal a leg. It does nothing; the test gives its commands. */
 struct heal_attempt {
 	bool runs;
@@ -279,6 +285,7 @@ void labels_wait(struct small_cluster *cluster, node_id_t node);
 void heartbeats_wait(struct small_cluster *cluster, node_id_t node); /* its reads, until labels_come() */
 void labels_come(struct small_cluster *cluster);
 
+const char *warnings_of(struct small_cluster *cluster, node_id_t node);	   /* the first 4 KiB, with errors */
 const char *last_error_of(struct small_cluster *cluster, node_id_t node);  /* that its daemon has logged */
 const char *last_answer_of(struct small_cluster *cluster, node_id_t node); /* to a command */
 

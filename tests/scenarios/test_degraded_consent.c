@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The consent of `activate --degraded` ends with its command, and covers only the loss that was known when it was given. */
+#include "tests/scenarios/more_legs.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define SETTLE_MS 30000
+#define STEPS_MAX 1000
+
+static const struct control_request CONFIRMATION = {.type = CONTROL_CONFIRM_DEAD, .node = 1};
+
+static bool is_given_up(const struct small_cluster *cluster, unsigned leg)
+{
+	return label_on_disk(cluster, 1 - leg).legs[leg].state == LEG_OUT;
+}
+
+/* --- a command that waits --- */
+
+/* Node 1 has failed leg 1, has written since, and has no daemon now. Node 2 sees only leg 1, and its command waits for node 1. */
+static struct small_cluster *waiting_with_outdated_disk(void)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	leg_fails(cluster, 1, NODE_NONE, true);
+	write_fails(cluster, 1, 1);
+	await_legs(cluster, "go");
+	writes_byte(cluster, 1, 5, 'n');
+	pass_ms(cluster, INTERVAL_MS);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_kill_daemon(cluster, node);
+	only_these_disks_work(cluster, leg_bit(1));
+	node_start(cluster, 2, true);
+	node_start(cluster, 3, true);
+	assert_activation_refused(cluster, 2, "no answer from node 1");
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, SETTLE_MS);
+	assert_int_equal(table_of(cluster, 2), 0);
+	return cluster;
+}
+
+static void assert_outdated_disk_stays_unused(struct small_cluster *cluster)
+{
+	pass_ms(cluster, SETTLE_MS);
+	assert_int_equal(table_of(cluster, 2), 0);
+	assert_false(is_given_up(cluster, 0));
+}
+
+static void an_interrupted_command_does_not_serve_old_data(void **state)
+{
+	struct small_cluster *cluster = waiting_with_outdated_disk();
+
+	(void)state;
+	command_is_interrupted(cluster, 2);
+	node_start(cluster, 1, true);
+	assert_outdated_disk_stays_unused(cluster);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	pass_ms(cluster, SETTLE_MS);
+	activate(cluster, 2);
+	assert_int_equal(*data_read_by(cluster, 2, 5), 'n');
+	cluster_free(cluster);
+}
+
+static void worse_evidence_needs_a_second_command(void **state)
+{
+	struct small_cluster *cluster = waiting_with_outdated_disk();
+
+	(void)state;
+	node_start(cluster, 1, true);
+	assert_outdated_disk_stays_unused(cluster);
+	assert_int_not_equal(command_ends(cluster, 2, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "Leg 1 is OUTDATED");
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "without leg 0. Leg 1 is OUTDATED");
+	assert_contains(warnings_of(cluster, 2), "without leg 0. Leg 1 is OUTDATED");
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+static void confirm_dead_after_an_interruption_needs_a_second_command(void **state)
+{
+	struct small_cluster *cluster = waiting_with_outdated_disk();
+
+	(void)state;
+	command_is_interrupted(cluster, 2);
+	pass_ms(cluster, SETTLE_MS);
+	assert_int_equal(command(cluster, 2, &CONFIRMATION, NULL), 0);
+	assert_outdated_disk_stays_unused(cluster);
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "no answer from node 1");
+	cluster_free(cluster);
+}
+
+/* The resource agent may give that command at any time. */
+static void a_plain_activation_does_not_inherit_the_consent(void **state)
+{
+	struct small_cluster *cluster = waiting_with_outdated_disk();
+
+	(void)state;
+	command_begins(cluster, 2, &ACTIVATION);
+	node_is_dead(cluster, 1);
+	assert_outdated_disk_stays_unused(cluster);
+	cluster_free(cluster);
+}
+
+/* --- an interruption at every step. Node 2 lacks leg 0, and no other node has the mirror --- */
+
+static struct small_cluster *with_fresh_node(void)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	deactivate(cluster, 1);
+	leg_fails(cluster, 0, 2, true);
+	return cluster;
+}
+
+static struct small_cluster *with_stopped_node(void)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, true);
+	epoch_ends(cluster, 1);
+	pass_ms(cluster, SETTLE_MS);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	deactivate(cluster, 1);
+	leg_fails(cluster, 1, 2, false);
+	pass_ms(cluster, SETTLE_MS);
+	return cluster;
+}
+
+static struct small_cluster *with_restarted_node(void)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	deactivate(cluster, 1);
+	node_kill_daemon(cluster, 2);
+	devices_are_suspended(cluster, 2);
+	leg_fails(cluster, 0, 2, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, SETTLE_MS);
+	return cluster;
+}
+
+/* Returns false if the command has succeeded by then. */
+static bool runs_for(struct small_cluster *cluster, const struct control_request *request, unsigned steps)
+{
+	assert_true(steps < STEPS_MAX);
+	command_is_sent(cluster, 2, request);
+	for (unsigned step = 0; step < steps; step++) {
+		if (!command_takes_step(cluster, 2)) {
+			assert_int_equal(command_ends(cluster, 2, NULL), 0);
+			return false;
+		}
+	}
+	return true;
+}
+
+static void interrupt_and_return_the_disk(struct small_cluster *cluster, unsigned step)
+{
+	bool was_proposed = label_on_disk(cluster, 1).proposal.wanted || is_given_up(cluster, 0), is_decided;
+
+	command_is_interrupted(cluster, 2);
+	pass_ms(cluster, SETTLE_MS);
+	is_decided = is_given_up(cluster, 0);
+	if (is_decided && !was_proposed)
+		fail_msg("step %u: the disk was given up after the interruption", step);
+	if (is_decided)
+		assert_contains(warnings_of(cluster, 2), "without leg 0");
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, SETTLE_MS);
+	activate(cluster, 2);
+	writes(cluster, 2, 6);
+	/* An ordinary ballot may complete a proposal, because it reads both disks. */
+	if (!is_decided && generation_epoch(newest_label(cluster).generation) >= DEGRADED_EPOCHS)
+		fail_msg("step %u: the disk was given up after it had returned", step);
+}
+
+static void interrupt_at_every_step(struct small_cluster *(*prepare)(void))
+{
+	struct small_cluster *cluster = prepare();
+
+	assert_false(is_given_up(cluster, 0));
+	for (unsigned step = 1; runs_for(cluster, &DEGRADED_ACTIVATION, step); step++) {
+		interrupt_and_return_the_disk(cluster, step);
+		cluster_free(cluster);
+		cluster = prepare();
+	}
+	assert_contains(last_answer_of(cluster, 2), "without leg 0");
+	cluster_free(cluster);
+}
+
+static void a_fresh_node_is_interrupted(void **state)
+{
+	(void)state;
+	interrupt_at_every_step(with_fresh_node);
+}
+
+static void a_stopped_node_is_interrupted(void **state)
+{
+	(void)state;
+	interrupt_at_every_step(with_stopped_node);
+}
+
+static void a_restarted_node_is_interrupted(void **state)
+{
+	(void)state;
+	interrupt_at_every_step(with_restarted_node);
+}
+
+static struct small_cluster *with_both_disks(void)
+{
+	return cluster_new(true);
+}
+
+static struct small_cluster *with_safe_start(void)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct control_request set = command_for(CONTROL_SET, MIRROR);
+
+	settings_change_set(&set.settings, SETTING_START_AFTER, 1);
+	succeeds(cluster, 1, set);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	deactivate(cluster, 1);
+	deactivate(cluster, 2);
+	leg_fails(cluster, 0, 2, true);
+	return cluster;
+}
+
+static void assert_activation_continues(struct small_cluster *(*prepare)(void))
+{
+	struct small_cluster *cluster = prepare();
+
+	for (unsigned step = 1; runs_for(cluster, &ACTIVATION, step); step++) {
+		command_is_interrupted(cluster, 2);
+		assert_int_equal(command_ends(cluster, 2, NULL), 0);
+		writes(cluster, 2, 6);
+		cluster_free(cluster);
+		cluster = prepare();
+	}
+	cluster_free(cluster);
+}
+
+static void a_plain_activation_and_a_safe_start_outlive_their_command(void **state)
+{
+	(void)state;
+	assert_activation_continues(with_both_disks);
+	assert_activation_continues(with_safe_start);
+}
+
+/* --- several commands at once --- */
+
+static void send_to_all(struct small_cluster *cluster, node_id_t first)
+{
+	for (unsigned i = 0; i < CLUSTER_NODES; i++)
+		command_is_sent(cluster, (first - 1 + i) % CLUSTER_NODES + 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, SETTLE_MS);
+}
+
+static void commands_without_the_same_disk_share_one_decision(void **state)
+{
+	(void)state;
+	for (node_id_t first = 1; first <= CLUSTER_NODES; first++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		leg_fails(cluster, 0, NODE_NONE, true);
+		send_to_all(cluster, first);
+		for (node_id_t node = 1; node <= CLUSTER_NODES; node++) {
+			assert_int_equal(command_ends(cluster, node, NULL), 0);
+			writes(cluster, node, node);
+		}
+		assert_int_equal(generation_epoch(label_on_disk(cluster, 1).generation) / DEGRADED_EPOCHS, 1);
+		cluster_free(cluster);
+	}
+}
+
+static void the_first_of_opposite_commands_wins(void **state)
+{
+	(void)state;
+	for (node_id_t first = 1; first <= CLUSTER_NODES; first++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+			leg_fails(cluster, node == first ? 0 : 1, node, true);
+		send_to_all(cluster, first);
+		for (node_id_t node = 1; node <= CLUSTER_NODES; node++) {
+			assert_int_equal(command_ends(cluster, node, NULL) == 0, node == first);
+			assert_int_equal(table_of(cluster, node) != 0, node == first);
+		}
+		assert_true(is_given_up(cluster, 0));
+		assert_false(is_given_up(cluster, 1));
+		cluster_free(cluster);
+	}
+}
+
+static void the_first_of_opposite_commands_wins_after_both_have_waited(void **state)
+{
+	(void)state;
+	for (node_id_t first = 2; first <= 3; first++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		node_id_t second = first == 2 ? 3 : 2;
+
+		node_kill_daemon(cluster, 1);
+		leg_fails(cluster, 0, first, true);
+		leg_fails(cluster, 1, second, true);
+		command_begins(cluster, first, &DEGRADED_ACTIVATION);
+		pass_ms(cluster, SETTLE_MS);
+		command_begins(cluster, second, &DEGRADED_ACTIVATION);
+		pass_ms(cluster, SETTLE_MS);
+		node_is_dead(cluster, 1);
+		assert_int_equal(command_ends(cluster, first, NULL), 0);
+		assert_int_not_equal(command_ends(cluster, second, NULL), 0);
+		assert_false(is_given_up(cluster, 1));
+		cluster_free(cluster);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(an_interrupted_command_does_not_serve_old_data),
+	    cmocka_unit_test(worse_evidence_needs_a_second_command),
+	    cmocka_unit_test(confirm_dead_after_an_interruption_needs_a_second_command),
+	    cmocka_unit_test(a_plain_activation_does_not_inherit_the_consent),
+	    cmocka_unit_test(a_fresh_node_is_interrupted),
+	    cmocka_unit_test(a_stopped_node_is_interrupted),
+	    cmocka_unit_test(a_restarted_node_is_interrupted),
+	    cmocka_unit_test(a_plain_activation_and_a_safe_start_outlive_their_command),
+	    cmocka_unit_test(commands_without_the_same_disk_share_one_decision),
+	    cmocka_unit_test(the_first_of_opposite_commands_wins),
+	    cmocka_unit_test(the_first_of_opposite_commands_wins_after_both_have_waited),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
