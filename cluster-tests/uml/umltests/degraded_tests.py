@@ -9,9 +9,10 @@ from umlcluster.checks import CheckError, check_daemons, expect
 from umlcluster.daemon import daemons_start
 from umlcluster.external.dlm import dlm_start
 from umlcluster.guest import BUILD
-from umlcluster.lab import test, wait_until
+from umlcluster.lab import Lab, test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mirror import Mirror
+from umlcluster.node import Command
 
 
 def start_degraded(node, mirror):
@@ -57,6 +58,66 @@ def degraded_twice(lab):
     if daemons[second].mirror_status(mirror.name):
         raise CheckError(f"the mirror is in use on {second.name}")
     write(first, mirror)
+    check_daemons(daemons.values())
+
+
+@test
+def degraded_interrupted(lab: Lab) -> None:
+    """--degraded waits for the node that knows its disk to be outdated. The consent survives neither a signal nor that news."""
+    cluster = lab.cluster(2)
+    first, second = cluster.nodes
+    daemons = daemons_start(cluster, cluster_kind="corosync", fencing="none")
+    mirror = Mirror(cluster)
+    mirror.create(first, "--assume-clean")
+    daemons[second].stop()  # so that it does not hear of the failure
+    mirror.activate(first)
+    mirror.disk_break(first, "leg1")
+    write(first, mirror)
+    expect("the legs in sync", mirror.good_disks(), ["leg0"])
+    mirror.deactivate(first)
+    mirror.disk_break(second, "leg0")
+
+    def start_waiting_command() -> Command:
+        for daemon in daemons.values():
+            if daemon.running():
+                daemon.stop()
+        daemons[second].start()
+        daemons[second].ready_wait()
+        waiting: Command = start_degraded(second, mirror)
+        wait_until("the command waits or ends", lambda: "second terminal" in waiting.stderr() or waiting.status() is not None)
+        expect(f"the exit status after {waiting.stderr()!r}", waiting.status(), None)
+        return waiting
+
+    def needs_command() -> bool:
+        status = daemons[second].mirror_status(mirror.name)
+        return status is None or "--degraded" in status["help"]
+
+    def return_first_node() -> None:
+        daemons[first].start()
+        daemons[first].ready_wait()
+        wait_until("another command is needed", needs_command)
+        second.run("test", "!", "-e", f"/dev/mapper/{mirror.name}")
+        expect("the legs in sync", mirror.good_disks(), ["leg0"])
+
+    for number in signal.SIGTERM, signal.SIGKILL:  # commands in a node ignore SIGINT
+        command = start_waiting_command()
+        command.signal(number)
+        expect("the exit status", command.wait(PROGRESS_SECONDS), -number)
+        # This removes the obstacle without adding evidence, so only the signal can have ended the consent.
+        mirror.tell(second, "confirm-dead", str(first.number))
+        wait_until("another command is needed", needs_command)
+        return_first_node()
+
+    command = start_waiting_command()
+    return_first_node()
+    expect("the exit status", command.wait(PROGRESS_SECONDS), 1)
+    expect(f"{command.stderr()!r} names the loss", "Leg 1 is OUTDATED" in command.stderr(), True)
+
+    loss = "without leg 0. Leg 1 is OUTDATED"
+    answer = start_degraded(second, mirror).check(PROGRESS_SECONDS)
+    expect(f"{answer!r} names the loss", loss in answer, True)
+    wait_until("the loss is logged", lambda: loss in daemons[second].log())
+    write(second, mirror)
     check_daemons(daemons.values())
 
 
