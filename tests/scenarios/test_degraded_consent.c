@@ -206,6 +206,26 @@ static void a_restarted_node_is_interrupted(void **state)
 	interrupt_at_every_step(with_restarted_node);
 }
 
+/* The node has voted to keep leg 0, and has then lost it. The command is deferred until I/O has stopped. */
+static void a_deferred_command_is_interrupted(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(1));
+	only_these_disks_work(cluster, leg_bit(1));
+	votes_resume(cluster);
+	pass_ms(cluster, SETTLE_MS);
+	command_is_sent(cluster, 1, &DEGRADED_ACTIVATION);
+	assert_true(command_takes_step(cluster, 1));
+	command_is_interrupted(cluster, 1);
+	pass_ms(cluster, SETTLE_MS);
+	assert_false(is_given_up(cluster, 0));
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_true(is_given_up(cluster, 0));
+	cluster_free(cluster);
+}
+
 static struct small_cluster *with_both_disks(void)
 {
 	return cluster_new(true);
@@ -323,6 +343,7 @@ int main(void)
 	    cmocka_unit_test(a_fresh_node_is_interrupted),
 	    cmocka_unit_test(a_stopped_node_is_interrupted),
 	    cmocka_unit_test(a_restarted_node_is_interrupted),
+	    cmocka_unit_test(a_deferred_command_is_interrupted),
 	    cmocka_unit_test(a_plain_activation_and_a_safe_start_outlive_their_command),
 	    cmocka_unit_test(commands_without_the_same_disk_share_one_decision),
 	    cmocka_unit_test(the_first_of_opposite_commands_wins),
