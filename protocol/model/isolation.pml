@@ -13,6 +13,8 @@
  *
  * rule GIVES_UP         a node that cannot take part in the leg change stops, and the others go on
  * rule STOPS_FOR_MEMBER ... but only for a member that can go on, in a view that is current
+ * rule ANY_REASON       a node that reaches the kept leg, and still does not vote, stops too
+ * rule STOPS_FOR_VOTER  ... but only for a member that has voted, because the reason may be common to all
  * rule FORGETS          a ballot that a node cannot read holds it back only while a member that follows it can lead
  * rule REPLACES         a node that has not voted replaces a proposal that nobody can lead
  * rule EXPELS           a node that has done its part has a member fenced that holds up a leg change
@@ -36,6 +38,9 @@
 #endif
 #ifndef STUCK
 #define STUCK 0 /* a daemon stands still for good, but remains a member */
+#endif
+#ifndef MUTE
+#define MUTE 0 /* a node cannot vote, for any other reason. That ends only if it holds for all running nodes */
 #endif
 #ifndef HANGS
 #define HANGS 0 /* 1: I/O to a lost disk is queued instead of failed */
@@ -63,13 +68,13 @@ typedef Node {
 	byte pledge = NO;
 	byte request = NO; /* the leg that has failed here */
 	bool sees = true;  /* the other node is in its view */
-	bool stuck, expelled
+	bool stuck, mute, expelled
 };
 
 byte disk[2];
 Node node[2];
 bool cut, yielded;
-byte lost_paths, errors, crashes, cuts, stalls;
+byte lost_paths, errors, crashes, cuts, stalls, mutes;
 
 #define other (1 - i)
 #define ME    node[i]
@@ -135,7 +140,8 @@ end:	do
 	FOR_LEG(0)
 	FOR_LEG(1)
 	:: d_step { RUNS && HEARS_PEER && PEER.follows > MAX(ME.follows, ME.heard) -> ME.heard = PEER.follows }
-	:: d_step { RUNS && ME.follows && !IS_DECIDED(ME.follows) && ME.vote != ME.follows && SERVES(i) && !ME.hangs[0] && !ME.hangs[1] ->
+	:: d_step { RUNS && ME.follows && !IS_DECIDED(ME.follows) && ME.vote != ME.follows && SERVES(i) && !ME.mute &&
+		    !ME.hangs[0] && !ME.hangs[1] ->
 		printf("node %d votes to keep leg %d\n", i, KEPT(ME.follows));
 		ME.vote = ME.follows; ME.pledge = KEPT(ME.follows);
 		yielded = yielded || SITE_CUT && i == MAJORITY && ME.pledge != i }
@@ -149,6 +155,12 @@ end:	do
 		    (HEARS_PEER && CAN_LEAD(other) || !STOPS_FOR_MEMBER) ->
 		printf("node %d stops\n", i);
 		end_as(STOPPED); yielded = yielded || SITE_CUT && i == MAJORITY && !cuts }
+	:: d_step { ANY_REASON && RUNS && ME.follows && !IS_DECIDED(ME.follows) && ME.vote != ME.follows && ME.mute &&
+		    HEARS_PEER && CAN_LEAD(other) && (PEER.vote == ME.follows || !STOPS_FOR_VOTER) ->
+		printf("node %d stops without a vote\n", i);
+		assert(!PEER.mute || PEER.vote); /* nobody gains */
+		end_as(STOPPED) }
+	:: d_step { RUNS && ME.mute && (PEER.mute || PEER.state != ACTIVE || !CAN_LEAD(other)) -> ME.mute = false }
 	:: d_step { EXPELS && PEER.stuck && RUNS && HEARS_PEER && CAN_LEAD(i) && (IS_MAJORITY || !KEEPS_QUORUM) &&
 		    !IS_DECIDED(ME.follows) && (ME.follows -> ME.vote == ME.follows : ME.request != NO) ->
 		printf("node %d expels node %d\n", i, other);
@@ -156,6 +168,7 @@ end:	do
 		assert(IS_MAJORITY) /* the node that remains has no quorum, for any mirror */ }
 
 	/* --- faults --- */
+	:: d_step { RUNS && mutes < MUTE -> printf("node %d: CANNOT VOTE\n", i); mutes++; ME.mute = true }
 	:: d_step { RUNS && stalls < STUCK -> printf("node %d: ITS DAEMON STANDS STILL\n", i); stalls++; ME.stuck = true }
 	:: d_step { SITE_CUT && !ME.lost[other] -> lose(other) }
 	:: d_step { i == 0 && cuts < CUTS + SITE_CUT -> printf("node 0: THE NETWORK IS CUT\n"); cuts++; cut = true }
