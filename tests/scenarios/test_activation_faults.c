@@ -38,14 +38,14 @@ static struct small_cluster *two_activations_lose(unsigned leg_of_2, unsigned le
 	return cluster;
 }
 
-static void lowest_of_two_activations_without_their_source_advises_degraded(void **state)
+static void either_of_two_activations_without_their_source_can_give_it_up(void **state)
 {
 	struct small_cluster *cluster = two_activations_lose(0, 0);
 
 	(void)state;
 	assert_true(advises_degraded(cluster, 2));
-	assert_false(advises_degraded(cluster, 3));
-	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	assert_true(advises_degraded(cluster, 3));
+	command_begins(cluster, 3, &DEGRADED_ACTIVATION);
 	await_legs(cluster, "ogg");
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
 	assert_int_equal(command_ends(cluster, 3, NULL), 0);
@@ -355,7 +355,7 @@ static void activation_searches_only_after_every_member_has_reported(void **stat
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(lowest_of_two_activations_without_their_source_advises_degraded),
+	    cmocka_unit_test(either_of_two_activations_without_their_source_can_give_it_up),
 	    cmocka_unit_test(request_for_a_leg_that_is_being_failed_does_not_hold_up_degraded),
 	    cmocka_unit_test(activation_that_cannot_read_a_member_does_not_claim_the_lead),
 	    cmocka_unit_test(header_on_a_disk_that_returns_does_not_end_a_degraded_activation),

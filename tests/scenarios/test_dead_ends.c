@@ -94,7 +94,7 @@ static void the_command_does_not_wait_for_a_node_that_cannot_drain(void **state)
 }
 
 /* The command confirms the epoch to node 1, which has the better leg. Neither may then wait for the other. */
-static void the_command_gives_way_to_a_restarted_daemon_with_the_kept_leg(void **state)
+static void a_restarted_daemon_with_the_kept_leg_halts_for_the_command(void **state)
 {
 	struct small_cluster *cluster = voter_without_the_kept_leg();
 
@@ -103,8 +103,9 @@ static void the_command_gives_way_to_a_restarted_daemon_with_the_kept_leg(void *
 	pass_ms(cluster, 60000);
 	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
 	pass_ms(cluster, 60000);
-	assert_contains(last_answer_of(cluster, 2), "node 1 uses the disk");
-	assert_continues_on(cluster, 1, 0);
+	assert_contains(last_answer_of(cluster, 2), "is active without leg 0. Leg 1 was being failed");
+	assert_int_equal(role_of(cluster, 1), MEMBER_STOPPED);
+	writes(cluster, 2, 5);
 	cluster_free(cluster);
 }
 
@@ -318,7 +319,7 @@ int main(void)
 	    cmocka_unit_test(the_only_node_has_lost_the_leg_that_its_vote_keeps),
 	    cmocka_unit_test(a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost),
 	    cmocka_unit_test(the_command_does_not_wait_for_a_node_that_cannot_drain),
-	    cmocka_unit_test(the_command_gives_way_to_a_restarted_daemon_with_the_kept_leg),
+	    cmocka_unit_test(a_restarted_daemon_with_the_kept_leg_halts_for_the_command),
 	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
 	    cmocka_unit_test(a_restarted_daemon_lacks_a_disk_and_its_slot_header),
 	    cmocka_unit_test(a_restarted_daemon_that_was_declared_dead_lacks_a_disk),

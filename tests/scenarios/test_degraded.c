@@ -149,6 +149,9 @@ static void waits_while_a_restarted_daemon_loads_the_mirror(void **state)
 	(void)state;
 	headers_wait(cluster, 1);
 	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_non_null(strstr(last_answer_of(cluster, 2), "OUTDATED"));
+	command_begins(cluster, 2, &degraded);
 	pass_ms(cluster, 60000);
 	assert_leg_1_unused(cluster);
 	assert_status_contains(cluster, 2, "on node 1: mirrorlogctl status");
@@ -262,7 +265,7 @@ static void is_refused_if_the_disk_got_newer_data_while_it_waited(void **state)
 	deactivate(cluster, 1);
 	pass_ms(cluster, 20000);
 	assert_leg_1_unused(cluster);
-	assert_non_null(strstr(last_answer_of(cluster, 2), "newer data"));
+	assert_non_null(strstr(last_answer_of(cluster, 2), "Leg 1 was being failed"));
 	cluster_free(cluster);
 }
 

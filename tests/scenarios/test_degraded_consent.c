@@ -311,7 +311,8 @@ static void the_first_of_opposite_commands_wins(void **state)
 	}
 }
 
-static void the_first_of_opposite_commands_wins_after_both_have_waited(void **state)
+/* A node sends its request only when its own wait is over. */
+static void one_of_two_opposite_commands_wins_after_both_have_waited(void **state)
 {
 	(void)state;
 	for (node_id_t first = 2; first <= 3; first++) {
@@ -326,9 +327,10 @@ static void the_first_of_opposite_commands_wins_after_both_have_waited(void **st
 		command_begins(cluster, second, &DEGRADED_ACTIVATION);
 		pass_ms(cluster, SETTLE_MS);
 		node_is_dead(cluster, 1);
-		assert_int_equal(command_ends(cluster, first, NULL), 0);
-		assert_int_not_equal(command_ends(cluster, second, NULL), 0);
-		assert_false(is_given_up(cluster, 1));
+		pass_ms(cluster, SETTLE_MS);
+		assert_int_not_equal(is_given_up(cluster, 0), is_given_up(cluster, 1));
+		assert_int_equal(command_ends(cluster, first, NULL) == 0, is_given_up(cluster, 0));
+		assert_int_equal(command_ends(cluster, second, NULL) == 0, is_given_up(cluster, 1));
 		cluster_free(cluster);
 	}
 }
@@ -347,7 +349,7 @@ int main(void)
 	    cmocka_unit_test(a_plain_activation_and_a_safe_start_outlive_their_command),
 	    cmocka_unit_test(commands_without_the_same_disk_share_one_decision),
 	    cmocka_unit_test(the_first_of_opposite_commands_wins),
-	    cmocka_unit_test(the_first_of_opposite_commands_wins_after_both_have_waited),
+	    cmocka_unit_test(one_of_two_opposite_commands_wins_after_both_have_waited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -544,8 +544,12 @@ static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
 	writes_wait_from_superblock(cluster, 2);
 	command_begins(cluster, 2, &fail);
 	members_are(cluster, 7);
-	pass_ms(cluster, 20000);
+	pass_ms(cluster, 10000);
 	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+
+	/* Node 2 halts, and its late write cannot outrank the decision. */
+	pass_ms(cluster, 10000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	writes_wait(cluster, false);
 	pass_ms(cluster, 20000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);

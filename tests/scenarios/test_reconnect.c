@@ -250,8 +250,10 @@ static void ctr_is_answered_while_a_degraded_activation_suspends_the_mirror(void
 	pass_ms(cluster, 3000);
 	table_begins_to_reconnect(cluster, 1);
 	pass_ms(cluster, 3000);
-	assert_true(label_on_disk(cluster, 1).proposal.wanted);
+	assert_true(header_on_disk(cluster, 1, 1).reconnect_open);
 	assert_true(answer_of(cluster, 1).given);
+	stuck_helper_ends(cluster, 1, 0);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	cluster_free(cluster);
 }
 

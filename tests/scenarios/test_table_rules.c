@@ -167,7 +167,7 @@ static void bench_init(struct bench *bench, const struct situation *given)
 	context->phase = given->stops ? PHASE_HOLDING : PHASE_ACTIVE;
 	context->inherited = given->inherited;
 	context->was_suspended = given->was_suspended;
-	context->degraded->state = given->degraded ? DEGRADED_WATCHING : DEGRADED_OFF;
+	context->degraded->consent = given->degraded ? CONSENT_COMMAND : CONSENT_NONE;
 	context->slot->header.reconnect_open = given->reconnects;
 	context->peers->reconnecting = given->reconnects ? node_bit(1) : 0;
 	set_ballots(bench, given);
@@ -327,10 +327,9 @@ static void leg_change_suspends_the_legs_that_it_does_not_keep(void **state)
 	    {"keep GgB 0", .legs = "ggb", .failing = L0},
 	    {"keep gBO 0", .legs = "gbo", .promoting = L1, .unproven = L0},
 	    {"wait", .failing = L1, .vote = ACKNOWLEDGED, .devices = UNVERIFIED},
-	    /* The source stays during a log reconnect, unless the administrator gives it up. */
+	    /* The source stays during a log reconnect. */
 	    {"wait", .legs = "ggb", .failing = L0, .reconnects = true},
 	    {"keep ggB 0", .legs = "ggb", .failing = L0, .reconnects = true, .vote = EARLIER_VOTE},
-	    {"keep GgB 0", .legs = "ggb", .failing = L0, .reconnects = true, .dead = L0, .degraded = true},
 	};
 
 	(void)state;

@@ -280,7 +280,7 @@ struct context *given(enum phase phase, unsigned facts)
 	}
 	describe_peer(facts);
 	if (facts & COMMANDED)
-		degraded_allow(here, true);
+		degraded_allow(here, CONSENT_COMMAND);
 	effects_clear(&core->host.effects);
 	effects_done = 0;
 	return here;

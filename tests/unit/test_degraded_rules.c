@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* When `activate --degraded` is advised, what it waits for, and which of two commands wins (discovery/degraded.h). */
+#include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/mirror/activate.h"
 #include "daemon/core/managed/node/probes.h"
 #include "tests/unit/situation.h"
@@ -21,35 +22,12 @@ static void only_an_active_node_that_nobody_can_lead_needs_the_command(void **st
 
 static void command_is_advised_only_if_no_other_node_can_continue(void **state)
 {
-	static const struct {
-		enum phase phase;
-		unsigned facts;
-		bool is_possible;
-	} CASES[] = {
-	    {PHASE_FINDING, 0, true},
-	    {PHASE_FINDING, NO_QUORUM, false},
-	    {PHASE_FINDING, COMMANDED, false},
-	    {PHASE_FINDING, PEER_FOLLOWS | PEER_FAILS_1, false},
-	    {PHASE_SURVEYING, PEER_FOLLOWS | PEER_FAILS_1, true},
-	    {PHASE_SURVEYING, PEER_FOLLOWS | PEER_FAILS_1 | BEHIND, false},
-	    {PHASE_SURVEYING, PEER_LEADS | PEER_FAILS_1, false},
-	    {PHASE_SURVEYING, PEER_FOLLOWS, false},
-	    {PHASE_SURVEYING, PEER_FOLLOWS | PEER_FAILS_0 | HAS_DEVICES, false},
-	    {PHASE_STOPPED, PEER_FOLLOWS | PEER_FAILS_0 | HAS_DEVICES, true},
-	    {PHASE_STOPPED, PEER_FOLLOWS | PEER_FAILS_0, false},
-	    {PHASE_FINDING, PEER_FOLLOWS | FAILING_1, false},
-	    {PHASE_FINDING, PEER_FOLLOWS | FAILING_1 | HAS_DEVICES, true},
-	    {PHASE_SURVEYING, PEER_FOLLOWS | FAILING_1, true},
-	    {PHASE_SURVEYING, PEER_FOLLOWS | FAILING_1 | PEER_FAILS_0, false},
-	};
-
 	(void)state;
-	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++)
-		if (degraded_is_possible(given(CASES[i].phase, LACKS_1 | CASES[i].facts)) !=
-		    CASES[i].is_possible)
-			fail_msg("case %zu", i);
-	given(PHASE_SURVEYING, LACKS_1 | PEER_FOLLOWS | FAILING_1)->superblock.proposal.state = LEG_BUILDING;
-	assert_false(degraded_is_possible(here));
+	assert_true(degraded_is_possible(given(PHASE_FINDING, LACKS_1)));
+	assert_true(degraded_is_possible(given(PHASE_STOPPED, LACKS_1 | PEER_FOLLOWS | PEER_FAILS_0)));
+	assert_false(degraded_is_possible(given(PHASE_FINDING, LACKS_1 | NO_QUORUM)));
+	assert_false(degraded_is_possible(given(PHASE_FINDING, LACKS_1 | COMMANDED)));
+	assert_false(degraded_is_possible(given(PHASE_STOPPED, LACKS_1 | PEER_LEADS | PEER_FAILS_1)));
 }
 
 static void command_discards_what_was_known_when_its_disks_were_first_found(void **state)
@@ -58,11 +36,14 @@ static void command_discards_what_was_known_when_its_disks_were_first_found(void
 	given(PHASE_FINDING, INHERITED | LACKS_0 | LACKS_1 | BEHIND | COMMANDED);
 	node_uses(PEER, MEMBER_STOPPED, epoch(7), 0);
 	assert_null(search_finds(leg_bit(0)));
-	degraded_note_generation(here);
-	assert_false(degraded_is_overtaken(here));
+	degraded_note_disks(here);
+	degraded_advance(here);
+	assert_false(context_superblock_is_old(here));
+	assert_int_equal(here->reports->generation, epoch(7));
 	node_uses(PEER, MEMBER_STOPPED, epoch(8), 0);
-	degraded_note_generation(here);
-	assert_true(degraded_is_overtaken(here));
+	degraded_note_disks(here);
+	degraded_advance(here);
+	assert_true(says(degraded_lapse(here), "newer data") && context_superblock_is_old(here));
 }
 
 static unsigned obstacle_with(unsigned facts)
@@ -96,15 +77,19 @@ static void command_outlasts_only_a_short_loss_of_quorum(void **state)
 	(void)state;
 	degraded_advance(given(PHASE_SETTLING, LACKS_1 | COMMANDED | NO_QUORUM));
 	degraded_advance(here);
-	assert_false(degraded_has_lapsed(here));
+	assert_null(degraded_lapse(here));
 	pass_s(1);
 	degraded_advance(here);
-	assert_true(degraded_has_lapsed(here));
+	assert_non_null(degraded_lapse(here));
 }
 
 static node_id_t rival_with(unsigned facts)
 {
-	return degraded_rival(given(PHASE_SURVEYING, facts), node_bit(PEER));
+	given(PHASE_SURVEYING, facts);
+	device_becomes(0, 0, sample_proposal(&here->superblock, 2, PEER, 1));
+	superblock_disk_opened(here, 0, areas[0]);
+	degraded_advance(here);
+	return degraded_rival(here);
 }
 
 static void forced_ballot_is_awaited_while_its_node_may_publish_it(void **state)
@@ -122,37 +107,44 @@ static void forced_ballot_is_awaited_while_its_node_may_publish_it(void **state)
 	assert_false(degraded_awaits(here, PEER));
 }
 
-static void higher_generation_wins_and_then_the_lower_node(void **state)
+static void first_request_wins_once_no_node_runs(void **state)
 {
-	static const struct {
-		node_id_t rival;
-		unsigned epoch;
-		bool wins;
-	} CASES[] = {{1, 4, false}, {1, 5, true}, {PEER, 5, false}, {PEER, 6, true}};
-
 	(void)state;
-	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
-		assert_false(degraded_may_lead(given(PHASE_SURVEYING, LACKS_1 | COMMANDED)));
-		node_uses(SELF, MEMBER_FOLLOWS, EPOCH, 0);
-		assert_false(degraded_may_lead(here));
-		node_uses(SELF, MEMBER_FOLLOWS, EPOCH, leg_bit(1));
-		assert_true(degraded_may_lead(here));
-		node_uses(CASES[i].rival, MEMBER_FOLLOWS, epoch(CASES[i].epoch), leg_bit(0));
-		assert_int_equal(degraded_winner(here), CASES[i].wins ? CASES[i].rival : NODE_NONE);
-		assert_int_equal(degraded_is_outranked(here, false), CASES[i].wins);
-		assert_false(degraded_may_lead(here));
-	}
+	assert_false(degraded_is_next(given(PHASE_STOPPED, LACKS_1 | COMMANDED)));
+	node_uses(PEER, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
+	node_uses(SELF, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
+	node_uses(1, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
+	node_uses(PEER, MEMBER_STOPPED_CAN_LEAD, EPOCH, leg_bit(0));
+	assert_false(degraded_is_next(here));
+	node_uses(PEER, MEMBER_FOLLOWS, EPOCH, 0);
+	assert_false(degraded_is_next(here));
+	node_uses(PEER, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
+	assert_true(degraded_is_next(here));
 }
 
-static void newer_superblock_outranks_the_command_only_while_its_node_runs(void **state)
+static struct context *granted_with(unsigned facts)
+{
+	given(PHASE_SURVEYING, COMMANDED | facts);
+	node_uses(SELF, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
+	degraded_enter(here);
+	return here;
+}
+
+static void grant_lets_a_node_lead_only_while_it_runs_alone(void **state)
 {
 	(void)state;
-	assert_true(degraded_is_outranked(given(PHASE_SURVEYING, LACKS_1 | COMMANDED | BEHIND | PEER_FOLLOWS),
-					  false));
-	assert_false(degraded_is_outranked(given(PHASE_SURVEYING,
-						 LACKS_1 | COMMANDED | BEHIND | PEER_STOPPED),
-					   false));
-	assert_false(degraded_is_outranked(given(PHASE_SURVEYING, LACKS_1 | BEHIND | PEER_FOLLOWS), false));
+	assert_true(degraded_must_halt(given(PHASE_SURVEYING, LACKS_1 | COMMANDED)));
+	assert_false(degraded_must_halt(given(PHASE_SURVEYING, LACKS_1 | COMMANDED | PEER_LEADS)));
+	assert_false(degraded_must_halt(given(PHASE_SURVEYING, LACKS_1 | COMMANDED | PEER_SILENT)));
+	assert_false(degraded_must_halt(granted_with(LACKS_1)));
+	node_uses(SELF, MEMBER_STOPPED_CAN_LEAD, EPOCH, leg_bit(1));
+	assert_false(degraded_may_lead(here, false));
+	node_uses(SELF, MEMBER_FOLLOWS, EPOCH, 0);
+	assert_false(degraded_may_lead(here, false));
+	node_uses(SELF, MEMBER_FOLLOWS, EPOCH, leg_bit(1));
+	assert_true(degraded_may_lead(here, false));
+	node_uses(PEER, MEMBER_FOLLOWS, EPOCH, leg_bit(1));
+	assert_true(degraded_must_halt(here) && !degraded_may_lead(here, false));
 }
 
 static void waits_of_the_command_arm_the_timer(void **state)
@@ -185,33 +177,19 @@ static void only_the_command_gives_up_a_reconnecting_source(void **state)
 {
 	(void)state;
 	pledge_inherit(given(PHASE_ACTIVE, INHERITED | LACKS_0 | PEER_RECONNECTS), FIRST_LEGS);
-	assert_true(degraded_is_needed(here) && degraded_keeps_source(here));
-	degraded_allow(here, true);
-	assert_false(degraded_keeps_source(here));
-}
-
-static void command_is_not_advised_beside_a_lower_node_or_a_later_ballot(void **state)
-{
-	(void)state;
-	given(PHASE_SURVEYING, LACKS_1);
-	node_uses(1, MEMBER_FOLLOWS, EPOCH, leg_bit(1));
-	assert_false(degraded_is_possible(here));
-	given(PHASE_STOPPED, HAS_DEVICES | LACKS_1 | FAILING_1);
-	node_uses(PEER, MEMBER_FOLLOWS, here->superblock.generation + 2 * GENERATION_ROUND, 0);
-	assert_false(degraded_is_possible(here));
-	assert_false(degraded_is_possible(given(PHASE_STOPPED,
-						HAS_DEVICES | LACKS_0 | FAILING_1 | PEER_FOLLOWS)));
+	assert_true(degraded_is_needed(here) && !leg_set_has(rules_failable_legs(here), 0));
+	assert_int_equal(rules_failable_legs(granted_with(LACKS_0 | PEER_RECONNECTS)), ALL_LEGS);
 }
 
 /* The ballot may have decided already, and then the command has succeeded. */
 static void lapsed_command_is_refused_only_after_its_ballot(void **state)
 {
-	struct mirror *mirror = mirror_of(given(PHASE_ACTIVE, LACKS_1 | COMMANDED));
+	struct mirror *mirror = mirror_of(granted_with(LACKS_1));
 	struct superblock wanted = sample_proposal(&here->superblock, 1, SELF, 1);
 
 	(void)state;
 	assert_true(ballot_begin(&mirror->ballot, &wanted));
-	here->degraded->state = DEGRADED_LAPSED;
+	degraded_withdraw(here);
 	assert_false(activate_refuse_if_lapsed(mirror));
 	assert_true(degraded_is_allowed(here));
 	ballot_abandon(&mirror->ballot);
@@ -224,12 +202,13 @@ static enum member_role stopped_role_with(unsigned facts)
 	return mirror_record(mirror_of(given(PHASE_STOPPED, HAS_DEVICES | LACKS_1 | facts))).role;
 }
 
-static void stopped_node_offers_to_lead_only_running_nodes_that_cannot(void **state)
+static void stopped_node_requests_the_grant_only_if_it_could_use_it(void **state)
 {
 	(void)state;
 	assert_int_equal(stopped_role_with(COMMANDED | PEER_FOLLOWS), MEMBER_STOPPED_CAN_LEAD);
 	assert_int_equal(stopped_role_with(COMMANDED | PEER_LEADS), MEMBER_STOPPED);
-	assert_int_equal(stopped_role_with(COMMANDED | PEER_STOPPED), MEMBER_STOPPED);
+	assert_int_equal(stopped_role_with(COMMANDED | PEER_ABSENT), MEMBER_STOPPED);
+	assert_int_equal(stopped_role_with(COMMANDED | LACKS_0), MEMBER_STOPPED);
 	assert_int_equal(stopped_role_with(PEER_FOLLOWS), MEMBER_STOPPED);
 }
 
@@ -255,14 +234,13 @@ int main(void)
 	    cmocka_unit_test(command_waits_for_each_possible_user_of_the_missing_disk),
 	    cmocka_unit_test(command_outlasts_only_a_short_loss_of_quorum),
 	    cmocka_unit_test(forced_ballot_is_awaited_while_its_node_may_publish_it),
-	    cmocka_unit_test(higher_generation_wins_and_then_the_lower_node),
-	    cmocka_unit_test(newer_superblock_outranks_the_command_only_while_its_node_runs),
+	    cmocka_unit_test(first_request_wins_once_no_node_runs),
+	    cmocka_unit_test(grant_lets_a_node_lead_only_while_it_runs_alone),
 	    cmocka_unit_test(waits_of_the_command_arm_the_timer),
 	    cmocka_unit_test(command_forces_nothing_while_all_disks_work),
 	    cmocka_unit_test(only_the_command_gives_up_a_reconnecting_source),
-	    cmocka_unit_test(command_is_not_advised_beside_a_lower_node_or_a_later_ballot),
 	    cmocka_unit_test(lapsed_command_is_refused_only_after_its_ballot),
-	    cmocka_unit_test(stopped_node_offers_to_lead_only_running_nodes_that_cannot),
+	    cmocka_unit_test(stopped_node_requests_the_grant_only_if_it_could_use_it),
 	    cmocka_unit_test(node_with_an_empty_pledge_follows_only_what_keeps_all_legs),
 	};
 

@@ -204,10 +204,11 @@ static void start_lapses_if_a_proven_leg_fails(void **state)
 	after_power_cut(THREE_LEGS | LACKS_1);
 	assert_int_equal(seconds_to_decide(), START_AFTER_S);
 	degraded_advance(here);
-	assert_true(degraded_is_allowed(here) && !degraded_has_lapsed(here));
+	assert_true(degraded_is_allowed(here) && degraded_lapse(here) == NULL);
+	here->phase = PHASE_LOADING;
 	disks_fail(here, 2, "error");
 	degraded_advance(here);
-	assert_true(degraded_has_lapsed(here));
+	assert_non_null(degraded_lapse(here));
 }
 
 /* --- what a leg change waits for --- */
@@ -322,17 +323,15 @@ static void record_keeps_the_time_at_which_a_disk_began_to_leave(void **state)
 
 static void loss_is_logged_once_and_only_for_a_leg_that_is_given_up(void **state)
 {
-	struct safe_start start = {0};
-
 	(void)state;
-	safe_start_note_loss(&start, given(PHASE_LOADING, LACKS_1 | COMMANDED));
+	degraded_advance(given(PHASE_STOPPED, LACKS_1 | COMMANDED));
+	degraded_enter(here);
 	assert_int_equal(count_effects(EFFECT_LOG), 0);
-	safe_start_note_loss(&start, given(PHASE_SETTLING, LACKS_0 | REBUILDING_1 | COMMANDED));
-	assert_int_equal(count_effects(EFFECT_LOG), 0);
-	safe_start_note_loss(&start, given(PHASE_SETTLING, LACKS_1 | COMMANDED));
-	safe_start_note_loss(&start, here);
+	node_uses(SELF, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
+	degraded_enter(here);
+	degraded_enter(here);
 	assert_int_equal(count_logged("activating without leg 1. It is unknown"), 1);
-	assert_string_equal(safe_start_take_loss(&start, here), "");
+	assert_string_equal(degraded_loss_text(here), "");
 }
 
 static void sentence_has_the_time_if_it_is_known(void **state)

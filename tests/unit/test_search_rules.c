@@ -215,7 +215,7 @@ static void only_the_command_returns_to_former_disks(void **state)
 	(void)state;
 	heartbeat_inherit(given(PHASE_FINDING, INHERITED), &(struct standing_mirror){.generation = epoch(6)});
 	assert_true(says(refusal_with(FIRST_LEGS), "only former disks"));
-	degraded_allow(here, true);
+	degraded_allow(here, CONSENT_COMMAND);
 	assert_null(refusal_with(FIRST_LEGS));
 }
 

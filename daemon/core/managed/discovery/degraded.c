@@ -1,137 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/discovery/degraded.h"
 
+#include <stdio.h>
+#include <syslog.h>
+
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
-void degraded_allow(const struct context *context, bool allowed)
-{
-	*context->degraded = (struct degraded){.state = allowed ? DEGRADED_READING : DEGRADED_OFF,
-					       .headers_ticket = allowed ? peers_ask(context->peers) : 0};
-	/* The command watches the headers of absent nodes for changes, and they may differ between the disks. */
-	disks_keep_read_leg(context, allowed);
-	degraded_note_generation(context);
-}
+#define UNSEEN_USE                                                                                           \
+	"while the activation waited, quorum was lost or a node outside the group used the mirror. Other "   \
+	"nodes may have written to the missing disk"
 
-void degraded_allow_proven(const struct context *context)
-{
-	/* No administrator has agreed to a loss. */
-	assert(context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
-	       evidence_legs(context) != 0);
-	INVARIANT(evidence_judge(context, evidence_legs(context), true).kind == EVIDENCE_CURRENT);
-	INVARIANT((context->host->configured & nodes_with_slot(context) & ~nodes_members(context)) == 0);
-	INVARIANT(context->degraded->state == DEGRADED_OFF && !context_devices_exist(context));
-	INVARIANT(context->host->quorate && !nodes_others_are_running(context) &&
-		  !context_superblock_is_old(context));
-	INVARIANT(!disks_all_work(context) && !disks_any_has_rejection(context));
-	degraded_allow(context, true);
-	context->degraded->proven = evidence_legs(context);
-}
-
-bool degraded_is_commanded(const struct context *context)
-{
-	return degraded_is_allowed(context) && context->degraded->proven == 0;
-}
-
-void degraded_withdraw(const struct context *context)
-{
-	if (degraded_is_commanded(context))
-		context->degraded->state = DEGRADED_LAPSED;
-}
-
-void degraded_note_generation(const struct context *context)
-{
-	uint64_t own = context->superblock.generation;
-
-	if (context->degraded->generation == 0 && own != 0)
-		context->degraded->generation = context->reports->generation > own
-						    ? context->reports->generation
-						    : own;
-}
-
-bool degraded_is_overtaken(const struct context *context)
-{
-	return context_superblock_is_old(context) &&
-	       context->reports->generation > context->degraded->generation;
-}
-
-bool degraded_has_lapsed(const struct context *context)
-{
-	return context->degraded->state == DEGRADED_LAPSED;
-}
-
-bool degraded_is_allowed(const struct context *context)
-{
-	return context->degraded->state != DEGRADED_OFF;
-}
-
-bool degraded_forces(const struct context *context)
-{
-	return degraded_is_allowed(context) && !disks_all_work(context);
-}
-
-static node_id_t find_node(const struct context *context, bool (*matches)(const struct context *, node_id_t))
-{
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (matches(context, node))
-			return node;
-	return NODE_NONE;
-}
-
-/* The other nodes that want to take out one of these legs, and may yet do so. */
-static node_set_t giving_up(const struct context *context, leg_set_t legs)
-{
-	return change_nodes_failing(context, nodes_others(context) & ~nodes_resigned(context), legs);
-}
-
-/* They want to fail a leg that this node would keep. A leg that the open proposal fails is kept only if no other one is left. */
-static node_set_t rivals(const struct context *context)
-{
-	leg_set_t kept = disks_can_serve(context) ? superblock_members(&context->superblock) &
-							~leg_change_failing(&context->superblock.proposal)
-						  : ALL_LEGS;
-
-	return giving_up(context, kept & disks_working(context));
-}
-
-/* Among nodes that activate the mirror together, the lowest one wins a conflict. */
-static bool may_be_opposed(const struct context *context)
-{
-	return rivals(context) != 0 || (nodes_running(context) & nodes_lower(context)) != 0;
-}
-
-/*
- * This node reaches a leg to keep, and no other node can lead. They lack the legs that the open proposal keeps, or all legs in sync,
- * or they have lost the same disk while they were activating.
- */
-static bool others_are_stuck(const struct context *context)
-{
-	const struct leg_change *proposal = &context->superblock.proposal;
-	bool is_unopposed = context_is_in_use(context) && !may_be_opposed(context);
-	node_set_t others = nodes_running(context) & nodes_others(context);
-
-	if (!disks_can_serve(context) || nodes_are_ahead(context) || nodes_others_can_serve(context))
-		return false;
-	/* A running rival cannot lead, so it stops for the command, and its request then no longer counts. */
-	if (!proposal->wanted && context_phase(context) == PHASE_STOPPED && context_devices_exist(context))
-		return (rivals(context) & ~others) == 0;
-	if (!proposal->wanted)
-		return is_unopposed && (others & ~giving_up(context, ~disks_working(context))) == 0;
-	return (context_devices_exist(context) || is_unopposed) && leg_change_is_failure(proposal) &&
-	       nodes_highest_ballot(context, nodes_running(context)) == context->superblock.generation;
-}
+/* --- the consent --- */
 
 bool degraded_is_possible(const struct context *context)
 {
-	return context->host->quorate && !degraded_is_allowed(context) &&
-	       (!nodes_others_are_running(context) || others_are_stuck(context));
+	return context->host->quorate && !degraded_is_allowed(context) && !nodes_others_can_serve(context);
 }
 
 bool degraded_is_needed(const struct context *context)
@@ -144,45 +37,91 @@ bool degraded_is_needed(const struct context *context)
 	       !nodes_are_ahead(context) && !nodes_others_can_serve(context);
 }
 
-bool degraded_keeps_source(const struct context *context)
+/* No administrator has agreed to a loss. */
+static void check_proof(const struct context *context)
 {
-	return peers_reconnect_open(context->peers) && !degraded_forces(context);
+	assert(context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
+	       evidence_legs(context) != 0);
+	INVARIANT(evidence_judge(context, evidence_legs(context), true).kind == EVIDENCE_CURRENT);
+	INVARIANT((context->host->configured & nodes_with_slot(context) & ~nodes_members(context)) == 0);
+	INVARIANT(!degraded_is_allowed(context) && !context_devices_exist(context));
+	INVARIANT(context->host->quorate && !nodes_others_are_running(context) &&
+		  !context_superblock_is_old(context));
+	INVARIANT(!disks_all_work(context) && !disks_any_has_rejection(context));
 }
 
-leg_set_t degraded_failable_legs(const struct context *context)
+void degraded_allow(const struct context *context, enum consent consent)
 {
-	return degraded_keeps_source(context) ? leg_set_except(context->superblock.source) : ALL_LEGS;
+	if (consent == CONSENT_PROOF)
+		check_proof(context);
+	*context->degraded = (struct degraded){.consent = consent,
+					       .headers_ticket = consent != CONSENT_NONE
+								     ? peers_ask(context->peers)
+								     : 0};
+	/* The headers of absent nodes are watched for changes, and they may differ between the disks. */
+	disks_keep_read_leg(context, consent != CONSENT_NONE);
+	degraded_note_disks(context);
+}
+
+bool degraded_is_allowed(const struct context *context)
+{
+	return context->degraded->consent != CONSENT_NONE;
+}
+
+bool degraded_is_commanded(const struct context *context)
+{
+	return context->degraded->consent == CONSENT_COMMAND;
+}
+
+void degraded_note_disks(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+	uint64_t own = context->superblock.generation;
+
+	if (!degraded_is_allowed(context) || own == 0)
+		return;
+	degraded->uses_former_disks = context_phase(context) == PHASE_FINDING &&
+				      (heartbeat_knows_later_epoch(context) ||
+				       evidence_is_discarded(context));
+	if (degraded->generation != 0)
+		return;
+	degraded->generation = context->reports->generation > own ? context->reports->generation : own;
+	degraded->judged = evidence_legs(context);
+	degraded->loss = evidence_against(context);
+	degraded->against = degraded->loss.kind;
 }
 
 static bool gives_up_disk(const struct context *context)
 {
-	return degraded_is_allowed(context) && !context->host->config.alone &&
-	       context_has_superblock(context) && !disks_all_work(context);
+	return degraded_is_allowed(context) && context_has_superblock(context) && !disks_all_work(context);
 }
 
-/* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
-static bool may_have_unreported_devices(const struct context *context, node_id_t node)
+static void lapse(const struct context *context, const char *why)
 {
-	const struct host *host = context->host;
-	const struct node_report *report = &host->replica.nodes[node - 1];
-
-	if (!node_set_has(nodes_members(context) & nodes_others(context) & ~nodes_using(context), node))
-		return false;
-	if (report->features.compatible == 0)
-		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
-	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
-	return report->standing.loading || (departure_is_blocked(&report->standing, &context->id) &&
-					    !(peers_bar(context->peers, node) &&
-					      peers_header(context->peers, node)->boot == report->boot));
+	if (degraded_lapse(context) == NULL)
+		(void)snprintf(context->degraded->lapse, sizeof(context->degraded->lapse),
+			       "%s. Next: mirrorlogctl scan", why);
 }
 
+void degraded_withdraw(const struct context *context)
+{
+	if (degraded_is_commanded(context))
+		lapse(context, "the command has ended");
+}
+
+const char *degraded_lapse(const struct context *context)
+{
+	return context->degraded->lapse[0] != '\0' ? context->degraded->lapse : NULL;
+}
+
+/* Every change of the ring suspends quorum for a moment (hazard A5). */
 static void watch_quorum(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
 	const struct host *host = context->host;
 
 	if (degraded->lapses_ns != 0 && host->now_ns >= degraded->lapses_ns)
-		degraded->state = DEGRADED_LAPSED;
+		lapse(context, UNSEEN_USE);
 	if (host->quorate)
 		degraded->lapses_ns = 0;
 	else if (degraded->lapses_ns == 0)
@@ -208,45 +147,98 @@ static void watch_absent_nodes(const struct context *context)
 
 		watched->was_absent |= node != context->node &&
 				       !replica_is_member(&context->host->replica, node);
-		if (degraded->state == DEGRADED_WATCHING && watched->was_absent && has_changed)
-			degraded->state = DEGRADED_LAPSED;
+		if (degraded->headers_ticket == 0 && watched->was_absent && has_changed)
+			lapse(context, UNSEEN_USE);
 		watched->life = life;
 		watched->header_ns = changed_ns;
 	}
 	degraded->leg = peers_leg(context->peers);
-	if (degraded->state == DEGRADED_READING && peers_answered(context->peers, degraded->headers_ticket))
-		degraded->state = DEGRADED_WATCHING;
+	if (peers_answered(context->peers, degraded->headers_ticket))
+		degraded->headers_ticket = 0;
 }
 
-static void watch_proof(const struct context *context)
+/* A disk that a member uses, or has used since the consent, is not lost. */
+static void watch_members(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
+	bool is_contested = phase_has(context, TRAIT_LOADED) && nodes_others_are_running(context) &&
+			    change_nodes_failing(context, ~nodes_left_behind(context),
+						 ~disks_working(context)) == 0;
 
-	if (degraded->proven != 0 && degraded_forces(context) &&
-	    (evidence_legs(context) != degraded->proven ||
-	     evidence_against(context).kind != EVIDENCE_CURRENT))
-		degraded->state = DEGRADED_LAPSED;
+	if (context_has_lasted(context, &degraded->contested_ns, is_contested, ISOLATION_NS) &&
+	    nodes_others_can_serve(context))
+		lapse(context, "other nodes use the disk that this one cannot reach");
+	if (nodes_others_can_serve(context))
+		degraded->generation = context->superblock.generation;
+	if (!nodes_others_are_running(context) && context_superblock_is_old(context) &&
+	    degraded->generation != 0 && context->reports->generation > degraded->generation)
+		lapse(context, "another node has just used the disk that this one cannot reach, and has left "
+			       "newer data on it");
 }
 
-void degraded_advance(const struct context *context)
+/* A proof holds only for exactly its legs. The activation itself changes the evidence, so the loss is judged before the grant. */
+static void watch_evidence(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+	leg_set_t legs = evidence_legs(context);
+	struct evidence now = evidence_against(context);
+
+	degraded->missed |= superblock_members(&context->superblock) & ~disks_working(context);
+	if (degraded->judged == 0)
+		degraded->judged = legs;
+	if (degraded_is_commanded(context) ? legs != 0 && (legs & degraded->judged) == 0
+					   : legs != degraded->judged)
+		lapse(context, "the disks have changed while the activation waited");
+	if (now.kind != EVIDENCE_CURRENT && now.kind != degraded->against &&
+	    !evidence_is_outdated(degraded->against))
+		lapse(context, effect_text(&context->host->effects,
+					   "the node records have changed while the activation waited. %s",
+					   evidence_text(now).text));
+	if (degraded_is_commanded(context) && degraded->given_up == 0 && legs != 0 &&
+	    !evidence_is_outdated(degraded->loss.kind))
+		degraded->loss = evidence_judge(context, legs, phase_has(context, TRAIT_LOADED));
+}
+
+/* --- the grant --- */
+
+/* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
+static bool may_have_unreported_devices(const struct context *context, node_id_t node)
+{
+	const struct host *host = context->host;
+	const struct node_report *report = &host->replica.nodes[node - 1];
+
+	if (!node_set_has(nodes_members(context) & nodes_others(context) & ~nodes_using(context), node))
+		return false;
+	if (report->features.compatible == 0)
+		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
+	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
+	return report->standing.loading || (departure_is_blocked(&report->standing, &context->id) &&
+					    !(peers_bar(context->peers, node) &&
+					      peers_header(context->peers, node)->boot == report->boot));
+}
+
+/* The other nodes with a forced ballot in this epoch, if their decision would ignore this one. */
+static node_set_t forcers(const struct context *context)
+{
+	if (context_participates(context) || !context_is_in_use(context) ||
+	    context_phase(context) == PHASE_STOPPED || degraded_forces(context) ||
+	    context->host->config.alone)
+		return 0;
+	return superblock_forcers(context) & nodes_others(context);
+}
+
+/* Those that must be members, or be found idle. */
+static node_set_t possible_users(const struct context *context)
+{
+	return gives_up_disk(context) && !context->host->config.alone ? nodes_with_slot(context)
+								      : forcers(context);
+}
+
+void degraded_advance(struct context *context)
 {
 	struct host *host = context->host;
 
-	if (context_is_active(context) && degraded_is_allowed(context) && disks_all_work(context))
-		degraded_allow(context, false);
-	watch_proof(context);
-	if (!gives_up_disk(context))
-		return;
-	watch_quorum(context);
-	watch_absent_nodes(context);
-	/* A node that serves after the command shows that its disk is not lost, whenever it has written its superblock. */
-	if (nodes_others_can_serve(context))
-		context->degraded->generation = context->superblock.generation;
-	/* The command discards the epochs that only the missing disk has. */
-	if (!nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
-	    context_superblock_is_old(context))
-		context->reports->generation = generation_decided(context->superblock.generation);
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+	NODE_FOREACH (node, possible_users(context)) {
 		if (node_set_has(nodes_unaccounted(context), node)) {
 			probes_start(host, node);
 			context_wake(context, host->probes[node - 1].started_ns + KERNEL_CALL_NS);
@@ -254,124 +246,154 @@ void degraded_advance(const struct context *context)
 			context_wake(context, host->probes[node - 1].joined_ns + LEGACY_LOAD_NS);
 		}
 	}
+	if (!gives_up_disk(context))
+		return;
+	watch_quorum(context);
+	watch_absent_nodes(context);
+	watch_members(context);
+	if (context_phase(context) != PHASE_FINDING)
+		watch_evidence(context);
+	context->discarded = degraded_lapse(context) == NULL && !nodes_others_are_running(context)
+				 ? context->degraded->generation
+				 : 0;
 }
 
 bool degraded_awaits(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
 
-	return (gives_up_disk(context) ||
-		(context->degraded->rival == node && !context_participates(context))) &&
-	       node <= context->superblock.slots && probes_is_pending(host, node) &&
+	return node_set_has(possible_users(context), node) && probes_is_pending(host, node) &&
 	       host->now_ns >= host->probes[node - 1].started_ns + KERNEL_CALL_NS;
-}
-
-static bool all_are_accounted_for(const struct context *context)
-{
-	return replica_is_complete(&context->host->replica) && nodes_unaccounted(context) == 0 &&
-	       find_node(context, may_have_unreported_devices) == NODE_NONE;
 }
 
 struct condition degraded_obstacle(const struct context *context)
 {
-	node_id_t node;
+	uint64_t contested_ns = context->degraded->contested_ns;
+	node_id_t unreachable;
 
-	if (!gives_up_disk(context) || all_are_accounted_for(context))
+	if (!gives_up_disk(context))
 		return CONDITION(CONDITION_NONE);
 	if (!context->host->quorate)
 		return CONDITION(WAIT_QUORUM);
-	node = find_node(context, degraded_awaits);
-	if (node != NODE_NONE)
-		return CONDITION(WAIT_POSSIBLE_USER, .node = node);
-	node = find_node(context, may_have_unreported_devices);
-	if (node != NODE_NONE)
-		return CONDITION(WAIT_TAKEOVER, .node = node);
-	return CONDITION(WAIT_DISK_USERS);
-}
-
-node_id_t degraded_rival(const struct context *context, node_set_t forcers)
-{
-	struct host *host = context->host;
-
-	NODE_FOREACH (node, host->config.alone ? 0 : forcers & nodes_others(context)) {
-		if (node_set_has(nodes_unaccounted(context), node))
-			probes_start(host, node);
-		if (node_set_has(nodes_unaccounted(context), node) || !replica_is_complete(&host->replica) ||
-		    host->replica.nodes[node - 1].standing.loading ||
-		    node_set_has(giving_up(context, ALL_LEGS), node))
-			return context->degraded->rival = node;
-	}
-	return context->degraded->rival = NODE_NONE;
-}
-
-node_id_t degraded_awaited_rival(const struct context *context)
-{
-	return context_participates(context) || degraded_forces(context)
-		   ? NODE_NONE
-		   : degraded_rival(context, superblock_forcers(context));
-}
-
-/* Of two opposite requests the later one in the total order always sees the earlier one. */
-bool degraded_may_lead(const struct context *context)
-{
-	const struct report *own;
-
-	if (!gives_up_disk(context))
-		return !degraded_forces(context) || !degraded_has_lapsed(context);
-	own = context_report(context, context->node);
-	return !degraded_has_lapsed(context) && own != NULL && own->record.request.wanted &&
-	       all_are_accounted_for(context) && rivals(context) == 0;
-}
-
-/* Only the node whose request came first can have written a superblock, so the higher generation wins. */
-static bool is_winner(const struct context *context, node_id_t node)
-{
-	uint64_t generation;
-
-	if (!node_set_has(rivals(context), node))
-		return false;
-	generation = context_report(context, node)->record.generation;
-	return generation > context->superblock.generation ||
-	       (generation == context->superblock.generation && node < context->node);
-}
-
-node_id_t degraded_winner(const struct context *context)
-{
-	return gives_up_disk(context) ? find_node(context, is_winner) : NODE_NONE;
-}
-
-bool degraded_is_outranked(const struct context *context, bool is_isolated)
-{
-	if (degraded_winner(context) != NODE_NONE)
-		return true;
+	if (contested_ns != 0 && context->host->now_ns < contested_ns + ISOLATION_NS)
+		return CONDITION(WAIT_DISK_REACH);
 	if (nodes_others_can_serve(context))
-		return is_isolated;
-	return degraded_forces(context) && context_superblock_is_old(context) &&
-	       nodes_others_are_running(context);
+		return CONDITION(CONDITION_NONE);
+	NODE_FOREACH (node, possible_users(context))
+		if (degraded_awaits(context, node) || may_have_unreported_devices(context, node))
+			return CONDITION(degraded_awaits(context, node) ? WAIT_POSSIBLE_USER : WAIT_TAKEOVER,
+					 .node = node);
+	if (!replica_is_complete(&context->host->replica) ||
+	    (nodes_unaccounted(context) & possible_users(context)) != 0)
+		return CONDITION(WAIT_DISK_USERS);
+	unreachable = node_set_first(nodes_unreachable(context));
+	if (unreachable != NODE_NONE)
+		return liveness_explain(context, CONDITION(WAIT_UNREACHABLE_NODE, .node = unreachable));
+	return CONDITION(CONDITION_NONE);
+}
+
+bool degraded_must_halt(const struct context *context)
+{
+	if (degraded_forces(context))
+		return nodes_others_are_running(context);
+	return gives_up_disk(context) && replica_is_complete(&context->host->replica) &&
+	       !nodes_others_can_serve(context);
+}
+
+bool degraded_requests(const struct context *context)
+{
+	return gives_up_disk(context) && !disks_lack_data(context) && !nodes_others_can_serve(context) &&
+	       degraded_obstacle(context).code == CONDITION_NONE;
+}
+
+bool degraded_is_next(const struct context *context)
+{
+	return degraded_requests(context) && degraded_lapse(context) == NULL && nodes_running(context) == 0 &&
+	       replica_first_to_lead(context->reports) == context->node;
+}
+
+static const char *loss_text(const struct context *context, const char *prefix, leg_set_t legs)
+{
+	const struct degraded *degraded = context->degraded;
+	struct effect_list *effects = &context->host->effects;
+
+	if (legs != 0)
+		return effect_text(effects, "%s without leg %u. %s", prefix,
+				   context_number(context, leg_set_first(legs)),
+				   evidence_text(degraded->loss).text);
+	return effect_text(effects, "%s on former disks, which are OUTDATED: all later writes are discarded",
+			   prefix);
+}
+
+void degraded_enter(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+	leg_set_t missing = superblock_members(&context->superblock) & ~disks_working(context);
+
+	degraded->is_granted = degraded_is_next(context);
+	if (degraded->is_granted ? missing == degraded->given_up : !degraded->uses_former_disks)
+		return;
+	degraded->given_up = missing;
+	log_mirror(context, LOG_WARNING, "%s", loss_text(context, "activating", missing));
+}
+
+/* Another node's request may have come first. */
+const char *degraded_loss_text(const struct context *context)
+{
+	leg_set_t legs = context->degraded->missed & superblock_failed(&context->superblock);
+
+	if (legs == 0 && !context->degraded->uses_former_disks)
+		return "";
+	return loss_text(context, effect_text(&context->host->effects, "%s is active", context->name), legs);
+}
+
+/* --- the ballot --- */
+
+bool degraded_forces(const struct context *context)
+{
+	return context->degraded->is_granted && context->incarnation == INCARNATION_NEW &&
+	       !disks_all_work(context);
+}
+
+/* Of two nodes that run, the later one in the total order sees the earlier one. A release up to 0.5 looks only for its request. */
+bool degraded_may_lead(const struct context *context, bool has_accepted)
+{
+	if (degraded_must_halt(context) || (degraded_lapse(context) != NULL && !has_accepted))
+		return false;
+	if (!degraded_forces(context))
+		return degraded_rival(context) == NODE_NONE;
+	return degraded_requests(context) && nodes_self_is_announced(context) &&
+	       node_set_has(nodes_requesting(context), context->node);
+}
+
+node_id_t degraded_rival(const struct context *context)
+{
+	const struct replica *replica = &context->host->replica;
+
+	NODE_FOREACH (node, forcers(context))
+		if (!replica_is_complete(replica) || replica->nodes[node - 1].standing.loading ||
+		    node_set_has(nodes_unaccounted(context) |
+				     change_nodes_failing(context, nodes_running(context), ALL_LEGS),
+				 node))
+			return node;
+	return NODE_NONE;
 }
 
 void degraded_check_waits(const struct context *context)
 {
 	const struct degraded *degraded = context->degraded;
 
-	INVARIANT(IMPLIES(degraded->state == DEGRADED_OFF,
-			  degraded->proven == 0 && degraded->lapses_ns == 0));
-	if (degraded->state == DEGRADED_OFF || context_needs_upgrade(context) ||
-	    context_phase(context) == PHASE_ABANDONING)
+	INVARIANT(IMPLIES(context_participates(context) || phase_has(context, TRAIT_DEACTIVATING),
+			  degraded->consent == CONSENT_NONE));
+	if (!gives_up_disk(context) || degraded_lapse(context) != NULL || context_needs_upgrade(context))
 		return;
-	INVARIANT(IMPLIES(context_is_active(context), !disks_all_work(context)));
 	INVARIANT(IMPLIES(context->incarnation != INCARNATION_NONE, degraded->generation != 0));
-	if (degraded->state == DEGRADED_LAPSED || !context_has_superblock(context) || disks_all_work(context))
-		return;
-	INVARIANT(IMPLIES(degraded->proven != 0, evidence_legs(context) == degraded->proven &&
-						     evidence_against(context).kind == EVIDENCE_CURRENT));
-	if (context->host->config.alone)
-		return;
+	INVARIANT(IMPLIES(degraded->consent == CONSENT_PROOF,
+			  evidence_legs(context) == degraded->judged &&
+			      evidence_against(context).kind == EVIDENCE_CURRENT));
 	INVARIANT(context->host->quorate ? degraded->lapses_ns == 0
 					 : context->host->now_ns < degraded->lapses_ns);
-	INVARIANT((degraded->state == DEGRADED_WATCHING) ==
-		  peers_answered(context->peers, degraded->headers_ticket));
-	NODE_FOREACH (node, nodes_unaccounted(context))
+	NODE_FOREACH (node, context->host->config.alone ? 0 : nodes_unaccounted(context))
 		INVARIANT(degraded->nodes[node - 1].was_absent &&
 			  probes_is_pending(context->host, node) == context->host->quorate);
 }

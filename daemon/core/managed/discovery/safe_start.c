@@ -2,7 +2,6 @@
 #include "daemon/core/managed/discovery/safe_start.h"
 
 #include <stdio.h>
-#include <syslog.h>
 
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
@@ -107,7 +106,7 @@ enum start_decision safe_start_judge(struct safe_start *start, const struct cont
 		return START_DELAYED;
 	}
 	if (start->evidence.kind == EVIDENCE_CURRENT && !is_left_to_others && degraded_is_possible(context))
-		degraded_allow_proven(context);
+		degraded_allow(context, CONSENT_PROOF);
 	return START_DECIDED;
 }
 
@@ -135,29 +134,6 @@ void safe_start_note_refusal(const struct safe_start *start, const struct contex
 	(void)snprintf(refusal.text, sizeof(refusal.text), "%s", why);
 	refusals_note(context->host, &refusal,
 		      start->evidence.kind == EVIDENCE_CURRENT ? context->superblock.generation : 0);
-}
-
-void safe_start_note_loss(struct safe_start *start, const struct context *context)
-{
-	if (!degraded_forces(context) || !phase_has(context, TRAIT_LOADED) || evidence_legs(context) == 0 ||
-	    start->given_up == missing_legs(context))
-		return;
-	start->given_up = missing_legs(context);
-	if (degraded_is_commanded(context))
-		set_evidence(start, evidence_judge(context, evidence_legs(context), true));
-	log_mirror(context, LOG_WARNING, "activating without leg %u. %s",
-		   context_number(context, leg_set_first(start->given_up)), start->sentence.text);
-}
-
-const char *safe_start_take_loss(struct safe_start *start, const struct context *context)
-{
-	leg_set_t legs = start->given_up & superblock_failed(&context->superblock);
-
-	start->given_up = 0;
-	if (legs == 0)
-		return "";
-	return effect_text(&context->host->effects, "%s is active without leg %u. %s", context->name,
-			   context_number(context, leg_set_first(legs)), start->sentence.text);
 }
 
 void safe_start_check_waits(const struct safe_start *start, const struct context *context)

@@ -11,7 +11,6 @@ struct safe_start {
 	uint64_t headers_ticket; /* 0: they were not needed so far */
 	struct evidence evidence;
 	struct evidence_text sentence;
-	leg_set_t given_up; /* to which that applies; empty before safe_start_note_loss() */
 };
 
 enum start_decision {
@@ -30,12 +29,6 @@ struct condition safe_start_wait(const struct safe_start *start, const struct co
 
 /* Keeps the refusal for the status. */
 void safe_start_note_refusal(const struct safe_start *start, const struct context *context, const char *why);
-
-/* Judges and logs what an activation without a disk loses, before it changes the evidence. */
-void safe_start_note_loss(struct safe_start *start, const struct context *context);
-
-/* That sentence for the answer, once. It is empty if no disk was given up. */
-const char *safe_start_take_loss(struct safe_start *start, const struct context *context);
 
 void safe_start_check_waits(const struct safe_start *start, const struct context *context);
 

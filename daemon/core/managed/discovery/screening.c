@@ -98,7 +98,7 @@ static uint64_t ignored_generations(const struct context *context, const struct 
 		if (disks[i].superblock.generation > generation)
 			generation = disks[i].superblock.generation;
 	}
-	return serves && context->reports->generation <= generation ? UINT64_MAX : generation;
+	return serves && context_newest_epoch(context) <= generation ? UINT64_MAX : generation;
 }
 
 static bool needs(const struct superblock *superblock, const struct screened_disk *disk)

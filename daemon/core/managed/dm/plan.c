@@ -90,7 +90,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
 	if (leg_set_has(leg_change_legs(proposal) & pledge_legs(context), superblock->source) &&
-	    slot_header(context->slot)->reconnect_open && !degraded_forces(context))
+	    slot_header(context->slot)->reconnect_open)
 		return leg != superblock->source && plan_has_voted(context);
 	return matches_legs(context, applied, plan_legs_to_suspend(context)) ||
 	       keeps_tables(context, last_failed);
@@ -198,8 +198,8 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 /* Another leg can serve the I/O that waits in the rejected ones. During a log reconnect only the source can (hazard K2). */
 static bool has_intact_data(const struct context *context)
 {
-	return disks_can_serve(context) &&
-	       !(disks_is_rejected(context, context->superblock.source) && degraded_keeps_source(context));
+	return disks_can_serve(context) && !(disks_is_rejected(context, context->superblock.source) &&
+					     peers_reconnect_open(context->peers));
 }
 
 /* The I/O that waits in such a leg must not reach its disk. It fails, so the kernel retries the reads and requeues the writes. */

@@ -4,6 +4,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/timers.h"
@@ -119,20 +120,23 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 		slot_is_durable(reconnect->context->slot, reconnect->distrust.version));
 }
 
-static bool leg_is_leaving(const struct context *context)
+/* The legs that stay while another one is being failed or given up; otherwise none. */
+static leg_set_t staying_legs(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
+	if (leg_change_is_failure(proposal) && disks_can_serve(context))
+		return superblock_kept(&context->superblock, proposal);
+	return degraded_requests(context) ? evidence_legs(context) : 0;
 }
 
 /* All nodes read the kept legs by now, and the leader does not fail the source while the flag is set there. */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
-	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal) &
-			    ~slot_legs_with_header(context->slot, version);
+	leg_set_t staying = staying_legs(context);
 
-	return slot_is_durable(context->slot, version) || (leg_is_leaving(context) && lacking == 0);
+	return slot_is_durable(context->slot, version) ||
+	       (staying != 0 && (staying & ~slot_legs_with_header(context->slot, version)) == 0);
 }
 
 /* The flag is stored, and an earlier CTR has been answered under it. */
@@ -153,9 +157,8 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		return true;
 	}
 	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
-	if (!disks_all_work(context) &&
-	    !(helper_runs && leg_is_leaving(context) &&
-	      context_is_due(context, change_proposal_ns(context) + KERNEL_CALL_NS))) {
+	if (!disks_all_work(context) && !(helper_runs && staying_legs(context) != 0 &&
+					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
 		*version = 0;
 		reconnect_check(reconnect);
 		return false;

@@ -76,15 +76,6 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 	       !context_is_due(context, failure->probe_ns[leg] + DISK_SLOW_NS);
 }
 
-/* A request that this node cannot even vote for would keep `activate --degraded` on the opposite side from leading. */
-static bool gives_way(const struct failure *failure, leg_set_t kept)
-{
-	const struct context *context = failure->context;
-
-	return (kept & pledge_voted(context)) == 0 && isolation_was_lasting(failure->isolation) &&
-	       (rules_failing_legs(context) & kept) != 0;
-}
-
 /* Only a read tells a lost cache from a lost path, and the path may be lost next. */
 static void read_after_write_error(struct failure *failure)
 {
@@ -127,8 +118,7 @@ static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_
 		  requested = change_has_command(context) ? 0 : leg_change_failing(change_request(context));
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(failed & degraded_failable_legs(context), leg) &&
-		    !may_be_fenced(failure, leg))
+		if (leg_set_has(failed & rules_failable_legs(context), leg) && !may_be_fenced(failure, leg))
 			legs |= leg_bit(leg);
 	kept &= pledge_voted(context) & superblock_kept(&context->superblock, &context->superblock.proposal);
 	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
@@ -152,7 +142,7 @@ void failure_request_change(struct failure *failure)
 
 	read_after_write_error(failure);
 	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
-	if (degraded_awaited_rival(context) != NODE_NONE && degraded_awaited_rival(context) < context->node) {
+	if (degraded_rival(context) != NODE_NONE && degraded_rival(context) < context->node) {
 		change_end(context, "another node is giving up a disk");
 		return;
 	}
@@ -163,11 +153,6 @@ void failure_request_change(struct failure *failure)
 			failure->probe_ns[leg] = 0;
 	if (failed == 0 || kept == 0)
 		return;
-	if (gives_way(failure, kept)) {
-		if ((leg_change_failing(request) & failed) != 0)
-			change_end(context, "another leg change is in progress");
-		return;
-	}
 	legs = legs_to_request(failure, failed, kept);
 	if (legs == 0 || all_are_being_probed(context, kept) || is_requested(context, legs))
 		return;

@@ -4,12 +4,10 @@
 #define DAEMON_CORE_MANAGED_LEGS_FAILURE_H
 
 #include "daemon/core/managed/dm/devices.h"
-#include "daemon/core/managed/faults/isolation.h"
 
 struct failure {
 	const struct context *context;
 	const struct devices *devices;
-	const struct isolation *isolation;
 	uint64_t probe_ns[LEGS];       /* see may_be_fenced(); 0: not begun */
 	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
 };

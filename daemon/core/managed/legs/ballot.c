@@ -520,6 +520,11 @@ bool ballot_is_idle(const struct ballot *ballot)
 	return ballot->state.now == BALLOT_IDLE;
 }
 
+bool ballot_has_accepted(const struct ballot *ballot)
+{
+	return ballot->state.now >= BALLOT_ACCEPTING;
+}
+
 const struct superblock *ballot_wanted(const struct ballot *ballot)
 {
 	return ballot_is_idle(ballot) ? NULL : &ballot->wanted;

@@ -38,6 +38,7 @@ bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept);
 bool ballot_begin(struct ballot *ballot, const struct superblock *wanted);
 
 bool ballot_is_idle(const struct ballot *ballot);
+bool ballot_has_accepted(const struct ballot *ballot); /* its accept record may be on a disk */
 
 /* The `wanted` of the ballot in progress; NULL if there is none. */
 const struct superblock *ballot_wanted(const struct ballot *ballot);

@@ -20,8 +20,8 @@ static uint64_t announced_generation(const struct context *context)
 {
 	uint64_t ballot = nodes_highest_ballot(context, nodes_using(context));
 
-	return context_superblock_is_old(context) && context->reports->generation > ballot
-		   ? context->reports->generation
+	return context_superblock_is_old(context) && context_newest_epoch(context) > ballot
+		   ? context_newest_epoch(context)
 		   : ballot;
 }
 

@@ -35,14 +35,6 @@ static bool is_entering(const struct context *context)
 	return context->incarnation == INCARNATION_NEW || context->incarnation == INCARNATION_CONTINUED;
 }
 
-/* The suspend may wait for a log reconnect, and that for a proposal to fail the missing disk (hazard K2). */
-static bool is_held_before_degraded(const struct context *context)
-{
-	return context_phase(context) == PHASE_HOLDING && degraded_forces(context) &&
-	       !nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
-	       nodes_unreachable(context) == 0;
-}
-
 static unsigned outbids(const struct leader *leader)
 {
 	return context_shares_epoch(leader->context, leader->outbid) ? leader->outbids : 0;
@@ -64,10 +56,10 @@ static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	return (context_participates(context) || is_entering(context) || is_held_before_degraded(context)) &&
+	return (context_participates(context) || is_entering(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) && !is_behind(leader) &&
-	       degraded_may_lead(context) && !conversion_yields_lead(context) &&
-	       !nodes_self_is_declared_dead(context) && degraded_awaited_rival(context) == NODE_NONE;
+	       degraded_may_lead(context, ballot_has_accepted(leader->ballot)) &&
+	       !conversion_yields_lead(context) && !nodes_self_is_declared_dead(context);
 }
 
 /* Each new round costs the votes so far, and the time that a blocking node has been given. */
@@ -96,10 +88,8 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	const struct context *context = leader->context;
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
-	/* `activate --degraded` leaves the lead to a node that needs no such command. */
 	if (degraded_forces(context))
-		return may_lead(leader) && !disks_lack_data(context) &&
-		       (nodes_leader(context) == NODE_NONE || nodes_leader(context) == context->node);
+		return may_lead(leader);
 	if (!context_participates(context) &&
 	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
@@ -389,8 +379,7 @@ static void check_decision(const struct leader *leader, const struct superblock 
 	check_successor(&context->superblock, next);
 	if (change->wanted)
 		check_votes(context);
-	INVARIANT(context_participates(context) || phase_has(context, TRAIT_ACTIVATING) ||
-		  degraded_is_allowed(context));
+	INVARIANT(context_participates(context) || phase_has(context, TRAIT_ACTIVATING));
 	INVARIANT(context_phase(context) != PHASE_STOPPED);
 	/* Hazard K2. */
 	INVARIANT(IMPLIES(leg_set_has(leg_change_failing(change), context->superblock.source) &&
@@ -399,7 +388,7 @@ static void check_decision(const struct leader *leader, const struct superblock 
 	if (!degraded_forces(context))
 		return;
 	/* Rule 8: no other node can be using the missing disk. */
-	INVARIANT(!degraded_has_lapsed(context));
+	INVARIANT(degraded_lapse(context) == NULL && nodes_running(context) == node_bit(context->node));
 	INVARIANT(context->host->config.alone || (nodes_unaccounted(context) == 0 &&
 						  node_set_has(nodes_requesting(context), context->node)));
 	INVARIANT(degraded_is_commanded(context) || evidence_against(context).kind == EVIDENCE_CURRENT);
@@ -465,7 +454,7 @@ static bool collect_failure(struct leader *leader)
 	const struct context *context = leader->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if ((leg_change_legs(proposal) & ~degraded_failable_legs(context)) != 0)
+	if ((leg_change_legs(proposal) & ~rules_failable_legs(context)) != 0)
 		return wait_for_reconnect(leader);
 	if (rules_missing_node(context) == NODE_NONE)
 		return decide(leader);
@@ -509,7 +498,7 @@ static bool collect(struct leader *leader)
 
 static void widen_for(const struct context *context, node_id_t node, struct leg_change *failure)
 {
-	leg_set_t legs = rules_legs_failed_by(context, node) & degraded_failable_legs(context);
+	leg_set_t legs = rules_legs_failed_by(context, node) & rules_failable_legs(context);
 	struct leg_change wider = rules_widen(context, *failure, legs);
 
 	if (legs != 0 && !rules_is_command(context, node) && rules_allow(context, &wider) &&

@@ -35,6 +35,13 @@ bool rules_need_conversion(const struct context *context, const struct leg_chang
 	return !leg_change_is_plain(change) && !context_is_converted(context);
 }
 
+leg_set_t rules_failable_legs(const struct context *context)
+{
+	return peers_reconnect_open(context->peers) && !degraded_forces(context)
+		   ? leg_set_except(context->superblock.source)
+		   : ALL_LEGS;
+}
+
 bool rules_allow(const struct context *context, const struct leg_change *change)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -44,7 +51,7 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 
 	/* A kept leg must have all data. */
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
-	    (leg_change_legs(change) & ~degraded_failable_legs(context)) != 0)
+	    (leg_change_legs(change) & ~rules_failable_legs(context)) != 0)
 		return false;
 	if (rules_need_conversion(context, change) ||
 	    (change->others & ~superblock_members(superblock)) != 0 || uuid_is_zero(&change->disk) ||

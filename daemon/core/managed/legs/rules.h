@@ -14,6 +14,9 @@ bool rules_need_conversion(const struct context *context, const struct leg_chang
 /* Such a replacement could never end, and would remove the next disk that the leg is given. */
 bool rules_replaces_removed_disk(const struct context *context, const struct leg_change *change);
 
+/* During a log reconnect only the source has all data (hazard K2), so only a forced ballot can fail it. */
+leg_set_t rules_failable_legs(const struct context *context);
+
 bool rules_allow(const struct context *context, const struct leg_change *change);
 
 /* The change that fails these legs, of which there must be one. */

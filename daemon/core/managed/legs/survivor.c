@@ -135,7 +135,8 @@ static enum site_verdict site_verdict(const struct context *context, unsigned le
 			return SITE_GIVES_UP;
 		for (unsigned other = 0; other < LEGS; other++)
 			has_another |= other != leg && works_on(context, report, other);
-		if (lost != 0 && works_on(context, report, leg))
+		if (lost != 0 && works_on(context, report, leg) &&
+		    node_set_has(nodes_able_to_lead(context), node))
 			verdict = SITE_NEEDS_LEG;
 		else if (!has_another && verdict == SITE_GIVES_UP)
 			verdict = SITE_UNDECIDED;
@@ -165,7 +166,7 @@ static bool wins_tie(const struct context *context, unsigned challenger, unsigne
 		ranking_has_worse_data(&context->superblock, best, challenger));
 }
 
-/* One that no node wants to fail, or else the one that works on most nodes. */
+/* One that no node wants to fail, or else the one that works on most nodes that can lead. */
 static unsigned best_leg(const struct context *context)
 {
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
@@ -174,7 +175,7 @@ static unsigned best_leg(const struct context *context)
 	if ((in_sync & ~rules_failing_legs(context)) != 0)
 		return leg_set_first(in_sync & ~rules_failing_legs(context));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		NODE_FOREACH (node, nodes_using(context))
+		NODE_FOREACH (node, nodes_able_to_lead(context))
 			votes[leg] += works_on(context, context_report(context, node), leg);
 		if (leg_set_has(in_sync, leg) &&
 		    (best == LEGS || votes[leg] > votes[best] ||
@@ -203,20 +204,6 @@ static struct leg_change failure_besides(const struct context *context, unsigned
 	return failure.wanted ? failure : command;
 }
 
-/* Nodes that are still activating may be the only ones that reach the best leg, and they cannot lead without the others. */
-static unsigned or_own_leg(const struct survivor *survivor, unsigned best)
-{
-	const struct context *context = survivor->context;
-
-	NODE_FOREACH (node, nodes_able_to_lead(context))
-		if (works_on(context, context_report(context, node), best))
-			return best;
-	if (disks_works(context, best) || !disks_can_serve(context) || survivor->requested_ns == 0 ||
-	    !context_is_due(context, survivor->requested_ns + SITE_SKEW_NS))
-		return best;
-	return ranking_best(&context->superblock, disks_serving(context), RANKING_ANY_SITE);
-}
-
 struct leg_change survivor_choose_failure(const struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
@@ -229,8 +216,7 @@ struct leg_change survivor_choose_failure(const struct survivor *survivor)
 	if ((verdict == SITE_UNDECIDED && !context_is_due(context, survivor->requested_ns + SITE_SKEW_NS)) ||
 	    awaits_checks(survivor, verdict == SITE_NEEDS_LEG ? leg_bit(favoured) : legs_to_check(context)))
 		return (struct leg_change){.wanted = false};
-	return failure_besides(context, or_own_leg(survivor,
-						   verdict == SITE_NEEDS_LEG ? favoured : best_leg(context)));
+	return failure_besides(context, verdict == SITE_NEEDS_LEG ? favoured : best_leg(context));
 }
 
 /* --- invariants --- */

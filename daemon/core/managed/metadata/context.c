@@ -53,11 +53,23 @@ bool context_devices_are_halted(const struct context *context)
 	return context->devices.now == DEVICES_SUSPENDED || context->devices.now == DEVICES_FROZEN;
 }
 
+uint64_t context_newest_epoch(const struct context *context)
+{
+	uint64_t newest = context->superblock.generation;
+
+	if (context->discarded == 0 || context->reports->generation > context->discarded)
+		return context->reports->generation;
+	NODE_FOREACH (node, replica_running(context->reports))
+		if (context_report(context, node)->record.generation > newest)
+			newest = context_report(context, node)->record.generation;
+	return generation_decided(newest);
+}
+
 bool context_superblock_is_old(const struct context *context)
 {
 	uint64_t own = context->superblock.generation;
 
-	if (context->reports->generation <= own || context_needs_upgrade(context))
+	if (context_newest_epoch(context) <= own || context_needs_upgrade(context))
 		return context_needs_upgrade(context);
 	NODE_FOREACH (node, context->reports->users)
 		if (generation_decided(context_report(context, node)->record.generation) > own)

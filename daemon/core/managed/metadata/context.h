@@ -45,6 +45,9 @@ struct context {
 	/* Path of a disk whose superblock needs a newer release; empty if none was seen. Owner: superblock.c. */
 	char newer_disk[128];
 
+	/* An activation without a disk disregards the epochs up to this generation. Owner: degraded.c. */
+	uint64_t discarded;
+
 	/* Owner: lifecycle.c. */
 	enum phase phase;
 	enum incarnation incarnation;
@@ -90,6 +93,17 @@ static inline bool context_is_due(const struct context *context, uint64_t at_ns)
 {
 	context_wake(context, at_ns);
 	return context->host->now_ns >= at_ns;
+}
+
+/* True once a condition has held for that long. `since_ns` keeps its start, and is 0 while it does not hold. */
+static inline bool context_has_lasted(const struct context *context, uint64_t *since_ns, bool holds,
+				      uint64_t timeout_ns)
+{
+	if (!holds)
+		*since_ns = 0;
+	else if (*since_ns == 0)
+		*since_ns = context->host->now_ns;
+	return holds && context_is_due(context, *since_ns + timeout_ns);
 }
 
 /* That time has not come yet, and the timer is armed for it or for an earlier one. */
@@ -172,6 +186,9 @@ static inline bool context_needs_upgrade(const struct context *context)
 {
 	return context->newer_disk[0] != '\0';
 }
+
+/* The generation that began the latest epoch that any node has reported, unless this node has discarded that. */
+uint64_t context_newest_epoch(const struct context *context);
 
 /*
  * Another node uses a later epoch, or a disk has a superblock that needs a newer release. Unless this node participates, the same

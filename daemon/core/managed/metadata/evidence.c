@@ -248,5 +248,5 @@ const char *evidence_keyword(struct evidence evidence)
 {
 	if (evidence.kind == EVIDENCE_CURRENT)
 		return "current";
-	return evidence.kind < EVIDENCE_LEAVING ? "outdated" : "unknown";
+	return evidence_is_outdated(evidence.kind) ? "outdated" : "unknown";
 }

@@ -18,6 +18,11 @@ enum evidence_kind {
 	EVIDENCE_FLAWED,
 };
 
+static inline bool evidence_is_outdated(enum evidence_kind kind)
+{
+	return kind == EVIDENCE_OUTDATED || kind == EVIDENCE_ROLLED_BACK;
+}
+
 struct evidence {
 	enum evidence_kind kind;
 	unsigned number; /* of the leg */

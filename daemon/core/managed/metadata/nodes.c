@@ -15,7 +15,8 @@ node_set_t nodes_left_behind(const struct context *context)
 
 	NODE_FOREACH (node, nodes)
 		node_set_put(&nodes, node,
-			     context_report(context, node)->record.generation < context->reports->generation);
+			     context_report(context, node)->record.generation <
+				 context_newest_epoch(context));
 	return nodes;
 }
 
@@ -188,7 +189,7 @@ bool nodes_others_are_running(const struct context *context)
 bool nodes_others_can_serve(const struct context *context)
 {
 	NODE_FOREACH (node, nodes_able_to_lead(context) & nodes_others(context))
-		if (context_report(context, node)->record.generation >= context->reports->generation)
+		if (context_report(context, node)->record.generation >= context_newest_epoch(context))
 			return true;
 	return false;
 }

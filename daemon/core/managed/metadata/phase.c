@@ -20,7 +20,7 @@ const struct phase_rules PHASES[] = {
     [PHASE_SETTLING] = {.name = "recording the regions to resync",
 			.traits = TRAIT_ACTIVATING | TRAIT_LOADED,
 			.incarnations = WITH(NONE),
-			.next = TO(PHASE_ENTERING) | TO(PHASE_LEAVING)},
+			.next = TO(PHASE_STOPPED) | TO(PHASE_ENTERING) | TO(PHASE_LEAVING)},
     [PHASE_STOPPED] = {.name = "recording the regions to resync",
 		       .traits = TRAIT_ACTIVATING | TRAIT_IN_USE | TRAIT_LOADED,
 		       .incarnations = WITH(ENDED),
@@ -32,8 +32,8 @@ const struct phase_rules PHASES[] = {
     [PHASE_SURVEYING] = {.name = "reading the other nodes' bitmaps",
 			 .traits = TRAIT_ACTIVATING | TRAIT_IN_USE | TRAIT_LOADED,
 			 .incarnations = WITH(NEW) | WITH(CONTINUED),
-			 .next = TO(PHASE_ACTIVE) | TO(PHASE_ENTERING) | TO(PHASE_STOPPED) |
-				 TO(PHASE_REMOVING)},
+			 .next = TO(PHASE_ACTIVE) | TO(PHASE_ENTERING) | TO(PHASE_HOLDING) |
+				 TO(PHASE_STOPPED) | TO(PHASE_REMOVING)},
     [PHASE_ACTIVE] = {.name = "active",
 		      .traits = TRAIT_IN_USE | TRAIT_LOADED | TRAIT_JOINED | TRAIT_CLEARING_MARKS,
 		      .incarnations = WITH(VOTING),

@@ -2,6 +2,8 @@
 #include "daemon/core/managed/mirror/activate.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <syslog.h>
 
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
@@ -9,6 +11,7 @@
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/mirror/finding.h"
 #include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/mirror/halt.h"
 #include "daemon/core/managed/mirror/lifecycle.h"
 #include "daemon/core/managed/mirror/loading.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -24,40 +27,25 @@
 
 /* --- commands --- */
 
-static bool allow_degraded(struct mirror *mirror, uint64_t command)
-{
-	const struct context *context = &mirror->context;
-	enum phase phase = context_phase(context);
-
-	if ((!phase_has(context, TRAIT_ACTIVATING) && !degraded_is_needed(context)) ||
-	    ((phase == PHASE_SETTLING || phase == PHASE_STOPPED) && nodes_others_can_serve(context)))
-		return false;
-	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
-	degraded_allow(context, true);
-	mirror->lifecycle.command = command;
-	search_hurry(context);
-	if (phase != PHASE_LOADING)
-		search_close_broken(context);
-	return true;
-}
-
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 {
-	if (phase_has(&mirror->context, TRAIT_DEACTIVATING))
+	const struct context *context = &mirror->context;
+
+	if (phase_has(context, TRAIT_DEACTIVATING))
 		return false;
-	if (degraded && allow_degraded(mirror, command))
-		return true;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
 	mirror->lifecycle.command = command;
+	mirror->lifecycle.is_plain = !degraded && degraded_is_commanded(context);
+	mirror->lifecycle.loss[0] = '\0';
+	if (degraded && (mirror_is_isolated(mirror) || degraded_is_needed(context)))
+		(void)halt_now(mirror);
+	if (degraded && !context_is_active(context)) {
+		degraded_allow(context, CONSENT_COMMAND);
+		search_hurry(context);
+	}
 	if (devices_damage(&mirror->devices) != NULL)
 		devices_restore(&mirror->devices);
 	return true;
-}
-
-void activate_command_ended(struct mirror *mirror)
-{
-	mirror->lifecycle.deferred.degraded = false;
-	degraded_withdraw(&mirror->context);
 }
 
 /* --- settling and stopped --- */
@@ -70,49 +58,6 @@ static bool waits_for_degraded(struct mirror *mirror)
 		return false;
 	(void)lifecycle_wait(mirror, obstacle);
 	return true;
-}
-
-static bool others_fail_the_disk_too(const struct context *context)
-{
-	return change_nodes_failing(context, ~nodes_left_behind(context), ~disks_working(context)) != 0;
-}
-
-/* A node that has used the mirror keeps waiting for the disk. A new activation ends. */
-static bool refuse_degraded(struct mirror *mirror, const char *why)
-{
-	lifecycle_answer(mirror, -EBUSY, why);
-	degraded_allow(&mirror->context, false);
-	if (!context_is_in_use(&mirror->context))
-		(void)lifecycle_move(mirror, PHASE_LEAVING);
-	return false;
-}
-
-/* A disk that other nodes use, or have used since the command, is not lost, whatever the administrator says. */
-static bool disk_is_lost(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	node_id_t unreachable = node_set_first(nodes_unreachable(context));
-
-	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
-		return false;
-	if (unreachable != NODE_NONE)
-		return lifecycle_wait(mirror, liveness_explain(context, CONDITION(WAIT_UNREACHABLE_NODE,
-										  .node = unreachable)));
-	if (!replica_is_complete(&context->host->replica))
-		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
-	if (!nodes_others_are_running(context) && degraded_is_overtaken(context))
-		return refuse_degraded(mirror,
-				       "another node has just used the disk that this one cannot "
-				       "reach, and has left newer data on it. Next: mirrorlogctl scan");
-	if (!nodes_others_are_running(context) || context_is_in_use(context) ||
-	    others_fail_the_disk_too(context))
-		return true;
-	if (mirror->lifecycle.poll_ns == 0)
-		mirror->lifecycle.poll_ns = context->host->now_ns + ISOLATION_NS;
-	if (!context_is_due(context, mirror->lifecycle.poll_ns))
-		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_REACH));
-	return refuse_degraded(
-	    mirror, "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
 }
 
 /* What an administrator can do about a disk that this node lacks. */
@@ -144,8 +89,9 @@ static bool begin_incarnation(struct mirror *mirror)
 	INVARIANT(IMPLIES(context_is_in_use(context) && !degraded_is_allowed(context),
 			  disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock)));
 	INVARIANT(context_is_in_use(context) || mirror->lifecycle.freshness == DISKS_FRESH);
-	INVARIANT(IMPLIES(degraded_forces(context),
+	INVARIANT(IMPLIES(degraded_is_next(context),
 			  nodes_unreachable(context) == 0 && replica_is_complete(&context->host->replica)));
+	degraded_enter(context);
 	if (reconnect_is_interrupted(&mirror->reconnect))
 		slot_resync_all(context->slot, context_regions(context));
 	mirror->lifecycle.slot_version = slot_begin_incarnation(context->slot, context->host);
@@ -172,27 +118,36 @@ static bool disks_are_fresh(struct mirror *mirror)
 	return is_fresh;
 }
 
+/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
+static bool may_resume(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock) &&
+	       !nodes_are_ahead(context) &&
+	       !(leg_change_is_failure(&context->superblock.proposal) && nodes_others_can_serve(context));
+}
+
 static bool settle(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	bool degraded = degraded_is_allowed(context);
-	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
-	bool disks_are_ready = disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock);
-	/* It would step back at once. */
-	bool is_isolated = context_is_in_use(context) && isolation_is_lasting(&mirror->isolation) &&
-			   (!degraded || nodes_others_can_serve(context));
 
-	if (!lifecycle_may_begin(mirror) || (degraded && !disks_all_work(context) && !disk_is_lost(mirror))) {
+	if (!lifecycle_may_begin(mirror) || waits_for_degraded(mirror)) {
 		mirror->lifecycle.freshness = DISKS_UNWATCHED;
-		return context_phase(context) == PHASE_LEAVING;
+		return false;
 	}
-	if (context_is_in_use(context) &&
-	    (context_superblock_is_old(context) || is_isolated ||
-	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
-		return wait_for_missing_disk(mirror);
-	if (disks_are_fresh(mirror))
+	if (!disks_are_fresh(mirror))
+		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
+	if (!context_is_in_use(context))
+		return degraded_must_halt(context) ? lifecycle_move(mirror, PHASE_STOPPED)
+						   : begin_incarnation(mirror);
+	if (degraded_is_next(context))
+		search_close_broken(context);
+	if (degraded_is_next(context) || may_resume(mirror))
 		return begin_incarnation(mirror);
-	return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
+	if (degraded_requests(context) && !nodes_others_are_running(context))
+		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_USERS));
+	return wait_for_missing_disk(mirror);
 }
 
 /* --- entering --- */
@@ -252,44 +207,10 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 						.advice = missing_disk_advice(context)));
 }
 
-/* `activate --degraded` on another node waits while this one runs, and without all disks this one cannot become active. */
-static bool holds_up_degraded(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return nodes_waiting_to_lead(context) != 0 && !disks_all_work(context) &&
-	       !leg_leader_is_eligible(&mirror->leader);
-}
-
-/* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
-static bool step_back(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	node_id_t winner = degraded_winner(context);
-	bool is_isolated;
-
-	if (context->incarnation == INCARNATION_CONTINUED)
-		return false;
-	is_isolated = isolation_is_lasting(&mirror->isolation);
-	if (!degraded_is_allowed(context))
-		return (is_isolated || holds_up_degraded(mirror)) && lifecycle_move(mirror, PHASE_STOPPED);
-	if (!degraded_is_outranked(context, is_isolated) || !ballot_is_idle(&mirror->ballot))
-		return false;
-	if (winner != NODE_NONE)
-		(void)refuse_degraded(
-		    mirror,
-		    effect_text(&context->host->effects,
-				"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
-				winner));
-	return lifecycle_move(mirror, PHASE_STOPPED);
-}
-
 static bool enter(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (step_back(mirror))
-		return true;
 	if (waits_for_degraded(mirror))
 		return false;
 	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
@@ -337,7 +258,7 @@ static bool waits_for_rival(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
-	node_id_t rival = degraded_rival(context, superblock_forcers(context));
+	node_id_t rival = degraded_rival(context);
 
 	if (context->incarnation == INCARNATION_CONTINUED ||
 	    (rival == NODE_NONE && lifecycle->rereads == superblock_forcers(context)))
@@ -390,6 +311,7 @@ static bool become_active(struct mirror *mirror)
 	if (context->incarnation == INCARNATION_CONTINUED ||
 	    context_shares_epoch(context, lifecycle->slot_generation)) {
 		check_survey(mirror);
+		(void)snprintf(lifecycle->loss, sizeof(lifecycle->loss), "%s", degraded_loss_text(context));
 		slot_drop_beyond(context->slot, context_regions(context));
 		return lifecycle_move_with(mirror, PHASE_ACTIVE, INCARNATION_VOTING);
 	}
@@ -404,8 +326,6 @@ static bool survey(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	if (step_back(mirror))
-		return true;
 	if (!peers_answered(context->peers, lifecycle->headers_ticket))
 		return false;
 	switch (superblock_read_result(context, lifecycle->superblock_ticket,
@@ -478,61 +398,38 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
-/* Only a new activation gathers the evidence again. */
-static bool end_safe_start(struct mirror *mirror)
-{
-	bool is_in_use = context_is_in_use(&mirror->context);
-
-	(void)refuse_degraded(mirror, "the start without a disk was given up, because quorum, the disks or "
-				      "the node records have changed. Next: mirrorlogctl scan");
-	if (is_in_use && !context_devices_exist(&mirror->context))
-		lifecycle_begin_removal(mirror);
-	return true;
-}
-
+/* A ballot that has accepted its value ends first, and then nothing is left to refuse. */
 bool activate_refuse_if_lapsed(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
+	bool is_safe_start = !degraded_is_commanded(context);
+	const char *why = degraded_lapse(context);
 
-	if (!degraded_forces(context) || !degraded_has_lapsed(context) || !context->host->quorate ||
-	    !phase_has(context, TRAIT_LOADED) || !ballot_is_idle(&mirror->ballot))
+	if (why == NULL || !ballot_is_idle(&mirror->ballot) ||
+	    (context_is_in_use(context) && superblock_newer(context) != NULL))
 		return false;
-	if (!degraded_is_commanded(context))
-		return end_safe_start(mirror);
-	(void)refuse_degraded(
-	    mirror, "while the command waited, quorum was lost or a node outside the group used the mirror. "
-		    "Other nodes may have written to the missing disk. Next: mirrorlogctl scan");
-	if (context->incarnation == INCARNATION_NEW)
-		(void)lifecycle_move(mirror, PHASE_STOPPED);
+	why = effect_text(&context->host->effects, "the start without a disk was given up: %s", why);
+	if (context_phase(context) == PHASE_LOADING && !loading_restart(mirror))
+		return false;
+	degraded_allow(context, CONSENT_NONE);
+	if (context_is_in_use(context) && disks_all_work(context))
+		return true;
+	log_mirror(context, LOG_NOTICE, "%s", why);
+	if (!mirror->lifecycle.is_plain || context_phase(context) == PHASE_SETTLING)
+		lifecycle_answer(mirror, -EBUSY, why);
+	if (context_phase(context) == PHASE_SETTLING)
+		return lifecycle_move(mirror, PHASE_LEAVING);
+	/* Only a new activation gathers the evidence for a safe start again. */
+	if (is_safe_start && context_is_in_use(context))
+		lifecycle_begin_removal(mirror);
+	else
+		(void)halt_now(mirror);
 	return true;
-}
-
-/*
- * A restarted daemon that cannot load its slot can neither vote nor remove its range lock. It cannot see whether other nodes wait
- * for that, so it gives up its incarnation if any of them can continue.
- */
-void activate_freeze_if_stuck(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct lifecycle *lifecycle = &mirror->lifecycle;
-
-	if (phase_has(context, TRAIT_LOADED) || !context_devices_exist(context) ||
-	    !nodes_others_gain_by_stop(context) ||
-	    !(lifecycle_is_blocked(mirror) ||
-	      (context_has_superblock(context) && !disks_can_serve(context)))) {
-		lifecycle->freeze_ns = 0;
-		return;
-	}
-	if (lifecycle->freeze_ns == 0)
-		lifecycle->freeze_ns = context->host->now_ns + HALT_NS;
-	if (context_is_due(context, lifecycle->freeze_ns))
-		devices_freeze(&mirror->devices);
 }
 
 bool activate_advance(struct mirror *mirror)
 {
-	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror) ||
-	    activate_refuse_if_lapsed(mirror))
+	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return finding_advance(mirror);

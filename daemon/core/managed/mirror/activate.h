@@ -8,7 +8,7 @@
 /* Take the next step of one of these phases. */
 bool activate_advance(struct mirror *mirror);
 
-/* `activate --degraded` covers only what had happened by then. An active node may have accepted it, too. */
+/* Ends an activation without a disk whose consent has lapsed. Only a plain activation remains. */
 bool activate_refuse_if_lapsed(struct mirror *mirror);
 
 /*
@@ -17,13 +17,7 @@ bool activate_refuse_if_lapsed(struct mirror *mirror);
  */
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 
-/* The client of the latest `activate` or `deactivate` has gone. That withdraws --degraded; anything else continues. */
-void activate_command_ended(struct mirror *mirror);
-
 /* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
 bool activate_halt(struct mirror *mirror);
-
-/* For inherited devices whose slot cannot be loaded. */
-void activate_freeze_if_stuck(struct mirror *mirror);
 
 #endif

@@ -11,6 +11,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/local/control.h"
 #include "daemon/core/timers.h"
@@ -147,8 +148,7 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 /* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
 static bool awaits_failure(const struct context *context)
 {
-	return context_participates(context) &&
-	       (disks_suspects(context) & degraded_failable_legs(context)) != 0;
+	return context_participates(context) && (disks_suspects(context) & rules_failable_legs(context)) != 0;
 }
 
 /*
@@ -228,11 +228,6 @@ static bool drop_marks(struct mirror *mirror)
 		search_close_broken(context);
 	if (linger_needs_resync(&mirror->linger))
 		slot_add_resync(slot, slot_marks(slot));
-	/* This node stops, and tells the others. The command need not wait for the disk to come back. */
-	if (isolation_is_lasting(&mirror->isolation)) {
-		lifecycle_end_incarnation(mirror);
-		lifecycle_answer(mirror, 0, "");
-	}
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
 	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context) ||
 	    reservation_has_tool(&mirror->reservation))

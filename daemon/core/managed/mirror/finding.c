@@ -61,8 +61,7 @@ static bool begin_loading(struct mirror *mirror)
 	INVARIANT((superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
 	refusals_forget(context->host, &context->id);
 	search_hurry(context);
-	mirror->lifecycle.found_ns = context->host->now_ns;
-	degraded_note_generation(context);
+	degraded_note_disks(context);
 	heartbeat_remember(context, true);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);

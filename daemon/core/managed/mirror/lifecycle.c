@@ -35,6 +35,8 @@ bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnatio
 	mirror->context.phase = next;
 	mirror->context.incarnation = incarnation;
 	mirror->lifecycle.wait = CONDITION(CONDITION_NONE);
+	if (next == PHASE_ACTIVE || phase_has(&mirror->context, TRAIT_DEACTIVATING))
+		degraded_allow(&mirror->context, CONSENT_NONE);
 	log_mirror(&mirror->context, LOG_DEBUG, "%s", PHASES[next].name);
 	return true;
 }
@@ -61,6 +63,7 @@ bool lifecycle_is_blocked(const struct mirror *mirror)
 void lifecycle_answer(struct mirror *mirror, int error, const char *text)
 {
 	effect_answer(&mirror->context.host->effects, &mirror->lifecycle.command, error, text);
+	degraded_withdraw(&mirror->context);
 }
 
 void lifecycle_begin_removal(struct mirror *mirror)
@@ -165,7 +168,4 @@ void lifecycle_check_waits(const struct mirror *mirror)
 	}
 	INVARIANT(IMPLIES(lifecycle->stranded_ns != 0,
 			  context_devices_exist(context) && nodes_others_can_serve(context)));
-	INVARIANT(IMPLIES(lifecycle->freeze_ns != 0, !phase_has(context, TRAIT_LOADED) &&
-							 context_devices_exist(context) &&
-							 nodes_others_gain_by_stop(context)));
 }

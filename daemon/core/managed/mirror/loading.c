@@ -64,29 +64,24 @@ static void search_again(struct mirror *mirror)
 	admission_reset(&mirror->context);
 	/* The proof for a safe start holds only for the disks that were found. */
 	if (!degraded_is_commanded(&mirror->context))
-		degraded_allow(&mirror->context, false);
+		degraded_allow(&mirror->context, CONSENT_NONE);
 	(void)lifecycle_move(mirror, PHASE_FINDING);
 }
 
-/* A node that is still loading follows no newer superblock, and holds up `activate --degraded` on the others. */
-static bool has_lost_its_slot(const struct mirror *mirror)
+bool loading_restart(struct mirror *mirror)
 {
-	const struct context *context = &mirror->context;
-
-	return context->inherited && !disks_can_serve(context) && !mirror->lifecycle.own_bitmaps.reading &&
-	       context_is_due(context, mirror->lifecycle.found_ns + ISOLATION_NS);
-}
-
-/* No read of the slots can end then, nor if the only disk that has them was rejected. The next search gives the reason. */
-static bool abandon_slot_read(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	bool is_rejected = disks_any_has_rejection(context) && disks_read_handle(context) == 0;
-
-	if ((!is_rejected && !has_lost_its_slot(mirror)) || !heartbeat_is_settled(context))
+	if (context_phase(&mirror->context) != PHASE_LOADING || mirror->lifecycle.own_bitmaps.reading ||
+	    !heartbeat_is_settled(&mirror->context))
 		return false;
 	search_again(mirror);
 	return true;
+}
+
+/* No read of the slots can end if the only disk that has them was rejected. The next search gives the reason. */
+static bool abandon_slot_read(struct mirror *mirror)
+{
+	return disks_any_has_rejection(&mirror->context) && disks_read_handle(&mirror->context) == 0 &&
+	       loading_restart(mirror);
 }
 
 /* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
@@ -205,5 +200,5 @@ bool loading_advance(struct mirror *mirror)
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);
 		return abandon_slot_read(mirror);
 	}
-	return take_over_slot(mirror);
+	return degraded_lapse(context) == NULL && take_over_slot(mirror);
 }

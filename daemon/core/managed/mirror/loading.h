@@ -7,4 +7,7 @@
 
 bool loading_advance(struct mirror *mirror);
 
+/* Starts again from the search. Returns false in another phase, and while I/O of this one is in flight. */
+bool loading_restart(struct mirror *mirror);
+
 #endif

@@ -17,6 +17,7 @@
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/request.h"
 #include "daemon/core/managed/legs/sites.h"
+#include "daemon/core/managed/mirror/halt.h"
 #include "daemon/core/managed/mirror/lifecycle.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -87,9 +88,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
 	slot_recovery_init(&mirror->recovery, context);
 
-	mirror->failure = (struct failure){.context = context,
-					   .devices = &mirror->devices,
-					   .isolation = &mirror->isolation};
+	mirror->failure = (struct failure){.context = context, .devices = &mirror->devices};
 	mirror->error_reload = (struct error_reload){.context = context,
 						     .devices = &mirror->devices,
 						     .read_repair = &mirror->copier.read_repair};
@@ -112,9 +111,6 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 					 .survivor = &mirror->survivor};
 	mirror->blocker = (struct blocker){.context = context};
 	mirror->hang = (struct hang){.context = context};
-	mirror->isolation = (struct isolation){.context = context,
-					       .copier = &mirror->copier,
-					       .ballot = &mirror->ballot};
 	mirror->visibility = (struct visibility){.context = context};
 	mirror->reservation = (struct reservation){.context = context, .devices = &mirror->devices};
 
@@ -145,7 +141,7 @@ void mirror_activate(struct mirror_list *list, struct host *host, uint32_t numbe
 
 	mirror->list = list;
 	context_identify(&mirror->context, &(struct uuid){0}); /* until its disks are found */
-	degraded_allow(&mirror->context, command->degraded);
+	degraded_allow(&mirror->context, command->degraded ? CONSENT_COMMAND : CONSENT_NONE);
 	mirror->lifecycle.command = token;
 	(void)activate_advance(mirror);
 	LIST_INSERT_HEAD(list, mirror, entry);
@@ -300,21 +296,21 @@ static bool step_lifecycle(struct mirror *mirror)
 	if (context_phase(&mirror->context) == PHASE_ABANDONING)
 		return deactivate_advance(mirror);
 	note_if_stranded(mirror);
-	activate_freeze_if_stuck(mirror);
 	if (context_needs_upgrade(context) && wants_to_serve)
-		return activate_halt(mirror);
+		return (!phase_has(context, TRAIT_LOADED) && halt_advance(mirror)) || activate_halt(mirror);
 	unreadable_advance(context);
 	liveness_advance(context);
 	departure_advance(context);
-	degraded_advance(context);
-	safe_start_note_loss(&mirror->safe_start, context);
+	degraded_advance(&mirror->context);
+	if (activate_refuse_if_lapsed(mirror) || halt_advance(mirror))
+		return true;
 	if (wants_to_serve && disks_any_has_rejection(context))
 		devices_stop_inherited(&mirror->devices);
 	if (phase_has(context, TRAIT_ACTIVATING))
 		return activate_advance(mirror);
 	if (phase_has(context, TRAIT_DEACTIVATING))
 		return deactivate_advance(mirror);
-	return activate_refuse_if_lapsed(mirror) || serve_advance(mirror);
+	return serve_advance(mirror);
 }
 
 /* All mirrors should keep the legs of one site. */
@@ -604,13 +600,10 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 {
 	bool deactivates = command->type == CONTROL_DEACTIVATE || command->type == CONTROL_DEACTIVATE_FORCED;
 
-	if (mirror_is_isolated(mirror) &&
-	    (deactivates || (command->type == CONTROL_ACTIVATE && command->degraded))) {
+	if (mirror_is_isolated(mirror) && deactivates) {
 		mirror->lifecycle.deferred = *command;
 		mirror->lifecycle.deferred_token = token;
-		degraded_allow(&mirror->context,
-			       command->degraded && !nodes_others_can_serve(&mirror->context));
-		(void)serve_stop(mirror);
+		(void)halt_now(mirror);
 		return NULL;
 	}
 	switch (command->type) {
@@ -645,13 +638,10 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 	}
 }
 
-/* A deferred command has replaced the consent of an earlier one. */
 void mirror_handle_command_end(struct mirror *mirror, uint64_t token)
 {
-	const struct lifecycle *lifecycle = &mirror->lifecycle;
-
-	if (token == (lifecycle->deferred_token != 0 ? lifecycle->deferred_token : lifecycle->command))
-		activate_command_ended(mirror);
+	if (token == mirror->lifecycle.command)
+		degraded_withdraw(&mirror->context);
 }
 
 void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect)
@@ -730,7 +720,7 @@ const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg)
 
 bool mirror_is_isolated(const struct mirror *mirror)
 {
-	return context_is_active(&mirror->context) && isolation_was_lasting(&mirror->isolation);
+	return context_is_active(&mirror->context) && mirror->halt.is_overdue;
 }
 
 uint64_t mirror_stranded_since_ns(const struct mirror *mirror)
@@ -776,14 +766,11 @@ static enum member_role role(const struct mirror *mirror)
 		return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
 	if (context_phase(context) == PHASE_STOPPED)
-		return degraded_is_allowed(context) && nodes_others_are_running(context) &&
-			       !nodes_others_can_serve(context)
-			   ? MEMBER_STOPPED_CAN_LEAD
-			   : MEMBER_STOPPED;
+		return degraded_requests(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
 	/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
 	if (phase_has(context, TRAIT_PAST_REMOVAL) && !context_participates(context) &&
 	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) &&
-	    (!disks_all_work(context) || isolation_was_lasting(&mirror->isolation)))
+	    (!disks_all_work(context) || mirror->halt.is_overdue))
 		return MEMBER_STOPPED;
 	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }

@@ -20,7 +20,6 @@
 #include "daemon/core/managed/faults/failed_disk.h"
 #include "daemon/core/managed/faults/failure.h"
 #include "daemon/core/managed/faults/hang.h"
-#include "daemon/core/managed/faults/isolation.h"
 #include "daemon/core/managed/faults/lost_writes.h"
 #include "daemon/core/managed/legs/follow.h"
 #include "daemon/core/managed/legs/leader.h"
@@ -52,8 +51,10 @@ struct lifecycle {
 	struct condition wait;
 	uint64_t wait_ns;		 /* when that began */
 	char refusal[STATUS_TEXT_BYTES]; /* the detail of WAIT_REFUSED */
+	char loss[STATUS_TEXT_BYTES];	 /* what the activation has given up, for its answer */
 
-	bool is_forced;	      /* that command does not wait for the last leg in sync */
+	bool is_plain;	/* that command has superseded `activate --degraded`, and outlasts its consent */
+	bool is_forced; /* that command does not wait for the last leg in sync */
 	enum phase abandoned; /* which PHASE_ABANDONING has interrupted */
 	leg_set_t flushed;    /* since the devices were removed, unless that flush is pending */
 	bool handed_over;     /* see core_hand_over() */
@@ -63,12 +64,19 @@ struct lifecycle {
 	uint64_t slot_version;	  /* that must become durable, for an incarnation that is new or released */
 	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
 	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
-	uint64_t found_ns, retry_ns, poll_ns, give_up_ns;
-	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
+	uint64_t retry_ns, poll_ns, give_up_ns;
+	uint64_t deferred_token; /* of a `deactivate` that waits until this node has stopped; 0: none */
 	struct control_request deferred;
 	uint64_t stranded_ns; /* since when this node has been stopped while another serves; 0: it is not */
-	uint64_t freeze_ns;   /* see activate_freeze_if_stuck(); 0: it is not stuck */
 	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
+};
+
+/* See halt.h. */
+struct halt {
+	uint64_t awaited_ns;  /* since when other nodes may be waiting for this one; 0: they are not */
+	uint64_t isolated_ns; /* the same, while it knows that it cannot do its part */
+	bool is_overdue;
+	uint64_t view_ticket; /* 0: none */
 };
 
 struct mirror {
@@ -128,7 +136,6 @@ struct mirror {
 	struct sites sites;
 	struct blocker blocker;
 	struct hang hang;
-	struct isolation isolation;
 	struct visibility visibility;
 	struct reservation reservation;
 	struct failed_disk failed_disk;
@@ -139,6 +146,7 @@ struct mirror {
 	struct safe_start safe_start;
 	struct requests requests;
 	struct lifecycle lifecycle;
+	struct halt halt;
 };
 
 #endif

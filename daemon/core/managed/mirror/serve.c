@@ -75,17 +75,6 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	return true;
 }
 
-bool serve_stop(struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	log_mirror(context, LOG_ERR,
-		   "this node cannot take part in a leg change, because a disk is missing or does "
-		   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
-	change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
-	return lifecycle_move(mirror, PHASE_HOLDING);
-}
-
 /* `activate` succeeds only if the devices are there. */
 static void answer_activation(struct mirror *mirror)
 {
@@ -93,7 +82,7 @@ static void answer_activation(struct mirror *mirror)
 	const struct device_damage *damage = devices_damage(devices);
 
 	if (damage == NULL && devices_are_current(devices))
-		lifecycle_answer(mirror, 0, safe_start_take_loss(&mirror->safe_start, &mirror->context));
+		lifecycle_answer(mirror, 0, mirror->lifecycle.loss);
 	else if (damage != NULL && devices_error(devices) != 0)
 		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
 	else if (damage != NULL && devices_are_current(devices))
@@ -115,8 +104,6 @@ static bool serve(struct mirror *mirror)
 			   "writing. I/O is suspended until the mirror reactivates automatically");
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
-	if (isolation_must_stop(&mirror->isolation))
-		return serve_stop(mirror);
 	if (mirror->lifecycle.command != 0)
 		answer_activation(mirror);
 	if (mirror->lifecycle.command != 0 && devices_creation_has_failed(devices)) {

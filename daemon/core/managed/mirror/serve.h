@@ -7,7 +7,4 @@
 
 bool serve_advance(struct mirror *mirror);
 
-/* Suspend an active mirror because this node is isolated. Always returns true (progress). */
-bool serve_stop(struct mirror *mirror);
-
 #endif

@@ -155,6 +155,8 @@ static void apply_mirror(struct replica *replica, node_id_t sender, const struct
 		LIST_INSERT_HEAD(&node->mirrors, mirror, entry);
 		node->mirror_count++;
 	}
+	if (!node_set_has(mirror->all->by_role[report->role], sender))
+		mirror->role_arrival = ++mirror->all->arrivals;
 	node_set_put(&mirror->all->by_role[mirror->record.role], sender, false);
 	node_set_put(&mirror->all->by_role[report->role], sender, true);
 	mirror->record = *report;
@@ -176,6 +178,17 @@ static void apply_regions(struct replica *replica, node_id_t sender, const struc
 	region_set_union_with(set, &record->regions.added);
 	region_set_subtract(set, &record->regions.removed);
 	region_set_truncate(set, mirror->record.regions);
+}
+
+node_id_t replica_first_to_lead(const struct mirror_reports *all)
+{
+	node_id_t first = NODE_NONE;
+
+	NODE_FOREACH (node, all->by_role[MEMBER_STOPPED_CAN_LEAD])
+		if (first == NODE_NONE ||
+		    all->nodes[node - 1]->role_arrival < all->nodes[first - 1]->role_arrival)
+			first = node;
+	return first;
 }
 
 uint64_t replica_challenges(const struct mirror_reports *all)

@@ -19,6 +19,7 @@ struct report {
 	struct mirror_reports *all;
 	node_id_t node; /* that has reported it */
 	struct record_mirror record;
+	uint64_t role_arrival; /* orders the changes of the role */
 	struct record_visibility visibility;
 	struct record_survivor survivor;
 	struct record_upkeep upkeep;
@@ -123,6 +124,9 @@ static inline node_set_t replica_announced(const struct mirror_reports *all)
 {
 	return all->users | all->joining | all->admitted;
 }
+
+/* The stopped member that has waited longest to lead; NODE_NONE if none does. */
+node_id_t replica_first_to_lead(const struct mirror_reports *all);
 
 /* The XOR of the challenges of all joining nodes. */
 uint64_t replica_challenges(const struct mirror_reports *all);

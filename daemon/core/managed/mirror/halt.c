@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/halt.h"
+
+#include <syslog.h>
+
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/mirror/loading.h"
+#include "daemon/core/managed/mirror/private.h"
+#include "daemon/core/timers.h"
+
+/* --- when --- */
+
+/* A kept leg that this node lacks is failed too, unless it is the source during a log reconnect (hazard K2). */
+static bool reaches_kept_leg(const struct context *context)
+{
+	leg_set_t kept = superblock_kept(&context->superblock, &context->superblock.proposal);
+
+	return disks_can_serve(context) &&
+	       !(leg_set_has(kept, context->superblock.source) && disks_lack_reconnecting_source(context));
+}
+
+/* The others have gone on without this node, or it is in the way of `activate --degraded`. */
+static bool is_left_out(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return nodes_are_ahead(context) ||
+	       ((nodes_waiting_to_lead(context) & nodes_others(context)) != 0 && !disks_all_work(context) &&
+		!leg_leader_is_eligible(&mirror->leader));
+}
+
+/* Its vote or the removal of its range lock. It withholds the vote on purpose if it objects (rule 10). */
+static bool owes_slot_write(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context->superblock.proposal.wanted)
+		return nodes_others_are_present(context) && copier_is_idle(&mirror->copier) &&
+		       !range_lock_is_durable(&mirror->copier.lock);
+	if (rules_has_acknowledged(context, context->node) &&
+	    (reaches_kept_leg(context) || disks_all_work(context)))
+		return false;
+	return (nodes_others_are_present(context) || context_is_active(context)) &&
+	       !participant_objection(context, &mirror->ballot).wanted;
+}
+
+/* A cause that is common to all nodes must not halt them all. And only the flush tells whether this node must object. */
+static bool is_last_to_vote(const struct context *context)
+{
+	return leg_change_is_failure(&context->superblock.proposal) &&
+	       (nodes_able_to_lead(context) & nodes_others(context) & ~rules_missing_nodes(context)) != 0 &&
+	       !disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS);
+}
+
+static bool track_wait(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct halt *halt = &mirror->halt;
+	bool runs = context_is_in_use(context) && context_phase(context) != PHASE_STOPPED;
+	bool owes = runs && owes_slot_write(mirror), lacks_leg = owes && !reaches_kept_leg(context);
+	bool is_isolated = context_has_lasted(context, &halt->isolated_ns,
+					      lacks_leg || (runs && is_left_out(mirror)), ISOLATION_NS);
+
+	if (halt->awaited_ns != 0)
+		halt->awaited_ns = progress_since_ns(context, node_bit(context->node), halt->awaited_ns);
+	return (context_has_lasted(context, &halt->awaited_ns, owes, HALT_NS) &&
+		(lacks_leg || is_last_to_vote(context))) ||
+	       is_isolated;
+}
+
+/* --- how --- */
+
+static bool has_running_devices(const struct context *context)
+{
+	return context_is_active(context) || context->incarnation == INCARNATION_CONTINUED;
+}
+
+bool halt_now(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (has_running_devices(context)) {
+		log_mirror(context, LOG_ERR,
+			   "this node cannot take part in a leg change, because a disk is missing or does "
+			   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
+		change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	}
+	if (context_phase(context) == PHASE_DROPPING) {
+		lifecycle_end_incarnation(mirror);
+		lifecycle_answer(mirror, 0, "");
+	}
+	return context->incarnation == INCARNATION_NEW && ballot_is_idle(&mirror->ballot) &&
+	       lifecycle_move(mirror, PHASE_STOPPED);
+}
+
+/* Until a restarted daemon has loaded its slot, it can neither see who waits for it, nor check its view. */
+static bool halt_takeover(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool lacks_leg = context_has_superblock(context) && !disks_can_serve(context);
+	bool is_awaited = nodes_others_gain_by_stop(context) &&
+			  (lacks_leg || lifecycle_is_blocked(mirror) ||
+			   change_legs_failed_by(context, nodes_running(context)) != 0);
+
+	if (context_has_lasted(context, &mirror->halt.awaited_ns, is_awaited, HALT_NS) &&
+	    context_devices_exist(context))
+		devices_freeze(&mirror->devices);
+	return context_has_lasted(context, &mirror->halt.isolated_ns,
+				  lacks_leg && context_phase(context) == PHASE_LOADING, ISOLATION_NS) &&
+	       loading_restart(mirror);
+}
+
+bool halt_advance(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct halt *halt = &mirror->halt;
+	bool is_worth_it;
+
+	if (!phase_has(context, TRAIT_LOADED))
+		return context->inherited && halt_takeover(mirror);
+	halt->is_overdue = track_wait(mirror);
+	is_worth_it = halt->is_overdue && nodes_others_gain_by_stop(context);
+	if (!is_worth_it)
+		halt->view_ticket = 0;
+	if (degraded_must_halt(context))
+		return halt_now(mirror);
+	if (!halt->is_overdue)
+		return false;
+	if (!has_running_devices(context))
+		return halt_now(mirror);
+	if (is_worth_it && halt->view_ticket == 0)
+		halt->view_ticket = nodes_check_view(context);
+	return is_worth_it && nodes_view_is_checked(context, halt->view_ticket) && halt_now(mirror);
+}
