@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include "daemon/core/timers.h"
 
 void status_explain(struct status_trouble *trouble, enum status_reason reason, const char *format, ...)
 {

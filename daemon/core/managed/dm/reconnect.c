@@ -157,8 +157,9 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		return true;
 	}
 	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
-	if (!disks_all_work(context) && !(helper_runs && staying_legs(context) != 0 &&
-					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
+	if (!disks_all_work(context) &&
+	    !(helper_runs && staying_legs(context) != 0 &&
+	      context_is_due(context, change_proposal_ns(context) + KERNEL_CALL_NS))) {
 		*version = 0;
 		reconnect_check(reconnect);
 		return false;
