@@ -124,7 +124,7 @@ static void first_request_wins_once_no_node_runs(void **state)
 
 static struct context *granted_with(unsigned facts)
 {
-	given(PHASE_SURVEYING, COMMANDED | facts);
+	given(PHASE_SURVEYING, COMMANDED | facts)->incarnation = INCARNATION_NEW;
 	node_uses(SELF, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
 	degraded_enter(here);
 	return here;
@@ -208,7 +208,7 @@ static void stopped_node_requests_the_grant_only_if_it_could_use_it(void **state
 	assert_int_equal(stopped_role_with(COMMANDED | PEER_FOLLOWS), MEMBER_STOPPED_CAN_LEAD);
 	assert_int_equal(stopped_role_with(COMMANDED | PEER_LEADS), MEMBER_STOPPED);
 	assert_int_equal(stopped_role_with(COMMANDED | PEER_ABSENT), MEMBER_STOPPED);
-	assert_int_equal(stopped_role_with(COMMANDED | LACKS_0), MEMBER_STOPPED);
+	assert_false(degraded_requests(given(PHASE_STOPPED, COMMANDED | LACKS_0 | REBUILDING_1)));
 	assert_int_equal(stopped_role_with(PEER_FOLLOWS), MEMBER_STOPPED);
 }
 
