@@ -15,6 +15,7 @@ core_sources = files(
   'managed/metadata/slot.c',
   'managed/metadata/phase.c',
   'managed/metadata/context.c',
+  'managed/metadata/standing.c',
   'managed/metadata/nodes.c',
   'managed/metadata/departure.c',
   'managed/metadata/pledge.c',

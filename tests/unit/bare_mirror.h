@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_BARE_MIRROR_H
 #define TESTS_UNIT_BARE_MIRROR_H
 
-#include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/standing.h"
 #include "tests/unit/unit.h"
 
 #define REGIONS	     (1u << 20)
@@ -17,6 +17,7 @@ struct bare_mirror {
 	struct host host;
 	struct slot slot;
 	struct peers peers;
+	struct standings standings;
 	struct mirror_reports reports;
 	struct report own, other;
 	uint64_t wake_ns;
@@ -40,7 +41,8 @@ static inline void bare_mirror_reset(struct bare_mirror *mirror)
 							  .size_bytes = REGIONS * REGION_BYTES},
 					   .phase = PHASE_ACTIVE,
 					   .slot = &mirror->slot,
-					   .peers = &mirror->peers};
+					   .peers = &mirror->peers,
+					   .standings = &mirror->standings};
 	superblock_list_legs(&mirror->context.superblock, 2);
 	mirror->context.superblock.legs[0].state = mirror->context.superblock.legs[1].state = LEG_GOOD;
 	mirror->host.config = (struct core_config){.node = 1,

@@ -50,29 +50,65 @@ static void legs_in_sync_may_differ_wherever_a_resync_is_owed(void **state)
 	region_set_fini(&regions);
 }
 
-static void stop_ends_a_freeze(void **state)
+/* The stored standing is that from before the last change, and must not be used. */
+static void peer_has_become(enum standing expected)
 {
+	for (unsigned round = 0; round < 2; round++) {
+		for (unsigned standing = 1; standing < 1u << STANDINGS; standing *= 2)
+			assert_int_equal(standing_is(here, PEER, standing), standing == expected);
+		standing_update(here);
+	}
+}
+
+static void standing_follows_each_input_without_a_step(void **state)
+{
+	static const node_id_t OTHERS[] = {1, SELF};
+
 	(void)state;
-	given(PHASE_ACTIVE, PEER_IN_USE);
+	given(PHASE_ACTIVE, 0);
+	peer_has_become(STANDING_NONE);
+	header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .boot = PEER, .life = PEER});
+	peer_has_become(STANDING_JOINING);
+	node_uses(PEER, MEMBER_FOLLOWS, EPOCH, 0);
+	peer_has_become(STANDING_VOTING);
 	peer_freezes();
-	assert_int_equal(nodes_frozen(here), node_bit(PEER));
+	peer_has_become(STANDING_FROZEN);
 	node_uses(PEER, MEMBER_STOPPED, EPOCH, 0);
-	assert_int_equal(nodes_frozen(here), 0);
+	peer_has_become(STANDING_DRAINED);
+	header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .boot = PEER, .life = PEER + 1});
+	peer_has_become(STANDING_JOINING);
+	node_reports(PEER, (struct record){.type = RECORD_ENDED,
+					   .ended = {.mirror = here->id, .lives = {0, PEER + 1}}});
+	peer_has_become(STANDING_DRAINED);
+	(void)replica_view(&here->host->replica, OTHERS, 2);
+	peer_has_become(STANDING_ABSENT);
+	host_set_dead(here->host, PEER, PEER);
+	peer_has_become(STANDING_DEAD);
+	for (uint64_t boot = 1; boot <= FENCE_WATCHES_MAX; boot++)
+		(void)host_suspect(here->host, 1, 1, boot);
+	peer_has_become(STANDING_ABSENT);
+
+	given(PHASE_ACTIVE, PEER_DAMAGED);
+	peer_has_become(STANDING_ABSENT);
+	departure_advance(here);
+	peer_has_become(STANDING_JOINING);
+	standing_note_ended(here, PEER);
+	peer_has_become(STANDING_DEAD);
 }
 
 static void stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal(void **state)
 {
 	(void)state;
-	assert_false(nodes_is_halted_unseen(given(PHASE_ACTIVE, FAILING_1 | PEER_DAMAGED | PEER_STOPPED),
-					    PEER));
+	given(PHASE_ACTIVE, FAILING_1 | PEER_DAMAGED | PEER_STOPPED);
+	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
 	node_uses(SELF, MEMBER_CAN_LEAD, EPOCH, 0);
-	assert_false(nodes_is_halted_unseen(here, PEER));
+	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
 	node_uses(SELF, MEMBER_CAN_LEAD, here->superblock.generation, 0);
-	assert_true(nodes_is_halted_unseen(here, PEER));
+	assert_int_equal(standing_voters(here, LEG_OUT), 0);
 	node_reports(PEER,
 		     (struct record){.type = RECORD_FEATURES,
 				     .features.compatible = FEATURES_COMPATIBLE & ~FEATURE_NODE_RECORDS});
-	assert_false(nodes_is_halted_unseen(here, PEER));
+	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
 }
 
 static void only_an_active_node_leaves_the_headers_to_the_proposal(void **state)
@@ -92,7 +128,7 @@ static struct node_report *report_with(unsigned facts)
 static bool peer_has_left(void)
 {
 	departure_advance(here);
-	return peers_departed(here->peers) == node_bit(PEER);
+	return standing_departed(here) == node_bit(PEER);
 }
 
 static void member_has_left_only_if_its_report_omits_nothing(void **state)
@@ -124,11 +160,11 @@ static void incarnation_of_a_member_that_has_left_ends_after_a_check_of_the_view
 		if (step >= 2)
 			node_reports(SELF, (struct record){.type = RECORD_MIRROR, .mirror = own});
 		departure_advance(here);
-		assert_int_equal(nodes_is_dead(here, PEER), step == 3);
+		assert_int_equal(standing_is(here, PEER, STANDING_DEAD), step == 3);
 	}
 	header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .boot = PEER, .life = PEER + 1});
 	departure_advance(here);
-	assert_false(nodes_is_dead(here, PEER));
+	assert_false(standing_is(here, PEER, STANDING_DEAD));
 }
 
 /* --- death --- */
@@ -228,7 +264,7 @@ static void lone_host_ends_an_unreadable_slot_unless_its_heartbeats_are_active(v
 		io_completes();
 		peers_update(here->peers, here->host, 0, headers, sizeof(headers));
 		unreadable_advance(here);
-		assert_int_equal(nodes_is_dead(here, 1), !is_active);
+		assert_int_equal(standing_is(here, 1, STANDING_DEAD), !is_active);
 	}
 }
 
@@ -259,7 +295,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(range_lock_counts_unless_its_node_cannot_copy),
 	    cmocka_unit_test(legs_in_sync_may_differ_wherever_a_resync_is_owed),
-	    cmocka_unit_test(stop_ends_a_freeze),
+	    cmocka_unit_test(standing_follows_each_input_without_a_step),
 	    cmocka_unit_test(stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal),
 	    cmocka_unit_test(only_an_active_node_leaves_the_headers_to_the_proposal),
 	    cmocka_unit_test(member_has_left_only_if_its_report_omits_nothing),

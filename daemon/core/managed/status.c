@@ -255,7 +255,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 
 static bool is_awaited(const struct context *context, node_id_t node)
 {
-	return (context_is_active(context) && node_set_has(nodes_unreachable(context), node)) ||
+	return (context_is_active(context) && standing_is(context, node, STANDING_ABSENT)) ||
 	       degraded_awaits(context, node);
 }
 

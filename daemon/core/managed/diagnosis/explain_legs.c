@@ -36,16 +36,9 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 /* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
 static node_id_t unready_node(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct report *report = context_report(context, node);
+	node_set_t ready = nodes_able_to_lead(context) & ~standing_nodes(context, STANDING_FROZEN);
 
-		if (node != context->node && peers_bar(context->peers, node) &&
-		    !nodes_is_finished(context, node) &&
-		    (report == NULL || report->record.role == MEMBER_FOLLOWS ||
-		     nodes_is_frozen(context, node)))
-			return node;
-	}
-	return NODE_NONE;
+	return node_set_first(standing_voters(context, LEG_BUILDING) & nodes_others(context) & ~ready);
 }
 
 static bool may_be_re_added(const struct superblock *superblock, unsigned leg)

@@ -16,7 +16,7 @@ static enum advice advice_for_header(const struct context *context, node_id_t no
 		return ADVICE_HEADER_OF_STOPPED;
 	if (peers_awaits_rewrite(context->peers, node))
 		return ADVICE_HEADER_OF_RUNNING;
-	if (node_set_has(peers_departed(context->peers), node))
+	if (node_set_has(standing_departed(context), node))
 		return ADVICE_HEADER_OF_DEPARTED;
 	if (replica_is_member(&context->host->replica, node))
 		return ADVICE_HEADER_OF_MEMBER;
@@ -50,7 +50,7 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
-	node_id_t node = node_set_first(nodes_unreachable(context));
+	node_id_t node = node_set_first(standing_nodes(context, STANDING_ABSENT));
 	const char *what_waits = leg_change_is_due(mirror) ? "writes and a leg change wait" : "resync waits";
 
 	if (node == NODE_NONE)
@@ -89,12 +89,7 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 bool explain_stopped_node(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
+	node_id_t node = node_set_first(standing_nodes(context, STANDING_HALTED) & nodes_others(context));
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		if (node == context->node ||
-		    !(nodes_has_stopped(context, node) || nodes_is_frozen(context, node)))
-			continue;
-		return explain(mirror, status, CONDITION(CONDITION_STOPPED_NODE, .node = node));
-	}
-	return false;
+	return node != NODE_NONE && explain(mirror, status, CONDITION(CONDITION_STOPPED_NODE, .node = node));
 }

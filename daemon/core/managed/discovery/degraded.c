@@ -286,7 +286,7 @@ struct condition degraded_obstacle(const struct context *context)
 	if (!replica_is_complete(&context->host->replica) ||
 	    (nodes_unaccounted(context) & possible_users(context)) != 0)
 		return CONDITION(WAIT_DISK_USERS);
-	unreachable = node_set_first(nodes_unreachable(context));
+	unreachable = node_set_first(standing_nodes(context, STANDING_ABSENT));
 	if (unreachable != NODE_NONE)
 		return liveness_explain(context, CONDITION(WAIT_UNREACHABLE_NODE, .node = unreachable));
 	return CONDITION(CONDITION_NONE);
@@ -362,7 +362,7 @@ bool degraded_may_lead(const struct context *context, bool has_accepted)
 		return false;
 	if (!degraded_forces(context))
 		return degraded_rival(context) == NODE_NONE;
-	return degraded_requests(context) && nodes_self_is_announced(context) &&
+	return degraded_requests(context) && standing_self_is_announced(context) &&
 	       node_set_has(nodes_requesting(context), context->node);
 }
 

@@ -59,9 +59,8 @@ static uint64_t heartbeat_count(const struct context *context, node_id_t node, u
 /* Without heartbeats, as from release 0.2, a slow copy could not be told from a stuck one. */
 static bool lock_blocks(const struct context *context, node_id_t node)
 {
-	return node != NODE_NONE && peers_header(context->peers, node)->lock.count > 0 &&
-	       peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
-	       !nodes_is_frozen(context, node) &&
+	return standing_is(context, node, STANDING_AWAITED) &&
+	       peers_header(context->peers, node)->lock.count > 0 &&
 	       (heartbeat_count(context, node, context->superblock.source) > 0 ||
 		context->host->replica.nodes[node - 1].features.compatible != 0);
 }

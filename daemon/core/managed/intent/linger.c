@@ -186,7 +186,7 @@ bool linger_needs_resync(const struct linger *linger)
 	const struct context *context = linger->context;
 
 	return (superblock_failed(&context->superblock) != 0 && !context_retains_bits(context)) ||
-	       nodes_self_is_declared_dead(context);
+	       standing_self_is_declared_dead(context);
 }
 
 bool linger_is_idle(const struct linger *linger)
@@ -284,7 +284,7 @@ static void check_clearing(const struct linger *linger)
 	INVARIANT(peers_answered(context->peers, linger->ticket));
 	INVARIANT(phase_has(context, TRAIT_CLEARING_MARKS) && !superblock->proposal.wanted);
 	INVARIANT(IMPLIES(superblock_failed(superblock) != 0, slot_covers(context->slot, &linger->clearing)));
-	INVARIANT(IMPLIES(nodes_self_is_declared_dead(context),
+	INVARIANT(IMPLIES(standing_self_is_declared_dead(context),
 			  region_set_is_subset(&linger->clearing, slot_resync_bits(context->slot))));
 }
 

@@ -161,7 +161,7 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	ballot_abandon(ballot);
 	INVARIANT(ballot->state.now == BALLOT_IDLE);
 	INVARIANT(context->host->quorate && replica_is_complete(&context->host->replica));
-	INVARIANT(!context_superblock_is_old(context) && !nodes_self_is_declared_dead(context));
+	INVARIANT(!context_superblock_is_old(context) && !standing_self_is_declared_dead(context));
 	INVARIANT(context->host->now_ns >= ballot->blocked_until_ns);
 	INVARIANT(conversion_obstacle(context) == NODE_NONE && !conversion_yields_lead(context));
 	INVARIANT(uuid_equal(&wanted->mirror, &context->id));
@@ -369,7 +369,7 @@ static void check_right_to_decide(const struct ballot *ballot)
 	const struct context *context = ballot->context;
 	leg_set_t members = superblock_members(&context->superblock);
 
-	INVARIANT(context->host->quorate && !nodes_self_is_declared_dead(context));
+	INVARIANT(context->host->quorate && !standing_self_is_declared_dead(context));
 	if (ballot->is_forced || ballot->kept == superblock_in_sync(&context->superblock))
 		return;
 	INVARIANT((ballot->kept & pledge_voted(context)) != 0);

@@ -28,9 +28,8 @@ node_id_t conversion_obstacle(const struct context *context)
 
 	if (context_is_converted(context))
 		return NODE_NONE;
-	NODE_FOREACH (node, acting | peers_in_use(context->peers))
-		if (!has_ballots(context, node) &&
-		    (node_set_has(acting, node) || !nodes_is_finished(context, node)))
+	NODE_FOREACH (node, acting | standing_nodes(context, STANDING_AWAITED | STANDING_FROZEN))
+		if (!has_ballots(context, node))
 			return node;
 	return NODE_NONE;
 }

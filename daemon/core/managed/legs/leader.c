@@ -59,7 +59,7 @@ static bool may_lead(const struct leader *leader)
 	return (context_participates(context) || is_entering(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) && !is_behind(leader) &&
 	       degraded_may_lead(context, ballot_has_accepted(leader->ballot)) &&
-	       !conversion_yields_lead(context) && !nodes_self_is_declared_dead(context);
+	       !conversion_yields_lead(context) && !standing_self_is_declared_dead(context);
 }
 
 /* Each new round costs the votes so far, and the time that a blocking node has been given. */
@@ -142,7 +142,7 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	INVARIANT(change->wanted && superblock_kept(&context->superblock, change) != 0);
 	INVARIANT(context_participates(context) || change->state == LEG_OUT);
 	INVARIANT(IMPLIES(change->state == LEG_BUILDING && !context->superblock.proposal.wanted,
-			  nodes_unreachable(context) == 0 && nodes_frozen(context) == 0));
+			  standing_nodes(context, STANDING_ABSENT | STANDING_FROZEN) == 0));
 	INVARIANT(IMPLIES(change->state == LEG_GOOD && !context->superblock.proposal.wanted,
 			  !rules_resync_is_pending(context) && peers_released(context->peers) == 0 &&
 			      !peers_reconnect_open(context->peers) &&
@@ -288,9 +288,9 @@ static bool start_work(struct leader *leader)
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next))
 		return ballot_begin(leader->ballot, &next);
 	/* Writes wait during a proposal. With an unreachable or frozen node that may take long, and only a failure is worth it. */
-	if (requester != NODE_NONE && nodes_unreachable(context) == 0 && nodes_frozen(context) == 0)
+	if (requester != NODE_NONE && standing_nodes(context, STANDING_ABSENT | STANDING_FROZEN) == 0)
 		return propose(leader, rules_request_of(context, requester));
-	if (removal.wanted && disks_all_work(context) && nodes_unreachable(context) == 0)
+	if (removal.wanted && disks_all_work(context) && standing_nodes(context, STANDING_ABSENT) == 0)
 		return propose(leader, &removal);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state == LEG_BUILDING)
@@ -347,8 +347,8 @@ static void check_votes(const struct context *context)
 		if (peers_header(context->peers, node)->vote == context->superblock.generation)
 			continue;
 		INVARIANT(node != context->node && proposed != LEG_GOOD);
-		INVARIANT(nodes_is_dead(context, node) || nodes_has_stopped(context, node) ||
-			  (proposed == LEG_OUT && (nodes_is_frozen(context, node) ||
+		INVARIANT(standing_is(context, node, STANDING_FINISHED) ||
+			  (proposed == LEG_OUT && (standing_is(context, node, STANDING_FROZEN) ||
 						   (peers_unreadable(context->peers, node) &&
 						    !node_set_has(nodes_running(context), node)))));
 	}
@@ -484,7 +484,7 @@ static bool collect(struct leader *leader)
 	missing = rules_missing_node(context);
 	if (missing == NODE_NONE)
 		return decide(leader);
-	if (nodes_is_finished(context, missing))
+	if (standing_is(context, missing, STANDING_FINISHED))
 		return abort_proposal(leader, missing);
 	if (!proposal_has_timed_out(context) &&
 	    !progress_has_timed_out(context, change_first_round_ns(context), LEG_CHANGE_NS))

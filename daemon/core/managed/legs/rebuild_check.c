@@ -60,20 +60,11 @@ void rebuild_check_restart(struct rebuild_check *check)
 	check->generation = 0;
 }
 
-/* A member whose incarnation has not reached this leg could not store its vote there either. */
-static bool is_stored_member(const struct context *context, node_id_t node)
-{
-	const struct report *report = context_report(context, node);
-
-	return report != NULL && report->record.life == peers_header(context->peers, node)->life;
-}
-
-/* Every slot is empty, recovered, or that of a member that still writes. */
+/* Every slot is empty, recovered, or that of a member that still writes. A joining one could not store its vote on this leg. */
 static bool all_slots_are_accounted_for(const struct context *context)
 {
-	NODE_FOREACH (node, peers_in_use(context->peers))
-		if (!is_stored_member(context, node) || nodes_is_finished(context, node))
-			return false;
+	if (peers_in_use(context->peers) != standing_nodes(context, STANDING_VOTING))
+		return false;
 	return peers_released(context->peers) == 0 && !peers_reconnect_open(context->peers);
 }
 

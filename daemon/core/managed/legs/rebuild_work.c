@@ -14,7 +14,7 @@ void rebuild_work_fini(struct rebuild_work *work)
 
 static bool keeps_its_resync_bitmap(const struct context *context, node_id_t node)
 {
-	return peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
+	return standing_is(context, node, STANDING_AWAITED | STANDING_FROZEN) &&
 	       !nodes_is_recovered(context, node);
 }
 
@@ -52,7 +52,8 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 	assert(proposer != context->node && !work->is_unreadable);
 	INVARIANT(work->proposer.node == proposer &&
 		  peers_header(context->peers, proposer)->vote == work->generation);
-	INVARIANT(!nodes_is_finished(context, proposer) && !nodes_is_recovered(context, proposer));
+	INVARIANT(!standing_is(context, proposer, STANDING_FINISHED) &&
+		  !nodes_is_recovered(context, proposer));
 	slot_drop_resync(context->slot, &work->proposer.resync_bits);
 	bitmaps_fini(&work->proposer);
 	return true;

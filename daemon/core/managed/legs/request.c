@@ -96,16 +96,16 @@ static const char *refusal(const struct context *context, const struct leg_chang
 		    superblock_leg_word(&context->superblock, change->leg).text);
 	if (!rules_allow(context, change))
 		return impossible_text(context, change);
-	if (change->state == LEG_BUILDING && nodes_frozen(context) != 0)
+	if (change->state == LEG_BUILDING && standing_nodes(context, STANDING_FROZEN) != 0)
 		return effect_text(effects,
 				   "node %u has lost its disks with writes in flight, so no disk can join. "
 				   "Next, on that node: mirrorlogctl status",
-				   node_set_first(nodes_frozen(context)));
-	if (change->removes && nodes_unreachable(context) != 0)
+				   node_set_first(standing_nodes(context, STANDING_FROZEN)));
+	if (change->removes && standing_nodes(context, STANDING_ABSENT) != 0)
 		return effect_text(
 		    effects,
 		    "node %u is unreachable, and all writes would wait for it. Next: mirrorlogctl status",
-		    node_set_first(nodes_unreachable(context)));
+		    node_set_first(standing_nodes(context, STANDING_ABSENT)));
 	if (change->state == LEG_OUT && change->leg == context->superblock.source &&
 	    (source_is_needed(context, change) || rules_resync_is_pending(context)))
 		return source_is_needed_text(context, change);

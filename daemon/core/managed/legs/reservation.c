@@ -126,7 +126,7 @@ static const char *obstacle(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
 	node_id_t holder = reservation_holder(context),
-		  unreachable = node_set_first(nodes_unreachable(context));
+		  unreachable = node_set_first(standing_nodes(context, STANDING_ABSENT));
 
 	if (!context->host->quorate)
 		return "this node has no quorum. Next: mirrorlogctl status";
@@ -159,7 +159,8 @@ static void check_grant(const struct reservation *reservation)
 		  reservation->record.generation == generation_decided(context->superblock.generation));
 	INVARIANT(context_is_active(context) && context->host->quorate &&
 		  !context_superblock_is_old(context));
-	INVARIANT(replica_is_complete(&context->host->replica) && nodes_unreachable(context) == 0);
+	INVARIANT(replica_is_complete(&context->host->replica) &&
+		  standing_nodes(context, STANDING_ABSENT) == 0);
 	INVARIANT(peers_answered(context->peers, reservation->headers_ticket));
 	INVARIANT(context_report(context, context->node)->reservation.drain == reservation->record.drain);
 	NODE_FOREACH (node, replica_supporting(&context->host->replica, FEATURE_BALLOTS))

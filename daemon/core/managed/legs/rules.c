@@ -99,7 +99,7 @@ bool rules_slot_awaits_recovery(const struct context *context)
 bool rules_source_is_needed(const struct context *context)
 {
 	return disks_works(context, context->superblock.source) &&
-	       (rules_slot_awaits_recovery(context) || nodes_unreachable(context) != 0);
+	       (rules_slot_awaits_recovery(context) || standing_nodes(context, STANDING_ABSENT) != 0);
 }
 
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
@@ -189,36 +189,21 @@ bool rules_has_acknowledged(const struct context *context, node_id_t node)
 	       peers_header(context->peers, node)->vote == context->superblock.generation;
 }
 
-/*
- * Nodes that are dead or have stopped need not acknowledge, except that a leg becomes in sync only after their slots were
- * recovered. The leader always votes itself: that binds it, and some resync bitmap then covers all that a joining disk lacks.
- */
-static node_id_t first_missing(const struct context *context, node_set_t nodes)
+/* The leader always votes itself: that binds it, and some resync bitmap then covers all that a joining disk lacks. */
+node_set_t rules_missing_nodes(const struct context *context)
 {
-	enum leg_state proposed = context->superblock.proposal.state;
-	node_id_t leader = generation_node(context->superblock.generation);
+	node_set_t nodes = standing_voters(context, context->superblock.proposal.state);
 
+	if (generation_node(context->superblock.generation) == context->node)
+		nodes |= node_bit(context->node);
 	NODE_FOREACH (node, nodes)
-		if (!rules_has_acknowledged(context, node) &&
-		    !(proposed == LEG_OUT &&
-		      (nodes_is_frozen(context, node) || nodes_is_halted_unseen(context, node))) &&
-		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
-			return node;
-	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;
+		node_set_put(&nodes, node, !rules_has_acknowledged(context, node));
+	return nodes;
 }
 
 node_id_t rules_missing_node(const struct context *context)
 {
-	return first_missing(context, peers_in_use(context->peers));
-}
-
-node_set_t rules_missing_nodes(const struct context *context)
-{
-	node_set_t missing = node_bit(first_missing(context, 0));
-
-	NODE_FOREACH (node, peers_in_use(context->peers))
-		missing |= node_bit(first_missing(context, node_bit(node)));
-	return missing;
+	return node_set_first(rules_missing_nodes(context));
 }
 
 node_id_t rules_late_node(const struct context *context)

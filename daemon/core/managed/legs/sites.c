@@ -76,9 +76,9 @@ static leg_set_t legs_at_active_sites(const struct sites *sites, const struct co
 {
 	leg_set_t legs = 0;
 
-	NODE_FOREACH (node, peers_in_use(context->peers) & ~sites->inactive)
-		if (!nodes_is_dead(context, node))
-			legs |= sites_local_legs(context, node);
+	NODE_FOREACH (node, peers_in_use(context->peers) & ~sites->inactive &
+				~standing_nodes(context, STANDING_DEAD))
+		legs |= sites_local_legs(context, node);
 	return legs;
 }
 

@@ -156,7 +156,7 @@ void visibility_end(struct visibility *visibility)
 /* A node that has stopped using the mirror does not have to acknowledge a leg change. */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
-	return !nodes_has_stopped(context, node);
+	return !node_set_has(standing_void_marks(context), node);
 }
 
 static bool can_reply(const struct context *context, node_id_t node)

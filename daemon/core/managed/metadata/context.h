@@ -58,6 +58,7 @@ struct context {
 	/* The modules of metadata/ and discovery/. Owner: mirror.c. */
 	struct slot *slot;   /* this node's slot */
 	struct peers *peers; /* the slot headers of all nodes */
+	struct standings *standings;
 	struct cleared *cleared;
 	struct disks *disks;
 	struct disk_io *disk_io;

@@ -50,7 +50,7 @@ static void watch_node(const struct context *context, node_id_t node)
 	if (departure->view_ticket == 0)
 		departure->view_ticket = nodes_check_view(context);
 	if (nodes_view_is_checked(context, departure->view_ticket))
-		peers_note_ended(context->peers, node);
+		standing_note_ended(context, node);
 }
 
 void departure_advance(const struct context *context)
@@ -60,7 +60,7 @@ void departure_advance(const struct context *context)
 
 	NODE_FOREACH (node, unannounced & peers_in_use(context->peers))
 		node_set_put(&departed, node, has_left_mirror(context, node));
-	peers_note_departed(context->peers, departed);
+	standing_note_departed(context, departed);
 	NODE_FOREACH (node, departed)
 		watch_node(context, node);
 }

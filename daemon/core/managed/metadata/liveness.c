@@ -55,7 +55,7 @@ static void note_heartbeat(const struct context *context, const struct observed_
 	if (!is_new)
 		return;
 	context->liveness->advanced_ns[node - 1] = context->host->now_ns;
-	if (node_set_has(nodes_unreachable(context), node) && matches_header(context, node, heartbeat))
+	if (standing_is(context, node, STANDING_ABSENT) && matches_header(context, node, heartbeat))
 		refute_verdict(context, node, seen->reading.begun_ns);
 }
 
@@ -104,7 +104,7 @@ static fencing_set_t modes_of_writer(const struct context *context, node_id_t no
 static void track_unreachable(const struct context *context)
 {
 	struct liveness *liveness = context->liveness;
-	node_set_t nodes = nodes_unreachable(context);
+	node_set_t nodes = standing_nodes(context, STANDING_ABSENT);
 
 	if ((nodes & ~liveness->unreachable) != 0 && context->host->config.fencing == FENCING_PROGRAM) {
 		liveness->headers_ticket = peers_ask(context->peers);
@@ -240,7 +240,7 @@ void liveness_advance(const struct context *context)
 
 bool liveness_awaits(const struct context *context, const struct fence_watch *watch)
 {
-	return node_set_has(nodes_unreachable(context), watch->node) &&
+	return standing_is(context, watch->node, STANDING_ABSENT) &&
 	       peers_header(context->peers, watch->node)->boot == watch->boot;
 }
 

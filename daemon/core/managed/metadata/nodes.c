@@ -54,42 +54,6 @@ bool nodes_are_ahead(const struct context *context)
 	       nodes_highest_ballot(context, nodes_able_to_lead(context)) > context->superblock.generation;
 }
 
-bool nodes_is_dead(const struct context *context, node_id_t node)
-{
-	const struct slot_header *header = peers_header(context->peers, node);
-
-	return !peers_awaits_rewrite(context->peers, node) &&
-	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
-		peers_has_ended(context->peers, node));
-}
-
-/* An unreadable header names no boot. It counts as the member's if that one is known to use, to join or to have left the mirror. */
-static bool member_accounts_for_damage(const struct context *context, node_id_t node)
-{
-	return peers_unreadable(context->peers, node) &&
-	       node_set_has(nodes_announced(context) | peers_departed(context->peers), node);
-}
-
-static bool is_unreachable(const struct context *context, node_id_t node)
-{
-	const struct slot_header *header = peers_header(context->peers, node);
-	const struct node_report *report = &context->host->replica.nodes[node - 1];
-	bool is_member = node_set_has(nodes_members(context), node) &&
-			 (report->boot == 0 || report->boot == header->boot ||
-			  member_accounts_for_damage(context, node));
-
-	return !is_member && !host_knows_dead(context->host, node, header->machine, header->boot);
-}
-
-node_set_t nodes_unreachable(const struct context *context)
-{
-	node_set_t nodes = peers_in_use(context->peers) & nodes_others(context);
-
-	NODE_FOREACH (node, nodes)
-		node_set_put(&nodes, node, is_unreachable(context, node));
-	return nodes;
-}
-
 /* The other nodes whose slot may have regions to resync. */
 static node_set_t others_with_bitmaps(const struct context *context)
 {
@@ -101,79 +65,10 @@ node_set_t nodes_unreported(const struct context *context)
 	return others_with_bitmaps(context) & ~nodes_using(context);
 }
 
-static bool names_incarnation(const struct record_ended *ended, uint64_t life)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (ended->lives[leg] == life)
-			return life != 0;
-	return false;
-}
-
-static bool names_life(const struct report *report, uint64_t life)
-{
-	return report->record.life == life || names_incarnation(&report->ended, life);
-}
-
-bool nodes_has_stopped(const struct context *context, node_id_t node)
-{
-	return node_set_has(nodes_using(context) & ~nodes_running(context), node) &&
-	       names_life(context_report(context, node), peers_header(context->peers, node)->life);
-}
-
-bool nodes_is_frozen(const struct context *context, node_id_t node)
-{
-	return replica_is_frozen(&context->host->replica, node, peers_header(context->peers, node)->life);
-}
-
-bool nodes_is_halted_unseen(const struct context *context, node_id_t node)
-{
-	const struct replica *replica = &context->host->replica;
-	const struct report *own = context_report(context, context->node);
-
-	if (!peers_unreadable(context->peers, node) || own == NULL ||
-	    own->record.generation != context->superblock.generation ||
-	    !replica_supports(replica, node, FEATURE_NODE_RECORDS))
-		return false;
-	return !node_set_has(nodes_running(context), node) &&
-	       (node_set_has(nodes_using(context), node) || replica_has_frozen(replica, node, &context->id));
-}
-
-bool nodes_self_is_announced(const struct context *context)
-{
-	return node_set_has(nodes_running(context), context->node) &&
-	       context_report(context, context->node)->record.life == slot_header(context->slot)->life;
-}
-
-node_set_t nodes_frozen(const struct context *context)
-{
-	node_set_t nodes = peers_in_use(context->peers);
-
-	NODE_FOREACH (node, nodes)
-		node_set_put(&nodes, node,
-			     nodes_is_frozen(context, node) && !nodes_is_finished(context, node));
-	return nodes;
-}
-
-bool nodes_is_finished(const struct context *context, node_id_t node)
-{
-	return nodes_has_stopped(context, node) || nodes_is_dead(context, node);
-}
-
 bool nodes_is_recovered(const struct context *context, node_id_t node)
 {
 	return peers_is_recovered(context->peers, node) ||
 	       slot_header(context->slot)->adopted[node - 1] == peers_header(context->peers, node)->life;
-}
-
-bool nodes_self_is_declared_dead(const struct context *context)
-{
-	const struct peers *peers = context->peers;
-	node_id_t node = context->node;
-
-	/* Other nodes know an unreadable header only by its hash. */
-	return peers_recovered_incarnation(peers, node, slot_header(context->slot)->life) ||
-	       (peers_unreadable(peers, node) &&
-		peers_recovered_incarnation(peers, node, peers_header(peers, node)->life));
 }
 
 bool nodes_others_are_present(const struct context *context)
@@ -222,8 +117,7 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node)
 	if (context_is_active(context) && superblock_members(superblock) == leg_bit(superblock->source) &&
 	    !superblock->proposal.wanted && !peers_header(context->peers, node)->is_older)
 		return false;
-	return peers_bar(context->peers, node) && !nodes_has_stopped(context, node) &&
-	       !nodes_is_frozen(context, node);
+	return node_set_has(peers_in_use(context->peers) & ~standing_void_locks(context), node);
 }
 
 node_id_t nodes_locking(const struct context *context, struct window window)
@@ -241,7 +135,7 @@ const struct region_set *nodes_marks(const struct context *context, node_id_t no
 
 	if (node == context->node)
 		return slot_marks(context->slot);
-	return report == NULL || nodes_has_stopped(context, node) ? NULL : &report->marks;
+	return report == NULL || node_set_has(standing_void_marks(context), node) ? NULL : &report->marks;
 }
 
 node_id_t nodes_marking(const struct context *context, struct window window)
@@ -262,7 +156,8 @@ bool nodes_may_owe_resync(const struct context *context, struct window window)
 	NODE_FOREACH (node, others_with_bitmaps(context)) {
 		const struct slot_header *header = peers_header(context->peers, node);
 
-		if (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node))
+		if (resync_scope_meets(&header->scope, window) ||
+		    standing_is(context, node, STANDING_FINISHED))
 			return true;
 	}
 	return peers_reconnect_open(context->peers) ||

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What this node knows of each other node, from its slot header, its broadcasts and fencing. */
+/* What this node knows of each other node, from its slot header, its broadcasts and its standing. */
 #ifndef DAEMON_CORE_MANAGED_METADATA_NODES_H
 #define DAEMON_CORE_MANAGED_METADATA_NODES_H
 
-#include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/standing.h"
 
 /* --- named sets. They include this node, by its last report that was delivered --- */
 
@@ -43,30 +43,6 @@ static inline node_set_t nodes_using(const struct context *context)
 	return context->reports->users;
 }
 
-/* The users that have not stopped, so they write or may write again. */
-static inline node_set_t nodes_running(const struct context *context)
-{
-	return replica_running(context->reports);
-}
-
-/* The running ones that can lead a leg change. */
-static inline node_set_t nodes_able_to_lead(const struct context *context)
-{
-	return context->reports->by_role[MEMBER_CAN_LEAD];
-}
-
-/* The stopped ones that wait to lead, because they were told to give up a disk. */
-static inline node_set_t nodes_waiting_to_lead(const struct context *context)
-{
-	return context->reports->by_role[MEMBER_STOPPED_CAN_LEAD];
-}
-
-/* The other stopped ones. They consent to every leg change, and begin none. */
-static inline node_set_t nodes_resigned(const struct context *context)
-{
-	return context->reports->by_role[MEMBER_STOPPED];
-}
-
 /* The users that request a leg change. change.h says whose requests count for what. */
 static inline node_set_t nodes_requesting(const struct context *context)
 {
@@ -79,14 +55,8 @@ node_set_t nodes_in_epoch(const struct context *context, node_set_t users);
 /* The resigned ones that have not read the newest epoch. They may never do so, and keep their last request. */
 node_set_t nodes_left_behind(const struct context *context);
 
-/* Other nodes whose slot is in use, and that are neither members nor known to be dead. */
-node_set_t nodes_unreachable(const struct context *context);
-
 /* Other nodes whose slot may have regions to resync that no report shows. It awaits its recovery, or the node's next report. */
 node_set_t nodes_unreported(const struct context *context);
-
-/* Those whose slot is in use by a frozen incarnation; see nodes_is_frozen(). */
-node_set_t nodes_frozen(const struct context *context);
 
 /* Other nodes outside the group that no probe has found idle. They may have begun to use the mirror, whatever the disks show. */
 node_set_t nodes_unaccounted(const struct context *context);
@@ -102,33 +72,8 @@ uint64_t nodes_highest_ballot(const struct context *context, node_set_t users);
 /* This node's superblock is old, or a member that can lead follows a later proposal. */
 bool nodes_are_ahead(const struct context *context);
 
-/* The boot in the node's slot header is known to be dead, or its incarnation to be over. */
-bool nodes_is_dead(const struct context *context, node_id_t node);
-
-/*
- * The node has broadcast that the incarnation in its slot header neither writes nor resyncs any more. Its write-intent bits
- * and its range lock are then ignored, because it may be unable to remove them.
- */
-bool nodes_has_stopped(const struct context *context, node_id_t node);
-
-/* The same, but its leg devices may hold writes. So its write-intent bits still count, and it consents only to failures. */
-bool nodes_is_frozen(const struct context *context, node_id_t node);
-
-/*
- * Its header is unreadable, and so names no incarnation. But it is stopped or frozen after this node's report of the open proposal.
- * It will find that proposal, because it reads the superblocks only once nodes_self_is_announced() (model/unseen_stop.pml).
- */
-bool nodes_is_halted_unseen(const struct context *context, node_id_t node);
-bool nodes_self_is_announced(const struct context *context);
-
-/* The node has stopped or is dead. */
-bool nodes_is_finished(const struct context *context, node_id_t node);
-
 /* The node's slot was recovered. This node's own recovery counts even before it is on the disks. */
 bool nodes_is_recovered(const struct context *context, node_id_t node);
-
-/* Another node has recovered this node's slot, although this node is alive. */
-bool nodes_self_is_declared_dead(const struct context *context);
 
 /* Another member has broadcast that it uses the mirror. */
 bool nodes_others_are_present(const struct context *context);

@@ -10,6 +10,7 @@
 void peers_set_reports(struct peers *peers, const struct mirror_reports *reports)
 {
 	peers->reports = reports;
+	peers->version++;
 }
 
 uint64_t peers_ask(struct peers *peers)
@@ -67,6 +68,7 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 		node_set_put(&peers->reconnecting, node, header->reconnect_open);
 		(void)loss_alarm_merge(&peers->alarm, header->alarm);
 		peers->changed_ns[node - 1] = host->now_ns;
+		peers->version++;
 		changed = true;
 	}
 	for (node_id_t node = 1; changed && node <= peers->count; node++)
@@ -157,24 +159,4 @@ bool peers_bar(const struct peers *peers, node_id_t node)
 bool peers_reconnect_open(const struct peers *peers)
 {
 	return (peers->reconnecting & ~peers->recovered) != 0;
-}
-
-void peers_note_departed(struct peers *peers, node_set_t nodes)
-{
-	peers->departed = nodes;
-}
-
-node_set_t peers_departed(const struct peers *peers)
-{
-	return peers->departed;
-}
-
-void peers_note_ended(struct peers *peers, node_id_t node)
-{
-	peers->ended[node - 1] = peers->headers[node - 1].life;
-}
-
-bool peers_has_ended(const struct peers *peers, node_id_t node)
-{
-	return peers->ended[node - 1] != 0 && peers->ended[node - 1] == peers->headers[node - 1].life;
 }

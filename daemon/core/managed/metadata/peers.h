@@ -16,11 +16,10 @@ struct peers {
 	node_id_t count;			   /* no later one has ever been read */
 	unsigned leg;				   /* from which they were read */
 	node_set_t in_use, released, reconnecting; /* by those headers */
-	node_set_t recovered;  /* another header records the recovery of the incarnation in that one */
-	node_set_t unreadable; /* the header does not decode (unreadable.h) */
-	node_set_t departed;   /* the slot is in use, but that member does not use the mirror (departure.h) */
-	uint64_t ended[SLOTS_MAX]; /* an incarnation that is over, although its node runs; 0: none */
-	struct loss_alarm alarm;   /* the newest that any header has had */
+	node_set_t recovered;	 /* another header records the recovery of the incarnation in that one */
+	node_set_t unreadable;	 /* the header does not decode (unreadable.h) */
+	uint64_t version;	 /* grows when a header or `reports` is replaced */
+	struct loss_alarm alarm; /* the newest that any header has had */
 	const struct mirror_reports *reports; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
 	uint8_t sectors[SLOTS_MAX][2 * SECTOR_BYTES];
@@ -80,6 +79,11 @@ static inline const struct slot_header *peers_header(const struct peers *peers, 
 	return &peers->headers[node - 1];
 }
 
+static inline uint64_t peers_version(const struct peers *peers)
+{
+	return peers->version;
+}
+
 static inline struct loss_alarm peers_alarm(const struct peers *peers)
 {
 	return peers->alarm;
@@ -124,14 +128,5 @@ node_set_t peers_released(const struct peers *peers);
 
 /* True when a kernel of some node may be writing unmarked (hazard K2). */
 bool peers_reconnect_open(const struct peers *peers);
-
-/* --- slots in use whose node runs, but no longer uses the mirror (departure.h) --- */
-
-void peers_note_departed(struct peers *peers, node_set_t nodes);
-node_set_t peers_departed(const struct peers *peers);
-
-/* The incarnation in the node's header is over. */
-void peers_note_ended(struct peers *peers, node_id_t node);
-bool peers_has_ended(const struct peers *peers, node_id_t node);
 
 #endif

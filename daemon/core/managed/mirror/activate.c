@@ -89,8 +89,8 @@ static bool begin_incarnation(struct mirror *mirror)
 	INVARIANT(IMPLIES(context_is_in_use(context) && !degraded_is_allowed(context),
 			  disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock)));
 	INVARIANT(context_is_in_use(context) || mirror->lifecycle.freshness == DISKS_FRESH);
-	INVARIANT(IMPLIES(degraded_is_next(context),
-			  nodes_unreachable(context) == 0 && replica_is_complete(&context->host->replica)));
+	INVARIANT(IMPLIES(degraded_is_next(context), standing_nodes(context, STANDING_ABSENT) == 0 &&
+							 replica_is_complete(&context->host->replica)));
 	degraded_enter(context);
 	if (reconnect_is_interrupted(&mirror->reconnect))
 		slot_resync_all(context->slot, context_regions(context));
@@ -220,7 +220,7 @@ static bool enter(struct mirror *mirror)
 		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
 	}
 	/* They may know of a newer superblock that this node's disks do not show. */
-	if (!lifecycle_group_is_complete(context) || !nodes_self_is_announced(context))
+	if (!lifecycle_group_is_complete(context) || !standing_self_is_announced(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	INVARIANT(slot_is_durable(context->slot, mirror->lifecycle.slot_version));
 	INVARIANT(replica_is_complete(&context->host->replica) &&

@@ -207,7 +207,7 @@ static bool release_slot(struct mirror *mirror)
 			      linger_is_idle(&mirror->linger) &&
 			      peers_answered(context->peers, mirror->lifecycle.headers_ticket)));
 	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,
-						      nodes_self_is_declared_dead(context));
+						      standing_self_is_declared_dead(context));
 	return lifecycle_move_with(mirror, PHASE_LEAVING, INCARNATION_RELEASED);
 }
 

@@ -76,6 +76,7 @@ static void check_control_waits(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	lifecycle_check_waits(mirror);
+	standing_check_invariants(context);
 	disks_check_waits(context);
 	heartbeat_check_waits(context);
 	superblock_check_waits(context);

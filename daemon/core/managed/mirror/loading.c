@@ -28,7 +28,7 @@ static node_id_t foreign_user(const struct context *context)
 			continue;
 		if ((node == context->node || config->alone) &&
 		    !unreadable_is_left_to_admission(context, node) && header->machine != config->machine &&
-		    !host_knows_dead(context->host, node, header->machine, header->boot))
+		    !standing_is(context, node, STANDING_DEAD))
 			return node;
 	}
 	return NODE_NONE;

@@ -38,6 +38,7 @@ static void create_metadata(struct mirror *mirror)
 
 	context->slot = &mirror->slot;
 	context->peers = &mirror->peers;
+	context->standings = &mirror->standings;
 	context->cleared = &mirror->cleared;
 	context->disks = &mirror->disks;
 	context->disk_io = &mirror->disk_io;
@@ -382,6 +383,7 @@ static bool step(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	standing_update(context);
 	service_update(context);
 	lost_writes_advance(&mirror->lost_writes);
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) ||
@@ -514,6 +516,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 
 bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *request)
 {
+	standing_update(&mirror->context);
 	return requests_submit(mirror, request);
 }
 

@@ -40,6 +40,7 @@
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/progress.h"
+#include "daemon/core/managed/metadata/standing.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/mirror/mirror.h"
 #include "daemon/core/managed/mirror/requests.h"
@@ -88,6 +89,7 @@ struct mirror {
 	/* Reached through the context, whose pointers let the modules of metadata/ and discovery/ change their own state. */
 	struct slot slot;
 	struct peers peers;
+	struct standings standings;
 	struct cleared cleared;
 	struct disks disks;
 	struct disk_io disk_io;

@@ -15,7 +15,7 @@
 /* How many nodes use the mirror; 0 unless all of them are members. */
 static unsigned count_members(const struct context *context)
 {
-	if (nodes_unreachable(context) != 0 || !lifecycle_group_is_complete(context))
+	if (standing_nodes(context, STANDING_ABSENT) != 0 || !lifecycle_group_is_complete(context))
 		return 0;
 	return node_set_count(nodes_using(context));
 }
@@ -98,7 +98,7 @@ static bool serve(struct mirror *mirror)
 	struct devices *devices = &mirror->devices;
 
 	poll_metadata(mirror);
-	if (nodes_self_is_declared_dead(context)) {
+	if (standing_self_is_declared_dead(context)) {
 		log_mirror(context, LOG_ERR,
 			   "other nodes declared this node dead, and are resyncing the regions that it was "
 			   "writing. I/O is suspended until the mirror reactivates automatically");

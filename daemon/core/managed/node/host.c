@@ -48,15 +48,22 @@ bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, 
 	return replica_says_dead(&host->replica, node, boot);
 }
 
+static void watch_remove(struct host *host, unsigned index)
+{
+	struct fence_watch *watch = &host->watches[index];
+
+	host_unwatch(host, watch);
+	memmove(watch, watch + 1, (--host->watch_count - index) * sizeof(*watch));
+	host->deaths_version++;
+}
+
 /* The oldest one makes room: it is asked for again if it still matters. */
 static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
 {
 	struct fence_watch *watch;
 
-	if (host->watch_count == FENCE_WATCHES_MAX) {
-		host_unwatch(host, &host->watches[0]);
-		memmove(&host->watches[0], &host->watches[1], --host->watch_count * sizeof(host->watches[0]));
-	}
+	if (host->watch_count == FENCE_WATCHES_MAX)
+		watch_remove(host, 0);
 	watch = &host->watches[host->watch_count++];
 	*watch = (struct fence_watch){.node = node, .machine = machine, .boot = boot};
 	return watch;
@@ -67,6 +74,7 @@ static void declare_dead(struct host *host, struct fence_watch *watch)
 	assert(!has_reported(host, watch->node, watch->boot));
 	host_unwatch(host, watch);
 	host->has_new_death |= watch->state != WATCH_DEAD;
+	host->deaths_version++;
 	watch->state = WATCH_DEAD;
 }
 
@@ -165,8 +173,7 @@ bool host_node_reports(struct host *host, node_id_t node)
 
 		if (watch->node != node || !has_reported(host, node, watch->boot))
 			continue;
-		host_unwatch(host, watch);
-		memmove(watch, watch + 1, (--host->watch_count - i) * sizeof(*watch));
+		watch_remove(host, i);
 		return true;
 	}
 	return false;

@@ -69,6 +69,7 @@ struct host {
 	uint64_t expel_ns;	   /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
+	uint64_t deaths_version;	      /* grows when a watch becomes dead or is removed */
 	bool has_new_death;		      /* since the last frame was built */
 	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
 	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */

@@ -91,6 +91,7 @@ bool replica_view(struct replica *replica, const node_id_t *members, size_t coun
 {
 	node_set_t view = 0;
 
+	replica->version++;
 	for (size_t i = 0; i < count; i++)
 		view |= node_bit(members[i]);
 	if (view == replica->members)
@@ -408,6 +409,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 
 	if (!replica_is_member(replica, sender))
 		return;
+	replica->version++;
 	switch (record->type) {
 	case RECORD_NODE:
 		node_forget(replica, sender);

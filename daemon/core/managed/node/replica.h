@@ -38,7 +38,7 @@ struct heartbeat_report {
 	uint64_t challenges; /* replica_challenges() just after that arrival */
 };
 
-/* The reports of all members about one mirror. The arrays go by node ID - 1. metadata/nodes.h gives the sets their meaning. */
+/* The reports of all members about one mirror. The arrays go by node ID - 1. metadata/ gives the sets their meaning. */
 struct mirror_reports {
 	LIST_ENTRY(mirror_reports) entry;
 	struct uuid mirror;
@@ -90,6 +90,7 @@ struct node_report {
 struct replica {
 	struct node_report nodes[SLOTS_MAX]; /* node id - 1 */
 	node_set_t members;
+	uint64_t version; /* grows with each view and record, and is not the same on all nodes */
 	LIST_HEAD(, mirror_reports) mirrors;
 	LIST_HEAD(, report) draining;
 };

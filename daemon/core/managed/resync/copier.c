@@ -71,7 +71,7 @@ static bool may_copy(const struct copier *copier)
 	return context_is_active(context) && !context->superblock.proposal.wanted && !copier->inhibited &&
 	       members_are_usable(context) && !change_failure_is_pending(context) &&
 	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
-	       replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context) &&
+	       replica_is_complete(&context->host->replica) && !standing_self_is_declared_dead(context) &&
 	       !devices_may_write_unmarked(copier->devices);
 }
 
@@ -132,7 +132,7 @@ static void check_conditions(const struct copier *copier)
 	INVARIANT(leg_set_count(members) > 1 && (members & ~disks_working(context)) == 0);
 	INVARIANT(!disks_any_is_too_small(context) &&
 		  !leg_set_has(disks_suspects(context), context->superblock.source));
-	INVARIANT(replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context));
+	INVARIANT(replica_is_complete(&context->host->replica) && !standing_self_is_declared_dead(context));
 	INVARIANT(!slot_header(context->slot)->reconnect_open &&
 		  !devices_may_write_unmarked(copier->devices));
 }

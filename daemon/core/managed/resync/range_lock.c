@@ -132,7 +132,7 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 		for (size_t i = 0; i < marks_extent(lock, node).size_bytes / BLOCK_BYTES;
 		     i++, bytes += BLOCK_BYTES)
 			slot_bits_decode(bytes, block + i, context_regions(context), &marks);
-		marked = peers_bar(context->peers, node) && !nodes_has_stopped(context, node) &&
+		marked = node_set_has(peers_in_use(context->peers) & ~standing_void_marks(context), node) &&
 			 window_meets(lock->window, &marks);
 		region_set_fini(&marks);
 		if (marked && (found == NODE_NONE || context_report(context, node) == NULL))
@@ -219,7 +219,7 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 		give_way_to_writer(lock, on_disk, broadcast);
 	} else if (rival != NODE_NONE) {
 		give_way_to_rival(lock, rival);
-	} else if (nodes_self_is_declared_dead(context)) {
+	} else if (standing_self_is_declared_dead(context)) {
 		range_lock_release(lock);
 	} else {
 		INVARIANT(allowed && on_disk == NODE_NONE && broadcast == NODE_NONE && rival == NODE_NONE);

@@ -359,7 +359,7 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 
 	/* The node that has probably blocked the windows is back, or dead. */
 	if (schedule_is_blocked(schedule) &&
-	    schedule->unreachable != node_set_first(nodes_unreachable(schedule->context))) {
+	    schedule->unreachable != node_set_first(standing_nodes(schedule->context, STANDING_ABSENT))) {
 		schedule_window_was_free(schedule);
 		schedule->retry_ns = 0;
 	}
@@ -415,12 +415,12 @@ void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, POLL_LOCK_NS, 256 * POLL_LOCK_NS);
 	/* The marks of an unreachable node are not known in advance, and it yields none. */
-	if (nodes_unreachable(schedule->context) != 0)
+	if (standing_nodes(schedule->context, STANDING_ABSENT) != 0)
 		schedule->doublings = 0;
 	schedule_skip(schedule, window);
 	schedule_delay(schedule, schedule_is_blocked(schedule) ? RETRY_REGION_NS : schedule->busy_pause_ns);
 	schedule->busy_windows += !schedule_is_blocked(schedule);
-	schedule->unreachable = node_set_first(nodes_unreachable(schedule->context));
+	schedule->unreachable = node_set_first(standing_nodes(schedule->context, STANDING_ABSENT));
 }
 
 bool schedule_is_blocked(const struct schedule *schedule)

@@ -63,7 +63,7 @@ static bool is_abandoned(const struct context *context, node_id_t node)
 
 	if (node == context->node || header->state == SLOT_EMPTY || nodes_is_recovered(context, node))
 		return false;
-	return header->state == SLOT_LEFT || nodes_is_dead(context, node);
+	return header->state == SLOT_LEFT || standing_is(context, node, STANDING_DEAD);
 }
 
 static unsigned active_nodes_below(const struct context *context)
@@ -205,7 +205,7 @@ static void check_record(const struct slot_recovery *recovery)
 
 	assert(recovery->node != context->node && slot_is_durable(context->slot, recovery->version));
 	INVARIANT(header->state == SLOT_LEFT ||
-		  (header->state == SLOT_IN_USE && nodes_is_dead(context, recovery->node)));
+		  (header->state == SLOT_IN_USE && standing_is(context, recovery->node, STANDING_DEAD)));
 	INVARIANT(!nodes_is_recovered(context, recovery->node));
 	INVARIANT(context_is_active(context) && context->host->quorate &&
 		  replica_is_complete(&context->host->replica));

@@ -113,7 +113,7 @@ static bool may_heal(const struct heal *heal)
 
 	return heal->outage->begun_ns != 0 && upkeep_heals(&context->superblock.upkeep) &&
 	       claim_refusal(context) == NULL && nodes_leader(context) == context->node &&
-	       nodes_unreachable(context) == 0 && !context_superblock_is_old(context) &&
+	       standing_nodes(context, STANDING_ABSENT) == 0 && !context_superblock_is_old(context) &&
 	       !context->superblock.proposal.wanted && !change_request(context)->wanted &&
 	       disks_all_work(context);
 }
@@ -226,7 +226,8 @@ static void check_attempt(const struct heal *heal)
 		  nodes_leader(context) == context->node);
 	INVARIANT(claim_is_delivered(context, TASK_HEAL) &&
 		  claim_other_node(context, TASK_HEAL) == NODE_NONE);
-	INVARIANT(peers_answered(context->peers, heal->headers_ticket) && nodes_unreachable(context) == 0);
+	INVARIANT(peers_answered(context->peers, heal->headers_ticket) &&
+		  standing_nodes(context, STANDING_ABSENT) == 0);
 	INVARIANT(!superblock->proposal.wanted && !change_request(context)->wanted);
 	INVARIANT(!context_superblock_is_old(context) && disks_all_work(context));
 }

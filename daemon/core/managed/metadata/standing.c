@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/standing.h"
+
+#include <string.h>
+
+#include "common/invariant.h"
+
+/* --- deciding --- */
+
+/* Nothing else ends a slot that its node has not released. */
+static bool is_dead(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return !peers_awaits_rewrite(context->peers, node) &&
+	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
+		(header->life != 0 && context->standings->ended[node - 1] == header->life));
+}
+
+/* An unreadable header names no boot. It counts as the member's if that one is known to use, to join or to have left the mirror. */
+static bool is_in_group(const struct context *context, node_id_t node)
+{
+	const struct replica *replica = &context->host->replica;
+	uint64_t boot = replica->nodes[node - 1].boot;
+	node_set_t known = replica_announced(context->reports) | standing_departed(context);
+
+	return replica_is_member(replica, node) &&
+	       (boot == 0 || boot == peers_header(context->peers, node)->boot ||
+		node_set_has(known & peers_all_unreadable(context->peers), node));
+}
+
+static bool reports_running(const struct context *context, node_id_t node, uint64_t life)
+{
+	return node_set_has(nodes_running(context), node) &&
+	       context_report(context, node)->record.life == life;
+}
+
+/* A frozen node has the same role, but names its incarnations only in FROZEN records. */
+static bool reports_drained(const struct context *context, node_id_t node, uint64_t life)
+{
+	const struct report *report = context_report(context, node);
+
+	if (!node_set_has(context->reports->users & ~nodes_running(context), node))
+		return false;
+	for (unsigned leg = 0; leg < LEGS && life != 0; leg++)
+		if (report->ended.lives[leg] == life)
+			return true;
+	return report->record.life == life;
+}
+
+/* What the node says of the incarnation in its header. */
+static enum standing reported(const struct context *context, node_id_t node)
+{
+	uint64_t life = peers_header(context->peers, node)->life;
+
+	if (reports_drained(context, node, life))
+		return STANDING_DRAINED;
+	if (replica_is_frozen(&context->host->replica, node, life))
+		return STANDING_FROZEN;
+	return reports_running(context, node, life) ? STANDING_VOTING : STANDING_JOINING;
+}
+
+static struct standing_sets compute(const struct context *context)
+{
+	node_set_t in_use = peers_in_use(context->peers), slots = in_use | peers_released(context->peers);
+	struct standing_sets sets = {0};
+
+	NODE_FOREACH (node, slots | context->host->replica.members) {
+		enum standing standing = reported(context, node);
+
+		node_set_put(&sets.void_marks, node, standing == STANDING_DRAINED);
+		node_set_put(&sets.void_locks, node, (standing & STANDING_HALTED) != 0);
+		if (!node_set_has(slots, node))
+			continue;
+		if (is_dead(context, node))
+			standing = STANDING_DEAD;
+		else if (node != context->node && !is_in_group(context, node))
+			standing = STANDING_ABSENT;
+		if (node_set_has(in_use, node) || (standing & STANDING_FINISHED) != 0)
+			sets.nodes[__builtin_ctz(standing)] |= node_bit(node);
+	}
+	return sets;
+}
+
+/* --- storing --- */
+
+/* Never 0. Each of the counts only grows. */
+static uint64_t input_version(const struct context *context)
+{
+	return 1 + context->host->replica.version + context->host->deaths_version +
+	       peers_version(context->peers);
+}
+
+static struct standing_sets current(const struct context *context)
+{
+	return context->standings->version == input_version(context) ? context->standings->sets
+								     : compute(context);
+}
+
+void standing_update(const struct context *context)
+{
+	if (context->standings->version == input_version(context))
+		return;
+	context->standings->sets = compute(context);
+	context->standings->version = input_version(context);
+}
+
+void standing_note_departed(const struct context *context, node_set_t nodes)
+{
+	if (context->standings->departed != nodes)
+		context->standings->version = 0;
+	context->standings->departed = nodes;
+}
+
+void standing_note_ended(const struct context *context, node_id_t node)
+{
+	context->standings->ended[node - 1] = peers_header(context->peers, node)->life;
+	context->standings->version = 0;
+}
+
+/* --- queries --- */
+
+node_set_t standing_nodes(const struct context *context, unsigned standings)
+{
+	const struct standing_sets sets = current(context);
+	node_set_t nodes = 0;
+
+	for (; standings != 0; standings &= standings - 1)
+		nodes |= sets.nodes[__builtin_ctz(standings)];
+	return nodes;
+}
+
+node_set_t standing_void_locks(const struct context *context)
+{
+	return current(context).void_locks;
+}
+
+node_set_t standing_void_marks(const struct context *context)
+{
+	return current(context).void_marks;
+}
+
+/*
+ * An unreadable header names no incarnation. But these nodes are halted after this node's report of the open proposal. They will
+ * find that proposal, because they read the superblocks only once standing_self_is_announced() (model/unseen_stop.pml).
+ */
+static node_set_t halted_unseen(const struct context *context)
+{
+	const struct replica *replica = &context->host->replica;
+	node_set_t nodes = peers_all_unreadable(context->peers) & ~nodes_running(context);
+
+	if (nodes == 0 || !node_set_has(context->reports->users, context->node) ||
+	    context_report(context, context->node)->record.generation != context->superblock.generation)
+		return 0;
+	NODE_FOREACH (node, nodes & ~context->reports->users)
+		node_set_put(&nodes, node, replica_has_frozen(replica, node, &context->id));
+	return nodes & replica_supporting(replica, FEATURE_NODE_RECORDS);
+}
+
+/* A leg becomes in sync only after the slots of finished nodes were recovered. */
+node_set_t standing_voters(const struct context *context, enum leg_state proposed)
+{
+	if (proposed == LEG_GOOD)
+		return peers_in_use(context->peers);
+	if (proposed == LEG_OUT)
+		return standing_nodes(context, STANDING_AWAITED) & ~halted_unseen(context);
+	return standing_nodes(context, STANDING_AWAITED | STANDING_FROZEN);
+}
+
+bool standing_self_is_announced(const struct context *context)
+{
+	return reports_running(context, context->node, slot_header(context->slot)->life);
+}
+
+bool standing_self_is_declared_dead(const struct context *context)
+{
+	const struct peers *peers = context->peers;
+	node_id_t node = context->node;
+
+	/* Other nodes know an unreadable header only by its hash. */
+	return peers_recovered_incarnation(peers, node, slot_header(context->slot)->life) ||
+	       (peers_unreadable(peers, node) &&
+		peers_recovered_incarnation(peers, node, peers_header(peers, node)->life));
+}
+
+node_set_t standing_departed(const struct context *context)
+{
+	return context->standings->departed;
+}
+
+/* No input has changed without its version. */
+void standing_check_invariants(const struct context *context)
+{
+	const struct standing_sets used = current(context), truth = compute(context);
+
+	INVARIANT(memcmp(&used, &truth, sizeof(truth)) == 0);
+}
