@@ -106,6 +106,7 @@ core_sources = files(
   'managed/mirror/activate.c',
   'managed/mirror/serve.c',
   'managed/mirror/deactivate.c',
+  'managed/mirror/own_standing.c',
   'managed/mirror/invariants.c',
   'managed/mirror/mirror.c',
   'managed/node/drain.c',

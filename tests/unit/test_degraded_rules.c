@@ -3,6 +3,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/mirror/activate.h"
 #include "daemon/core/managed/node/probes.h"
+#include "daemon/core/managed/mirror/own_standing.h"
 #include "tests/unit/situation.h"
 
 static void only_an_active_node_that_nobody_can_lead_needs_the_command(void **state)
@@ -199,7 +200,10 @@ static void lapsed_command_is_refused_only_after_its_ballot(void **state)
 
 static enum member_role stopped_role_with(unsigned facts)
 {
-	return mirror_record(mirror_of(given(PHASE_STOPPED, HAS_DEVICES | LACKS_1 | facts))).role;
+	struct mirror *mirror = mirror_of(given(PHASE_STOPPED, HAS_DEVICES | LACKS_1 | facts));
+
+	own_standing_update(mirror);
+	return own_standing_mirror_record(mirror).role;
 }
 
 static void stopped_node_requests_the_grant_only_if_it_could_use_it(void **state)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Background work happens only while it is needed, and each wait arms the timer itself. In a scenario, other timers would hide that. */
+#include "daemon/core/managed/mirror/own_standing.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "tests/unit/situation.h"
@@ -209,7 +210,8 @@ static bool broadcasts(struct core *core)
 	struct frame_reader reader;
 	struct record record;
 
-	(void)reporter_advance(reporter, &core->host, &core->mirrors, &core->drains, &core->wake_ns);
+	own_standing_update(LIST_FIRST(&core->mirrors));
+	(void)reporter_advance(reporter, &core->host, &core->mirrors, &core->drains);
 	if (!reporter->under_way)
 		return false;
 	assert_in_range(core->host.frames_sent, 1, 20);

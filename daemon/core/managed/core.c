@@ -437,7 +437,7 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 		fence_hold(core);
 		cancel_needless_fencing(core);
 		core->report_ns = reporter_advance(&core->reporter, &core->host, &core->mirrors,
-						   &core->drains, &core->wake_ns);
+						   &core->drains);
 		if (drain_ns < core->report_ns)
 			core->report_ns = drain_ns;
 		if (store_ns < core->report_ns)

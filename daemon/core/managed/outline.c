@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/outline.h"
 
+#include "common/invariant.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -74,6 +75,7 @@ static struct tally tally_of(const struct context *context)
 
 size_t outline_tallies(const struct core *core, struct tally *ret_tallies, size_t room)
 {
+	uint64_t side_effects = mirror_list_side_effects(&core->mirrors);
 	const struct mirror *mirror;
 	size_t count = 0;
 
@@ -86,5 +88,6 @@ size_t outline_tallies(const struct core *core, struct tally *ret_tallies, size_
 			ret_tallies[count] = tally_of(context);
 		count++;
 	}
+	INVARIANT(mirror_list_side_effects(&core->mirrors) == side_effects);
 	return count;
 }

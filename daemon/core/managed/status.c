@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/invariant.h"
 #include "daemon/core/managed/diagnosis/diagnosis.h"
 #include "daemon/core/managed/diagnosis/start_forecast.h"
 #include "daemon/core/managed/discovery/degraded.h"
@@ -305,6 +306,7 @@ static void fill_options(const struct core *core, struct core_status *status)
 struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 {
 	struct core_status *status = calloc(1, sizeof(*status));
+	uint64_t side_effects = mirror_list_side_effects(&core->mirrors);
 	const struct mirror *mirror;
 	size_t count = 0;
 
@@ -336,6 +338,7 @@ struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 	diagnose_node(&core->host, status);
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		fill_mirror(mirror, now_ns, &status->mirrors[status->mirror_count++]);
+	INVARIANT(mirror_list_side_effects(&core->mirrors) == side_effects);
 	return status;
 }
 

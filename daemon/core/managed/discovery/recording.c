@@ -144,6 +144,8 @@ void recording_advance(const struct context *context)
 	if (epoch_is_due(context))
 		record_epoch(context);
 	record_leaving(context);
+	if (!records_is_stored(recording->own))
+		context_wake(context, records_unwritable_ns(recording->own));
 	if (recording->generation == 0)
 		return;
 	if (records_is_stored(recording->own))
@@ -189,7 +191,7 @@ bool recording_is_awaited(const struct context *context)
 		legs &= ~heartbeat_unstamped_legs(context);
 	if (!is_relied_on(context) || legs == 0 || own == NULL || records_is_stored(own))
 		return false;
-	if (degraded_is_commanded(context) && context_is_due(context, records_unwritable_ns(own)))
+	if (degraded_is_commanded(context) && context->host->now_ns >= records_unwritable_ns(own))
 		return false;
 	NODE_FOREACH (node, nodes_running(context))
 		if (is_witness(context, node, legs))

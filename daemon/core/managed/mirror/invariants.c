@@ -7,17 +7,6 @@
 #include "daemon/core/managed/mirror/lifecycle.h"
 #include "daemon/core/managed/mirror/private.h"
 
-/* Other nodes fail legs without the vote of a node that reports a freeze, and ignore its range lock. */
-static void check_freeze(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	INVARIANT(context->devices.now != DEVICES_LIVE && context->devices.now != DEVICES_UNVERIFIED &&
-		  context->devices.now != DEVICES_PARTIAL);
-	INVARIANT(devices_applying(&mirror->devices) == NULL && context->service->state == SERVICE_FROZEN);
-	INVARIANT(context->incarnation == INCARNATION_NONE || context_phase(context) == PHASE_STOPPED);
-}
-
 static void check_no_data_io(const struct mirror *mirror)
 {
 	INVARIANT(copier_is_idle(&mirror->copier) && slot_recovery_is_idle(&mirror->recovery));
@@ -35,8 +24,6 @@ static void check_data_path(const struct mirror *mirror)
 	shortcut_check_invariants(&mirror->shortcut);
 	devices_check_invariants(&mirror->devices);
 	copier_check_invariants(&mirror->copier);
-	if (mirror_is_frozen(mirror))
-		check_freeze(mirror);
 	if (phase_has(context, TRAIT_ACTIVATING) || context->incarnation == INCARNATION_RELEASED)
 		check_no_data_io(mirror);
 	/* Other nodes recover a released slot only if it says that work is left. */

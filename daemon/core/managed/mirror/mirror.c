@@ -24,6 +24,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/slot_io.h"
+#include "daemon/core/managed/mirror/own_standing.h"
 #include "daemon/core/managed/mirror/requests.h"
 #include "daemon/core/managed/mirror/serve.h"
 
@@ -280,7 +281,7 @@ static void note_if_stranded(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if ((context_phase(context) != PHASE_STOPPED && !mirror_is_frozen(mirror)) ||
+	if ((context_phase(context) != PHASE_STOPPED && own_standing(mirror) != STANDING_FROZEN) ||
 	    !context_devices_exist(context) || !nodes_others_can_serve(context))
 		mirror->lifecycle.stranded_ns = 0;
 	else if (mirror->lifecycle.stranded_ns == 0)
@@ -296,7 +297,6 @@ static bool step_lifecycle(struct mirror *mirror)
 		return true;
 	if (context_phase(&mirror->context) == PHASE_ABANDONING)
 		return deactivate_advance(mirror);
-	note_if_stranded(mirror);
 	if (context_needs_upgrade(context) && wants_to_serve)
 		return (!phase_has(context, TRAIT_LOADED) && halt_advance(mirror)) || activate_halt(mirror);
 	unreadable_advance(context);
@@ -417,6 +417,9 @@ void mirror_advance(struct mirror *mirror)
 		return;
 	hang_advance(&mirror->hang);
 	progress_advance(&mirror->context, devices_applying(&mirror->devices) != NULL);
+	own_standing_update(mirror);
+	if (context_phase(&mirror->context) != PHASE_ABANDONING)
+		note_if_stranded(mirror);
 	if (invariants_are_checked()) {
 		mirror_check_invariants(mirror);
 		mirror_check_waits(mirror);
@@ -431,6 +434,22 @@ uint64_t mirror_wake_ns(const struct mirror *mirror)
 void mirror_wake_now(struct mirror *mirror)
 {
 	mirror->wake_ns = 0;
+}
+
+/* A new effect and an earlier timer both raise the sum. */
+uint64_t mirror_side_effects(const struct mirror *mirror)
+{
+	return mirror->context.host->effects.count - mirror->wake_ns;
+}
+
+uint64_t mirror_list_side_effects(const struct mirror_list *list)
+{
+	const struct mirror *mirror;
+	uint64_t sum = 0;
+
+	MIRROR_FOREACH (mirror, list)
+		sum += mirror_side_effects(mirror);
+	return sum;
 }
 
 /* --- I/O completions --- */
@@ -759,71 +778,6 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 struct request_summary mirror_requests(const struct mirror *mirror)
 {
 	return requests_summary(&mirror->requests);
-}
-
-static enum member_role role(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	if (!context_participates(context) && conversion_is_writing(context))
-		return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
-	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
-	if (context_phase(context) == PHASE_STOPPED)
-		return degraded_requests(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
-	/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
-	if (phase_has(context, TRAIT_PAST_REMOVAL) && !context_participates(context) &&
-	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) &&
-	    (!disks_all_work(context) || mirror->halt.is_overdue))
-		return MEMBER_STOPPED;
-	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
-}
-
-/* The I/O of a previous daemon may be in flight until the first search has ended (hazard R2). */
-bool mirror_is_frozen(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	if (!service_is_frozen(context) || !devices_are_quiesced(&mirror->devices))
-		return false;
-	if (!phase_has(context, TRAIT_LOADED))
-		return context_has_superblock(context) || lifecycle_is_blocked(mirror);
-	return context_phase(context) == PHASE_STOPPED && !conversion_is_writing(context);
-}
-
-/* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
-struct record_ended mirror_ended_record(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct record_ended record = {.mirror = context->id};
-
-	if (context_phase(context) != PHASE_STOPPED || service_is_frozen(context))
-		return record;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state == LEG_GOOD &&
-		    slot_stored_incarnation(context->slot, leg) != slot_header(context->slot)->life)
-			record.lives[leg] = slot_stored_incarnation(context->slot, leg);
-	return record;
-}
-
-struct record_mirror mirror_record(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-	struct record_mirror record = {
-	    .mirror = context->id,
-	    .life = slot_header(context->slot)->life,
-	    .regions = grow_regions(&mirror->grow),
-	    .generation = context->superblock.generation,
-	    .lock = slot_header(context->slot)->lock,
-	    .wanted = schedule_yield_request(&mirror->copier.schedule),
-	    .role = role(mirror),
-	};
-
-	/* The others would ignore the marks of a stopped incarnation that is named here. */
-	if (mirror_is_frozen(mirror))
-		record.life = 0;
-	if (change_request(context)->wanted)
-		record.request = *change_request(context);
-	return record;
 }
 
 bool mirror_is_recording_recovery(const struct mirror *mirror)

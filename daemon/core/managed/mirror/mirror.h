@@ -76,6 +76,10 @@ void mirror_advance(struct mirror *mirror);
 uint64_t mirror_wake_ns(const struct mirror *mirror);
 void mirror_wake_now(struct mirror *mirror);
 
+/* A number that changes when a timer is armed or an effect is emitted. A query must leave it as it is. */
+uint64_t mirror_side_effects(const struct mirror *mirror);
+uint64_t mirror_list_side_effects(const struct mirror_list *list);
+
 /* --- for the status and the broadcasts --- */
 
 const struct context *mirror_context(const struct mirror *mirror);
@@ -96,9 +100,6 @@ const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg);
 
 /* The mirror is active, and waits for a disk that a leg change needs (faults/isolation.h). */
 bool mirror_is_isolated(const struct mirror *mirror);
-
-/* The incarnations of the service note have ended, but the leg devices may still hold their writes. */
-bool mirror_is_frozen(const struct mirror *mirror);
 
 /* Since when I/O has been suspended here while another node serves the mirror; 0 if that is not so. */
 uint64_t mirror_stranded_since_ns(const struct mirror *mirror);
@@ -121,10 +122,6 @@ void mirror_inspect_devices(struct mirror *mirror, const struct event *result, i
 bool mirror_can_hand_over(const struct mirror *mirror);
 
 struct request_summary mirror_requests(const struct mirror *mirror);
-
-/* The MIRROR record that describes this node now, without its stamp. */
-struct record_mirror mirror_record(const struct mirror *mirror);
-struct record_ended mirror_ended_record(const struct mirror *mirror);
 
 /*
  * The slot header that records a recovery is being written. This node's broadcast is incomplete until then, so a returning node

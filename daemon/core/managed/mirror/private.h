@@ -80,6 +80,12 @@ struct halt {
 	uint64_t view_ticket; /* 0: none */
 };
 
+/* The state of own_standing.c. */
+struct own_standing {
+	enum standing standing; /* never absent or dead */
+	bool would_lead;
+};
+
 struct mirror {
 	LIST_ENTRY(mirror) entry;
 	const struct mirror_list *list;
@@ -149,6 +155,7 @@ struct mirror {
 	struct requests requests;
 	struct lifecycle lifecycle;
 	struct halt halt;
+	struct own_standing own_standing;
 };
 
 #endif

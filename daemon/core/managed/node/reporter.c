@@ -10,6 +10,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
+#include "daemon/core/managed/mirror/own_standing.h"
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/managed/upkeep/outage.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
@@ -113,7 +114,7 @@ static bool outage_matches(const struct record *record, const struct report *rep
 
 static void build_ended(const struct mirror *mirror, struct record *record)
 {
-	record->ended = mirror_ended_record(mirror);
+	record->ended = own_standing_ended_record(mirror);
 }
 
 static bool ended_matches(const struct record *record, const struct report *report)
@@ -123,7 +124,7 @@ static bool ended_matches(const struct record *record, const struct report *repo
 
 static void build_mirror(const struct mirror *mirror, struct record *record)
 {
-	record->mirror = mirror_record(mirror);
+	record->mirror = own_standing_mirror_record(mirror);
 	record->mirror.stamp = own_report(mirror) == NULL ? 0 : own_report(mirror)->record.stamp;
 }
 
@@ -334,7 +335,7 @@ static void put_bitmaps(struct frame *frame, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct report *report = context_report(context, frame->host->config.node);
-	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
+	struct record record = {.type = RECORD_MIRROR, .mirror = own_standing_mirror_record(mirror)};
 	uint64_t due_ns;
 
 	if (report == NULL || regions_are_reported(mirror, report))
@@ -460,11 +461,11 @@ static void put_frozen(struct frame *frame, const struct node_report *own, const
 {
 	const struct context *context = mirror_context(mirror);
 
-	if (!mirror_is_frozen(mirror) || own->frozen_count == REPORTED_FROZEN_MAX)
+	if (own_standing(mirror) != STANDING_FROZEN || own->frozen_count == REPORTED_FROZEN_MAX)
 		return;
 	for (unsigned i = 0; i < SERVICE_INCARNATIONS && !frame->full; i++) {
 		struct record record = {.type = RECORD_FROZEN,
-					.frozen = {context->service->incarnations[i], context->id}};
+					.frozen = own_standing_frozen_record(mirror, i)};
 
 		if (record.frozen.incarnation != 0 &&
 		    !replica_is_frozen(&frame->host->replica, context->node, record.frozen.incarnation))
@@ -493,7 +494,7 @@ static void put_standing(struct frame *frame, const struct node_report *own,
 		if (!context_devices_exist(mirror_context(mirror)) ||
 		    context_is_in_use(mirror_context(mirror)))
 			continue;
-		if (!mirror_is_blocked(mirror) && !mirror_is_frozen(mirror))
+		if (!mirror_is_blocked(mirror) && own_standing(mirror) != STANDING_FROZEN)
 			truth->loading = true;
 		else if (truth->blocked_count < STANDING_BLOCKED_MAX)
 			truth->blocked[truth->blocked_count++] = mirror_context(mirror)->id;
@@ -566,7 +567,7 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
-	uint64_t regions_ns;
+	uint64_t side_effects = mirror_side_effects(mirror), regions_ns;
 	/* The id of a node that cannot use the mirror may be any number. */
 	const struct report *report = context_is_in_use(context) ? context_report(context, host->config.node)
 								 : NULL;
@@ -581,6 +582,7 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 		reporter->due_ns = 0;
 	else if (!regions_are_reported(mirror, report) && regions_ns < reporter->due_ns)
 		reporter->due_ns = regions_ns;
+	INVARIANT(mirror_side_effects(mirror) == side_effects);
 }
 
 static void check_reported_mirror(const struct frame *frame, const struct mirror *mirror)
@@ -590,7 +592,8 @@ static void check_reported_mirror(const struct frame *frame, const struct mirror
 	const struct leg_change *request = change_request(context);
 
 	INVARIANT(report != NULL && report->record.generation == context->superblock.generation);
-	INVARIANT(report->record.life == (mirror_is_frozen(mirror) ? 0 : slot_header(context->slot)->life));
+	INVARIANT(report->record.life ==
+		  (own_standing(mirror) == STANDING_FROZEN ? 0 : slot_header(context->slot)->life));
 	INVARIANT(leg_change_legs(&report->record.request) == leg_change_legs(request));
 	INVARIANT(IMPLIES(context_participates(context),
 			  node_set_has(nodes_running(context), context->node)));
@@ -625,13 +628,13 @@ static void check_reported(const struct frame *frame, const struct mirror_list *
 }
 
 uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
-			  const struct drains *drains, uint64_t *wake_ns)
+			  const struct drains *drains)
 {
 	struct frame frame = {.host = host,
 			      .writer = &reporter->frame,
 			      .sent_ns = reporter->sent_ns,
 			      .regions_ns = NEVER_NS};
-	const struct mirror *mirror;
+	uint64_t side_effects;
 	struct effect *effect;
 	uint8_t *bytes;
 	size_t size;
@@ -642,12 +645,11 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 	    drains_are_reported(host, drains))
 		return reporter->due_ns;
 	host->has_new_death = false;
+	side_effects = mirror_list_side_effects(mirrors);
 	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
-	MIRROR_FOREACH (mirror, mirrors)
-		if (mirror_wake_ns(mirror) < *wake_ns)
-			*wake_ns = mirror_wake_ns(mirror);
+	INVARIANT(mirror_list_side_effects(mirrors) == side_effects);
 	reporter->due_ns = frame.regions_ns;
 	if (frame.records == 0 && invariants_are_checked())
 		check_reported(&frame, mirrors);

@@ -28,9 +28,8 @@ void reporter_restart(struct reporter *reporter);
 /* A mirror may have changed. */
 void reporter_check(struct reporter *reporter, const struct mirror *mirror);
 
-/* Send a frame if there is something to say. Returns when to look again; NEVER_NS: after the next event.
- * Describing a mirror can set its timer, to which `*wake_ns` is lowered. */
+/* Send a frame if there is something to say. Returns when to look again; NEVER_NS: after the next event. */
 uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
-			  const struct drains *drains, uint64_t *wake_ns);
+			  const struct drains *drains);
 
 #endif

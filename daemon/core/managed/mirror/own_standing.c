@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror/own_standing.h"
+
+#include "common/invariant.h"
+#include "daemon/core/managed/legs/conversion.h"
+#include "daemon/core/managed/metadata/service.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
+#include "daemon/core/managed/mirror/private.h"
+
+/* --- deciding --- */
+
+/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
+static bool deactivation_is_stuck(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return phase_has(context, TRAIT_PAST_REMOVAL) && copier_is_idle(&mirror->copier) &&
+	       ballot_is_idle(&mirror->ballot) && (!disks_all_work(context) || mirror->halt.is_overdue);
+}
+
+static enum standing decide(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool is_frozen = service_is_frozen(context) && devices_are_quiesced(&mirror->devices);
+
+	if (context_participates(context))
+		return STANDING_VOTING;
+	/* The I/O of a previous daemon may be in flight until the first search has ended (hazard R2). */
+	if (is_frozen && !phase_has(context, TRAIT_LOADED) &&
+	    (context_has_superblock(context) || lifecycle_is_blocked(mirror)))
+		return STANDING_FROZEN;
+	if (!context_is_in_use(context))
+		return STANDING_NONE;
+	if (conversion_is_writing(context))
+		return STANDING_JOINING;
+	/* While frozen devices are being changed, neither kind of halt is certain. */
+	if (service_is_frozen(context) && !is_frozen)
+		return STANDING_JOINING;
+	if (context_phase(context) == PHASE_STOPPED)
+		return is_frozen ? STANDING_FROZEN : STANDING_DRAINED;
+	return deactivation_is_stuck(mirror) ? STANDING_DRAINED : STANDING_JOINING;
+}
+
+void own_standing_update(struct mirror *mirror)
+{
+	struct own_standing *own = &mirror->own_standing;
+
+	own->standing = decide(mirror);
+	if ((own->standing & STANDING_HALTED) != 0)
+		own->would_lead = context_phase(&mirror->context) == PHASE_STOPPED &&
+				  degraded_requests(&mirror->context);
+	else
+		own->would_lead = own->standing != STANDING_NONE && leg_leader_is_eligible(&mirror->leader);
+}
+
+/* Other nodes fail legs without the vote of a node that reports a halt, and ignore its range lock. */
+static void check_halt(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	INVARIANT(!context_participates(context) && copier_is_idle(&mirror->copier) &&
+		  context->devices.now != DEVICES_LIVE);
+	INVARIANT((mirror->own_standing.standing == STANDING_FROZEN) ==
+		  (context->service->state == SERVICE_FROZEN));
+	if (mirror->own_standing.standing != STANDING_FROZEN)
+		return;
+	INVARIANT(context->devices.now != DEVICES_UNVERIFIED && context->devices.now != DEVICES_PARTIAL);
+	INVARIANT(devices_applying(&mirror->devices) == NULL);
+	INVARIANT(context->incarnation == INCARNATION_NONE || context_phase(context) == PHASE_STOPPED);
+}
+
+enum standing own_standing(const struct mirror *mirror)
+{
+	if ((mirror->own_standing.standing & STANDING_HALTED) != 0 && invariants_are_checked())
+		check_halt(mirror);
+	return mirror->own_standing.standing;
+}
+
+/* --- encoding --- */
+
+static enum member_role role(const struct mirror *mirror)
+{
+	if ((own_standing(mirror) & STANDING_HALTED) != 0)
+		return mirror->own_standing.would_lead ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
+	return mirror->own_standing.would_lead ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
+}
+
+struct record_mirror own_standing_mirror_record(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct record_mirror record = {
+	    .mirror = context->id,
+	    .life = slot_header(context->slot)->life,
+	    .regions = grow_regions(&mirror->grow),
+	    .generation = context->superblock.generation,
+	    .lock = slot_header(context->slot)->lock,
+	    .wanted = schedule_yield_request(&mirror->copier.schedule),
+	    .role = role(mirror),
+	};
+
+	/* The others would ignore the marks of a stopped incarnation that is named here. */
+	if (own_standing(mirror) == STANDING_FROZEN)
+		record.life = 0;
+	if (change_request(context)->wanted)
+		record.request = *change_request(context);
+	return record;
+}
+
+/* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
+struct record_ended own_standing_ended_record(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct record_ended record = {.mirror = context->id};
+
+	if (context_phase(context) != PHASE_STOPPED || own_standing(mirror) != STANDING_DRAINED)
+		return record;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->superblock.legs[leg].state == LEG_GOOD &&
+		    slot_stored_incarnation(context->slot, leg) != slot_header(context->slot)->life)
+			record.lives[leg] = slot_stored_incarnation(context->slot, leg);
+	return record;
+}
+
+struct record_frozen own_standing_frozen_record(const struct mirror *mirror, unsigned index)
+{
+	const struct context *context = &mirror->context;
+
+	INVARIANT(own_standing(mirror) == STANDING_FROZEN);
+	return (struct record_frozen){context->service->incarnations[index], context->id};
+}
