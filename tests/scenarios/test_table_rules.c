@@ -45,7 +45,8 @@ struct bench {
 	struct small_cluster *cluster;
 	struct context *context;
 	struct devices devices;
-	struct mirror_reports reports, *real_reports;
+	struct mirror_reports reports;
+	const struct mirror_reports *real_reports;
 	struct report peer;
 };
 

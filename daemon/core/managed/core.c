@@ -345,7 +345,7 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 static bool on_deliver(struct core *core, const struct event *event)
 {
 	node_id_t node = event->deliver.node;
-	struct node_report *report = replica_node(&core->host.replica, node);
+	const struct node_report *report = replica_node(&core->host.replica, node);
 	struct frame_reader reader;
 	struct record record;
 	bool all = false;

@@ -12,7 +12,7 @@
 
 void context_identify(struct context *context, const struct uuid *id)
 {
-	struct mirror_reports *previous = context->reports;
+	const struct mirror_reports *previous = context->reports;
 
 	/* Acquire before releasing, so that the state survives if the UUID is the same. */
 	context->reports = replica_mirror(&context->host->replica, id);

@@ -37,8 +37,8 @@ struct context {
 	/* Owner: search.c. */
 	char name[MIRROR_NAME_BYTES];
 	struct uuid id;
-	char id_text[UUID_TEXT_BYTES];	/* the UUID in the kernel's table */
-	struct mirror_reports *reports; /* the replicated state of this mirror */
+	char id_text[UUID_TEXT_BYTES];	      /* the UUID in the kernel's table */
+	const struct mirror_reports *reports; /* the replicated state of this mirror */
 
 	/* The superblock that this node uses. Owners: search.c, then legs/follow.c. */
 	struct superblock superblock;

@@ -7,8 +7,10 @@
 #include "common/invariant.h"
 #include "common/memory.h"
 
-void replica_mirror_end(struct mirror_reports *all)
+void replica_mirror_end(const struct mirror_reports *reports)
 {
+	struct mirror_reports *all = (struct mirror_reports *)reports;
+
 	if (--all->references > 0)
 		return;
 	LIST_REMOVE(all, entry);

@@ -112,7 +112,7 @@ struct node_report *replica_node(struct replica *replica, node_id_t node); /* NU
 
 /* Never NULL, and stays where it is until replica_mirror_end(). */
 struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid *mirror);
-void replica_mirror_end(struct mirror_reports *all);
+void replica_mirror_end(const struct mirror_reports *reports);
 
 /* The users that have not stopped. */
 static inline node_set_t replica_running(const struct mirror_reports *all)
