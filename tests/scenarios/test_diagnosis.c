@@ -5,6 +5,7 @@
 #include "daemon/core/managed/diagnosis/explain.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/node/refusals.h"
+#include "daemon/core/timers.h"
 #include "tests/scenarios/more_legs.h"
 
 static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
