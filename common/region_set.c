@@ -324,11 +324,13 @@ void region_set_intersect(struct region_set *set, const struct region_set *other
 		roaring_bitmap_and_inplace(set->bits, other->bits);
 }
 
+/* roaring_bitmap_is_subset() assumes that a bitmap container is larger than any array, but in CRoaring 0.2 both can have 4096 values. */
 bool region_set_is_subset(const struct region_set *part, const struct region_set *whole)
 {
 	if (region_set_is_empty(part))
 		return true;
-	return whole->bits && roaring_bitmap_is_subset(part->bits, whole->bits);
+	return whole->bits &&
+	       roaring_bitmap_and_cardinality(part->bits, whole->bits) == region_set_count(part);
 }
 
 bool region_set_meets(const struct region_set *a, const struct region_set *b)

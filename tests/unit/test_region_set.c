@@ -485,18 +485,37 @@ static void test_next_run_below(void **state)
 	region_set_fini(&set);
 }
 
+/* At 4096 regions, CRoaring changes between an array and a bitmap. Which one it uses depends on how the set came about. */
+static void test_grown_and_shrunk(void **state)
+{
+	(void)state;
+	for (region_t count = 4095; count <= 4097; count++) {
+		struct region_set grown = REGION_SET_EMPTY, shrunk = REGION_SET_EMPTY;
+
+		for (region_t region = 0; region < 5000; region++)
+			region_set_add(&shrunk, region);
+		region_set_remove_range(&shrunk, count, 5000);
+		for (region_t region = 0; region < count; region++)
+			region_set_add(&grown, region);
+		assert_true(region_set_is_subset(&shrunk, &grown));
+		assert_true(region_set_is_subset(&grown, &shrunk));
+		assert_true(region_set_equal(&shrunk, &grown));
+		assert_true(region_set_equal(&grown, &shrunk));
+		region_set_remove(&grown, 7);
+		assert_false(region_set_is_subset(&shrunk, &grown));
+		region_set_fini(&grown);
+		region_set_fini(&shrunk);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_against_model),
-	    cmocka_unit_test(test_canonical),
-	    cmocka_unit_test(test_two_sets),
-	    cmocka_unit_test(test_empty_and_same),
-	    cmocka_unit_test(test_limits),
-	    cmocka_unit_test(test_format),
-	    cmocka_unit_test(test_run_max),
-	    cmocka_unit_test(test_next_run_below),
-	    cmocka_unit_test(test_deserialize_refused),
+	    cmocka_unit_test(test_against_model),  cmocka_unit_test(test_canonical),
+	    cmocka_unit_test(test_two_sets),	   cmocka_unit_test(test_grown_and_shrunk),
+	    cmocka_unit_test(test_empty_and_same), cmocka_unit_test(test_limits),
+	    cmocka_unit_test(test_format),	   cmocka_unit_test(test_run_max),
+	    cmocka_unit_test(test_next_run_below), cmocka_unit_test(test_deserialize_refused),
 	};
 
 	return cmocka_run_group_tests_name("region_set", tests, NULL, NULL);
