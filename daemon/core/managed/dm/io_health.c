@@ -69,11 +69,19 @@ bool io_health_is_suspended(const struct io_health *health)
 
 /* --- errors --- */
 
+/* A node that halts passes I/O on until its devices are suspended, which may take long. */
+static bool passes_io(const struct context *context)
+{
+	return context_is_active(context) ||
+	       (context_phase(context) == PHASE_HOLDING && context_devices_exist(context) &&
+		!context_devices_are_halted(context));
+}
+
 bool io_health_leg_has_errors(const struct io_health *health, unsigned leg)
 {
 	const struct context *context = health->context;
 
-	return context_is_active(context) && context->superblock.legs[leg].state != LEG_OUT &&
+	return passes_io(context) && context->superblock.legs[leg].state != LEG_OUT &&
 	       (!disks_works(context, leg) || devices_leg_fails_writes(health->devices, leg));
 }
 
@@ -88,7 +96,7 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 		if (health->context->superblock.legs[leg].state == LEG_GOOD &&
 		    !io_health_leg_has_errors(health, leg))
 			return false;
-	return context_is_active(health->context);
+	return passes_io(health->context);
 }
 
 /* --- waits --- */
