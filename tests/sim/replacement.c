@@ -32,6 +32,9 @@ static void remember_tasks(struct sim *sim, unsigned mirror)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct sim_disk *disk = disk_with(sim, mirror, &label->legs[leg].disk);
 
+		if (uuid_is_zero(&label->legs[leg].disk))
+			sim->mirrors[mirror].tasks[leg].disk = sim->mirrors[mirror].tasks[leg].replaces =
+			    (struct uuid){0};
 		if (disk == NULL)
 			continue;
 		sim->mirrors[mirror].tasks[leg].disk = disk->uuid;
@@ -39,11 +42,28 @@ static void remember_tasks(struct sim *sim, unsigned mirror)
 	}
 }
 
+/* It is the leg that is replaced, also if a spare has taken the place of its failed disk meanwhile. */
+static void follow_legs(struct sim *sim, unsigned mirror, struct uuid *replaces)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+
+	if (uuid_is_zero(replaces) || superblock_has_disk(label, replaces))
+		return;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (uuid_equal(&sim->mirrors[mirror].tasks[leg].disk, replaces) &&
+		    !uuid_is_zero(&label->legs[leg].disk))
+			*replaces = label->legs[leg].disk;
+}
+
 void replacement_judge(struct sim *sim, unsigned mirror)
 {
 	const struct superblock *label = truth_label(sim, mirror);
 	struct sim_disk *first = &sim->disks[sim_first_disk(sim, mirror)], *end = first + sim->mirror_disks;
 
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		follow_legs(sim, mirror, &sim->mirrors[mirror].tasks[leg].replaces);
+	for (struct sim_disk *disk = first; disk < end; disk++)
+		follow_legs(sim, mirror, &disk->replaces);
 	for (const struct sim_disk *disk = first; disk < end; disk++) {
 		struct sim_disk *old = disk_with(sim, mirror, &disk->replaces);
 

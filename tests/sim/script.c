@@ -467,6 +467,8 @@ static bool command_event(struct sim *sim, const char *verb, unsigned node, unsi
 		admin_change(sim, node, 0, number, LEG_BUILDING);
 	else if (!strcmp(verb, "replace"))
 		admin_replace(sim, node, 0, number);
+	else if (!strcmp(verb, "use-spare")) /* as a healer does, but no daemon waits for the result */
+		(void)tool_start(sim, node, 0, number, TOOL_REPLACE, sim_number(sim));
 	else if (!strcmp(verb, "remove"))
 		admin_remove(sim, node, 0, number);
 	else if (!strcmp(verb, "add"))
