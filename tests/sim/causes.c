@@ -10,6 +10,7 @@
 #include "protocol/cluster/frame.h"
 
 #define ERROR_NS (10 * SECOND) /* for which a daemon avoids a disk after it has learned of an error */
+#define RETRY_NS (1100 * MS)   /* within which it runs a failed table helper again */
 
 /* --- what reaches the nodes --- */
 
@@ -170,6 +171,12 @@ static bool may_request_change(const struct sim *sim, const struct sim_node *nod
 	       node->ring == NULL || node->ring->frozen || node->paused_until_ns >= sim->now_ns;
 }
 
+/* The tables may still be those from before the last leg change. */
+static bool awaits_table_retry(const struct sim *sim, const struct sim_node *node)
+{
+	return node->table_error_ns >= sim_before(sim->now_ns, RETRY_NS);
+}
+
 static bool is_at_rest(struct sim *sim, unsigned mirror)
 {
 	const struct superblock *label = truth_label(sim, mirror);
@@ -183,7 +190,8 @@ static bool is_at_rest(struct sim *sim, unsigned mirror)
 			return false;
 	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 		if (node->up && ((node->core != NULL && may_request_change(sim, node, mirror)) ||
-				 node->hung_until_ns >= sim->now_ns || !tables_are_settled(node, mirror)))
+				 node->hung_until_ns >= sim->now_ns || !tables_are_settled(node, mirror) ||
+				 awaits_table_retry(sim, node)))
 			return false;
 	return !check_reconnect_is_open(sim, mirror);
 }

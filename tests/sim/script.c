@@ -515,6 +515,8 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		sim->nodes[node].slow_superblock_ns = argument * SECOND;
 	else if (!strcmp(verb, "removal-fails"))
 		sim->nodes[node].removal_fails = true;
+	else if (!strcmp(verb, "load-fails"))
+		sim->nodes[node].failing_load = argument;
 	else if (!strcmp(verb, "pause-helpers"))
 		sim->nodes[node].helpers_paused_until_ns = sim->now_ns + argument * SECOND;
 	else if (!strcmp(verb, "pause-searches"))

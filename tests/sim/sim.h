@@ -464,6 +464,7 @@ struct sim_node {
 	int64_t clock_skew_s;
 	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
 	uint64_t slow_metadata_ns;   /* the same for any metadata */
+	unsigned failing_load;	     /* by a script: counts down to the table load that fails */
 	uint64_t table_error_ns;     /* when a step of its table helper last failed by a fault */
 	uint64_t helpers_paused_until_ns, searches_paused_until_ns;
 	uint64_t slow_tool_ns; /* its mirrorlogctl takes this much longer for each step */

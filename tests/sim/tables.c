@@ -19,15 +19,22 @@ struct kernel_device info_of(const struct work *work, int device)
 	return info;
 }
 
+/* As when memory is short, or another program has the device open. */
+static bool draw_fault(const struct work *work, enum kernel_command_type type)
+{
+	if (type == KERNEL_LOAD && work->node->failing_load > 0)
+		return --work->node->failing_load == 0;
+	return work->sim->options.faults >> FAULT_TABLE & 1 && !work->sim->settling &&
+	       (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2);
+}
+
 enum result command(const struct work *work, int device, enum kernel_command_type type,
 		    const struct kernel_table *table)
 {
 	uint64_t id = sim_number(work->sim);
 	int error;
 
-	/* As when memory is short, or another program has the device open. */
-	if (work->sim->options.faults >> FAULT_TABLE & 1 && !work->sim->settling &&
-	    (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2)) {
+	if (draw_fault(work, type)) {
 		work->node->table_error_ns = work->sim->now_ns;
 		return STEP_FAILED;
 	}
