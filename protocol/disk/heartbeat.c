@@ -92,6 +92,13 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 	return !reader.failed;
 }
 
+bool heartbeat_follows(const struct heartbeat *heartbeat, node_id_t node, const uint8_t block[BLOCK_BYTES])
+{
+	struct heartbeat other;
+
+	return heartbeat_decode(block, node, &other) && other.count + 1 == heartbeat->count;
+}
+
 static bool has_foreign_sector(const uint8_t *block)
 {
 	static const uint8_t zeroes[SECTOR_BYTES];
@@ -136,10 +143,15 @@ static uint64_t superblock_checksum(const uint8_t *block)
 	return sector_is_own(block) ? bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) : 0;
 }
 
+static bool may_be_blank(const uint8_t *block)
+{
+	return is_blank(block) || salvage_is_marker(block + HEARTBEAT_OFFSET);
+}
+
 bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node)
 {
 	return sector_is_own(bytes + heartbeat_block_offset(node, 1)) &&
-	       is_blank(bytes + heartbeat_block_offset(node, 0));
+	       may_be_blank(bytes + heartbeat_block_offset(node, 0));
 }
 
 void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
@@ -147,13 +159,9 @@ void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
 	memcpy(block + HEARTBEAT_OFFSET, PLACEHOLDER, SECTOR_BYTES);
 }
 
-/* A block that could not be read may turn out to be blank. */
 uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES])
 {
-	const uint8_t *other = bytes + heartbeat_block_offset(node, 0);
-
-	return is_blank(other) || salvage_is_marker(other + HEARTBEAT_OFFSET) ? 0
-									      : superblock_checksum(block);
+	return may_be_blank(bytes + heartbeat_block_offset(node, 0)) ? 0 : superblock_checksum(block);
 }
 
 /* The write of a first heartbeat has brought its superblock back to a disk that was just zeroed. */
@@ -308,7 +316,7 @@ struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum dis
  */
 static bool has_stray_epoch(const struct heartbeat_history *history)
 {
-	return history->stored == 0 && !history->has_marker && generation_has_epoch(history->generation) &&
+	return history->stored == 0 && generation_has_epoch(history->generation) &&
 	       !generation_has_epoch(history->lasting_generation);
 }
 
@@ -320,7 +328,7 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 {
 	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
 
-	return history->stored < BLOCKS_PER_NODE && !has_stray_epoch(history) &&
+	return history->stored + history->has_marker < BLOCKS_PER_NODE && !has_stray_epoch(history) &&
 	       !is_first(history->newest.count) && count <= heartbeats_base(heartbeats);
 }
 
@@ -371,7 +379,7 @@ bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_
 /* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */
 static bool may_hide_shared(const struct heartbeat_history *history, uint64_t newest, uint64_t shared)
 {
-	return history->hidden &&
+	return history->hidden && history->stored > 0 &&
 	       (newest == 0 ? is_first(shared) || is_first(shared + 1) : shared == newest + 1);
 }
 

@@ -97,6 +97,9 @@ uint64_t heartbeat_block_offset(node_id_t node, uint64_t count);
 /* Changes only the heartbeat sector of the block. */
 void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES]);
 
+/* True if the block has the predecessor of this heartbeat. */
+bool heartbeat_follows(const struct heartbeat *heartbeat, node_id_t node, const uint8_t block[BLOCK_BYTES]);
+
 /*
  * A first heartbeat has no predecessor whose absence would show that the disk was zeroed under it. So it names the superblock that
  * its `block` carries, which promises that the node's other block is not blank. If necessary, that gets a placeholder first.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Joining a mirror, as in protocol/HEARTBEAT: the challenge, the watch for a twin, and disks that are not checked yet. */
-#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define WATCH_MS  (UINT64_C(1000) * HEARTBEAT_WATCH_S)
@@ -84,6 +84,20 @@ static void answer_waits_for_the_current_superblock(void **state)
 	labels_come(cluster);
 	pass_ms(cluster, INTERVAL_MS);
 	assert_contains(last_answer_of(cluster, 1), disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+static void answer_waits_for_disks_that_have_just_returned(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	only_these_disks_work(cluster, 0);
+	pass_ms(cluster, 10 * INTERVAL_MS);
+	only_these_disks_work(cluster, ALL_LEGS);
+	show_fresh_clone(cluster, 1, 2);
+	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+	assert_nothing_written(cluster, 2);
 	cluster_free(cluster);
 }
 
@@ -361,6 +375,7 @@ int main(void)
 	    cmocka_unit_test(clones_of_both_legs_are_refused),
 	    cmocka_unit_test(answer_waits_for_a_slow_disk),
 	    cmocka_unit_test(answer_waits_for_the_current_superblock),
+	    cmocka_unit_test(answer_waits_for_disks_that_have_just_returned),
 	    cmocka_unit_test(joiner_waits_while_no_active_node_answers),
 	    cmocka_unit_test(one_answer_is_enough_after_an_interval),
 	    cmocka_unit_test(simultaneous_joiners_are_admitted_in_order),

@@ -438,7 +438,8 @@ static void a_stuck_rival_lock_is_polled_rarely(void **state)
 	slot_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
 	node_is_dead(cluster, 3);
 	pass_ms(cluster, 4000);
-	idle = 2 * LEGS_MIN * 6 / HEARTBEAT_INTERVAL_S;
+	idle = 2 * 2 * LEGS_MIN * 6 /
+	       HEARTBEAT_INTERVAL_S; /* two nodes read before and after each heartbeat */
 	reads = work_of(cluster).effects[EFFECT_READ];
 	pass_ms(cluster, 6000);
 	assert_true(dirty_on_disk(cluster, 0, 1, 5));

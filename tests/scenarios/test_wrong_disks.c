@@ -551,7 +551,9 @@ static void lone_superblock_beside_a_first_heartbeat_is_stale(void **state)
 
 	(void)state;
 	superblock_encode(&superblock, blocks + BLOCK_BYTES);
-	activate(cluster, 2);
+	command_is_sent(cluster, 2, &ACTIVATION);
+	for (unsigned step = 0; step < 1000 && heartbeats_on_disk(cluster, 0).nodes[1].stored < 2; step++)
+		(void)command_takes_step(cluster, 2);
 	assert_int_equal(heartbeats_on_disk(cluster, 0).fault.kind, DISK_INTACT);
 	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[1].stored, BLOCKS_PER_NODE);
 

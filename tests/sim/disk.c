@@ -927,7 +927,7 @@ static void io_free(struct sim *sim, struct disk_io *io)
 	free(io);
 }
 
-/* The write is durable. Now the daemon wants to read the headers of all nodes. */
+/* The write is durable. Now the daemon wants to read the headers of all nodes, or its other heartbeat. */
 static void after_begin(struct sim *sim, struct disk_io *io)
 {
 	io->reads_after = true;

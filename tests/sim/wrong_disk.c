@@ -143,7 +143,7 @@ static bool has_receipt(struct sim *sim, const struct sim_disk *disk, unsigned w
 		uint64_t shared =
 		    found[0].nodes[i].newest.pairs[heartbeat_pair_index(subject, witness)].shared;
 
-		if (i + 1 == hidden)
+		if (i + 1 == hidden && found[0].nodes[i].stored > 0)
 			shared = (shared == 0 ? heartbeats_base(&found[0]) : shared) + 1;
 		if (uuid_equal(&receipt->disk, &found[0].disk) && receipt->number > shared)
 			return true;

@@ -80,7 +80,8 @@ static void complete(struct effect effect)
 		return;
 	if (effect.type == EFFECT_WRITE) {
 		memcpy(bytes, effect.io.data, extent.size_bytes);
-		heartbeat_write_ended(here, &request, 0);
+		heartbeat_write_ended(here, &request, 0,
+				      areas[effect.disks[0] - 1] + effect.io.after.offset_bytes);
 	} else if (TOKEN_PURPOSE(effect.token) == FOR_HEARTBEATS) {
 		heartbeat_read_ended(here, &request, bytes, extent.size_bytes);
 	} else {

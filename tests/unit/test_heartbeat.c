@@ -418,9 +418,10 @@ static void only_what_a_program_leaves_excuses_missing_heartbeats(void **state)
 	    {{.stored = 1, .newest.count = 5, .generation = GENERATION_FIRST_EPOCH}, true},
 	    {{.stored = 2, .newest.count = 5}, false}, /* none was erased */
 	    {{.stored = 1, .newest.count = 1}, false}, /* the node's first one is still there */
-	    /* mirrorlogctl writes an epoch to both blocks, of which one may be unreadable. */
+	    /* mirrorlogctl writes an epoch to both blocks. An unreadable block excuses nothing. */
 	    {{.generation = GENERATION_FIRST_EPOCH, .lasting_generation = GENERATION_FIRST_EPOCH}, true},
-	    {{.generation = GENERATION_FIRST_EPOCH, .has_marker = true}, true},
+	    {{.generation = GENERATION_FIRST_EPOCH, .has_marker = true}, false},
+	    {{.stored = 1, .newest.count = 5, .has_marker = true}, false},
 	    {{.generation = GENERATION_FIRST_EPOCH}, false},
 	};
 

@@ -215,7 +215,8 @@ static void heartbeats_of_a_former_disk_do_not_count_for_the_present_one(void **
 	assert_int_equal(heartbeat_unstamped_legs(here), FIRST_LEGS);
 	here->superblock.legs[1].disk.bytes[1]++;
 	assert_int_equal(heartbeat_unstamped_legs(here), leg_bit(0));
-	heartbeat_write_ended(here, &(struct disk_request){.legs = leg_bit(1), .closed = leg_bit(1)}, -EIO);
+	heartbeat_write_ended(here, &(struct disk_request){.legs = leg_bit(1), .closed = leg_bit(1)}, -EIO,
+			      NULL);
 	assert_true(disks_works(here, 1));
 }
 

@@ -301,7 +301,7 @@ static bool satisfies_receipt(uint64_t number)
 static void an_unreadable_block_hides_one_heartbeat_and_no_more(void **state)
 {
 	(void)state;
-	for (uint64_t number = 1; number <= 4; number++) {
+	for (uint64_t number = 2; number <= 4; number++) {
 		uint64_t count;
 
 		format(GENERATION_FIRST_EPOCH);
@@ -311,6 +311,20 @@ static void an_unreadable_block_hides_one_heartbeat_and_no_more(void **state)
 		assert_true(satisfies_receipt(count));
 		assert_false(satisfies_receipt(count + 1));
 	}
+}
+
+static void a_receipt_on_another_leg_needs_a_readable_heartbeat(void **state)
+{
+	struct heartbeats heartbeats, witness = {.leg = 1};
+
+	(void)state;
+	format(GENERATION_FIRST_EPOCH);
+	witness.nodes[1].newest.pairs[0].other = (struct heartbeat_receipt){superblock.legs[0].disk, beat(1)};
+	disk.errors[heartbeat_block_offset(2, 1) / BLOCK_BYTES] = -EIO;
+	assert_int_equal(salvage(), 0);
+	heartbeats_init(&heartbeats, &superblock, (uint8_t *)bytes);
+	assert_int_equal(heartbeats_judge(&heartbeats, &witness).kind, DISK_STALE);
+	assert_false(heartbeats_lack_count(&heartbeats, 2, &witness.nodes[1].newest.pairs[0].other));
 }
 
 static void a_superblock_lasts_once_both_blocks_have_it(void **state)
@@ -439,6 +453,7 @@ int main(void)
 	    cmocka_unit_test(version_2_tolerates_one_block_of_a_node_but_not_both),
 	    cmocka_unit_test(an_unreadable_header_changes_only_when_its_owner_uses_the_disk),
 	    cmocka_unit_test(an_unreadable_block_hides_one_heartbeat_and_no_more),
+	    cmocka_unit_test(a_receipt_on_another_leg_needs_a_readable_heartbeat),
 	    cmocka_unit_test(a_superblock_lasts_once_both_blocks_have_it),
 	    cmocka_unit_test(the_only_superblock_of_a_disk_lasts_only_in_version_1),
 	    cmocka_unit_test(version_1_tolerates_any_block_of_a_rebuilding_disk),

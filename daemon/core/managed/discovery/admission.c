@@ -2,6 +2,7 @@
 #include "daemon/core/managed/discovery/admission.h"
 
 #include "common/invariant.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -70,12 +71,12 @@ static uint64_t open_challenges(const struct context *context)
 	return last->challenges;
 }
 
-/* No heartbeat is written under an outdated superblock, so an answer would prove nothing yet. */
+/* An answer proves nothing without a new heartbeat. None is written under an outdated superblock, or soon after an error. */
 static bool is_catching_up(const struct context *context)
 {
 	uint64_t end_ns = context->admission->round_ns + DISK_SILENT_NS;
 
-	if (!context_superblock_is_old(context))
+	if (heartbeat_round_is_written(context, context->admission->round))
 		return false;
 	context_wake(context, end_ns);
 	return context->host->now_ns < end_ns;
@@ -96,6 +97,8 @@ bool admission_advance(const struct context *context)
 		admission->answering = challenges;
 		admission->round = heartbeat_hurry(context);
 		admission->round_ns = context->host->now_ns;
+		if (disks_lack_usable_data(context))
+			search_hurry(context);
 		return true;
 	}
 	if (admission->answered != admission->answering &&

@@ -77,6 +77,20 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 		   : DISK_INTACT;
 }
 
+/* A node that uses a disk and can read it all has better evidence than the record of another, which may have seen a copy. */
+static enum disk_fault_kind recorded_fault(const struct context *context, const struct screened_disk *disk)
+{
+	bool is_used = disk->disk->in_mirror ||
+		       replica_running_node(&context->host->replica, &disk->superblock.mirror,
+					    ~node_bit(context->node)) != NODE_NONE;
+	struct heartbeats heartbeats;
+
+	heartbeats_init(&heartbeats, &disk->superblock, disk->disk->label);
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
+		is_used &= !heartbeats.nodes[i].has_marker;
+	return rejections_find(context, &heartbeats, is_used ? node_bit(context->node) : ALL_NODES);
+}
+
 /* --- bystanders --- */
 
 /*
@@ -138,6 +152,8 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 		const struct screened_disk *original = original_in_use(context, &all[i], all, count);
 
 		all[i].fault = earlier_fault(context, &all[i]);
+		if (all[i].fault == DISK_INTACT)
+			all[i].fault = recorded_fault(context, &all[i]);
 		if (original == NULL && kept < FOUND_MAX &&
 		    (all[i].superblock.generation > ignored || is_needed(context, &all[i], all, count)))
 			ret_disks[kept++] = all[i];
@@ -192,17 +208,6 @@ static void screening_suspect(const struct screened_disk *disks, unsigned count,
 	}
 }
 
-/* A node that uses a disk has better evidence than the record of another, which may have seen a copy. */
-static enum disk_fault_kind recorded_fault(const struct context *context, const struct screened_disk *disk,
-					   const struct heartbeats *heartbeats)
-{
-	bool is_used = disk->disk->in_mirror ||
-		       replica_running_node(&context->host->replica, &heartbeats->mirror,
-					    ~node_bit(context->node)) != NODE_NONE;
-
-	return rejections_find(context, heartbeats, is_used ? node_bit(context->node) : ALL_NODES);
-}
-
 /* The receipts on a copy that was used elsewhere can accuse a sound disk. */
 static bool has_duplicates(const struct screened_disk *disks, unsigned count)
 {
@@ -225,8 +230,6 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 					       .minor = disks[i].disk->minor,
 					       .fault = faults[i]};
 
-		if (disks[i].fault == DISK_INTACT)
-			disks[i].fault = recorded_fault(context, &disks[i], &heartbeats[i]);
 		if (suspect.fault.kind == DISK_INTACT)
 			continue;
 		next.suspects[next.suspect_count++] = suspect;

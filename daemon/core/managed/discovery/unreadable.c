@@ -6,7 +6,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "protocol/disk/ranking.h"
 #include "protocol/disk/salvage.h"
 #include "daemon/core/timers.h"
 
@@ -17,7 +16,7 @@ void unreadable_fini(struct unreadable *unreadable)
 
 /* --- salvaged reads --- */
 
-/* The owner of each unreadable block is running, so its next two heartbeats rewrite the block. */
+/* The owner of each unreadable block is running, so its heartbeats rewrite the block. */
 static bool heartbeats_will_repair(const struct context *context, const struct event *event)
 {
 	for (size_t block = 0; block < event->io.size / BLOCK_BYTES; block++) {
@@ -29,15 +28,6 @@ static bool heartbeats_will_repair(const struct context *context, const struct e
 			return false;
 	}
 	return true;
-}
-
-/* During a log reconnect only the source has all data (hazard K2). A disk with a write error may have lost its cache. */
-static bool is_dispensable(const struct context *context, unsigned leg)
-{
-	leg_set_t others = disks_serving(context) & ~leg_bit(leg) & ~disks_suspects(context);
-
-	return others != 0 && !ranking_are_needed(&context->superblock, leg_bit(leg)) &&
-	       !(leg == context->superblock.source && peers_reconnect_open(context->peers));
 }
 
 /*
@@ -57,7 +47,7 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 	if (event->io.errors[0] == 0 && !context_is_active(context))
 		return is_slot && disks_avoid_slots(context, leg) ? NULL : event->io.bytes;
 	if (event->io.errors[0] == 0 &&
-	    (!is_dispensable(context, leg) || (!is_slot && heartbeats_will_repair(context, event))))
+	    (!disks_is_dispensable(context, leg) || (!is_slot && heartbeats_will_repair(context, event))))
 		return event->io.bytes;
 	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
 								"its metadata could not be read");

@@ -7,6 +7,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
 #define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
@@ -429,6 +430,15 @@ leg_set_t disks_serving(const struct context *context)
 bool disks_can_serve(const struct context *context)
 {
 	return disks_serving(context) != 0;
+}
+
+/* During a log reconnect only the source has all data (hazard K2). A disk with a write error may have lost its cache. */
+bool disks_is_dispensable(const struct context *context, unsigned leg)
+{
+	leg_set_t others = disks_serving(context) & ~leg_bit(leg) & ~disks_suspects(context);
+
+	return others != 0 && !ranking_are_needed(&context->superblock, leg_bit(leg)) &&
+	       !(leg == context->superblock.source && peers_reconnect_open(context->peers));
 }
 
 bool disks_lack_reconnecting_source(const struct context *context)

@@ -98,6 +98,9 @@ const struct leg_disk *disks_last_resort(const struct context *context);
 leg_set_t disks_serving(const struct context *context);
 bool disks_can_serve(const struct context *context);
 
+/* Another of them has everything that this leg has. */
+bool disks_is_dispensable(const struct context *context, unsigned leg);
+
 /* The source does not work, and a slot header records a log reconnect. So it may have writes that no other leg has (hazard K2). */
 bool disks_lack_reconnecting_source(const struct context *context);
 

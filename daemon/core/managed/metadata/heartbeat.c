@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <syslog.h>
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/disk_io.h"
@@ -83,7 +84,7 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 
 	if (!uuid_equal(&cycle->disk.disk, &superblock->legs[superblock->self].disk)) {
 		cycle->own = (struct own_history){0};
-		cycle->writes_placeholder = false;
+		cycle->is_preparing = false;
 	}
 	heartbeats_init(&cycle->disk, superblock, bytes);
 	cycle->open = true;
@@ -168,6 +169,15 @@ bool heartbeat_round_is_over(const struct context *context, uint64_t round)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (awaits_round(context, leg, round))
+			return false;
+	return true;
+}
+
+bool heartbeat_round_is_written(const struct context *context, uint64_t round)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->heartbeat->legs[leg].round_written < round &&
+		    !is_out_or_leaving(&context->superblock, leg))
 			return false;
 	return true;
 }
@@ -378,6 +388,16 @@ static struct disk_fault judge_as_admitted(const struct context *context, unsign
 	return judge_by_receipts(context, leg, &disk);
 }
 
+/* Only the unreadable block could show whether this node's last heartbeat has landed after a rollback. */
+static bool is_unproven(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	return cycle->own.may_be_late &&
+	       heartbeats_may_hide(&cycle->disk.nodes[context->node - 1], cycle->own.tried.count + 1) &&
+	       disks_is_dispensable(context, leg);
+}
+
 static struct disk_fault judge(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
@@ -385,6 +405,8 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 
 	if (cycle->disk.generation < cycle->generation_seen &&
 	    !heartbeats_may_hide_superblock(&cycle->disk, cycle->generation_seen))
+		own = DISK_STALE;
+	if (own == DISK_INTACT && is_unproven(context, leg))
 		own = DISK_STALE;
 	if (cycle->disk.fault.kind == DISK_INTACT && own != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, own, context->node);
@@ -410,8 +432,21 @@ static void reject_leg(const struct context *context, unsigned leg, enum disk_fa
 	heartbeat_disk_closed(context, leg);
 }
 
+/* The other legs get a receipt that this disk cannot satisfy, even if a block becomes unreadable. */
+static void raise_receipts(struct own_history *own, const struct heartbeat *found)
+{
+	for (unsigned i = 0; i < LEGS - 1; i++)
+		if (found->pairs[i].shared != 0 &&
+		    own->last.pairs[i].shared < found->pairs[i].shared + BLOCKS_PER_NODE)
+			own->last.pairs[i].shared = found->pairs[i].shared + BLOCKS_PER_NODE;
+}
+
 static void reject(const struct context *context, unsigned leg, enum disk_fault_kind kind)
 {
+	if (is_unproven(context, leg))
+		log_mirror(context, LOG_ERR,
+			   "leg %u (%s): a heartbeat is unreadable, so the disk counts as rolled back",
+			   context_number(context, leg), disks_get(context, leg)->path);
 	reject_leg(context, leg, kind);
 	/* Two hosts must not each continue on one leg. */
 	for (unsigned other = 0; other < LEGS && kind == DISK_CONTENDED; other++)
@@ -434,6 +469,7 @@ static bool check(const struct context *context, unsigned leg)
 		/* Another node may have a heartbeat in flight. */
 		rejections_note(context, &cycle->disk, fault.kind,
 				cycle->own.acknowledged > 0 ? context->node : fault.node);
+		raise_receipts(&cycle->own, &found->newest);
 		reject(context, leg, fault.kind);
 	}
 	cycle->suspected = fault;
@@ -444,6 +480,7 @@ static bool check(const struct context *context, unsigned leg)
 	/* Until it is overwritten, a hidden heartbeat may be read after all. */
 	if (!cycle->own.known)
 		cycle->own = (struct own_history){.known = !found->hidden, .last = found->newest};
+	cycle->own.may_be_late = false;
 	cycle->own.base = heartbeats_base(&cycle->disk);
 	cycle->generation_seen = generation_decided(heartbeats_lasting_generation(&cycle->disk));
 	cycle->read_passed = cycle->reads_begun;
@@ -474,13 +511,17 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 				   ~leg_change_failing(&context->superblock.proposal),
 			       leg)));
 	context->host->heartbeat_writes++;
-	cycle->writes_placeholder = false;
+	cycle->is_preparing = false;
 	cycle->round_writing = context->heartbeat->round;
 	*extent = (struct extent){.offset_bytes = offset_bytes, .size_bytes = BLOCK_BYTES};
 	effect = disk_io_write_heartbeat(context, leg);
 	effect->io.extents = extent;
 	effect->io.count = 1;
 	effect->io.data = data;
+	cycle->own.may_be_late = cycle->disk.nodes[context->node - 1].stored > 0;
+	if (cycle->own.may_be_late)
+		effect->io.after = (struct extent){.offset_bytes = offset_bytes ^ BLOCK_BYTES,
+						   .size_bytes = BLOCK_BYTES};
 	own_blocks_write_begins(context, leg, bytes, offset_bytes, cycle->own.last.count == 0, data);
 	return data;
 }
@@ -505,9 +546,9 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 		return;
 	if (is_first || (pair->shared == 0 && !superblock_is_plain(&context->superblock)))
 		pair->shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
-	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
-	pair->shared += !cycle->own.known || (other->known && takes_heartbeats(context, partner));
-	if (other->acknowledged > 0)
+	/* A receipt for the origin would prove nothing, and one may exist for a hidden heartbeat that this one replaces. */
+	pair->shared += is_first || !cycle->own.known || (other->known && takes_heartbeats(context, partner));
+	if (other->acknowledged > 0 && !other->is_lone)
 		pair->other = (struct heartbeat_receipt){
 		    .disk = other->last.disk,
 		    .number = other->last.pairs[heartbeat_pair_index(partner, leg)].shared};
@@ -525,10 +566,23 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		cycle->round_ended = writer->round;
 		return;
 	}
-	if (is_first && !cycle->writes_placeholder && heartbeat_needs_placeholder(bytes, context->node)) {
-		heartbeat_encode_placeholder(write_begin(context, leg, bytes,
-							 heartbeat_block_offset(context->node, 0)));
-		cycle->writes_placeholder = true;
+	if (is_first && !cycle->is_preparing && heartbeat_needs_placeholder(bytes, context->node)) {
+		uint64_t offset_bytes = heartbeat_block_offset(context->node, 0);
+
+		/* It must not bring the other block's superblock back to a disk that was just zeroed. */
+		block = memcpy(write_begin(context, leg, bytes, offset_bytes), bytes + offset_bytes,
+			       BLOCK_BYTES);
+		heartbeat_encode_placeholder(block);
+		cycle->is_preparing = true;
+		return;
+	}
+	/* The next heartbeat would overwrite the only readable one. */
+	if (!cycle->is_preparing && heartbeats_may_hide(&cycle->disk.nodes[context->node - 1], next.count)) {
+		heartbeat_encode(&next, context->node,
+				 write_begin(context, leg, bytes,
+					     heartbeat_block_offset(context->node, next.count)));
+		cycle->own.tried = next;
+		cycle->is_preparing = true;
 		return;
 	}
 	if (is_first)
@@ -572,21 +626,28 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 		write_heartbeat(context, leg, bytes);
 }
 
-void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error)
+void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error,
+			   const uint8_t *other_block)
 {
 	unsigned leg = leg_set_first(request->legs);
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	own_blocks_write_ended(context, leg, error);
-	cycle->writes_placeholder &= error == 0;
-	if (cycle->writes_placeholder)
+	if (other_block != NULL && heartbeat_follows(&cycle->own.tried, context->node, other_block))
+		cycle->own.may_be_late = false;
+	cycle->is_polled |= cycle->own.may_be_late && error == 0;
+	cycle->is_preparing &= error == 0;
+	if (cycle->is_preparing)
 		return;
-	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {
+		cycle->round_ended = cycle->round_writing;
 		if (!leg_set_has(request->closed, leg))
 			disks_fail_write(context, leg, "its metadata could not be written");
 		return;
 	}
+	cycle->own.is_lone = cycle->own.last.count == 0;
+	if (!cycle->own.is_lone)
+		cycle->round_ended = cycle->round_written = cycle->round_writing;
 	cycle->own.known = true;
 	cycle->own.last = cycle->own.tried;
 	cycle->own.is_unstamped = cycle->own.last.stamp == 0;

@@ -19,6 +19,8 @@ struct own_history {
 	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
 	unsigned acknowledged;	/* writes of this daemon, up to BLOCKS_PER_NODE */
 	uint64_t base;		/* of the disk's superblock when `last` was last found there */
+	bool is_lone;		/* `last` is a first heartbeat: it gets no receipt, and ends no round */
+	bool may_be_late;	/* no read has shown that `tried` did not land after a rollback */
 };
 
 /* The last read that has passed the check, or else that of the search. */
@@ -35,12 +37,12 @@ struct leg_cycle {
 	uint64_t generation_seen;    /* the disk has had this epoch; `re-add` removes its ballots */
 	struct disk_fault suspected; /* by the previous read */
 
-	bool writes_placeholder; /* the last write was one, and is not repeated unless it fails */
+	bool is_preparing; /* the last write was a placeholder or a repair, which is not repeated */
 	uint64_t retry_ns;
 	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
 	struct heartbeat_reading reading;
 	bool is_polled; /* a read is to begin */
-	uint64_t round_writing, round_ended;
+	uint64_t round_writing, round_ended, round_written;
 };
 
 struct heartbeat_writer {
@@ -114,12 +116,17 @@ uint64_t heartbeat_hurry(const struct context *context);
 /* Each leg that takes heartbeats has had that round. */
 bool heartbeat_round_is_over(const struct context *context, uint64_t round);
 
+/* Each leg that stays has acknowledged a heartbeat of that round or a later one. */
+bool heartbeat_round_is_written(const struct context *context, uint64_t round);
+
 /* --- events --- */
 
 bool heartbeat_advance(const struct context *context);
 void heartbeat_read_ended(const struct context *context, const struct disk_request *request,
 			  const uint8_t *bytes, size_t size);
-void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error);
+/* `other_block` is this node's, as it was read after the write; NULL if it was not. */
+void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error,
+			   const uint8_t *other_block);
 
 void heartbeat_check_waits(const struct context *context);
 

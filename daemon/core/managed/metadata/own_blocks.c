@@ -115,6 +115,9 @@ void own_blocks_write_begins(const struct context *context, unsigned leg, const 
 
 	memcpy(ret_block, bytes + offset_bytes, BLOCK_BYTES);
 	take_newer_records(ret_block, bytes + (offset_bytes ^ BLOCK_BYTES));
+	if (own->state == STORE_PENDING && offset_bytes == own->offset_bytes)
+		own->copies = 0;
+	own->offset_bytes = offset_bytes;
 	own->in_flight = own->is_writing = own->state == STORE_PENDING && !is_first;
 	if (own->in_flight)
 		take_newer_records(ret_block, own->block);

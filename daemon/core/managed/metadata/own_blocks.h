@@ -17,6 +17,7 @@ struct own_blocks {
 	enum store_state state;
 	uint64_t generation, stored; /* of that record, and of the last one that this disk has stored */
 	unsigned copies;
+	uint64_t offset_bytes;	    /* of the last write */
 	bool in_flight;		    /* this record */
 	bool is_writing;	    /* this or an earlier one */
 	uint64_t writes;	    /* that had a record, and have ended */

@@ -502,7 +502,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_BITMAP_CHECK: unreadable_bitmaps_read(context, event); break;
 	case FOR_HEARTBEAT:
 		if (is_awaited)
-			heartbeat_write_ended(context, &request, errors[0]);
+			heartbeat_write_ended(context, &request, errors[0], event->io.bytes);
 		break;
 	case FOR_HEARTBEATS:
 		if (is_awaited) {
