@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "protocol/disk/superblock_v1.h"
-#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 #include "daemon/core/timers.h"
 
 #define FAILOVER_MS 200 /* from the rejection until the leg is out */
@@ -863,6 +863,30 @@ static void receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_cou
 	cluster_free(cluster);
 }
 
+static void degraded_activation_fails_a_source_that_an_activating_node_has_rejected(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		deactivate(cluster, node);
+	labels_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	snapshot_restore(cluster, 0);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	await_next_check(cluster);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, INTERVAL_MS);
+	leg_fails(cluster, 2, NODE_NONE, false);
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 60000);
+	assert_int_equal(newest_label(cluster).legs[0].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 static void nodes_that_lose_a_disk_while_they_activate_get_advice(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -966,6 +990,7 @@ int main(void)
 	    cmocka_unit_test(node_with_a_rejected_disk_drains_when_it_stops),
 	    cmocka_unit_test(failed_deactivation_does_not_revive_an_incarnation_that_has_ended),
 	    cmocka_unit_test(receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_count),
+	    cmocka_unit_test(degraded_activation_fails_a_source_that_an_activating_node_has_rejected),
 	    cmocka_unit_test(nodes_that_lose_a_disk_while_they_activate_get_advice),
 	    cmocka_unit_test(activating_node_checks_a_disk_whose_failure_is_proposed),
 	    cmocka_unit_test(degraded_activation_that_cannot_read_a_proposal_stops_once),
