@@ -143,15 +143,12 @@ static uint64_t superblock_checksum(const uint8_t *block)
 	return sector_is_own(block) ? bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) : 0;
 }
 
-static bool may_be_blank(const uint8_t *block)
-{
-	return is_blank(block) || salvage_is_marker(block + HEARTBEAT_OFFSET);
-}
-
 bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node)
 {
-	return sector_is_own(bytes + heartbeat_block_offset(node, 1)) &&
-	       may_be_blank(bytes + heartbeat_block_offset(node, 0));
+	const uint8_t *other = bytes + heartbeat_block_offset(node, 0);
+
+	return salvage_is_marker(other + HEARTBEAT_OFFSET) ||
+	       (sector_is_own(bytes + heartbeat_block_offset(node, 1)) && is_blank(other));
 }
 
 void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
@@ -159,9 +156,13 @@ void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
 	memcpy(block + HEARTBEAT_OFFSET, PLACEHOLDER, SECTOR_BYTES);
 }
 
+/* A block that could not be read may turn out to be blank. */
 uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES])
 {
-	return may_be_blank(bytes + heartbeat_block_offset(node, 0)) ? 0 : superblock_checksum(block);
+	const uint8_t *other = bytes + heartbeat_block_offset(node, 0);
+
+	return is_blank(other) || salvage_is_marker(other + HEARTBEAT_OFFSET) ? 0
+									      : superblock_checksum(block);
 }
 
 /* The write of a first heartbeat has brought its superblock back to a disk that was just zeroed. */

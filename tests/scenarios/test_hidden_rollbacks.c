@@ -181,6 +181,23 @@ static void a_receipt_for_heartbeats_on_one_leg_is_not_excused(void **state)
 	cluster_free(cluster);
 }
 
+static void a_first_heartbeat_does_not_erase_the_only_readable_foreign_data(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint8_t *blocks = metadata_on_disk(cluster, 0) + heartbeat_block_offset(2, 0);
+
+	(void)state;
+	deactivate(cluster, 1);
+	block_becomes_unreadable(cluster, 0, heartbeat_block_offset(2, 0));
+	writes_of_node_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	/* Both blocks are overwritten, and then the first write lands. */
+	memset(sector_is_own(blocks + HEARTBEAT_OFFSET) ? blocks + BLOCK_BYTES : blocks, 1, BLOCK_BYTES);
+	writes_wait(cluster, false);
+	assert_contains(last_error_of(cluster, 2), disk_fault_text(DISK_OVERWRITTEN));
+	cluster_free(cluster);
+}
+
 static void a_receipt_needs_a_readable_heartbeat(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -268,6 +285,7 @@ int main(void)
 	    cmocka_unit_test(the_loss_of_a_first_heartbeat_is_no_rollback),
 	    cmocka_unit_test(an_unreadable_block_gets_a_placeholder_before_a_first_heartbeat),
 	    cmocka_unit_test(a_receipt_for_heartbeats_on_one_leg_is_not_excused),
+	    cmocka_unit_test(a_first_heartbeat_does_not_erase_the_only_readable_foreign_data),
 	    cmocka_unit_test(a_receipt_needs_a_readable_heartbeat),
 	    cmocka_unit_test(the_other_leg_keeps_a_rejection_that_no_node_remembers),
 	    cmocka_unit_test(a_record_counts_against_a_disk_that_returns_later),

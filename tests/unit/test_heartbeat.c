@@ -534,13 +534,12 @@ static void lone_first_heartbeat_survives_what_happens_to_its_other_block(void *
 	memcpy(even + BLOCK_BYTES, snapshot.bytes, HEARTBEAT_OFFSET);
 	assert_int_equal(judge(0), DISK_INTACT);
 
-	/* An unreadable block becomes readable again. */
+	/* A block that stays unreadable after its placeholder may turn out to be blank, so no promise is made. */
 	(void)create_mirror(state);
 	superblock_encode(&legs[0].label, even + BLOCK_BYTES);
 	memcpy(even + HEARTBEAT_OFFSET, "mirrorlogd lost ", SECTOR_TITLE_BYTES + 1);
-	(void)write_first_heartbeat(&legs[0]);
-	memset(even, 0, BLOCK_BYTES);
-	assert_int_equal(judge(0), DISK_INTACT);
+	assert_true(heartbeat_needs_placeholder(legs[0].bytes, NODE));
+	assert_int_equal(heartbeat_name_superblock(legs[0].bytes, NODE, even + BLOCK_BYTES), 0);
 }
 
 static void late_heartbeat_for_another_mirror_is_an_overwrite(void **state)
