@@ -263,6 +263,19 @@ static void read_waits_for_the_queue_only_if_it_is_diverted(void **state)
 	}
 }
 
+static void node_halts_only_when_its_drain_has_stopped(void **state)
+{
+	struct backlog backlog = backlog_on(3, LONG_QUEUE);
+
+	(void)state;
+	failure_begins(&backlog, 3);
+	run_for(&backlog, 3 * HALT_NS / NS_PER_S, leg_bit(0));
+	assert_null(strstr(warnings_of(backlog.cluster, 3), "cannot take part"));
+	run_for(&backlog, HALT_NS / NS_PER_S + 3, 0);
+	assert_contains(warnings_of(backlog.cluster, 3), "cannot take part");
+	cluster_free(backlog.cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -279,6 +292,7 @@ int main(void)
 	    cmocka_unit_test(writes_that_bypass_a_stuck_helper_do_not_save_its_node),
 	    cmocka_unit_test(drain_of_one_node_does_not_save_a_stuck_one),
 	    cmocka_unit_test(read_waits_for_the_queue_only_if_it_is_diverted),
+	    cmocka_unit_test(node_halts_only_when_its_drain_has_stopped),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -54,6 +54,20 @@ static bool is_last_to_vote(const struct context *context)
 	       !disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS);
 }
 
+/* The clock stands while the node is excused. To restart it would let a disk that fails at each retry keep the node for ever. */
+static bool is_late(struct mirror *mirror, bool owes, bool is_excused)
+{
+	const struct context *context = &mirror->context;
+	struct halt *halt = &mirror->halt;
+	uint64_t now_ns = context->host->now_ns;
+
+	halt->awaited_ns += halt->excused_ns != 0 ? now_ns - halt->excused_ns : 0;
+	halt->excused_ns = owes && is_excused ? now_ns : 0;
+	if (halt->awaited_ns != 0)
+		halt->awaited_ns = progress_since_ns(context, node_bit(context->node), halt->awaited_ns);
+	return context_has_lasted(context, &halt->awaited_ns, owes, HALT_NS) && !is_excused;
+}
+
 static bool track_wait(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -63,11 +77,7 @@ static bool track_wait(struct mirror *mirror)
 	bool is_isolated = context_has_lasted(context, &halt->isolated_ns,
 					      lacks_leg || (runs && is_left_out(mirror)), ISOLATION_NS);
 
-	if (halt->awaited_ns != 0)
-		halt->awaited_ns = progress_since_ns(context, node_bit(context->node), halt->awaited_ns);
-	return (context_has_lasted(context, &halt->awaited_ns, owes, HALT_NS) &&
-		(lacks_leg || is_last_to_vote(context))) ||
-	       is_isolated;
+	return is_late(mirror, owes, !lacks_leg && !is_last_to_vote(context)) || is_isolated;
 }
 
 /* --- how --- */

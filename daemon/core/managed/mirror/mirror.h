@@ -98,7 +98,7 @@ const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror);
 /* The path of the failed leg's disk if that was modified independently; otherwise empty. */
 const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg);
 
-/* The mirror is active, and waits for a disk that a leg change needs (faults/isolation.h). */
+/* The mirror is active, and waits for a disk that a leg change needs (halt.h). */
 bool mirror_is_isolated(const struct mirror *mirror);
 
 /* Since when I/O has been suspended here while another node serves the mirror; 0 if that is not so. */

@@ -75,6 +75,7 @@ struct lifecycle {
 /* See halt.h. */
 struct halt {
 	uint64_t awaited_ns;  /* since when other nodes may be waiting for this one; 0: they are not */
+	uint64_t excused_ns;  /* the last step, if the time since then does not count; otherwise 0 */
 	uint64_t isolated_ns; /* the same, while it knows that it cannot do its part */
 	bool is_overdue;
 	uint64_t view_ticket; /* 0: none */
