@@ -335,6 +335,82 @@ static void one_of_two_opposite_commands_wins_after_both_have_waited(void **stat
 	}
 }
 
+static void repeat_at_every_step(struct small_cluster *(*prepare)(void))
+{
+	struct small_cluster *cluster = prepare();
+
+	for (unsigned step = 1; runs_for(cluster, &DEGRADED_ACTIVATION, step); step++) {
+		command_is_sent(cluster, 2, &DEGRADED_ACTIVATION);
+		while (command_takes_step(cluster, 2))
+			continue;
+		/* Either command may get that answer. */
+		if (strstr(last_answer_of(cluster, 2), "without leg") == NULL)
+			pass_ms(cluster, SETTLE_MS);
+		if (strstr(last_answer_of(cluster, 2), "is active without leg 0") == NULL)
+			fail_msg("step %u: the answer is '%s'", step, last_answer_of(cluster, 2));
+		assert_int_equal(generation_epoch(label_on_disk(cluster, 1).generation) / DEGRADED_EPOCHS, 1);
+		writes(cluster, 2, 6);
+		cluster_free(cluster);
+		cluster = prepare();
+	}
+	cluster_free(cluster);
+}
+
+static void a_repeated_command_reports_the_loss(void **state)
+{
+	(void)state;
+	repeat_at_every_step(with_fresh_node);
+	repeat_at_every_step(with_stopped_node);
+	repeat_at_every_step(with_restarted_node);
+}
+
+static void every_lost_leg_is_named(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		deactivate(cluster, node);
+	only_these_disks_work(cluster, leg_bit(1));
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "without leg 0 and leg 2.");
+	assert_contains(warnings_of(cluster, 2), "without leg 0 and leg 2.");
+	cluster_free(cluster);
+}
+
+static void assert_warns_of_newer_data(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 2);
+
+	assert_contains(status->mirrors[0].trouble.help, "discards the newer data");
+	core_status_free(status);
+}
+
+/* A deactivation ends the command, and then fails. */
+static void a_cancelled_command_discards_no_epoch(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const struct control_request deactivation = command_for(CONTROL_DEACTIVATE, MIRROR);
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, true);
+	leg_fails(cluster, 1, 1, true);
+	await_legs(cluster, "go");
+	deactivate(cluster, 1);
+	leg_fails(cluster, 1, 2, false);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, SETTLE_MS);
+	assert_warns_of_newer_data(cluster);
+	command_is_sent(cluster, 2, &DEGRADED_ACTIVATION);
+	assert_true(command_takes_step(cluster, 2));
+	mirror_is_open(cluster, 2, true);
+	assert_int_not_equal(command(cluster, 2, &deactivation, NULL), 0);
+	pass_ms(cluster, SETTLE_MS);
+	assert_warns_of_newer_data(cluster);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -350,6 +426,9 @@ int main(void)
 	    cmocka_unit_test(commands_without_the_same_disk_share_one_decision),
 	    cmocka_unit_test(the_first_of_opposite_commands_wins),
 	    cmocka_unit_test(one_of_two_opposite_commands_wins_after_both_have_waited),
+	    cmocka_unit_test(a_repeated_command_reports_the_loss),
+	    cmocka_unit_test(every_lost_leg_is_named),
+	    cmocka_unit_test(a_cancelled_command_discards_no_epoch),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -655,6 +655,42 @@ static void foreign_data_on_a_copy_does_not_condemn_the_original(void **state)
 	cluster_free(cluster);
 }
 
+static void start_together(node_id_t nodes, uint64_t gap_ms)
+{
+	const struct cluster_shape shape = {.nodes = nodes,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	for (node_id_t node = 1; node <= nodes; node++)
+		activate(cluster, node);
+	with_setting(cluster);
+	for (node_id_t node = 1; node <= nodes; node++)
+		node_kill_daemon(cluster, node);
+	only_these_disks_work(cluster, leg_bit(1));
+	for (node_id_t node = 1; node <= nodes; node++)
+		node_start(cluster, node, true);
+	for (node_id_t node = nodes; node >= 1; node--) {
+		command_is_sent(cluster, node, &ACTIVATION);
+		if (gap_ms != 0)
+			pass_ms(cluster, gap_ms);
+	}
+	pass_ms(cluster, UINT64_C(2000) * DELAY_S);
+	for (node_id_t node = 1; node <= nodes; node++)
+		if (table_of(cluster, node) == 0)
+			fail_msg("node %u of %u: %s", node, nodes, last_answer_of(cluster, node));
+	cluster_free(cluster);
+}
+
+static void nodes_that_start_together_all_succeed(void **state)
+{
+	(void)state;
+	for (uint64_t gap_ms = 0; gap_ms <= 6000; gap_ms += 2000)
+		start_together(3, gap_ms);
+	start_together(16, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -695,6 +731,7 @@ int main(void)
 	    cmocka_unit_test(a_start_ends_when_a_record_turns_against_it),
 	    cmocka_unit_test(a_second_power_cut_during_the_start_does_no_harm),
 	    cmocka_unit_test(foreign_data_on_a_copy_does_not_condemn_the_original),
+	    cmocka_unit_test(nodes_that_start_together_all_succeed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -54,6 +54,11 @@ void degraded_allow(const struct context *context, enum consent consent)
 {
 	if (consent == CONSENT_PROOF)
 		check_proof(context);
+	/* A further command takes over a granted transaction, whose ballot may be running or over. */
+	if (consent == CONSENT_COMMAND && context->degraded->is_granted && degraded_lapse(context) == NULL) {
+		context->degraded->consent = consent;
+		return;
+	}
 	*context->degraded = (struct degraded){.consent = consent,
 					       .headers_ticket = consent != CONSENT_NONE
 								     ? peers_ask(context->peers)
@@ -96,6 +101,11 @@ static bool gives_up_disk(const struct context *context)
 	return degraded_is_allowed(context) && context_has_superblock(context) && !disks_all_work(context);
 }
 
+static leg_set_t lost_legs(const struct context *context)
+{
+	return context->degraded->missed & superblock_failed(&context->superblock);
+}
+
 static void lapse(const struct context *context, const char *why)
 {
 	if (degraded_lapse(context) == NULL)
@@ -103,10 +113,13 @@ static void lapse(const struct context *context, const char *why)
 			       "%s. Next: mirrorlogctl scan", why);
 }
 
-void degraded_withdraw(const struct context *context)
+void degraded_withdraw(struct context *context)
 {
-	if (degraded_is_commanded(context))
-		lapse(context, "the command has ended");
+	if (!degraded_is_commanded(context))
+		return;
+	lapse(context, "the command has ended");
+	if (lost_legs(context) == 0)
+		context->discarded = 0;
 }
 
 const char *degraded_lapse(const struct context *context)
@@ -316,13 +329,18 @@ static const char *loss_text(const struct context *context, const char *prefix, 
 {
 	const struct degraded *degraded = context->degraded;
 	struct effect_list *effects = &context->host->effects;
+	const char *joint = "without";
 
-	if (legs != 0)
-		return effect_text(effects, "%s without leg %u. %s", prefix,
-				   context_number(context, leg_set_first(legs)),
-				   evidence_text(degraded->loss).text);
-	return effect_text(effects, "%s on former disks, which are OUTDATED: all later writes are discarded",
-			   prefix);
+	if (legs == 0)
+		return effect_text(effects,
+				   "%s on former disks, which are OUTDATED: all later writes are discarded",
+				   prefix);
+	for (; legs != 0; legs &= legs - 1) {
+		prefix = effect_text(effects, "%s %s leg %u", prefix, joint,
+				     context_number(context, leg_set_first(legs)));
+		joint = "and";
+	}
+	return effect_text(effects, "%s. %s", prefix, evidence_text(degraded->loss).text);
 }
 
 void degraded_enter(const struct context *context)
@@ -340,7 +358,7 @@ void degraded_enter(const struct context *context)
 /* Another node's request may have come first. */
 const char *degraded_loss_text(const struct context *context)
 {
-	leg_set_t legs = context->degraded->missed & superblock_failed(&context->superblock);
+	leg_set_t legs = lost_legs(context);
 
 	if (legs == 0 && !context->degraded->uses_former_disks)
 		return "";

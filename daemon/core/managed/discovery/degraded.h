@@ -58,8 +58,8 @@ void degraded_note_disks(const struct context *context);
 /* Probes the nodes outside the group, and lets the consent lapse. */
 void degraded_advance(struct context *context);
 
-/* The command has ended. */
-void degraded_withdraw(const struct context *context);
+/* The command has ended. Only a decision keeps the newer epochs discarded. */
+void degraded_withdraw(struct context *context);
 
 /* Why the transaction must end; NULL if it may go on. */
 const char *degraded_lapse(const struct context *context);

@@ -4,7 +4,6 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
-#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/conversion.h"
@@ -267,7 +266,7 @@ void participant_check_invariants(const struct participant *participant)
 	    !context_participates(context))
 		return;
 	INVARIANT(slot_header(context->slot)->vote == participant->generation);
-	INVARIANT(degraded_is_allowed(context) || (pledge_voted(context) & ~kept_legs(context)) == 0);
+	INVARIANT((pledge_voted(context) & ~kept_legs(context)) == 0);
 	INVARIANT(!copier_is_writing(participant->copier));
 }
 

@@ -30,18 +30,23 @@
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 {
 	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
 
 	if (phase_has(context, TRAIT_DEACTIVATING))
 		return false;
-	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
-	mirror->lifecycle.command = command;
-	mirror->lifecycle.is_plain = !degraded && degraded_is_commanded(context);
-	mirror->lifecycle.loss[0] = '\0';
+	if (lifecycle->command == 0)
+		lifecycle->loss[0] = '\0';
+	effect_answer(&context->host->effects, &lifecycle->command, -ECANCELED,
+		      "this command was superseded by another `activate`");
+	lifecycle->command = command;
+	lifecycle->is_plain = !degraded && degraded_is_commanded(context);
 	if (degraded && (mirror_is_isolated(mirror) || degraded_is_needed(context)))
 		(void)halt_now(mirror);
 	if (degraded && !context_is_active(context)) {
 		degraded_allow(context, CONSENT_COMMAND);
 		search_hurry(context);
+	} else {
+		degraded_withdraw(&mirror->context);
 	}
 	if (devices_damage(&mirror->devices) != NULL)
 		devices_restore(&mirror->devices);
