@@ -126,6 +126,7 @@ static void first_request_wins_once_no_node_runs(void **state)
 static struct context *granted_with(unsigned facts)
 {
 	given(PHASE_SURVEYING, COMMANDED | facts)->incarnation = INCARNATION_NEW;
+	here->slot->header.life = SELF;
 	node_uses(SELF, MEMBER_STOPPED_CAN_LEAD, EPOCH, 0);
 	degraded_enter(here);
 	return here;
