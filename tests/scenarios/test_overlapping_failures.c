@@ -288,9 +288,33 @@ static void disk_that_failed_before_the_source_was_in_sync_needs_a_full_rebuild(
 	cluster_free(cluster);
 }
 
+/* Both disks have failed and returned. No search has ended their errors when one of them fails again. */
+static void a_remembered_error_does_not_fail_a_write(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	writes(cluster, 1, 5);
+	searches_wait(cluster, true);
+	health_is(cluster, 1, "DD");
+	pass_ms(cluster, 2000);
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	const luid_t table = table_of(cluster, 1);
+
+	leg_fails(cluster, 0, NODE_NONE, true);
+	health_is(cluster, 1, "DA");
+	pass_ms(cluster, 2000);
+	assert_int_equal(table_of(cluster, 1), table);
+	searches_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_remembered_error_does_not_fail_a_write),
 	    cmocka_unit_test(request_is_dropped_when_the_open_proposal_keeps_no_other_leg),
 	    cmocka_unit_test(failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks),
 	    cmocka_unit_test(other_leg_is_failed_when_a_reconnect_spares_the_source),

@@ -12,6 +12,14 @@ static bool metadata_io_fails(const struct context *context)
 	       context->host->now_ns < peers_retry_ns(context->peers);
 }
 
+/* An error from before the present table is no reason to fail its writes. If it lasts, the next heartbeat shows it again. */
+static bool may_take_writes(const struct error_reload *reload, unsigned leg)
+{
+	return disks_works(reload->context, leg) ||
+	       disk_health_is_clean_since(&disks_get(reload->context, leg)->health,
+					  devices_reloaded_ns(reload->devices));
+}
+
 /* The kernel queues a failed write until the table is reloaded, even if the disk works again. */
 static bool all_in_sync_legs_fail(const struct error_reload *reload)
 {
@@ -19,7 +27,7 @@ static bool all_in_sync_legs_fail(const struct error_reload *reload)
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(in_sync, leg) && disks_works(context, leg) &&
+		if (leg_set_has(in_sync, leg) && may_take_writes(reload, leg) &&
 		    !devices_leg_fails_writes(reload->devices, leg))
 			return false;
 	return true;

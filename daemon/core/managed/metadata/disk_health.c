@@ -11,6 +11,12 @@ uint64_t disk_health_failed_until_ns(const struct disk_health *health)
 	return health->failed_until_ns;
 }
 
+bool disk_health_is_clean_since(const struct disk_health *health, uint64_t since_ns)
+{
+	return health->access != ACCESS_CLOSED && health->access != ACCESS_REJECTED &&
+	       health->error_ns <= since_ns;
+}
+
 enum disk_fault_kind disk_health_rejection(const struct disk_health *health)
 {
 	return health->access == ACCESS_REJECTED ? health->rejection : DISK_INTACT;
@@ -47,6 +53,7 @@ void disk_health_fail(struct disk_health *health, enum disk_access why, uint64_t
 
 	if (access == ACCESS_WORKING || access == ACCESS_GIVEN_UP)
 		health->access = why;
+	health->error_ns = now_ns;
 	health->failed_until_ns = now_ns + DISK_ERROR_NS;
 }
 

@@ -28,6 +28,7 @@ enum disk_cache {
 struct disk_health {
 	enum disk_access access;
 	uint64_t failed_until_ns; /* it outlasts closing the disk */
+	uint64_t error_ns;	  /* of the last error */
 	enum disk_fault_kind rejection;
 
 	enum disk_cache cache;
@@ -46,6 +47,9 @@ static inline enum disk_access disk_health_access(const struct disk_health *heal
 }
 
 uint64_t disk_health_failed_until_ns(const struct disk_health *health);
+
+/* It is open, and has had no error since then, even if an earlier one still counts. */
+bool disk_health_is_clean_since(const struct disk_health *health, uint64_t since_ns);
 
 /* DISK_INTACT unless it is rejected. */
 enum disk_fault_kind disk_health_rejection(const struct disk_health *health);
