@@ -170,13 +170,20 @@ static void watch_absent_nodes(const struct context *context)
 		degraded->headers_ticket = 0;
 }
 
+static bool is_given_up_by_others(const struct context *context)
+{
+	const struct superblock *newer = superblock_newer(context);
+
+	return change_nodes_failing(context, ~nodes_left_behind(context), ~disks_working(context)) != 0 ||
+	       (newer != NULL && (superblock_members(newer) & ~disks_working(context)) == 0);
+}
+
 /* A disk that a member uses, or has used since the consent, is not lost. */
 static void watch_members(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
 	bool is_contested = phase_has(context, TRAIT_LOADED) && nodes_others_are_running(context) &&
-			    change_nodes_failing(context, ~nodes_left_behind(context),
-						 ~disks_working(context)) == 0;
+			    !is_given_up_by_others(context);
 
 	if (context_has_lasted(context, &degraded->contested_ns, is_contested, ISOLATION_NS) &&
 	    nodes_others_can_serve(context))

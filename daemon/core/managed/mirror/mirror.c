@@ -332,11 +332,13 @@ static bool step_legs(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	if (context_is_in_use(context) || context_phase(context) == PHASE_SETTLING) {
+		follow_poll(&mirror->follow);
+		superblock_advance(context);
+	}
 	if (!context_is_in_use(context))
 		return false;
 	recording_advance(context);
-	follow_poll(&mirror->follow);
-	superblock_advance(context);
 	context_wake(context, ballot_blocked_until_ns(&mirror->ballot));
 	context_wake(context, rebuild_check_retry_ns(&mirror->rebuild_check));
 	if (change_pending_failures(context) != 0)
