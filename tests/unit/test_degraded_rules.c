@@ -25,10 +25,17 @@ static void command_is_advised_only_if_no_other_node_can_continue(void **state)
 {
 	(void)state;
 	assert_true(degraded_is_possible(given(PHASE_FINDING, LACKS_1)));
-	assert_true(degraded_is_possible(given(PHASE_STOPPED, LACKS_1 | PEER_FOLLOWS | PEER_FAILS_0)));
+	degraded_advance(given(PHASE_STOPPED, LACKS_1 | PEER_FOLLOWS | PEER_FAILS_0));
+	assert_false(degraded_is_possible(here));
+	pass_s(timer_s());
+	degraded_advance(here);
+	assert_true(degraded_is_possible(here));
 	assert_false(degraded_is_possible(given(PHASE_FINDING, LACKS_1 | NO_QUORUM)));
 	assert_false(degraded_is_possible(given(PHASE_FINDING, LACKS_1 | COMMANDED)));
-	assert_false(degraded_is_possible(given(PHASE_STOPPED, LACKS_1 | PEER_LEADS | PEER_FAILS_1)));
+	degraded_advance(given(PHASE_STOPPED, LACKS_1 | PEER_LEADS | PEER_FAILS_1));
+	pass_s(60);
+	degraded_advance(here);
+	assert_false(degraded_is_possible(here));
 }
 
 static void command_discards_what_was_known_when_its_disks_were_first_found(void **state)

@@ -24,7 +24,8 @@
 
 bool degraded_is_possible(const struct context *context)
 {
-	return context->host->quorate && !degraded_is_allowed(context) && !nodes_others_can_serve(context);
+	return context->host->quorate && !degraded_is_allowed(context) &&
+	       (!nodes_others_are_running(context) || context->degraded->is_leaderless);
 }
 
 bool degraded_is_needed(const struct context *context)
@@ -258,6 +259,11 @@ void degraded_advance(struct context *context)
 {
 	struct host *host = context->host;
 
+	context->degraded->is_leaderless = context_has_lasted(context, &context->degraded->leaderless_ns,
+							      !disks_all_work(context) &&
+								  !nodes_others_can_serve(context) &&
+								  nodes_others_are_running(context),
+							      ISOLATION_NS);
 	NODE_FOREACH (node, possible_users(context)) {
 		if (node_set_has(nodes_unaccounted(context), node)) {
 			probes_start(host, node);
