@@ -82,9 +82,9 @@ bool degraded_is_commanded(const struct context *context)
 void degraded_note_disks(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
-	uint64_t own = context->superblock.generation;
+	uint64_t own = generation_base(context->superblock.generation);
 
-	if (!degraded_is_allowed(context) || own == 0)
+	if (!degraded_is_allowed(context) || !context_has_superblock(context))
 		return;
 	degraded->uses_former_disks = context_phase(context) == PHASE_FINDING &&
 				      (heartbeat_knows_later_epoch(context) ||
@@ -190,7 +190,7 @@ static void watch_members(const struct context *context)
 	    nodes_others_can_serve(context))
 		lapse(context, "other nodes use the disk that this one cannot reach");
 	if (nodes_others_can_serve(context))
-		degraded->generation = context->superblock.generation;
+		degraded->generation = generation_base(context->superblock.generation);
 	if (!nodes_others_are_running(context) && context_superblock_is_old(context) &&
 	    degraded->generation != 0 && context->reports->generation > degraded->generation)
 		lapse(context, "another node has just used the disk that this one cannot reach, and has left "
