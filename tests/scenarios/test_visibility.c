@@ -143,7 +143,7 @@ static void node_of_an_older_release_is_not_waited_for(void **state)
 
 	core_of(cluster, 1)->host.replica.nodes[1].features = (struct features){0};
 	node_hangs(cluster, 2);
-	expect_answer(cluster, 1, 0, "node 2 runs an older release");
+	expect_answer(cluster, 1, 0, "node 2 (older release)");
 	assert_in_range(cluster_now_ns(cluster) - begun_ns, 0, CORE_NS_PER_S);
 }
 

@@ -19,11 +19,12 @@ static const struct machine_state STATES[] = {
 };
 
 void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,
-	       struct copier *copier)
+	       struct copier *copier, struct visibility *visibility)
 {
 	*grow = (struct grow){.context = context,
 			      .devices = devices,
 			      .copier = copier,
+			      .visibility = visibility,
 			      .state.states = STATES};
 }
 
@@ -133,7 +134,12 @@ bool grow_advance(struct grow *grow)
 	/* The administrator can use the new size on this node as soon as the command returns. */
 	if (grow->state.now != GROW_RELOADING || !devices_are_current(grow->devices))
 		return false;
-	end(grow, 0, tails_are_clear(grow->context) ? "" : "warning: " FIT_TAIL_WARNING);
+	if (grow->command != 0 &&
+	    !visibility_ask_size(grow->visibility, tails_are_clear(grow->context) ? "" : FIT_TAIL_WARNING,
+				 grow->command))
+		return false;
+	grow->command = 0;
+	end(grow, 0, "");
 	return true;
 }
 

@@ -3,17 +3,19 @@
  * Grows the mirror to the size of its disks.
  *
  * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes the new regions
- * durable in its resync bitmap, and then decides on the new size.
+ * durable in its resync bitmap, and then decides on the new size. The visibility check answers the command.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_GROW_H
 #define DAEMON_CORE_MANAGED_LEGS_GROW_H
 
+#include "daemon/core/managed/legs/visibility.h"
 #include "daemon/core/managed/resync/copier.h"
 
 struct grow {
 	const struct context *context;
 	const struct devices *devices;
 	struct copier *copier;
+	struct visibility *visibility;
 	struct machine state;
 	uint64_t command;
 	uint64_t wanted_bytes; /* by that command; 0: as much as fits */
@@ -22,7 +24,7 @@ struct grow {
 };
 
 void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,
-	       struct copier *copier);
+	       struct copier *copier, struct visibility *visibility);
 
 /* Returns NULL if `command` will be answered, or why it is refused. */
 const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command);

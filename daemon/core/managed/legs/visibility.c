@@ -6,6 +6,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/evidence.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
@@ -17,14 +18,26 @@ static bool is_asking(const struct visibility *visibility)
 	return visibility->command != 0 || visibility->probe == PROBE_PENDING;
 }
 
+static bool is_about_size(const struct context *context, const struct uuid *disk)
+{
+	return uuid_equal(disk, &context->id);
+}
+
 /* --- replying --- */
 
 /* Concurrent requests are served one at a time, in the order of the node IDs. NULL: there is none. */
-static const struct record_visibility *current_request(const struct context *context)
+static const struct report *requester(const struct context *context)
 {
 	node_id_t node = node_set_first(context->reports->visibility_requests);
 
-	return node == NODE_NONE ? NULL : &context_report(context, node)->visibility;
+	return node == NODE_NONE ? NULL : context_report(context, node);
+}
+
+static const struct record_visibility *current_request(const struct context *context)
+{
+	const struct report *report = requester(context);
+
+	return report == NULL ? NULL : &report->visibility;
 }
 
 static bool result_is_final(const struct visibility *visibility)
@@ -37,14 +50,15 @@ static bool result_is_final(const struct visibility *visibility)
 static bool search_begin(struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
-	const struct record_visibility *request = current_request(context);
+	const struct report *report = requester(context);
 	struct effect *effect;
 
-	if (request == NULL || visibility->searching)
+	if (report == NULL || visibility->searching)
 		return false;
-	if (visibility->served != request->request) {
-		visibility->served = request->request;
-		visibility->served_disk = request->disk;
+	if (visibility->served != report->visibility.request) {
+		visibility->served = report->visibility.request;
+		visibility->served_disk = report->visibility.disk;
+		visibility->served_regions = report->record.regions;
 		visibility->searches = 0;
 		visibility->retry_ns = 0;
 	}
@@ -65,6 +79,50 @@ static bool search_begin(struct visibility *visibility)
 	return true;
 }
 
+static bool has_uuid(const struct found_disk *disk, const struct uuid *id)
+{
+	struct superblock superblock;
+
+	return superblock_decode(disk->label, &superblock) == SUPERBLOCK_GOOD &&
+	       uuid_equal(&superblock.legs[superblock.self].disk, id);
+}
+
+static enum misfit judge_disk(const struct context *context, const struct uuid *id,
+			      const struct found_disk *disks, size_t count)
+{
+	enum misfit result = MISFIT_MISSING;
+
+	for (size_t i = 0; i < count; i++)
+		if (has_uuid(&disks[i], id))
+			result = result != MISFIT_MISSING
+				     ? MISFIT_DUPLICATE
+				     : fitting_check(context, id, &disks[i].traits).misfit;
+	return result;
+}
+
+/* Only the devices in use count, because a snapshot keeps the old size. */
+static enum misfit judge_size(const struct context *context, uint64_t regions, const struct found_disk *disks,
+			      size_t count)
+{
+	const struct superblock *superblock = &context->superblock;
+	uint64_t needed_bytes = superblock->data_offset_bytes + regions * superblock->region_bytes;
+	leg_set_t missing = superblock_members(superblock);
+
+	for (leg_set_t legs = missing; legs != 0; legs &= legs - 1) {
+		const struct leg_disk *open = disks_get(context, leg_set_first(legs));
+
+		for (size_t i = 0; i < count; i++) {
+			if (disks[i].major != open->major || disks[i].minor != open->minor ||
+			    !has_uuid(&disks[i], &open->id))
+				continue;
+			if (disks[i].traits.size_bytes < needed_bytes)
+				return MISFIT_TOO_SMALL;
+			missing &= ~leg_bit(leg_set_first(legs));
+		}
+	}
+	return missing != 0 ? MISFIT_MISSING : MISFIT_NONE;
+}
+
 void visibility_found(struct visibility *visibility, const struct found_disk *disks, size_t count)
 {
 	const struct context *context = visibility->context;
@@ -73,18 +131,9 @@ void visibility_found(struct visibility *visibility, const struct found_disk *di
 	visibility->searching = false;
 	visibility->searches++;
 	visibility->retry_ns = context->host->now_ns + RETRY_LATER_NS;
-	visibility->result = MISFIT_MISSING;
-	for (size_t i = 0; i < count; i++) {
-		struct superblock superblock;
-
-		if (superblock_decode(disks[i].label, &superblock) != SUPERBLOCK_GOOD ||
-		    !uuid_equal(&superblock.legs[superblock.self].disk, &visibility->served_disk))
-			continue;
-		visibility->result = visibility->result != MISFIT_MISSING
-					 ? MISFIT_DUPLICATE
-					 : fitting_check(context, &visibility->served_disk, &disks[i].traits)
-					       .misfit;
-	}
+	visibility->result = is_about_size(context, &visibility->served_disk)
+				 ? judge_size(context, visibility->served_regions, disks, count)
+				 : judge_disk(context, &visibility->served_disk, disks, count);
 }
 
 struct record_visibility visibility_record(const struct visibility *visibility)
@@ -113,6 +162,18 @@ static void check_begin(struct visibility *visibility, const struct uuid *disk)
 	visibility->deadline_ns = visibility->context->host->now_ns + COMMAND_NS;
 }
 
+static bool command_begin(struct visibility *visibility, const struct uuid *disk, const char *warning,
+			  uint64_t command)
+{
+	if (visibility->command != 0)
+		return false;
+	visibility->command = command;
+	visibility->warning = warning;
+	visibility->probe = PROBE_NONE;
+	check_begin(visibility, disk);
+	return true;
+}
+
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command)
 {
 	const struct context *context = visibility->context;
@@ -121,12 +182,14 @@ const char *visibility_ask(struct visibility *visibility, const struct uuid *dis
 		return "the mirror is not active on this node. Next: mirrorlogctl status";
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
-	if (visibility->command != 0)
-		return "another disk is being checked. Repeat the command";
-	visibility->command = command;
-	visibility->probe = PROBE_NONE;
-	check_begin(visibility, disk);
-	return NULL;
+	return command_begin(visibility, disk, "", command)
+		   ? NULL
+		   : "another disk is being checked. Repeat the command";
+}
+
+bool visibility_ask_size(struct visibility *visibility, const char *warning, uint64_t command)
+{
+	return command_begin(visibility, &visibility->context->id, warning, command);
 }
 
 bool visibility_probe(struct visibility *visibility, const struct uuid *disk)
@@ -149,8 +212,14 @@ enum visibility_probe visibility_take_probe(struct visibility *visibility)
 
 void visibility_end(struct visibility *visibility)
 {
-	effect_answer(&visibility->context->host->effects, &visibility->command, -ECANCELED,
-		      "the mirror was deactivated");
+	struct effect_list *effects = &visibility->context->host->effects;
+
+	if (is_about_size(visibility->context, &visibility->disk))
+		effect_answer(
+		    effects, &visibility->command, 0,
+		    "warning: the mirror was deactivated before all nodes had checked the new size");
+	else
+		effect_answer(effects, &visibility->command, -ECANCELED, "the mirror was deactivated");
 }
 
 /* A node that has stopped using the mirror does not have to acknowledge a leg change. */
@@ -232,17 +301,96 @@ static const char *refusal(const struct visibility *visibility)
 	return NULL;
 }
 
-static const char *unchecked_note(const struct context *context)
+/* --- what a command warns of --- */
+
+enum outcome {
+	OUTCOME_FITS,
+	OUTCOME_TOO_SMALL,
+	OUTCOME_UNREACHABLE,
+	OUTCOME_INACTIVE,
+	OUTCOME_OLDER,
+	OUTCOME_LATE,
+	OUTCOME_NOT_FOUND,
+	OUTCOMES_END
+};
+
+static enum outcome outcome_on(const struct visibility *visibility, node_id_t node)
 {
-	NODE_FOREACH (node, nodes_using(context))
-		if (needs_disk(context, node) && !can_reply(context, node))
-			return effect_text(
-			    &context->host->effects,
-			    "node %u runs an older release, which cannot report whether it sees "
-			    "the disk",
-			    node);
-	return "";
+	const struct context *context = visibility->context;
+
+	if (!node_set_has(nodes_members(context), node))
+		return OUTCOME_UNREACHABLE;
+	if (!node_set_has(nodes_using(context), node) || !needs_disk(context, node))
+		return OUTCOME_INACTIVE;
+	if (!can_reply(context, node))
+		return OUTCOME_OLDER;
+	if (!has_replied(visibility, node))
+		return OUTCOME_LATE;
+	switch (context_report(context, node)->visibility.result) {
+	case MISFIT_NONE: return OUTCOME_FITS;
+	case MISFIT_TOO_SMALL: return OUTCOME_TOO_SMALL;
+	default: return OUTCOME_NOT_FOUND;
+	}
 }
+
+/* Among the nodes that use the mirror, or could activate it now. */
+static node_set_t nodes_with_outcome(const struct visibility *visibility, enum outcome outcome)
+{
+	const struct context *context = visibility->context;
+	node_set_t nodes = (nodes_members(context) & node_set_up_to(context->superblock.slots)) |
+			   standing_nodes(context, STANDING_ABSENT);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, outcome_on(visibility, node) == outcome);
+	return nodes;
+}
+
+static const char *joined(struct effect_list *effects, const char *first, const char *second)
+{
+	return effect_text(effects, "%s%s%s", first, *first != '\0' && *second != '\0' ? "; " : "", second);
+}
+
+static const char *unchecked_note(const struct visibility *visibility, const char *subject)
+{
+	static const char *const reasons[OUTCOMES_END] = {
+	    [OUTCOME_UNREACHABLE] = "unreachable",
+	    [OUTCOME_INACTIVE] = "mirror not active",
+	    [OUTCOME_OLDER] = "older release",
+	    [OUTCOME_LATE] = "no reply",
+	    /* Release 0.5 takes a request about the size for one about an unknown disk. */
+	    [OUTCOME_NOT_FOUND] = "older release, or disk not found",
+	};
+	struct effect_list *effects = &visibility->context->host->effects;
+	const char *list = "";
+
+	for (enum outcome outcome = OUTCOME_UNREACHABLE; outcome < OUTCOMES_END; outcome++) {
+		node_set_t nodes = nodes_with_outcome(visibility, outcome);
+
+		if (nodes != 0)
+			list = effect_text(effects, "%s%s%s (%s)", list, *list != '\0' ? ", " : "",
+					   evidence_nodes_text(nodes).text, reasons[outcome]);
+	}
+	return *list == '\0' ? "" : effect_text(effects, "%s was not checked on %s", subject, list);
+}
+
+/* No refusal: such a node keeps its device at the old size, and enlarges it after the rescan. */
+static const char *size_warning(const struct visibility *visibility)
+{
+	struct effect_list *effects = &visibility->context->host->effects;
+	node_set_t behind = nodes_with_outcome(visibility, OUTCOME_TOO_SMALL);
+	const char *text = joined(effects, visibility->warning, unchecked_note(visibility, "the new size"));
+
+	if (behind != 0)
+		text = joined(
+		    effects, text,
+		    effect_text(effects,
+				"%s cannot see the new size, so do not use the new space yet. Next, there: "
+				"echo 1 >/sys/block/DISK/device/rescan, or: multipathd resize map MAP",
+				evidence_nodes_text(behind).text));
+	return *text == '\0' ? "" : effect_text(effects, "warning: %s", text);
+}
+
+/* --- the end of a check --- */
 
 static bool check_finish(struct visibility *visibility)
 {
@@ -255,11 +403,15 @@ static bool check_finish(struct visibility *visibility)
 		context_wake(context, visibility->deadline_ns);
 		return false;
 	}
+	if (visibility->command != 0 && is_about_size(context, &visibility->disk)) {
+		effect_answer(&context->host->effects, &visibility->command, 0, size_warning(visibility));
+		return true;
+	}
 	why = refusal(visibility);
 	if (visibility->probe == PROBE_PENDING)
 		visibility->probe = why == NULL ? PROBE_SEEN : PROBE_NOT_SEEN;
 	effect_answer(&context->host->effects, &visibility->command, why != NULL ? -ENODEV : 0,
-		      why != NULL ? why : unchecked_note(context));
+		      why != NULL ? why : unchecked_note(visibility, "the disk"));
 	return true;
 }
 

@@ -103,7 +103,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 						   .devices = &mirror->devices,
 						   .check = &mirror->rebuild_check,
 						   .read_repair = &mirror->copier.read_repair};
-	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
+	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier, &mirror->visibility);
 	survivor_init(&mirror->survivor, context);
 	ballot_init(&mirror->ballot, context);
 	mirror->leader = (struct leader){.context = context,

@@ -67,7 +67,10 @@ static void set_resync_limits(struct core *core, const struct event *event)
 		copying->rate_bytes = event->command.rate_bytes;
 	else
 		copying->paused = event->command.type == CONTROL_COPY_PAUSE;
-	answer(core, event->token, 0, "");
+	answer(core, event->token, 0,
+	       core->host.quorate ? ""
+				  : "warning: this node has no quorum, so the others may not get the "
+				    "setting. Next: repeat the command on a node with quorum");
 }
 
 static void confirm_dead(struct core *core, const struct event *event)

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A command that concerns all nodes names those that are not ready, or that it could not ask. */
+#include "daemon/core/managed/node/internal.h"
+#include "tests/scenarios/small_cluster.h"
+
+#define OLD_BYTES (CLUSTER_REGIONS * REGION_BYTES)
+#define UNCHECKED "warning: the new size was not checked on "
+#define BEHIND                                                                                               \
+	"cannot see the new size, so do not use the new space yet. Next, there: "                            \
+	"echo 1 >/sys/block/DISK/device/rescan, or: multipathd resize map MAP"
+
+static const struct control_request GROW = {.type = CONTROL_GROW, .name = MIRROR};
+static const struct disk_change OLD_SIZE = {.lost_bytes = OLD_BYTES + FIT_TAIL_BYTES};
+
+static int set_up(void **state)
+{
+	*state = cluster_new(true);
+	activate(*state, 1);
+	activate(*state, 2);
+	disks_grow(*state);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	cluster_free(*state);
+	return 0;
+}
+
+static const char *succeeds(struct small_cluster *cluster, node_id_t node,
+			    const struct control_request *request)
+{
+	const char *text = "";
+
+	assert_int_equal(command(cluster, node, request, &text), 0);
+	return text;
+}
+
+static void grow_is_silent_if_all_nodes_see_the_size(void **state)
+{
+	activate(*state, 3);
+	assert_string_equal(succeeds(*state, 2, &GROW), "");
+}
+
+static void grow_names_the_nodes_that_have_not_rescanned(void **state)
+{
+	disk_changes(*state, 0, 1, OLD_SIZE);
+	disk_changes(*state, 1, 3, OLD_SIZE);
+	activate(*state, 3);
+	assert_string_equal(succeeds(*state, 2, &GROW), "warning: nodes 1,3 " BEHIND);
+	assert_int_equal(last_plan_of(*state, 3).size_bytes, OLD_BYTES);
+	disk_changes(*state, 1, 3, (struct disk_change){.lost_bytes = 0});
+	pass_ms(*state, 40000);
+	assert_int_equal(last_plan_of(*state, 3).size_bytes, 2 * OLD_BYTES);
+}
+
+static void node_that_has_not_read_the_new_superblock_checks_the_new_size(void **state)
+{
+	disk_changes(*state, 1, 2, OLD_SIZE);
+	labels_wait(*state, 2);
+	assert_string_equal(succeeds(*state, 1, &GROW),
+			    UNCHECKED "node 3 (mirror not active); node 2 " BEHIND);
+}
+
+static void disk_that_just_fits_is_large_enough(void **state)
+{
+	activate(*state, 3);
+	disk_changes(*state, 1, 2, (struct disk_change){.lost_bytes = FIT_TAIL_BYTES});
+	assert_string_equal(succeeds(*state, 1, &GROW), "");
+}
+
+static void grow_names_the_nodes_that_cannot_be_asked(void **state)
+{
+	activate(*state, 3);
+	node_kill_daemon(*state, 3);
+	node_announces(*state, 2, FEATURES_COMPATIBLE & ~FEATURE_VISIBILITY);
+	assert_string_equal(succeeds(*state, 1, &GROW),
+			    UNCHECKED "node 3 (unreachable), node 2 (older release)");
+}
+
+static void grow_succeeds_without_a_reply(void **state)
+{
+	activate(*state, 3);
+	node_hangs(*state, 3);
+	assert_string_equal(succeeds(*state, 1, &GROW), UNCHECKED "node 3 (no reply)");
+}
+
+static void reply_of_release_0_5_proves_nothing(void **state)
+{
+	const struct context *context = mirror_context(mirror_by_name(&core_of(*state, 1)->mirrors, MIRROR));
+	struct record reply = {.type = RECORD_VISIBILITY,
+			       .visibility = {.mirror = context->id, .result = MISFIT_MISSING}};
+	const char *text = "";
+
+	activate(*state, 3);
+	node_hangs(*state, 3);
+	command_begins(*state, 1, &GROW);
+	pass_ms(*state, 3000);
+	reply.visibility.reply = context_report(context, 1)->visibility.request;
+	node_sends(*state, 3, &reply);
+	assert_int_equal(command_ends(*state, 1, &text), 0);
+	assert_string_equal(text, UNCHECKED "node 3 (older release, or disk not found)");
+}
+
+static void check_of_a_disk_names_the_nodes_that_cannot_be_asked(void **state)
+{
+	const struct control_request check = {.type = CONTROL_CHECK_DISK,
+					      .name = MIRROR,
+					      .change = {.disk = label_on_disk(*state, 0).legs[1].disk}};
+
+	node_kill_daemon(*state, 2);
+	assert_string_equal(succeeds(*state, 1, &check),
+			    "the disk was not checked on node 2 (unreachable), node 3 (mirror not active)");
+}
+
+static void copy_pause_warns_without_quorum(void **state)
+{
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
+
+	assert_string_equal(succeeds(*state, 1, &pause), "");
+	members_are(*state, 1);
+	assert_non_null(strstr(succeeds(*state, 1, &pause), "no quorum"));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(grow_is_silent_if_all_nodes_see_the_size, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(grow_names_the_nodes_that_have_not_rescanned, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(node_that_has_not_read_the_new_superblock_checks_the_new_size,
+					    set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(disk_that_just_fits_is_large_enough, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(grow_names_the_nodes_that_cannot_be_asked, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(grow_succeeds_without_a_reply, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(reply_of_release_0_5_proves_nothing, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(check_of_a_disk_names_the_nodes_that_cannot_be_asked, set_up,
+					    tear_down),
+	    cmocka_unit_test_setup_teardown(copy_pause_warns_without_quorum, set_up, tear_down),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
