@@ -277,17 +277,26 @@ static bool slots_write(const struct arguments *arguments, struct new_disks *dis
 	return good;
 }
 
-/* The leg whose superblock shows up on the disk, because two paths lead to it that nothing else gave away; LEGS if there is none. */
-static unsigned second_path_of(const struct new_disks *disks, unsigned leg)
+/*
+ * The disk was cleared. A superblock of this mirror shows up on it if two paths lead to it that nothing else gave away. Any other
+ * comes from another host, which an exclusive open does not keep out.
+ */
+static bool is_still_blank(const struct new_disks *disks, unsigned leg, const struct uuid *mirror)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
-	struct superblock label = {.self = leg + 1};
-	bool second = leg + 1 < disks->count &&
-		      disk_read(&disks->items[leg], bytes, SUPERBLOCK_AREA_BYTES, 0) &&
-		      superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
+	struct superblock label = {.self = LEGS};
+	bool has_label = disk_read(&disks->items[leg], bytes, SUPERBLOCK_AREA_BYTES, 0) &&
+			 superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
 
 	free(bytes);
-	return !second ? LEGS : label.self < disks->count ? label.self : leg + 1;
+	if (!has_label)
+		return true;
+	if (uuid_equal(&label.mirror, mirror) && label.self < disks->count)
+		return complain_of_one_disk(disks, leg, label.self);
+	(void)complain("another command is writing to %s, probably `create` on another node, and its mirror "
+		       "may be damaged. Next, on one node only: repeat the command with --wipe",
+		       disks->items[leg].path);
+	return false;
 }
 
 /* A disk that is being built is of no use alone, so the source comes last: a crash before that leaves nothing that could be
@@ -296,12 +305,11 @@ static bool labels_write(struct new_disks *disks, struct superblock *label)
 {
 	for (unsigned leg = disks->count; leg-- > 0;) {
 		struct disk *disk = &disks->items[leg];
-		unsigned twin = second_path_of(disks, leg);
 
-		if (twin != LEGS) {
+		if (!is_still_blank(disks, leg, &label->mirror)) {
 			for (unsigned written = leg + 1; written < disks->count; written++)
 				(void)metadata_clear_label(&disks->items[written]);
-			return complain_of_one_disk(disks, leg, twin);
+			return false;
 		}
 		disk->has_signature = true;
 		label->self = leg;

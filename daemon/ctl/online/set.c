@@ -2,6 +2,7 @@
 #include "daemon/ctl/online/set.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/leg_status.h"
@@ -79,6 +80,18 @@ static enum exit_status check_sites(struct json_object *mirror, const struct set
 	return STATUS_GOOD;
 }
 
+/* The start needs the records of all nodes. That the mirror is degraded now is no obstacle to the setting. */
+static void warn_of_start(struct json_object *mirror)
+{
+	struct json_object *forecast = member(mirror, "safe_start");
+
+	if (forecast != NULL && !member_flag(forecast, "possible") &&
+	    strcmp(member_text(forecast, "cause"), "legs") != 0)
+		(void)complain("warning: --start-after could not start %s now: %s. Next: %s",
+			       member_text(mirror, "name"), member_text(forecast, "text"),
+			       member_text(forecast, "help"));
+}
+
 static void print_as_text(struct json_object *mirror, const struct node_names *names)
 {
 	char text[SETTING_TEXT_BYTES];
@@ -124,6 +137,8 @@ static enum exit_status change_and_print(const struct arguments *arguments, cons
 		if (status == STATUS_GOOD)
 			status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
 	}
+	if (status == STATUS_GOOD && arguments->settings.values[SETTING_START_AFTER] != 0)
+		warn_of_start(mirror);
 	if (status == STATUS_GOOD && arguments->json)
 		print_as_json(mirror);
 	else if (status == STATUS_GOOD)
