@@ -82,7 +82,7 @@ bool degraded_is_commanded(const struct context *context)
 void degraded_note_disks(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
-	uint64_t own = generation_base(context->superblock.generation);
+	uint64_t own = context->superblock.generation;
 
 	if (!degraded_is_allowed(context) || !context_has_superblock(context))
 		return;
@@ -190,7 +190,10 @@ static void watch_members(const struct context *context)
 	    nodes_others_can_serve(context))
 		lapse(context, "other nodes use the disk that this one cannot reach");
 	if (nodes_others_can_serve(context))
-		degraded->generation = generation_base(context->superblock.generation);
+		degraded->generation = context->superblock.generation;
+	/* That epoch has only the ballot that converts the mirror, and no writes. */
+	if (context->reports->generation == GENERATION_FIRST_EPOCH && degraded->generation != 0)
+		degraded->generation = GENERATION_FIRST_EPOCH;
 	if (!nodes_others_are_running(context) && context_superblock_is_old(context) &&
 	    degraded->generation != 0 && context->reports->generation > degraded->generation)
 		lapse(context, "another node has just used the disk that this one cannot reach, and has left "
