@@ -48,6 +48,7 @@ void node_start(struct small_cluster *cluster, node_id_t node,
 		bool booted); /* its daemon; after `booted` no device stands */
 void node_is_replaced(struct small_cluster *cluster,
 		      node_id_t node); /* by another machine, whose daemon starts */
+void node_is_put_back(struct small_cluster *cluster, node_id_t node); /* undoes node_is_replaced() */
 void node_kill_daemon(struct small_cluster *cluster, node_id_t node);
 void node_stop_daemon(struct small_cluster *cluster, node_id_t node);	  /* in order, as by SIGTERM */
 void node_is_told_to_stop(struct small_cluster *cluster, node_id_t node); /* and has not exited yet */
