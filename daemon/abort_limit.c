@@ -11,7 +11,7 @@
 #include "daemon/port/system/abort_file.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
-#include "daemon/state_files.h"
+#include "daemon/port/system/state_file.h"
 
 #define ABORTS_MAX     5
 #define LOAD_TIMEOUT_S 2

@@ -11,6 +11,7 @@
 #include "common/number.h"
 #include "common/option_words.h"
 #include "common/rate.h"
+#include "daemon/port/system/state_file.h"
 #include "config.h"
 #include "protocol/timeouts.h"
 
@@ -309,7 +310,7 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 	/* Tests with fake disks leave nothing on the host. */
 	if (ret_options->state_dir == NULL)
 		ret_options->state_dir = ret_options->disks_dir != NULL ? ret_options->run_dir
-									: "/var/lib/mirrorlogd";
+									: STATE_DIR_DEFAULT;
 	if (linger_disabled)
 		ret_options->linger_ns = 0;
 	return OPTIONS_RUN;

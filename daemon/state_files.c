@@ -2,7 +2,6 @@
 #include "daemon/state_files.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,6 +13,7 @@
 #include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/system/log.h"
+#include "daemon/port/system/state_file.h"
 
 #define THREAD_NAME   "state-files"
 #define DEBT_PREFIX   "resync."
@@ -129,49 +129,6 @@ struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
 
 /* --- writing --- */
 
-static int sync_directory(int dir_fd, const char *name)
-{
-	int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int error = fd < 0 || fsync(fd) != 0 ? -errno : 0;
-
-	if (fd >= 0)
-		close(fd);
-	return error;
-}
-
-/* In place, so that a full file system does not matter. A file gets content only when its path is durable. */
-static int overwrite(int dir_fd, int fd, const void *bytes, size_t size)
-{
-	int error = 0;
-	ssize_t written;
-
-	if (lseek(fd, 0, SEEK_END) == 0) {
-		error = sync_directory(dir_fd, "..");
-		if (error == 0)
-			error = sync_directory(dir_fd, ".");
-	}
-	if (error != 0)
-		return error;
-	written = pwrite(fd, bytes, size, 0);
-	if (written != (ssize_t)size)
-		return written < 0 ? -errno : -ENOSPC;
-	return fdatasync(fd) == 0 ? 0 : -errno;
-}
-
-int state_file_write(const char *dir, const char *name, const void *bytes, size_t size)
-{
-	int dir_fd = mkdir(dir, 0700) == 0 || errno == EEXIST ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC)
-							      : -1;
-	int fd = dir_fd < 0 ? -1 : openat(dir_fd, name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	int error = fd < 0 ? -errno : overwrite(dir_fd, fd, bytes, size);
-
-	if (fd >= 0)
-		close(fd);
-	if (dir_fd >= 0)
-		close(dir_fd);
-	return error;
-}
-
 static void write_run(struct job *job)
 {
 	struct file_write *request = (struct file_write *)job;
@@ -182,14 +139,8 @@ static void write_run(struct job *job)
 static void erase_run(struct job *job)
 {
 	struct file_write *request = (struct file_write *)job;
-	int dir_fd = open(request->files->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
-	if (dir_fd >= 0 && unlinkat(dir_fd, request->name, 0) == 0)
-		request->error = sync_directory(dir_fd, ".");
-	else if (errno != ENOENT)
-		request->error = -errno;
-	if (dir_fd >= 0)
-		close(dir_fd);
+	request->error = state_file_erase(request->files->dir, request->name);
 }
 
 static void write_finish(struct job *job)

@@ -37,7 +37,4 @@ struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
 /* EFFECT_STORE, EFFECT_DEBT and EFFECT_REMEMBER_FENCING. */
 void state_files_perform(struct state_files *files, const struct effect *effect);
 
-/* Overwrites the start of a file, and blocks until that is durable. Returns 0 or a negative errno. */
-int state_file_write(const char *dir, const char *name, const void *bytes, size_t size);
-
 #endif

@@ -87,20 +87,6 @@ static void apply_survey(struct json_object *state, struct json_object *survey, 
 	json_object_put(survey);
 }
 
-/* The daemon's --run-dir, which may be quoted. */
-static void find_run_dir(char ret_path[PATH_MAX])
-{
-	char *options = defaults_file_get(DEFAULTS_FILE, "MIRRORLOGD_OPTIONS");
-	const char *option = strstr(options, "--run-dir"),
-		   *path = option == NULL ? NULL : strchr(option, '/');
-	const char *ends = path != NULL && strchr("\"'", path[-1]) != NULL ? "\"'" : "\"' \t\n";
-
-	if (path == NULL)
-		path = "/run/mirrorlogd";
-	(void)snprintf(ret_path, PATH_MAX, "%.*s", (int)strcspn(path, ends), path);
-	free(options);
-}
-
 /* The health is reported first, because check-setup can be slow while a disk hangs. */
 static bool watch(const struct channel *channel, bool is_periodic)
 {
@@ -108,7 +94,7 @@ static bool watch(const struct channel *channel, bool is_periodic)
 	char run_dir[PATH_MAX];
 	bool has_daemon, is_good;
 
-	find_run_dir(run_dir);
+	defaults_file_directory("--run-dir", "/run/mirrorlogd", run_dir);
 	apply_survey(health, survey_health(run_dir, &has_daemon), is_periodic);
 	is_good = report(channel, "status", health);
 	/* Otherwise the node is in standby, merely has the package, or has a problem that was just reported. */

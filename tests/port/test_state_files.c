@@ -11,6 +11,7 @@
 
 #include "common/duration.h"
 #include "daemon/port/cluster/fencing_files.h"
+#include "daemon/port/system/state_file.h"
 #include "daemon/state_files.h"
 #include "tests/port/port_test.h"
 

@@ -252,3 +252,15 @@ void defaults_file_check(const char *path, defaults_fault_fn *fault_fn, void *co
 	}
 	reader_close(&reader);
 }
+
+void defaults_file_directory(const char *name, const char *fallback, char ret_path[PATH_MAX])
+{
+	char *options = defaults_file_get(DEFAULTS_FILE, "MIRRORLOGD_OPTIONS");
+	const char *option = strstr(options, name), *path = option == NULL ? NULL : strchr(option, '/');
+	const char *ends = path != NULL && strchr("\"'", path[-1]) != NULL ? "\"'" : "\"' \t\n";
+
+	if (path == NULL)
+		path = fallback;
+	(void)snprintf(ret_path, PATH_MAX, "%.*s", (int)strcspn(path, ends), path);
+	free(options);
+}

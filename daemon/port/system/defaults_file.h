@@ -3,10 +3,15 @@
 #ifndef DAEMON_PORT_SYSTEM_DEFAULTS_FILE_H
 #define DAEMON_PORT_SYSTEM_DEFAULTS_FILE_H
 
+#include <limits.h>
+
 #define DEFAULTS_FILE "/etc/default/mirrorlogd"
 
 /* The value of a variable, or "" if it is not set. The caller frees it. */
 char *defaults_file_get(const char *path, const char *name);
+
+/* The path, which may be quoted, that the daemon's option of this name has in DEFAULTS_FILE. */
+void defaults_file_directory(const char *name, const char *fallback, char ret_path[PATH_MAX]);
 
 /* Puts all variables into the environment. */
 void defaults_file_export(const char *path);
