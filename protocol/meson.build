@@ -31,6 +31,7 @@ protocol_sources = files(
   'local/route_plan.c',
   'local/table_file.c',
   'local/table_plan.c',
+  'horizon.c',
   'node_record.c',
   'settings.c',
 )

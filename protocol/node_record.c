@@ -34,6 +34,76 @@ struct recorded_disk *node_record_add_disk(struct node_record *record, const str
 	return &disks[record->disk_count++];
 }
 
+/*
+ * Stamps are ordered only within one boot. Release 0.5 recorded no boot, so the heartbeat must have that very stamp, or be the one
+ * that was under way when it was stored.
+ */
+static bool boot_covers(const struct node_record *record, struct recorded_boot known,
+			const struct heartbeat *heartbeat)
+{
+	const struct recorded_disk *disk = node_record_disk(record, &heartbeat->disk);
+
+	if (known.stamp == 0 || known.stamp < heartbeat->stamp)
+		return false;
+	if (known.boot != 0)
+		return known.boot == heartbeat->boot;
+	return known.stamp == heartbeat->stamp || (disk != NULL && heartbeat->count <= disk->receipt + 1);
+}
+
+bool node_record_covers(const struct node_record *record, const struct heartbeat *heartbeat)
+{
+	return record != NULL &&
+	       (boot_covers(record, (struct recorded_boot){record->boot, record->stamp}, heartbeat) ||
+		boot_covers(record, record->earlier, heartbeat));
+}
+
+uint32_t node_record_outside_count(const struct node_record *record, const struct heartbeats *disk)
+{
+	uint64_t sum = 0;
+
+	NODE_FOREACH (node, ALL_NODES & ~record->cluster)
+		sum += disk->nodes[node - 1].newest.count;
+	return (uint32_t)(sum ^ sum >> 32);
+}
+
+struct horizon node_record_own_horizon(const struct node_record *record)
+{
+	struct horizon horizon = {.generation = record->generation};
+
+	for (unsigned i = 0; i < record->disk_count; i++)
+		if (record->disks[i].is_in_sync)
+			horizon_add(&horizon, &record->disks[i].id);
+	return horizon;
+}
+
+/* --- the encoding --- */
+
+static void write_appendix(struct bytes_writer *writer, const struct node_record *record)
+{
+	bytes_write_u64(writer, record->boot);
+	bytes_write_u64(writer, record->earlier.boot);
+	bytes_write_u64(writer, record->earlier.stamp);
+	bytes_write_u32(writer, record->cluster);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		bytes_write_u32(writer, record->outside_counts[leg]);
+	bytes_write_u64(writer, record->horizon.generation);
+	for (unsigned i = 0; i < LEGS; i++)
+		bytes_write_u32(writer, record->horizon.disks[i]);
+}
+
+static void read_appendix(struct bytes_reader *reader, struct node_record *record)
+{
+	record->boot = bytes_read_u64(reader);
+	record->earlier.boot = bytes_read_u64(reader);
+	record->earlier.stamp = bytes_read_u64(reader);
+	record->cluster = bytes_read_u32(reader);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		record->outside_counts[leg] = bytes_read_u32(reader);
+	record->horizon.generation = bytes_read_u64(reader);
+	for (unsigned i = 0; i < LEGS; i++)
+		record->horizon.disks[i] = bytes_read_u32(reader);
+}
+
 void write_node_record(struct bytes_writer *writer, const struct node_record *record)
 {
 	write_uuid(writer, &record->mirror);
@@ -57,6 +127,7 @@ void write_node_record(struct bytes_writer *writer, const struct node_record *re
 	}
 	bytes_write_u32(writer, record->alarm.raised_s);
 	write_bool(writer, record->alarm.is_cleared);
+	write_appendix(writer, record);
 }
 
 void read_node_record(struct bytes_reader *reader, struct node_record *ret_record)
@@ -83,6 +154,8 @@ void read_node_record(struct bytes_reader *reader, struct node_record *ret_recor
 	}
 	ret_record->alarm.raised_s = bytes_read_u32(reader);
 	ret_record->alarm.is_cleared = read_bool(reader);
+	if (bytes_reader_left(reader) != 0)
+		read_appendix(reader, ret_record);
 }
 
 void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,
@@ -100,14 +173,46 @@ void node_record_encode(const struct node_record *record, node_id_t node, uint64
 	memcpy(ret_sector, block, SECTOR_BYTES);
 }
 
-bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine,
-			struct node_record *ret_record)
+struct owned_record {
+	node_id_t node;
+	uint64_t machine;
+	struct node_record record;
+};
+
+static bool read_file(const uint8_t sector[SECTOR_BYTES], struct owned_record *ret_file)
 {
 	struct bytes_reader reader;
 
-	if (!sector_open(&reader, sector, TITLE) || bytes_read_u32(&reader) != node ||
-	    bytes_read_u64(&reader) != machine)
+	if (!sector_open(&reader, sector, TITLE))
 		return false;
-	read_node_record(&reader, ret_record);
+	ret_file->node = bytes_read_u32(&reader);
+	ret_file->machine = bytes_read_u64(&reader);
+	read_node_record(&reader, &ret_file->record);
 	return !reader.failed;
+}
+
+bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine,
+			struct node_record *ret_record)
+{
+	struct owned_record file;
+
+	if (!read_file(sector, &file))
+		return false;
+	if (file.node == node && file.machine == machine)
+		*ret_record = file.record;
+	else if (horizon_is_ended(&file.record.horizon))
+		*ret_record = (struct node_record){.mirror = file.record.mirror, .horizon = HORIZON_ENDED};
+	else
+		return false;
+	return true;
+}
+
+void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror)
+{
+	struct owned_record file;
+
+	if (!read_file(sector, &file) || !uuid_equal(&file.record.mirror, mirror))
+		file = (struct owned_record){.record.mirror = *mirror};
+	file.record.horizon = HORIZON_ENDED;
+	node_record_encode(&file.record, file.node, file.machine, sector);
 }

@@ -5,9 +5,14 @@
 
 #include "protocol/disk/heartbeat.h"
 #include "protocol/disk/slot.h"
+#include "protocol/horizon.h"
+#include "protocol/node_set.h"
 
 #define RECORDED_DISKS	 (2 * LEGS)
 #define NODE_RECORDS_MAX 1024 /* that a daemon loads */
+
+/* In a heartbeat: no record covers it. */
+#define STAMP_FOREIGN UINT64_MAX
 
 struct recorded_disk {
 	struct uuid id;
@@ -31,7 +36,25 @@ struct node_record {
 	unsigned disk_count;
 	struct recorded_disk disks[RECORDED_DISKS]; /* the oldest first */
 	struct loss_alarm alarm;
+
+	/* Release 0.5 has none of the following, so they are zero. */
+	uint64_t boot; /* the last one in which the node has used the mirror */
+	struct recorded_boot {
+		uint64_t boot, stamp;
+	} earlier;		       /* the one before, which the disks show until the next heartbeat */
+	node_set_t cluster;	       /* the nodes of this cluster at the last stamp */
+	uint32_t outside_counts[LEGS]; /* node_record_outside_count() of each leg at that time */
+	struct horizon horizon;
 };
+
+/* The record's node has written this heartbeat, and has forgotten nothing since. `record` may be NULL. */
+bool node_record_covers(const struct node_record *record, const struct heartbeat *heartbeat);
+
+/* Changes with each heartbeat of a node outside the record's cluster. */
+uint32_t node_record_outside_count(const struct node_record *record, const struct heartbeats *disk);
+
+/* The horizon of the last epoch that the node itself has used. */
+struct horizon node_record_own_horizon(const struct node_record *record);
 
 /* NULL if the record does not have it. */
 const struct recorded_disk *node_record_disk(const struct node_record *record, const struct uuid *id);
@@ -43,10 +66,13 @@ struct recorded_disk *node_record_add_disk(struct node_record *record, const str
 void write_node_record(struct bytes_writer *writer, const struct node_record *record);
 void read_node_record(struct bytes_reader *reader, struct node_record *ret_record);
 
-/* The file. That of another node or machine does not decode. */
+/* The file. That of another node or machine does not decode, except for the fact that the mirror has ended. */
 void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,
 			uint8_t ret_sector[SECTOR_BYTES]);
 bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine,
 			struct node_record *ret_record);
+
+/* Notes in a file that the mirror has ended. If it is no record of that mirror, it becomes one. */
+void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror);
 
 #endif

@@ -192,7 +192,7 @@ struct record_progress {
 
 /* Replaces the sender's previous record for this mirror. */
 struct record_remembered {
-	bool is_stored; /* durably. Only kept up to date while a disk is leaving */
+	bool is_stored; /* durably. Only kept up to date while a node has a leaving disk */
 	struct node_record record;
 };
 

@@ -154,6 +154,7 @@ static const struct {
     [CONTROL_COPY_PAUSE] = {"copy-pause", 0},
     [CONTROL_COPY_RESUME] = {"copy-resume", 0},
     [CONTROL_COPY_RATE] = {"copy-rate", RATE},
+    [CONTROL_ENDED] = {"ended", NAME},
     [CONTROL_CONFIRM_DEAD] = {"confirm-dead", NODE},
     [CONTROL_FAIL_KEPT] = {"fail-kept", UUID},
     [CONTROL_REPAIR_PAUSE] = {"repair-pause", 0},

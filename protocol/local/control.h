@@ -25,6 +25,7 @@
  *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
  *                                node wants or has the reservation
  *   check-unused                 "name": a UUID. Refused if a member of the group uses or joins that mirror
+ *   ended                        "name": the UUID of a mirror that is being destroyed or released. Refused until that is stored
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   accept-block                 "name", "block": NUMBER
  *   accept-loss                  "name"
@@ -97,6 +98,7 @@ enum control_request_type {
 	CONTROL_DEACTIVATE_FORCED,
 	CONTROL_ACCEPT_BLOCK,
 	CONTROL_ACCEPT_LOSS,
+	CONTROL_ENDED,
 	CONTROL_REQUEST_END
 };
 

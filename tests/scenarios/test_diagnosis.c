@@ -473,7 +473,7 @@ static void only_a_later_record_of_the_same_mirror_withdraws_a_verdict(void **st
 		struct core_status *status;
 
 		refusals_note(host, &(struct status_refusal){.text = "refused"}, rows[i].current_in);
-		refusals_check(host, &rows[i].record);
+		refusals_check(host, &rows[i].record, false);
 		status = status_of(cluster, 1);
 		assert_int_equal(status->refusal_count, rows[i].refusals);
 		core_status_free(status);

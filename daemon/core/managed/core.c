@@ -333,8 +333,13 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 	if (record->type == RECORD_FEATURES)
 		probes_set_modes(&core->host, node,
 				 (fencing_set_t)(record->features.compatible >> FEATURE_FENCING_SHIFT));
-	if (record->type == RECORD_REMEMBERED)
-		refusals_check(&core->host, &record->remembered.record);
+	if (record->type == RECORD_REMEMBERED) {
+		bool is_renewal = records_is_renewal(&core->host, node, &record->remembered.record);
+
+		refusals_check(&core->host, &record->remembered.record, is_renewal);
+		if (node != core->host.config.node)
+			records_learn(&core->host, &record->remembered.record, is_renewal);
+	}
 	replica_apply(&core->host.replica, node, record);
 	if (mirror != NULL)
 		mirror_wake_now(mirror);

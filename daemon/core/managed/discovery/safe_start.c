@@ -97,8 +97,10 @@ enum start_decision safe_start_judge(struct safe_start *start, const struct cont
 		return START_DECIDED;
 	is_left_to_others = nodes_others_are_running(context) || context_superblock_is_old(context) ||
 			    !is_known_on_missing_disks(context);
-	due_ns = refusals_since_ns(context->host, &context->id) + delay_s(context) * CORE_NS_PER_S +
-		 (is_left_to_others ? COMMAND_NS : 0);
+	due_ns = refusals_note_missing(context->host, &context->id, missing_legs(context),
+				       !start->has_waited) +
+		 delay_s(context) * CORE_NS_PER_S + (is_left_to_others ? COMMAND_NS : 0);
+	start->has_waited = true;
 	if (now_ns < due_ns) {
 		search_not_after(context, due_ns < now_ns + SEARCH_URGENT_NS / 2
 					      ? due_ns

@@ -9,6 +9,7 @@
 struct safe_start {
 	uint64_t found_ns;	 /* when the search ended; 0: it has been judged */
 	uint64_t headers_ticket; /* 0: they were not needed so far */
+	bool has_waited;
 	struct evidence evidence;
 	struct evidence_text sentence;
 };

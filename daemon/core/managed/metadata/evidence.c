@@ -28,7 +28,8 @@ static enum evidence_kind judge_by(const struct context *context, node_id_t node
 	const struct recorded_disk *disk = node_record_disk(record, &context->superblock.legs[leg].disk);
 	const struct heartbeats *heartbeats = heartbeat_disk(context, leg);
 
-	if (record->generation >= generation_decided(context->superblock.generation)) {
+	if (record->generation != 0 &&
+	    record->generation >= generation_decided(context->superblock.generation)) {
 		if (disk == NULL || !disk->is_in_sync)
 			return EVIDENCE_OUTDATED;
 		/* Receipts run ahead of the last read while the mirror is in use. */
@@ -107,11 +108,25 @@ bool evidence_is_discarded(const struct context *context)
 struct traces {
 	node_set_t users;
 	node_set_t unstamped; /* on some disk */
-	node_set_t forgetful; /* users whose record is missing, or older than their stamp */
+	node_set_t forgetful; /* users whose record does not cover their heartbeat */
+	bool has_visitor;     /* a node of another cluster may have been the last user */
 };
+
+static bool was_last_used_here(const struct context *context, const struct heartbeats *disk)
+{
+	NODE_FOREACH (node, nodes_members(context)) {
+		const struct node_record *record = records_of(context->host, node, &context->id);
+
+		if (record != NULL && record->cluster != 0 &&
+		    record->outside_counts[disk->leg] == node_record_outside_count(record, disk))
+			return true;
+	}
+	return false;
+}
 
 static void add_traces(const struct context *context, const struct heartbeats *disk, struct traces *traces)
 {
+	traces->has_visitor |= !was_last_used_here(context, disk);
 	NODE_FOREACH (node, nodes_with_slot(context)) {
 		const struct heartbeat_history *history = &disk->nodes[node - 1];
 		const struct node_record *record = records_of(context->host, node, &context->id);
@@ -121,7 +136,7 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 		if (history->newest.count == 0)
 			continue;
 		traces->users |= node_bit(node);
-		if (record == NULL || record->stamp == 0 || record->stamp < history->newest.stamp)
+		if (!node_record_covers(record, &history->newest))
 			traces->forgetful |= node_bit(node);
 	}
 }
@@ -172,6 +187,24 @@ static void doubt(struct evidence *evidence, enum evidence_kind kind, node_set_t
 	evidence->nodes = nodes;
 }
 
+static void add_horizons(const struct context *context, unsigned leg, struct evidence *evidence)
+{
+	node_set_t against = 0, ended = 0;
+
+	NODE_FOREACH (node, nodes_members(context) | node_bit(context->node)) {
+		const struct node_record *record = records_of(context->host, node, &context->id);
+
+		if (record != NULL && horizon_is_ended(&record->horizon))
+			ended |= node_bit(node);
+		else if (record != NULL && horizon_excludes(&record->horizon, &context->superblock, leg))
+			against |= node_bit(node);
+	}
+	if (ended != 0 && !evidence_is_outdated(evidence->kind))
+		*evidence = (struct evidence){EVIDENCE_ENDED, context_number(context, leg), ended, 0};
+	else if (against != 0 && evidence->kind == EVIDENCE_CURRENT)
+		*evidence = (struct evidence){EVIDENCE_LEAVING, context_number(context, leg), against, 0};
+}
+
 struct evidence evidence_judge(const struct context *context, leg_set_t judged, bool has_headers)
 {
 	const struct host *host = context->host;
@@ -189,6 +222,9 @@ struct evidence evidence_judge(const struct context *context, leg_set_t judged, 
 	doubt(&evidence, EVIDENCE_NO_RECORD,
 	      needed & (traces.forgetful | ~replica_supporting(&host->replica, FEATURE_NODE_RECORDS)));
 	doubt(&evidence, EVIDENCE_NO_RECORD, (needed & traces.users) == 0 ? needed : 0);
+	for (leg_set_t legs = judged; legs != 0; legs &= legs - 1)
+		add_horizons(context, leg_set_first(legs), &evidence);
+	doubt(&evidence, EVIDENCE_OUTSIDER, traces.has_visitor ? traces.users & ~needed : 0);
 	doubt(&evidence, EVIDENCE_INCOMPLETE, voters & traces.unstamped);
 	if (evidence.kind == EVIDENCE_CURRENT && (!has_headers || is_flawed(context, judged)))
 		evidence.kind = has_headers ? EVIDENCE_FLAWED : EVIDENCE_UNREAD;
@@ -224,6 +260,9 @@ struct evidence_text evidence_text(struct evidence evidence)
 				      ", as recorded by "},
 	    [EVIDENCE_LEAVING] = {"Leg", "was being failed, and may lack the writes since ",
 				  ", as recorded by "},
+	    [EVIDENCE_ENDED] = {"Leg", "is left over from a mirror that was destroyed or released",
+				", as recorded by "},
+	    [EVIDENCE_OUTSIDER] = {UNKNOWN, "it may last have been used outside this cluster, by "},
 	    [EVIDENCE_NO_ANSWER] = {UNKNOWN, "there is no answer from "},
 	    [EVIDENCE_NO_RECORD] = {UNKNOWN, "there is no current record on "},
 	    [EVIDENCE_UNREAD] = {UNKNOWN, "no node has recorded its failure, but its slots were not read"},

@@ -11,7 +11,9 @@ enum evidence_kind {
 	EVIDENCE_ROLLED_BACK,
 	/* It is not known. */
 	EVIDENCE_LEAVING,
+	EVIDENCE_ENDED,
 	EVIDENCE_NO_ANSWER,
+	EVIDENCE_OUTSIDER,
 	EVIDENCE_NO_RECORD,
 	EVIDENCE_UNREAD, /* the slot headers would tell */
 	EVIDENCE_INCOMPLETE,

@@ -10,6 +10,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/rejections.h"
+#include "daemon/core/managed/node/records.h"
 #include "daemon/core/timers.h"
 
 /* --- receipts --- */
@@ -554,6 +555,13 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 		    .number = other->last.pairs[heartbeat_pair_index(partner, leg)].shared};
 }
 
+/* Under this boot's ID, the stamp of another machine or of a lost record could pass as one of this record. */
+static bool may_repeat_stamp(const struct context *context, const struct heartbeat *last)
+{
+	return (last->stamp == 0 && last->boot == context->host->config.boot) ||
+	       node_record_covers(records_of(context->host, context->node, &context->id), last);
+}
+
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
 {
 	struct heartbeat_writer *writer = context->heartbeat;
@@ -587,6 +595,8 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	}
 	if (is_first)
 		next.count = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
+	else if (!writer->has_stamp && !may_repeat_stamp(context, &next))
+		next.stamp = STAMP_FOREIGN;
 	next.disk = cycle->disk.disk;
 	next.count++;
 	for (unsigned other = 0; other < LEGS; other++)

@@ -71,7 +71,7 @@ void heartbeat_receipts(const struct context *context, struct heartbeat_receipt 
 /* Record in the run directory that the mirror is in use, with these receipts, or that it no longer is. */
 void heartbeat_remember(const struct context *context, bool in_use);
 
-/* The stamp for further heartbeats. Until the first call, each repeats that of its predecessor. */
+/* The stamp for further heartbeats. Until the first call, each repeats that of its predecessor, if the record covers that. */
 void heartbeat_set_stamp(const struct context *context, uint64_t stamp);
 
 /* The legs whose disk shows that this node's record cannot be relied on. */

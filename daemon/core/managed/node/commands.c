@@ -8,6 +8,7 @@
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/node/probes.h"
+#include "daemon/core/managed/node/records.h"
 #include "protocol/local/control.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
@@ -135,6 +136,19 @@ static void check_unused(struct core *core, const struct event *event)
 				     RESULT(RESULT_IN_USE, .node = node));
 }
 
+/* A mirror that is in use has continued since an interrupted release. */
+static void note_end(struct core *core, const struct event *event)
+{
+	struct uuid id;
+
+	if (!uuid_from_text(event->command.name, &id))
+		answer(core, event->token, -EINVAL, "the mirror must be given by its UUID");
+	else if (replica_using_node(&core->host.replica, &id) != NODE_NONE || records_end(&core->host, &id))
+		answer(core, event->token, 0, "");
+	else
+		answer(core, event->token, -EAGAIN, "the daemon has not stored its record");
+}
+
 void commands_handle(struct core *core, const struct event *event)
 {
 	const struct control_request *command = &event->command;
@@ -148,6 +162,7 @@ void commands_handle(struct core *core, const struct event *event)
 	case CONTROL_COPY_RATE: set_resync_limits(core, event); return;
 	case CONTROL_CONFIRM_DEAD: confirm_dead(core, event); return;
 	case CONTROL_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
+	case CONTROL_ENDED: note_end(core, event); return;
 	case CONTROL_CHECK_UNUSED: check_unused(core, event); return;
 	default: break;
 	}

@@ -14,7 +14,8 @@ struct own_record {
 	bool is_changed;  /* since the last store began, or that has failed */
 	bool was_written; /* by this daemon */
 	bool is_unsent;
-	uint64_t token; /* of the store in progress; 0: none */
+	bool is_awaited; /* another node may wait for its stores */
+	uint64_t token;	 /* of the store in progress; 0: none */
 	uint64_t retry_ns, unwritable_ns;
 };
 
@@ -93,6 +94,47 @@ const struct node_record *records_of(const struct host *host, node_id_t node, co
 	return report != NULL ? &report->record : NULL;
 }
 
+/* --- the horizon --- */
+
+void records_set_horizon(struct host *host, struct own_record *own, struct horizon horizon)
+{
+	if (!horizon_equal(&own->record.horizon, &horizon))
+		records_change(host, own)->horizon = horizon;
+}
+
+bool records_is_renewal(const struct host *host, node_id_t node, const struct node_record *record)
+{
+	const struct record_remembered *last = replica_remembered(&host->replica, node, &record->mirror);
+
+	return (host->replica.members & ~replica_incomplete(&host->replica) & node_bit(node)) != 0 &&
+	       record->stamp != (last != NULL ? last->record.stamp : 0);
+}
+
+void records_learn(struct host *host, const struct node_record *other, bool is_renewal)
+{
+	struct horizon heard = other->horizon.generation != 0 ? other->horizon
+							      : node_record_own_horizon(other);
+	struct own_record *own;
+
+	if (heard.generation == 0)
+		return;
+	own = records_open(host, &other->mirror);
+	/* A user knows best: a start may have been given up, or an administrator may have gone back to older disks. */
+	records_set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
+	if (other->decision != 0 && heard.generation >= other->decision && !own->is_awaited) {
+		own->is_awaited = true;
+		(void)records_change(host, own);
+	}
+}
+
+bool records_end(struct host *host, const struct uuid *mirror)
+{
+	struct own_record *own = records_open(host, mirror);
+
+	records_set_horizon(host, own, HORIZON_ENDED);
+	return records_is_stored(own);
+}
+
 /* --- storing --- */
 
 bool records_is_stored(const struct own_record *own)
@@ -168,7 +210,7 @@ const struct uuid *records_stored(struct host *host, const struct event *event)
 	} else {
 		own->unwritable_ns = own->is_changed ? host->now_ns + DISK_SILENT_NS : NEVER_NS;
 	}
-	if (records_is_stored(own) && own->record.decision != 0)
+	if (records_is_stored(own) && (own->record.decision != 0 || own->is_awaited))
 		send_soon(host, own);
 	return &own->record.mirror;
 }
@@ -188,6 +230,17 @@ bool records_are_sent(const struct host *host)
 	return host->records.unsent == 0;
 }
 
+/* Release 0.5 reads no horizon, but does not start on a disk that is leaving. */
+static struct node_record as_reported(struct node_record record)
+{
+	if (horizon_is_ended(&record.horizon)) {
+		record.decision = record.horizon.generation;
+		for (unsigned i = 0; i < record.disk_count; i++)
+			record.disks[i].is_leaving = true;
+	}
+	return record;
+}
+
 struct record_remembered records_take_unsent(struct host *host)
 {
 	struct own_record *own = LIST_FIRST(&host->records.list);
@@ -198,7 +251,7 @@ struct record_remembered records_take_unsent(struct host *host)
 	host->records.unsent--;
 	/* The previous daemon may have died before its flush, so a record that was only loaded does not count as stored. */
 	return (struct record_remembered){.is_stored = records_is_stored(own) && own->was_written,
-					  .record = own->record};
+					  .record = as_reported(own->record)};
 }
 
 /* --- invariants --- */

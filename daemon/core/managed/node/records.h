@@ -18,6 +18,19 @@ struct node_record *records_change(struct host *host, struct own_record *own);
 /* The record of this node, or of another member; NULL if it has none. */
 const struct node_record *records_of(const struct host *host, node_id_t node, const struct uuid *mirror);
 
+/* --- the horizon --- */
+
+void records_set_horizon(struct host *host, struct own_record *own, struct horizon horizon);
+
+/* The node has just stamped this record, so it uses the mirror. Ask before the replica has the record. */
+bool records_is_renewal(const struct host *host, node_id_t node, const struct node_record *record);
+
+/* Keeps what another node knows, in case that node is removed. */
+void records_learn(struct host *host, const struct node_record *other, bool is_renewal);
+
+/* The mirror is being destroyed or released. Returns true once that is stored. */
+bool records_end(struct host *host, const struct uuid *mirror);
+
 /* --- storing --- */
 
 bool records_is_stored(const struct own_record *own);

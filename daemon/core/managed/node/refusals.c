@@ -4,10 +4,12 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
+#include "daemon/core/timers.h"
 
 struct refusal {
 	LIST_ENTRY(refusal) entry;
-	uint64_t since_ns;
+	leg_set_t missing; /* between these times; 0: the mirror was used later */
+	uint64_t since_ns, until_ns;
 	uint64_t current_in;	      /* the generation that was judged as current; 0: none */
 	struct status_refusal status; /* without a text until the first attempt has ended */
 };
@@ -28,15 +30,22 @@ static struct refusal *find_or_add(struct host *host, const struct uuid *mirror)
 		if (uuid_equal(&refusal->status.mirror, mirror))
 			return refusal;
 	refusal = memory_new(sizeof(*refusal));
-	refusal->since_ns = host->now_ns;
 	refusal->status.mirror = *mirror;
 	LIST_INSERT_HEAD(&host->refusals, refusal, entry);
 	return refusal;
 }
 
-uint64_t refusals_since_ns(struct host *host, const struct uuid *mirror)
+uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg_set_t missing,
+			       bool is_new_attempt)
 {
-	return find_or_add(host, mirror)->since_ns;
+	struct refusal *refusal = find_or_add(host, mirror);
+
+	if (refusal->until_ns == 0 || (is_new_attempt && ((missing & ~refusal->missing) != 0 ||
+							  host->now_ns > refusal->until_ns + REFRESH_NS)))
+		refusal->since_ns = host->now_ns;
+	refusal->missing = missing;
+	refusal->until_ns = host->now_ns;
+	return refusal->since_ns;
 }
 
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in)
@@ -47,14 +56,19 @@ void refusals_note(struct host *host, const struct status_refusal *status, uint6
 	refusal->current_in = current_in;
 }
 
-void refusals_check(struct host *host, const struct node_record *record)
+void refusals_check(struct host *host, const struct node_record *record, bool is_renewal)
 {
 	struct refusal *refusal;
 
-	LIST_FOREACH (refusal, &host->refusals, entry)
-		if (uuid_equal(&refusal->status.mirror, &record->mirror) && refusal->current_in != 0 &&
+	LIST_FOREACH (refusal, &host->refusals, entry) {
+		if (!uuid_equal(&refusal->status.mirror, &record->mirror))
+			continue;
+		if (is_renewal)
+			refusal->missing = 0;
+		if (refusal->current_in != 0 &&
 		    (record->generation > refusal->current_in || record->decision > refusal->current_in))
 			refusal->status.text[0] = '\0';
+	}
 }
 
 void refusals_forget(struct host *host, const struct uuid *mirror)

@@ -8,14 +8,18 @@
 
 void refusals_fini(struct host *host);
 
-/* When the first of these attempts began. It is now if there was none. */
-uint64_t refusals_since_ns(struct host *host, const struct uuid *mirror);
+/*
+ * Notes that an attempt lacks these legs, and returns since when they are known to be missing. A new attempt continues the last one
+ * only if it follows soon, lacks no further leg, and no node has used the mirror in between.
+ */
+uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg_set_t missing,
+			       bool is_new_attempt);
 
 /* `current_in` is the generation of the visible disks if they have all writes, and otherwise 0. */
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
 
 /* Withdraws a refusal that calls the visible data current, if the record goes beyond the generation that was visible. */
-void refusals_check(struct host *host, const struct node_record *record);
+void refusals_check(struct host *host, const struct node_record *record, bool is_renewal);
 
 void refusals_forget(struct host *host, const struct uuid *mirror);
 

@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The safe start while nodes are removed or upgraded, disks move, clocks step, and mirrors end (protocol/RECORDS). */
+#include <errno.h>
+
+#include "tests/scenarios/safe_start.h"
+
+#define LEFT_BEHIND "Leg 0 was being failed"
+#define ENDED	    "destroyed or released"
+
+static struct small_cluster *after_shutdown_of(node_id_t users)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(users));
+
+	for (node_id_t node = 1; node <= users; node++)
+		deactivate(cluster, node);
+	return cluster;
+}
+
+static void last_node_is_removed(struct small_cluster *cluster)
+{
+	node_kill_daemon(cluster, 3);
+	last_node_is_unlisted(cluster, 1);
+	last_node_is_unlisted(cluster, 2);
+	pass_ms(cluster, 100);
+}
+
+/* --- removed nodes --- */
+
+static void a_start_outlives_the_starter(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(3);
+
+	(void)state;
+	only_these_disks_work(cluster, leg_bit(1));
+	assert_starts(cluster, 3);
+	power_fails(cluster, leg_bit(0));
+	last_node_is_removed(cluster);
+	assert_waits_for_person(cluster, 1, LEFT_BEHIND);
+	cluster_free(cluster);
+}
+
+static void a_start_waits_until_every_user_has_stored_it(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(3);
+
+	(void)state;
+	only_these_disks_work(cluster, leg_bit(1));
+	record_file_of(cluster, 2)->error = -EIO;
+	command_begins(cluster, 3, &ACTIVATION);
+	pass_ms(cluster, 50000);
+	assert_status_says(cluster, 3, "until node 2 has stored");
+	node_kill_daemon(cluster, 2);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	record_file_of(cluster, 2)->error = 0;
+	node_start(cluster, 2, true);
+	pass_ms(cluster, 10000);
+	writes(cluster, 3, 5);
+	cluster_free(cluster);
+}
+
+/* Node 1 activates too, with the same disk or with both. */
+static void the_starter_is_not_fenced_for_that_wait(void **state)
+{
+	(void)state;
+	for (unsigned sees_both = 0; sees_both <= 1; sees_both++) {
+		struct small_cluster *cluster = after_shutdown_of(3);
+
+		leg_fails(cluster, 0, sees_both ? 3 : NODE_NONE, true);
+		record_file_of(cluster, 2)->error = -EIO;
+		command_begins(cluster, 3, &ACTIVATION);
+		pass_ms(cluster, sees_both ? 40000 : 0);
+		command_begins(cluster, 1, &ACTIVATION);
+		pass_ms(cluster, 200000);
+		assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+		assert_true(sees_both || label_on_disk(cluster, 1).legs[0].state == LEG_GOOD);
+		cluster_free(cluster);
+	}
+}
+
+static void a_start_that_was_given_up_is_forgotten_by_idle_nodes(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(2);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	struct node_record record = {.mirror = superblock.mirror,
+				     .horizon.generation = superblock.generation +
+							   DEGRADED_EPOCHS * GENERATION_EPOCH};
+
+	(void)state;
+	horizon_add(&record.horizon, &superblock.legs[1].disk);
+	node_sends(cluster, 3, &(struct record){.type = RECORD_REMEMBERED, .remembered.record = record});
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, LEFT_BEHIND);
+	only_these_disks_work(cluster, ALL_LEGS);
+	activate(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	power_fails(cluster, leg_bit(0));
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_node_that_was_down_learns_from_one_that_never_used_the_mirror(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	only_these_disks_work(cluster, leg_bit(1));
+	assert_int_equal(command(cluster, 3, &DEGRADED_ACTIVATION, NULL), 0);
+	deactivate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 1, true);
+	pass_ms(cluster, 100);
+	*record_file_of(cluster, 2) = *record_file_of(cluster, 3) = (struct record_file){.error = 0};
+	node_start(cluster, 3, true);
+	*record_file_of(cluster, 3) = (struct record_file){.error = 0};
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, LEFT_BEHIND);
+	cluster_free(cluster);
+}
+
+/* --- visits --- */
+
+static void as_release_0_5_stores_it(struct record_file *file, node_id_t node)
+{
+	struct node_record record;
+
+	assert_true(node_record_decode(file->sector, node, node, &record));
+	record.boot = record.cluster = 0;
+	record.earlier = (struct recorded_boot){0, 0};
+	record.horizon = (struct horizon){.generation = 0};
+	node_record_encode(&record, node, node, file->sector);
+}
+
+/* The clock was once a day ahead. The disks move to another host with the same node ID, leg 0 fails there, and they move back. */
+static void visit_and_return(bool has_old_record)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .alone = true});
+	struct record_file first_host;
+
+	clock_is_ahead(cluster, 1, 86400);
+	activate(cluster, 1);
+	clock_is_ahead(cluster, 1, 0);
+	deactivate(with_setting(cluster), 1);
+	first_host = *record_file_of(cluster, 1);
+	if (has_old_record)
+		as_release_0_5_stores_it(&first_host, 1);
+	node_kill_daemon(cluster, 1);
+	node_is_replaced(cluster, 1);
+	activate(cluster, 1);
+	pass_ms(cluster, 10000);
+	first_disk_dies(cluster);
+	deactivate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	*record_file_of(cluster, 1) = first_host;
+	only_these_disks_work(cluster, leg_bit(0));
+	node_is_put_back(cluster, 1);
+	assert_waits_for_person(cluster, 1, "no current record on node 1");
+	cluster_free(cluster);
+}
+
+static void a_visit_shows_whatever_the_clocks_did(void **state)
+{
+	(void)state;
+	visit_and_return(false);
+	visit_and_return(true);
+}
+
+static void a_machine_does_not_repeat_the_stamp_of_another(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	node_is_replaced(cluster, 1);
+	record_file_of(cluster, 1)->hangs = true;
+	activate(cluster, 1);
+	assert_true(heartbeats_on_disk(cluster, 0).nodes[0].newest.stamp == STAMP_FOREIGN);
+	cluster_free(cluster);
+}
+
+/* Node 3 stands for another cluster, which could start on the other disk. The records of this one know nothing of it. */
+static void only_the_cluster_of_the_last_user_starts(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	last_node_is_removed(cluster);
+	activate(cluster, 1);
+	deactivate(with_setting(cluster), 1);
+	node_start(cluster, 3, true);
+	activate(cluster, 3);
+	deactivate(cluster, 3);
+	last_node_is_removed(cluster);
+	only_these_disks_work(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "outside this cluster, by node 3");
+	only_these_disks_work(cluster, ALL_LEGS);
+	activate(cluster, 1);
+	deactivate(cluster, 1);
+	only_these_disks_work(cluster, leg_bit(0));
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_clock_step_does_not_prevent_a_start(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	clock_is_ahead(cluster, 1, 86400);
+	pass_ms(cluster, 61000);
+	clock_is_ahead(cluster, 1, 0);
+	power_fails(cluster, leg_bit(0));
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+/* --- upgrades --- */
+
+static void records_of_release_0_5_allow_a_start(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(3));
+
+	(void)state;
+	deactivate(cluster, 2);
+	for (node_id_t node = 1; node <= 3; node++)
+		as_release_0_5_stores_it(record_file_of(cluster, node), node);
+	power_fails(cluster, leg_bit(0));
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_HORIZON);
+	record_file_of(cluster, 3)->hangs = true;
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+/* --- the end of a mirror --- */
+
+static void an_end_reaches_a_node_that_was_down(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(1);
+	const struct uuid mirror = label_on_disk(cluster, 0).mirror;
+	struct control_request ended = command_for(CONTROL_ENDED, MIRROR);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	assert_int_equal(command(cluster, 3, &ended, NULL), -EINVAL);
+	uuid_format(&mirror, ended.name);
+	assert_int_equal(command(cluster, 3, &ended, NULL), -EAGAIN);
+	pass_ms(cluster, 100);
+	assert_int_equal(command(cluster, 3, &ended, NULL), 0);
+	*record_file_of(cluster, 3) = (struct record_file){.error = 0};
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 3, true);
+	node_start(cluster, 1, true);
+	only_these_disks_work(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, ENDED);
+	cluster_free(cluster);
+}
+
+static void an_end_without_a_daemon_lasts_until_the_mirror_is_used(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(1);
+	const struct uuid mirror = label_on_disk(cluster, 0).mirror;
+
+	(void)state;
+	*record_file_of(cluster, 3) = (struct record_file){.error = 0};
+	node_record_end(record_file_of(cluster, 3)->sector, &mirror);
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, ENDED);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	only_these_disks_work(cluster, ALL_LEGS);
+	re_add_leg(cluster, 1);
+	pass_ms(cluster, 10000);
+	power_fails(cluster, leg_bit(1));
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+/* --- the delay --- */
+
+static void an_old_refusal_does_not_use_up_the_delay(void **state)
+{
+	enum { MUCH_LATER, AFTER_USE, OTHER_DISK, CASES };
+
+	(void)state;
+	for (unsigned i = 0; i < CASES; i++) {
+		struct small_cluster *cluster = after_shutdown_of(2);
+
+		node_kill_daemon(cluster, 3);
+		only_these_disks_work(cluster, leg_bit(0));
+		assert_waits_for_person(cluster, 2, "no answer from node 3");
+		node_start(cluster, 3, true);
+		only_these_disks_work(cluster, ALL_LEGS);
+		pass_ms(cluster, i == MUCH_LATER ? 60000 : 100);
+		if (i == AFTER_USE) {
+			activate(cluster, 1);
+			deactivate(cluster, 1);
+		}
+		only_these_disks_work(cluster, leg_bit(i == OTHER_DISK));
+		assert_starts(cluster, 2);
+		cluster_free(cluster);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_start_outlives_the_starter),
+	    cmocka_unit_test(a_start_waits_until_every_user_has_stored_it),
+	    cmocka_unit_test(the_starter_is_not_fenced_for_that_wait),
+	    cmocka_unit_test(a_start_that_was_given_up_is_forgotten_by_idle_nodes),
+	    cmocka_unit_test(a_node_that_was_down_learns_from_one_that_never_used_the_mirror),
+	    cmocka_unit_test(a_visit_shows_whatever_the_clocks_did),
+	    cmocka_unit_test(a_machine_does_not_repeat_the_stamp_of_another),
+	    cmocka_unit_test(only_the_cluster_of_the_last_user_starts),
+	    cmocka_unit_test(a_clock_step_does_not_prevent_a_start),
+	    cmocka_unit_test(records_of_release_0_5_allow_a_start),
+	    cmocka_unit_test(an_end_reaches_a_node_that_was_down),
+	    cmocka_unit_test(an_end_without_a_daemon_lasts_until_the_mirror_is_used),
+	    cmocka_unit_test(an_old_refusal_does_not_use_up_the_delay),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
