@@ -64,6 +64,7 @@ setup_sources = files(
 )
 command_sources = files(
   'client/connection.c',
+  'client/ending.c',
   'client/name.c',
   'client/old_answer.c',
   'client/reserve.c',

@@ -11,6 +11,7 @@
 #include "daemon/ctl/adoption/relocation.h"
 #include "daemon/ctl/adoption/restoration.h"
 #include "daemon/ctl/adoption/stranding.h"
+#include "daemon/ctl/client/ending.h"
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/guard.h"
 #include "protocol/disk/salvage.h"
@@ -130,8 +131,10 @@ static bool begin(struct guard *guard, const struct restoration *restoration)
 	return good;
 }
 
+/* The end of an alias leaves the mirror as it is. */
 static bool finish(const struct restoration *restoration, bool *ret_is_lacking)
 {
+	ending_record(restoration->arguments, &restoration->transit.mirror);
 	if (!restoration_finish(restoration, ret_is_lacking))
 		return false;
 	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,

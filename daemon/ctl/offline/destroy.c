@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl destroy: the disks of a mirror belong to nobody any more. */
 #include "daemon/ctl/adoption/stranding.h"
+#include "daemon/ctl/client/ending.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
 
@@ -9,6 +10,7 @@ static bool erase_claimed(const struct guard *guard)
 {
 	bool good = true;
 
+	ending_record(guard->arguments, &guard->mirror->current->label.mirror);
 	for (size_t i = 0; i < guard->claimed_count; i++)
 		good = metadata_clear_label(&guard->disks[i].disk) && good;
 	if (!good)
