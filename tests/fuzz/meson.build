@@ -7,7 +7,7 @@ fuzz_deps = [roaring_dep, uuid_dep, xxhash_dep]
 fuzz_sources = [common_sources, protocol_sources]
 
 fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'mirror_target',
-  'region_set', 'superblock', 'table_plan', 'typed_values', 'ulog']
+  'node_record', 'region_set', 'superblock', 'table_plan', 'typed_values', 'ulog']
 if json_dep.found()
   fuzzers += 'control'
   fuzz_deps += json_dep

@@ -114,6 +114,18 @@ static void write_areas(void)
 	write_seed("bitmap", bitmap, sizeof(bitmap));
 }
 
+static void write_node_records(void)
+{
+	struct node_record record = {.stamp = 3, .generation = 4, .boot = 5, .horizon = {4, {7, 5}}};
+	uint8_t sector[SECTOR_BYTES];
+
+	while (record.disk_count < RECORDED_DISKS)
+		record.disks[record.disk_count++] = (struct recorded_disk){.is_in_sync = true,
+									   .rejection = {DISK_STALE, 1, 6}};
+	node_record_encode(&record, 1, 2, sector);
+	write_seed("largest", sector, sizeof(sector));
+}
+
 static void write_frames(void)
 {
 	struct record records[] = {
@@ -126,6 +138,8 @@ static void write_frames(void)
 	    {.type = RECORD_COPYING, .copying = {.paused = true}},
 	    {.type = RECORD_COMPLETE, .complete = {.members = {1, 2, 3}, .count = 3}},
 	    {.type = RECORD_OPTIONS, .options = {60, 30, 10000, true, "/sbin/fence"}},
+	    {.type = RECORD_REMEMBERED,
+	     .remembered.record = {.disk_count = 2, .boot = 5, .horizon = {4, {7, 5}}}},
 	};
 	struct bytes_writer one, all;
 
@@ -250,6 +264,7 @@ int main(int argc, char **argv)
 	    {"external_frame", write_external_frames},
 	    {"frame", write_frames},
 	    {"heartbeat", write_heartbeats},
+	    {"node_record", write_node_records},
 	    {"region_set", write_region_sets},
 	    {"superblock", write_labels},
 	    {"table_plan", write_table_plans},
