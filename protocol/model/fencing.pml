@@ -12,12 +12,16 @@
  * rule READS_AGAIN the mode is that of a read after the verdict
  * rule BOOT_FIRST  the program begins after the boot was read
  * rule VETO        heartbeats that advance overrule the verdict
+ * rule VETO_ALL    they also overrule a new boot, a DEAD record and `confirm-dead`
+ * rule SAME_BOOT   a member that does not use the mirror ends only a slot of its own boot
+ * rule OWNER_LOCK  the free lock of another machine with that ID is no verdict
+ * rule OWNER_POWER the program does not run once another machine has that ID
  */
 mtype = { DLM, NONE, PROGRAM };
 
 mtype mode = DLM, recorded = DLM, own, seen = DLM;
 byte boot = 1, slot, watched;
-bool member, locked, writes, unfenced, succeeded, verdict;
+bool member, locked, writes, unfenced, succeeded, verdict, claimed, replaced;
 
 inline crash() {
 	boot++; member = false; locked = false; writes = false; unfenced = false
@@ -27,8 +31,10 @@ proctype node()
 {
 end:	do
 	/* Its report ends the watch. */
-	:: d_step { !member && !unfenced -> member = true; watched = 0; verdict = false; succeeded = succeeded && !BOOT_FIRST }
+	:: d_step { !member && !unfenced && !replaced -> member = true; claimed = false; watched = 0; verdict = false; succeeded = succeeded && !BOOT_FIRST }
 	:: member = false
+	/* Another machine reports with its ID, and may leave again. This one may write without heartbeats. */
+	:: d_step { !member -> replaced = true }
 	:: recorded = mode
 	:: d_step { member && (recorded == mode || !MODE_FIRST) -> locked = (mode == DLM); slot = boot; writes = true }
 	:: d_step { writes -> writes = false; slot = 0; locked = false }
@@ -47,10 +53,15 @@ proctype judge()
 end:	do
 	:: seen = recorded
 	:: d_step { !member && slot != 0 && watched == 0 -> watched = slot }
-	:: d_step { own == DLM && watched != 0 && !locked -> verdict = true }
-	:: d_step { own == PROGRAM && !member && boot < 3 && (watched != 0 || !BOOT_FIRST) -> crash(); succeeded = true }
+	:: d_step { own == DLM && watched != 0 && (replaced -> !OWNER_LOCK : !locked) -> verdict = true }
+	:: d_step { own == PROGRAM && !member && boot < 3 && (watched != 0 || !BOOT_FIRST) && !(replaced && OWNER_POWER) ->
+		assert(!replaced); crash(); succeeded = true }
 	:: d_step { succeeded && watched != 0 -> verdict = true }
 	:: d_step { watched != 0 && writes -> unfenced = true; verdict = true }
+	:: d_step { watched != 0 && (boot != watched || (replaced && !SAME_BOOT)) -> claimed = true }
+	/* A copy of the machine boots, or another node or an administrator errs. */
+	:: d_step { watched != 0 && writes -> unfenced = true; claimed = true }
+	:: d_step { claimed && !(VETO_ALL && unfenced && writes) -> assert(!writes || boot != watched) }
 	:: d_step { verdict && (!OWN_PROOF || (READS_AGAIN -> recorded : seen) == own) && !(VETO && unfenced && writes) ->
 		assert(!writes || boot != watched) }
 	od
