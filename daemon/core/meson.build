@@ -119,6 +119,7 @@ core_sources = files(
   'managed/diagnosis/diagnosis.c',
   'managed/status.c',
   'managed/outline.c',
+  'managed/node/confirmation.c',
   'managed/node/commands.c',
   'managed/core.c',
   'external/outbox.c',

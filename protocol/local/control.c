@@ -156,6 +156,7 @@ static const struct {
     [CONTROL_COPY_RATE] = {"copy-rate", RATE},
     [CONTROL_ENDED] = {"ended", NAME},
     [CONTROL_CONFIRM_DEAD] = {"confirm-dead", NODE},
+    [CONTROL_CONFIRM_DEAD_FORCED] = {"confirm-dead-forced", NODE},
     [CONTROL_FAIL_KEPT] = {"fail-kept", UUID},
     [CONTROL_REPAIR_PAUSE] = {"repair-pause", 0},
     [CONTROL_REPAIR_RESUME] = {"repair-resume", 0},

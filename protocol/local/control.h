@@ -30,6 +30,7 @@
  *   accept-block                 "name", "block": NUMBER
  *   accept-loss                  "name"
  *   confirm-dead                 "node": NUMBER
+ *   confirm-dead-forced          "node": without the check of its heartbeats
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
  *   repair-throttle              "rate", "uuid" (default: all logs)
  *   status, copy-pause, copy-resume, repair-pause, repair-resume   nothing else
@@ -99,6 +100,7 @@ enum control_request_type {
 	CONTROL_ACCEPT_BLOCK,
 	CONTROL_ACCEPT_LOSS,
 	CONTROL_ENDED,
+	CONTROL_CONFIRM_DEAD_FORCED,
 	CONTROL_REQUEST_END
 };
 

@@ -37,6 +37,7 @@ struct cluster_shape {
 	bool is_sparse;		  /* a resync finds only zeroes */
 	bool has_shortcut;	  /* a test must then leave out the requests of routed writes */
 	bool alone;		  /* --cluster=none */
+	bool is_always_quorate;	  /* so each partition is a cluster of its own */
 	uint32_t linger_regions;  /* 0: the core decides */
 	uint32_t widening_misses; /* 0: the core decides */
 	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */

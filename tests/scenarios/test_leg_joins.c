@@ -119,10 +119,12 @@ static void slot_is_written_to_a_disk_that_joined_during_activation(void **state
 	activate(cluster, 1);
 	disk = prepare_replacement(cluster);
 
+	deactivate(cluster, 1); /* or node 2 would find its slot, and wait for its silence */
 	headers_wait(cluster, 2);
 	command_begins(cluster, 2, &activation);
 	members_are(cluster, 5); /* or node 2 would hear of the newer superblock, and read it first */
 	headers_wait(cluster, NODE_NONE);
+	activate(cluster, 1);
 	leg_changes(cluster, 1, LEG_BUILDING, &disk);
 	pass_ms(cluster, 5000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);

@@ -210,6 +210,7 @@ static void a_copy_does_not_count_where_dirt_was_added_meanwhile(void **state)
 	writes(cluster, 3, 9);
 	copies_wait(cluster, true);
 	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 7000);
 	node_start(cluster, 3, true);
 	members_are(cluster, 1 | 4 | 16); /* nodes 2 and 4 are cut off */
 	pass_ms(cluster, 300);

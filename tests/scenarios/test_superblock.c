@@ -77,8 +77,9 @@ static void a_node_that_begins_in_another_part_of_the_cluster_knows_which_leg_is
 	assert_true(answer_of(cluster, 1).given);
 	assert_int_equal(label_on_disk(cluster, 0).legs[0].state, LEG_GOOD);
 	before = work_of(cluster);
+	node_kill_daemon(cluster, 1);
 	members_are(cluster, 2 | 4);
-	pass_ms(cluster, 1000);
+	pass_ms(cluster, 6000);
 	assert_int_equal(state_as_known_to(cluster, 2, 0), LEG_OUT);
 	/* No devices of an older label stood before. */
 	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 1);
@@ -101,8 +102,9 @@ static void activation_waits_until_the_labels_are_read_again(void **state)
 	assert_true(answer_of(cluster, 1).given);
 	*data_on_disk(cluster, 1, 5) = 0xcd;
 	labels_wait(cluster, 2);
+	node_kill_daemon(cluster, 1);
 	members_are(cluster, 2 | 4);
-	pass_ms(cluster, 1000);
+	pass_ms(cluster, 5500);
 	assert_int_equal(table_of(cluster, 2), 0);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
@@ -192,8 +194,10 @@ static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 	leg_fails(cluster, 1, 1, true);
 	members_are(cluster, 5); /* node 2 cannot answer a challenge while its write hangs */
 	command_begins(cluster, 1, &begin);
+	pass_ms(cluster, 5000);
 	members_are(cluster, 7);
-	pass_ms(cluster, 11000);
+	for (unsigned ms = 0; ms < 11000 && label_on_disk(cluster, 0).generation < late; ms += 10)
+		pass_ms(cluster, 10);
 	assert_true(label_on_disk(cluster, 0).generation >= late);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
 	exchange(cluster, 2, blocks);

@@ -20,15 +20,25 @@ static bool is_asked(const struct sim_node *node, unsigned mirror)
 uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct control_request command)
 {
 	static const char *const names[CONTROL_REQUEST_END] = {
-	    [CONTROL_ACTIVATE] = "activate",	   [CONTROL_DEACTIVATE] = "deactivate",
-	    [CONTROL_CHANGE_LEG] = "change leg",   [CONTROL_HEAL_LEG] = "change leg",
-	    [CONTROL_VERIFY] = "verify",	   [CONTROL_GROW] = "grow",
-	    [CONTROL_COPY_PAUSE] = "pause",	   [CONTROL_COPY_RESUME] = "resume",
-	    [CONTROL_COPY_RATE] = "rate",	   [CONTROL_CONFIRM_DEAD] = "confirm dead",
-	    [CONTROL_CHECK_DISK] = "check disk",   [CONTROL_VERIFY_CANCEL] = "cancel verify",
-	    [CONTROL_DIFFERENCES] = "differences", [CONTROL_SET] = "set",
-	    [CONTROL_SPARE_ADDED] = "spare added", [CONTROL_SPARE_REMOVED] = "spare removed",
-	    [CONTROL_RESERVE] = "reserve",	   [CONTROL_ACCEPT_BLOCK] = "accept block",
+	    [CONTROL_ACTIVATE] = "activate",
+	    [CONTROL_DEACTIVATE] = "deactivate",
+	    [CONTROL_CHANGE_LEG] = "change leg",
+	    [CONTROL_HEAL_LEG] = "change leg",
+	    [CONTROL_VERIFY] = "verify",
+	    [CONTROL_GROW] = "grow",
+	    [CONTROL_COPY_PAUSE] = "pause",
+	    [CONTROL_COPY_RESUME] = "resume",
+	    [CONTROL_COPY_RATE] = "rate",
+	    [CONTROL_CONFIRM_DEAD] = "confirm dead",
+	    [CONTROL_CHECK_DISK] = "check disk",
+	    [CONTROL_VERIFY_CANCEL] = "cancel verify",
+	    [CONTROL_DIFFERENCES] = "differences",
+	    [CONTROL_SET] = "set",
+	    [CONTROL_SPARE_ADDED] = "spare added",
+	    [CONTROL_SPARE_REMOVED] = "spare removed",
+	    [CONTROL_RESERVE] = "reserve",
+	    [CONTROL_ACCEPT_BLOCK] = "accept block",
+	    [CONTROL_CONFIRM_DEAD_FORCED] = "confirm dead by force",
 	};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;

@@ -342,6 +342,19 @@ static void confirm_dead_succeeds_if_either_core_accepts_it(void **state)
 			       "\"error\":\"managed"));
 }
 
+static void a_node_that_writes_is_not_confirmed_for_external_tables(void **state)
+{
+	struct fixture *fixture = *state;
+
+	fixture->core_error = -ETXTBSY;
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":2}\n"),
+			       "\"error\":\"managed"));
+	assert_int_equal(fixture->external_request.node, NODE_NONE);
+	fixture->core_error = 0;
+	(void)ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":2}\n");
+	assert_int_equal(fixture->external_request.node, 2);
+}
+
 /* The core takes its time: the client waits, and others are served meanwhile. */
 static void late_answers_find_their_client(void **state)
 {
@@ -653,6 +666,7 @@ int main(void)
 	    WITH_SOCKET(commands_reach_the_core_whole),
 	    WITH_SOCKET(external_commands_bypass_the_managed_core),
 	    WITH_SOCKET(confirm_dead_succeeds_if_either_core_accepts_it),
+	    WITH_SOCKET(a_node_that_writes_is_not_confirmed_for_external_tables),
 	    WITH_SOCKET(late_answers_find_their_client),
 	    WITH_SOCKET(error_without_text_has_that_of_its_number),
 	    WITH_SOCKET(client_leaves_before_the_answer),

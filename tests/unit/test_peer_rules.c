@@ -93,7 +93,22 @@ static void standing_follows_each_input_without_a_step(void **state)
 	departure_advance(here);
 	peer_has_become(STANDING_JOINING);
 	standing_note_ended(here, PEER);
+	peer_has_become(STANDING_JOINING);
+	standing_note_silent(here, PEER, true);
 	peer_has_become(STANDING_DEAD);
+}
+
+static void proof_about_a_damaged_header_ends_when_its_node_uses_the_mirror(void **state)
+{
+	static const node_id_t OTHERS[] = {1, SELF};
+
+	(void)state;
+	standing_note_ended(given(PHASE_ACTIVE, PEER_DAMAGED), PEER);
+	assert_true(standing_has_proof(here, PEER));
+	node_uses(PEER, MEMBER_FOLLOWS, EPOCH, 0);
+	standing_update(here);
+	(void)replica_view(&here->host->replica, OTHERS, 2);
+	assert_false(standing_has_proof(here, PEER));
 }
 
 static void stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal(void **state)
@@ -160,11 +175,11 @@ static void incarnation_of_a_member_that_has_left_ends_after_a_check_of_the_view
 		if (step >= 2)
 			node_reports(SELF, (struct record){.type = RECORD_MIRROR, .mirror = own});
 		departure_advance(here);
-		assert_int_equal(standing_is(here, PEER, STANDING_DEAD), step == 3);
+		assert_int_equal(standing_has_proof(here, PEER), step == 3);
 	}
 	header_is(PEER, (struct slot_header){.state = SLOT_IN_USE, .boot = PEER, .life = PEER + 1});
 	departure_advance(here);
-	assert_false(standing_is(here, PEER, STANDING_DEAD));
+	assert_false(standing_has_proof(here, PEER));
 }
 
 /* --- death --- */
@@ -264,6 +279,8 @@ static void lone_host_ends_an_unreadable_slot_unless_its_heartbeats_are_active(v
 		io_completes();
 		peers_update(here->peers, here->host, 0, headers, sizeof(headers));
 		unreadable_advance(here);
+		assert_false(standing_is(here, 1, STANDING_DEAD));
+		(void)watch_for_s(2);
 		assert_int_equal(standing_is(here, 1, STANDING_DEAD), !is_active);
 	}
 }
@@ -296,6 +313,7 @@ int main(void)
 	    cmocka_unit_test(range_lock_counts_unless_its_node_cannot_copy),
 	    cmocka_unit_test(legs_in_sync_may_differ_wherever_a_resync_is_owed),
 	    cmocka_unit_test(standing_follows_each_input_without_a_step),
+	    cmocka_unit_test(proof_about_a_damaged_header_ends_when_its_node_uses_the_mirror),
 	    cmocka_unit_test(stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal),
 	    cmocka_unit_test(only_an_active_node_leaves_the_headers_to_the_proposal),
 	    cmocka_unit_test(member_has_left_only_if_its_report_omits_nothing),

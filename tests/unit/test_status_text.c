@@ -345,7 +345,8 @@ static void check_is_critical_after_lost_writes(void **state)
 	assert_check("{" NODE ", 'mirrors': [{'name': 'm', 'state': 'good', 'lost_writes_s': 9, " LEGS_GOOD
 		     "}]}",
 		     HEALTH_CRITICAL,
-		     "CRITICAL: m good; writes may have been lost with a disk's cache. Next: check the data, "
+		     "CRITICAL: m good; writes may have been lost with a disk's cache, or by failed fencing. "
+		     "Next: check the data, "
 		     "then: mirrorlogctl accept-loss m\n");
 }
 

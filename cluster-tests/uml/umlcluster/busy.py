@@ -126,11 +126,11 @@ class Busy:
         self.allowed = None
         self.activate(*self.nodes)
 
-    def confirm_dead(self, victim):
+    def confirm_dead(self, victim, *options):
         """Says so on another node, as soon as that one accepts it."""
         by = self.others(victim)[0]
         deadline = time.monotonic() + PROGRESS_SECONDS
-        while by.start(f"{BUILD}/mirrorlogctl", "confirm-dead", str(victim.number)).wait(PROGRESS_SECONDS) != 0:
+        while by.start(f"{BUILD}/mirrorlogctl", "confirm-dead", str(victim.number), *options).wait(PROGRESS_SECONDS) != 0:
             if time.monotonic() > deadline:
                 raise checks.CheckError(f"{by.name} does not take {victim.name} for dead")
 

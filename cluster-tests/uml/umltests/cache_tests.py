@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Disks with a write cache: those that join a mirror whose other disks have none, and a last leg that fails a flush."""
 
+import signal
 import struct
 
 from umlcluster import checks
@@ -96,21 +97,29 @@ def held_write_keeps_fua(lab):
     busy.load.slices_remove(first)
     record_writes(busy, stopped, "spare")
     busy.cluster.partition(stopped)
-    busy.confirm_dead(stopped)
+    busy.confirm_dead(stopped, "--force")
     state = "dmsetup info -c --noheadings -o suspended data:logged"
     wait_until("the node has stopped", lambda: stopped.shell(state).strip() == "Suspended")
+    # Nothing is rebuilt beside its heartbeats.
+    status = f"{BUILD}/mirrorlogctl status || true"
+    wait_until("the others see it write", lambda: all("fencing has not worked" in node.shell(status) for node in (first, second)))
+    busy.daemons[stopped].signal(signal.SIGSTOP)
+    for node in first, second:
+        mirror.tell(node, "confirm-dead", str(stopped.number))
     write = stopped.start("dd", "if=/dev/zero", f"of={mirror.device}", f"bs={BLOCK_BYTES}", "count=1",
                           "oflag=direct,dsync", f"seek={block}")  # fmt: skip
     mirror.tell(first, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
     mirror.tell(first, "wait", "data", seconds=COPY_SECONDS)
     if write.status() is not None:
         raise checks.CheckError("the write was not held")
+    busy.daemons[stopped].signal(signal.SIGCONT)
     busy.cluster.heal()
     write.check(2 * PROGRESS_SECONDS)
     leg_state_wait(busy, 1, "good")
     wait_until("the write is recorded", lambda: recorded_flags(stopped, mirror.disk_block(block)) is not None)
     if not recorded_flags(stopped, mirror.disk_block(block)) & LOG_FUA_FLAG:
         raise checks.CheckError("the write has lost its FUA flag")
+    mirror.tell(first, "accept-loss", "data")
     expect_flushes(second, busy.load.devices[second])
     busy.end()
 

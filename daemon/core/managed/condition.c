@@ -68,6 +68,13 @@ static const struct {
 			       "on node {node}: systemctl start mirrorlogd. Only if it is off, here: "
 			       "mirrorlogctl confirm-dead {node}"},
     [WAIT_UNFENCED_NODE] = {MIRROR_FAILED, REASON_FENCING, STILL_WRITES, POWER_OFF},
+    [WAIT_OUTSIDE_WRITER] = {MIRROR_FAILED, REASON_FENCING,
+			     "a host outside this cluster's membership writes to the disks as node {node}",
+			     "if it belongs to this cluster, reconnect or fence it. Otherwise deactivate "
+			     "{mirror} on that host, or power it off"},
+    [WAIT_UNREAD_HEARTBEATS] = {MIRROR_FAILED, REASON_DISK,
+				"no disk can be read to check that node {node} has stopped writing",
+				RESTORE_PATHS},
     [WAIT_POSSIBLE_USER] = {MIRROR_FAILED, REASON_DISK,
 			    "waiting for node {node}, which may be using the missing disk",
 			    "on node {node}: systemctl start mirrorlogd. Only if that node is off or has no "
@@ -126,6 +133,8 @@ static const struct {
 				    START_OR_FENCE},
     [CONDITION_UNFENCED_NODE] = {MIRROR_COPYING, REASON_FENCING,
 				 STILL_WRITES ". Its resync and leg changes wait", POWER_OFF},
+    [CONDITION_REVIVED_NODE] = {MIRROR_COPYING, REASON_FENCING, STILL_WRITES ". Resync is stopped",
+				POWER_OFF},
     [CONDITION_STOPPED_NODE] = {MIRROR_GOOD, REASON_DISK,
 				"node {node} cannot reach a disk, and has stopped writing to the mirror. The "
 				"regions that it was writing are resynced when it is back or fenced",
@@ -224,6 +233,10 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
     [ADVICE_OTHER_FENCING] = "if node {node} runs, there: systemctl start mirrorlogd. It has another fencing "
 			     "mode, so if it is off: mirrorlogctl confirm-dead {node}",
+    [ADVICE_FORMER_MACHINE] = "another machine has that node ID now, so the former one cannot be fenced. "
+			      "Once the former one is off: mirrorlogctl confirm-dead {node}",
+    [ADVICE_FORCE_CONFIRMATION] = "restore the paths to the disks, which show whether node {node} still "
+				  "writes. Only if it is off, here: mirrorlogctl confirm-dead {node} --force",
     [ADVICE_HEADER_OF_STOPPED] =
 	"node {node} has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
     [ADVICE_HEADER_OF_RUNNING] =

@@ -7,6 +7,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/node/commands.h"
+#include "daemon/core/managed/node/confirmation.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/cleared.h"
@@ -436,9 +437,12 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 	core->host.now_ns = event->now_ns;
 	core->host.wall_s = event->wall_s;
 	if (!handle(core, event)) {
-		uint64_t drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
-		uint64_t store_ns = records_advance(&core->host);
+		uint64_t drain_ns, store_ns;
 
+		if (confirmation_advance(core))
+			all_advance(core);
+		drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
+		store_ns = records_advance(&core->host);
 		fence_hold(core);
 		cancel_needless_fencing(core);
 		core->report_ns = reporter_advance(&core->reporter, &core->host, &core->mirrors,

@@ -14,7 +14,7 @@ void status_text_print(FILE *out, struct json_object *status, time_t now);
 /* One line for each managed mirror, as mirrorlogctl(8) describes for `status --terse`. */
 void status_terse_print(FILE *out, struct json_object *status, time_t now);
 
-#define LOST_WRITES_TEXT   "writes may have been lost with a disk's cache"
+#define LOST_WRITES_TEXT   "writes may have been lost with a disk's cache, or by failed fencing"
 #define LOST_WRITES_ADVICE "check the data, then: mirrorlogctl accept-loss %s"
 
 #define REPAIR_ADVICE_BYTES 512

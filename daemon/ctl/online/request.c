@@ -23,6 +23,13 @@ static enum exit_status ask(const struct arguments *arguments, const struct cont
 {
 	struct answer answer = daemon_ask(arguments->run_dir, request);
 
+	/* A daemon up to release 0.5 has no check to override. */
+	if (request->type == CONTROL_CONFIRM_DEAD_FORCED && answer.result.code == RESULT_UNKNOWN_COMMAND) {
+		json_object_put(answer.object);
+		answer = daemon_ask(arguments->run_dir,
+				    &(struct control_request){.type = CONTROL_CONFIRM_DEAD,
+							      .node = request->node});
+	}
 	/* --all repeats all its requests. */
 	for (unsigned tries = 0;
 	     tries < LEG_CHANGE_TRIES && !arguments->all && answer.result.code == RESULT_LEG_CHANGE;
@@ -186,7 +193,8 @@ enum exit_status command_accept_loss(const struct arguments *arguments)
 
 enum exit_status command_confirm_dead(const struct arguments *arguments)
 {
-	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};
+	struct control_request request = {.type = arguments->force ? CONTROL_CONFIRM_DEAD_FORCED
+								   : CONTROL_CONFIRM_DEAD};
 	struct node_names names = {.count = 0};
 	const char *word = arguments->words[0];
 	enum exit_status status;

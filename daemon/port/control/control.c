@@ -28,9 +28,8 @@ struct client {
 	int fd;
 	char *line; /* CONTROL_LINE_MAX + 1 bytes */
 	size_t line_bytes;
-	uint64_t token; /* of the command that the core has not answered yet; 0: none */
-	/* What the core for external tables has answered to the same command; -ENOENT: it does not apply. */
-	int external_error;
+	uint64_t token;	     /* of the command that the core has not answered yet; 0: none */
+	node_id_t confirmed; /* the node of that command if it is confirm-dead, or else NODE_NONE */
 	char external_text[CONTROL_TEXT_BYTES];
 	char *answer;
 	size_t answer_bytes, answer_sent;
@@ -120,6 +119,13 @@ static bool is_for_external_tables(enum control_request_type type)
 	       type == CONTROL_REPAIR_THROTTLE;
 }
 
+static int ask_external(struct client *client, const struct control_request *request)
+{
+	const struct control *control = client->control;
+
+	return control->source.external_command(control->config.sink.context, request, client->external_text);
+}
+
 /* Returns NULL when the core has the request: its answer may be there already. */
 static struct json_object *request_answer(struct client *client, const struct control_request *request,
 					  const struct core_status *status)
@@ -130,12 +136,13 @@ static struct json_object *request_answer(struct client *client, const struct co
 		return answer_status(control, status);
 	if (status->starting)
 		return answer_starting(&status->trouble);
-	client->external_error = -ENOENT;
-	if (request->type == CONTROL_CONFIRM_DEAD || is_for_external_tables(request->type))
-		client->external_error = control->source.external_command(control->config.sink.context,
-									  request, client->external_text);
 	if (is_for_external_tables(request->type))
-		return answer_result(client->external_error, client->external_text, RESULT(RESULT_NONE));
+		return answer_result(ask_external(client, request), client->external_text,
+				     RESULT(RESULT_NONE));
+	client->confirmed = request->type == CONTROL_CONFIRM_DEAD ||
+				    request->type == CONTROL_CONFIRM_DEAD_FORCED
+				? request->node
+				: NODE_NONE;
 	command_post(client, request);
 	return NULL;
 }
@@ -401,12 +408,17 @@ void control_answer(struct control *control, const struct effect *effect)
 		if (client->token == effect->token)
 			break;
 	}
-	/* confirm-dead goes to both cores, and succeeds if either accepts it. Only the core for external tables
-	 * knows members with an ID above SLOTS_MAX. */
-	if (client != NULL && error != 0 &&
-	    (client->external_error == 0 || client->external_error == -EBUSY)) {
-		error = client->external_error;
-		text = client->external_text;
+	/* Once confirm-dead has passed the check of life, it succeeds if either core accepts it. Only the core for external
+	 * tables knows members with an ID above SLOTS_MAX. */
+	if (client != NULL && client->confirmed != NODE_NONE && error != -ETXTBSY && error != -ECANCELED) {
+		const struct control_request request = {.type = CONTROL_CONFIRM_DEAD,
+							.node = client->confirmed};
+		int external_error = ask_external(client, &request);
+
+		if (error != 0 && (external_error == 0 || external_error == -EBUSY)) {
+			error = external_error;
+			text = client->external_text;
+		}
 	}
 	log_write(LOG_DEBUG, "mirrorlogctl %s: %s%s%s",
 		  client == NULL ? "disconnected before the reply" : "is answered",

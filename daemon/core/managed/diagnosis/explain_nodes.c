@@ -53,6 +53,10 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 	node_id_t node = node_set_first(standing_nodes(context, STANDING_ABSENT));
 	const char *what_waits = leg_change_is_due(mirror) ? "writes and a leg change wait" : "resync waits";
 
+	if (liveness_revived(context) != 0 && host->quorate)
+		return explain(mirror, status,
+			       CONDITION(CONDITION_REVIVED_NODE,
+					 .node = node_set_first(liveness_revived(context))));
 	if (node == NODE_NONE)
 		return false;
 	if (!replica_is_member(&host->replica, host->config.node))

@@ -5,6 +5,7 @@
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
@@ -176,51 +177,82 @@ node_id_t admission_diverged_node(const struct context *context)
 	return NODE_NONE;
 }
 
-/* --- the watch for a twin --- */
+/* --- writers outside the group --- */
 
-static bool is_watched(const struct context *context, node_id_t node)
+/* An active node recovers a slot only after the check of life, and keeps watching it. */
+static bool is_vouched_for(const struct context *context)
 {
-	return !context->inherited && (node == context->node || context->host->config.alone);
+	return context->admission->vouched &&
+	       (!peers_bar(context->peers, context->node) ||
+		peers_header(context->peers, context->node)->boot == context->host->config.boot);
 }
 
-/* The sum of the counts of the watched nodes; 0 if the disk is not open. */
-static uint64_t watched_counts(const struct context *context, unsigned leg, bool adds_hidden)
+/* The worst result for this node's ID, or without a cluster for all IDs. */
+static enum life watch_for_twin(const struct context *context)
 {
-	const struct heartbeats *disk = heartbeat_disk(context, leg);
-	uint64_t sum = 0;
+	enum life worst = LIFE_SILENT;
 
-	for (node_id_t node = 1; disk != NULL && node <= context->superblock.slots; node++)
-		if (is_watched(context, node))
-			sum += disk->nodes[node - 1].newest.count +
-			       (adds_hidden && disk->nodes[node - 1].hidden);
-	return sum;
-}
-
-static bool twin_is_seen(const struct context *context)
-{
+	if (context->inherited)
+		return worst;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if ((disks_rejection(context, leg) == DISK_CONTENDED && !context->inherited) ||
-		    (heartbeat_is_verified(context, leg) &&
-		     watched_counts(context, leg, false) > context->admission->counts_before[leg]))
-			return true;
-	return false;
+		if (disks_rejection(context, leg) == DISK_CONTENDED)
+			return LIFE_WRITING;
+	NODE_FOREACH (node,
+		      context->host->config.alone ? nodes_with_slot(context) : node_bit(context->node)) {
+		struct life_question question = {.node = node,
+						 .until_ns = context->admission->begun_ns +
+							     HEARTBEAT_WATCH_NS};
+		enum life life = heartbeat_shows_active(context, node) ? liveness_watch(context, question)
+								       : LIFE_SILENT;
+
+		if (life > worst)
+			worst = life;
+	}
+	return worst;
 }
 
-/* A watched node did not deactivate the mirror, and no read has begun yet that is late enough to prove it dead. */
-static bool twin_is_possible(const struct context *context)
+/* Any other writer may be a node of this cluster that is about to return, or to be fenced. */
+static bool is_stranger(const struct context *context, node_id_t node)
 {
-	const struct admission *admission = context->admission;
+	return context->host->config.alone ||
+	       !node_set_has(context->host->configured & ~nodes_members(context), node);
+}
 
-	if (admission->vouched || admission->verify_ns >= admission->begun_ns + HEARTBEAT_WATCH_NS)
-		return false;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct heartbeats *disk = heartbeat_disk(context, leg);
+enum admission_result admission_check_outsiders(const struct context *context, struct condition *ret_wait)
+{
+	node_id_t node;
 
-		for (node_id_t node = 1; disk != NULL && node <= context->superblock.slots; node++)
-			if (is_watched(context, node) && disk->nodes[node - 1].newest.active)
-				return true;
+	if (context_devices_exist(context))
+		return ADMISSION_GRANTED;
+	switch (liveness_watch_outsiders(context, &node)) {
+	case LIFE_WRITING:
+		*ret_wait = CONDITION(WAIT_OUTSIDE_WRITER, .node = node);
+		return is_stranger(context, node) ? ADMISSION_STRANGER : ADMISSION_PENDING;
+	case LIFE_UNDECIDED: *ret_wait = CONDITION(WAIT_SILENCE, .node = node); break;
+	case LIFE_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
+	case LIFE_SILENT:
+		/* Only its report shows whether a member has the boot in the slot. */
+		if ((replica_incomplete(&context->host->replica) & peers_in_use(context->peers) &
+		     nodes_others(context)) == 0)
+			return ADMISSION_GRANTED;
+		*ret_wait = CONDITION(WAIT_DAEMONS);
+		break;
 	}
-	return false;
+	return ADMISSION_PENDING;
+}
+
+/* Others may wait for the slot of an inherited mirror, and unreadable disks must be failed. Both get only the second check. */
+static enum admission_result await_outsiders(const struct context *context, struct condition *ret_wait)
+{
+	struct condition wait = CONDITION(CONDITION_NONE);
+	enum admission_result result = context->inherited ? ADMISSION_GRANTED
+							  : admission_check_outsiders(context, &wait);
+
+	context->admission->had_writer |= wait.code == WAIT_OUTSIDE_WRITER;
+	if (result == ADMISSION_GRANTED || wait.code == WAIT_UNREAD_HEARTBEATS)
+		return context->admission->had_writer ? ADMISSION_REJECTED : ADMISSION_GRANTED;
+	*ret_wait = wait;
+	return result;
 }
 
 /* --- verifying --- */
@@ -270,10 +302,8 @@ static void begin(const struct context *context)
 	struct admission *admission = context->admission;
 
 	admission->begun_ns = context->host->now_ns;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS; leg++)
 		admission->had_disk[leg] = heartbeat_disk(context, leg) != NULL;
-		admission->counts_before[leg] = watched_counts(context, leg, true);
-	}
 	/* Devices that exist were admitted under a previous daemon, and must not wait for the cluster. */
 	if (context_devices_exist(context)) {
 		verify_begin(context);
@@ -286,27 +316,38 @@ static void begin(const struct context *context)
 enum admission_result admission_request(const struct context *context, struct condition *ret_wait)
 {
 	struct admission *admission = context->admission;
+	enum admission_result result;
+	enum life twin;
 
 	*ret_wait = CONDITION(CONDITION_NONE);
 	if (admission->state.now == ADMITTED)
 		return ADMISSION_GRANTED;
 	if (admission->state.now == NOT_BEGUN)
 		begin(context);
-	if (twin_is_seen(context))
+	twin = watch_for_twin(context);
+	if (twin == LIFE_WRITING)
 		return ADMISSION_TWIN;
 	if (disk_was_rejected(context))
 		return ADMISSION_REJECTED;
+	result = await_outsiders(context, ret_wait);
+	if (result != ADMISSION_GRANTED)
+		return result;
 	if (admission->state.now == CHALLENGING && challenge_is_answered(context, ret_wait))
 		verify_begin(context);
 	if (admission->state.now != VERIFYING || !verify_is_over(context))
 		return ADMISSION_PENDING;
 	if (!context_devices_exist(context) && admission_diverged_node(context) != NODE_NONE)
 		return ADMISSION_DIVERGED;
-	if (twin_is_possible(context)) {
+	if (twin == LIFE_UNDECIDED && !is_vouched_for(context)) {
 		*ret_wait = CONDITION(WAIT_TWIN_WATCH);
-		if (context->host->now_ns >= admission->verify_ns + POLL_WATCH_NS)
-			verify_begin(context);
-		context_wake(context, admission->verify_ns + POLL_WATCH_NS);
+		admission->has_watched = true;
+		return ADMISSION_PENDING;
+	}
+	/* One disk shows silence, but the twin may reach only another. */
+	if (admission->has_watched) {
+		admission->has_watched = false;
+		verify_begin(context);
+		context_wake(context, context->host->now_ns + 1);
 		return ADMISSION_PENDING;
 	}
 	INVARIANT(admission->challenge != 0 || context_devices_exist(context));

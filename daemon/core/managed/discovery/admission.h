@@ -12,9 +12,10 @@ struct admission {
 	struct machine state;
 	uint64_t challenge;
 	uint64_t begun_ns, verify_ns;
-	bool vouched; /* an admitted node has answered, so nobody else has this node's id */
+	bool vouched; /* an admitted node has answered */
 	bool had_disk[LEGS];
-	uint64_t counts_before[LEGS]; /* see watched_counts() */
+	bool has_watched; /* for a twin, since the disks were last verified */
+	bool had_writer;  /* outside the group */
 
 	/* As an admitted node: the challenges that `round` of heartbeats is for, and those that were answered. */
 	uint64_t answering, round, round_ns, answered;
@@ -29,13 +30,17 @@ void admission_reset(const struct context *context);
 enum admission_result {
 	ADMISSION_PENDING,
 	ADMISSION_GRANTED,  /* heartbeats have started */
-	ADMISSION_REJECTED, /* a disk is not what it seemed */
+	ADMISSION_REJECTED, /* a disk is not what it seemed, or may have changed */
 	ADMISSION_DIVERGED, /* see admission_diverged_node() */
 	ADMISSION_TWIN,	    /* another host with this machine id has the mirror active */
+	ADMISSION_STRANGER, /* so has a host that cannot join this group; `ret_wait` names it */
 };
 
 /* Begin or continue. With ADMISSION_PENDING, `ret_wait` tells why, or is CONDITION_NONE. */
 enum admission_result admission_request(const struct context *context, struct condition *ret_wait);
+
+/* Whether hosts outside the group let this node activate. An activation asks again after it has written its slot header. */
+enum admission_result admission_check_outsiders(const struct context *context, struct condition *ret_wait);
 
 /* A running node that uses none of the disks of this node's superblock; NODE_NONE if there is none. */
 node_id_t admission_diverged_node(const struct context *context);

@@ -128,7 +128,7 @@ static void watch_headers(const struct context *context)
 		return;
 	for (node_id_t node = 1; node <= context->superblock.slots && context_is_in_use(context); node++)
 		if (node != context->node && unreadable_is_left_to_admission(context, node))
-			host_set_dead(host, node, peers_header(context->peers, node)->boot);
+			standing_note_ended(context, node);
 	own = peers_unreadable(context->peers, host->config.node) && context_is_active(context);
 	if (!own && unreadable_node(context) == NODE_NONE)
 		return;

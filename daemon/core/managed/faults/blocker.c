@@ -11,6 +11,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
@@ -113,6 +114,13 @@ static bool is_known_user(const struct context *context, node_id_t node)
 	       heartbeat_shows_active(context, node);
 }
 
+/* An expulsion would hit the machine or boot that has taken the blocker's node ID. */
+static bool has_successor(const struct context *context, node_id_t node)
+{
+	return standing_is(context, node, STANDING_ABSENT) && !peers_unreadable(context->peers, node) &&
+	       (node_set_has(nodes_members(context), node) || liveness_is_replaced(context, node));
+}
+
 /* Each ballot leaves this node behind for a moment, which must not restart the wait for a range lock. */
 static bool can_go_on(const struct context *context, bool by_lock)
 {
@@ -198,8 +206,8 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 	if (by_lock)
 		node = locked_by;
 	if (node == NODE_NONE || node == context->node || !is_known_user(context, node) ||
-	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
-	    !can_go_on(context, by_lock) || own_disk_hangs(context)) {
+	    has_successor(context, node) || context->host->config.fence_timeout_ns == NEVER_NS ||
+	    !context->host->quorate || !can_go_on(context, by_lock) || own_disk_hangs(context)) {
 		blocker->node = NODE_NONE;
 		return;
 	}

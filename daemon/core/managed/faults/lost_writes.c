@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/timers.h"
@@ -29,7 +30,8 @@ static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 	(void)loss_alarm_merge(&records_change(host, records_open(host, &lost->context->id))->alarm, alarm);
 	if (!was_raised && !alarm.is_cleared)
 		log_mirror(lost->context, LOG_ERR,
-			   "writes may have been lost with a disk's cache. Next: check the data, then: "
+			   "writes may have been lost with a disk's cache, or by failed fencing. Next: check "
+			   "the data, then: "
 			   "mirrorlogctl accept-loss %s",
 			   lost->context->name);
 	else if (was_raised && alarm.is_cleared)
@@ -216,6 +218,10 @@ void lost_writes_advance(struct lost_writes *lost)
 		recall(lost);
 	if (peers_alarm(context->peers).raised_s != 0)
 		learn(lost, peers_alarm(context->peers));
+	if (lost->false_deaths != liveness_false_deaths(context) && context_is_active(context)) {
+		lost->false_deaths = liveness_false_deaths(context);
+		raise_alarm(lost);
+	}
 	/* A new disk gets only the slots of active nodes. */
 	if (lost->alarm.raised_s != 0 && context_is_active(context))
 		slot_record_alarm(context->slot, lost->alarm);

@@ -5,6 +5,8 @@
  * A disk reports such a loss once. If the daemon's flush or FUA write gets that error, or a flush that a table reload repeats, the
  * applications' next fsync succeeds. Normally the leg is failed, and another one has the writes. If it stays in sync, the node
  * raises this alarm in its slot header, which needs neither quorum nor a leader. Every active node copies it into its own header.
+ *
+ * A node that writes after it has counted as dead raises the same alarm, because a resync may have overwritten its data.
  */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 #define DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
@@ -13,11 +15,12 @@
 
 struct lost_writes {
 	const struct context *context;
-	leg_set_t failed;    /* a flush has failed there, and the disk is yet to be read */
-	leg_set_t probed;    /* read after such an error, and in sync ever since */
-	leg_set_t doubted;   /* that read has succeeded, so the cause was not the path */
-	leg_set_t flagged;   /* the last status of the table has shown a failed write or flush */
-	uint64_t flagged_ns; /* when it last showed a new one */
+	leg_set_t failed;      /* a flush has failed there, and the disk is yet to be read */
+	leg_set_t probed;      /* read after such an error, and in sync ever since */
+	leg_set_t doubted;     /* that read has succeeded, so the cause was not the path */
+	leg_set_t flagged;     /* the last status of the table has shown a failed write or flush */
+	uint64_t flagged_ns;   /* when it last showed a new one */
+	unsigned false_deaths; /* of liveness.h, for which it was raised */
 	struct loss_alarm alarm;
 	node_set_t recalled;	      /* whose node records were last searched for it */
 	uint64_t slot_version;	      /* with which this node has last raised or cleared it */

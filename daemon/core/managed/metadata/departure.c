@@ -24,6 +24,13 @@ static bool has_left_mirror(const struct context *context, node_id_t node)
 	       replica_is_complete(&context->host->replica);
 }
 
+/* A member speaks only for its own boot. If the header names none, the check of life shows whether another one writes. */
+static bool may_own_slot(const struct context *context, node_id_t node)
+{
+	return peers_unreadable(context->peers, node) ||
+	       host_has_member(context->host, node, peers_header(context->peers, node)->boot);
+}
+
 /*
  * A node writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was
  * read, the incarnation in that header is over. That also holds for a header that cannot be read, whatever it contains.
@@ -59,7 +66,10 @@ void departure_advance(const struct context *context)
 		   departed = 0;
 
 	NODE_FOREACH (node, unannounced & peers_in_use(context->peers))
-		node_set_put(&departed, node, has_left_mirror(context, node));
+		node_set_put(&departed, node, may_own_slot(context, node) && has_left_mirror(context, node));
+	/* The same damage may come again, and then needs a new check of the view. */
+	NODE_FOREACH (node, nodes_using(context))
+		context->departures[node - 1].incarnation = 0;
 	standing_note_departed(context, departed);
 	NODE_FOREACH (node, departed)
 		watch_node(context, node);

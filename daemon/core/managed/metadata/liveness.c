@@ -4,6 +4,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/timers.h"
@@ -22,41 +23,38 @@ static struct fence_watch *watch_of(const struct context *context, node_id_t nod
 }
 
 /* An unreadable header names no boot. */
-static bool matches_header(const struct context *context, node_id_t node, const struct heartbeat *heartbeat)
+static bool matches_header(const struct context *context, node_id_t node, uint64_t boot)
 {
-	return heartbeat->boot == peers_header(context->peers, node)->boot ||
-	       peers_unreadable(context->peers, node);
+	return boot == peers_header(context->peers, node)->boot || peers_unreadable(context->peers, node);
+}
+
+static struct pulse *pulse_of(const struct context *context, node_id_t node)
+{
+	return &context->liveness->pulses[node - 1];
+}
+
+static uint64_t later(uint64_t a_ns, uint64_t b_ns)
+{
+	return a_ns > b_ns ? a_ns : b_ns;
 }
 
 /* --- evidence --- */
 
-/* The node has written after that time. The last write of a fenced node may land a little late. */
-static void refute_verdict(const struct context *context, node_id_t node, uint64_t written_ns)
-{
-	struct fence_watch *watch = watch_of(context, node);
-
-	if (watch->state != WATCH_ANSWERED || written_ns < watch->verdict_ns + HEARTBEAT_NS)
-		return;
-	INVARIANT(watch->verdict_ns != 0 && watch->verdict_ns < written_ns);
-	watch->state = WATCH_REFUTED;
-	log_mirror(context, LOG_ERR, "fencing has not worked: node %u was reported dead, but still writes",
-		   node);
-}
-
 static void note_heartbeat(const struct context *context, const struct observed_disk *seen, node_id_t node,
 			   const struct heartbeat *heartbeat)
 {
+	struct pulse *pulse = pulse_of(context, node);
 	bool is_new = seen->reading.number != 0;
 
-	if (context->host->replica.nodes[node - 1].boot == 0)
+	if (node != context->node && context->host->replica.nodes[node - 1].boot == 0)
 		probes_add_modes(context->host, node,
 				 (struct known_modes){.recent = is_new ? heartbeat->fencing : 0,
 						      .former = heartbeat->fencing});
 	if (!is_new)
 		return;
-	context->liveness->advanced_ns[node - 1] = context->host->now_ns;
-	if (standing_is(context, node, STANDING_ABSENT) && matches_header(context, node, heartbeat))
-		refute_verdict(context, node, seen->reading.begun_ns);
+	pulse->boot = heartbeat->boot;
+	pulse->after_ns = later(pulse->after_ns, later(seen->reading.begun_ns, seen->since_ns));
+	pulse->seen_ns = context->host->now_ns;
 }
 
 static void observe(const struct context *context, unsigned leg)
@@ -71,14 +69,16 @@ static void observe(const struct context *context, unsigned leg)
 		return;
 	if (!uuid_equal(&seen->disk, &disk->disk))
 		*seen = (struct observed_disk){.disk = disk->disk, .since_ns = context->host->now_ns};
-	NODE_FOREACH (node, nodes_with_slot(context) & nodes_others(context)) {
+	NODE_FOREACH (node, nodes_with_slot(context)) {
 		const struct heartbeat *newest = &disk->nodes[node - 1].newest;
 		uint32_t *count = &seen->counts[node - 1];
 
 		/* An unreadable block uncovers the previous heartbeat. */
 		if (newest->count == 0 || *count - (uint32_t)newest->count < BLOCKS_PER_NODE)
 			continue;
-		*count = (uint32_t)newest->count;
+		/* One that is hidden at first may be read after all. */
+		*count = (uint32_t)newest->count +
+			 (seen->reading.number == 0 && disk->nodes[node - 1].hidden);
 		note_heartbeat(context, seen, node, newest);
 	}
 	seen->reading = heartbeat_last_reading(context, leg);
@@ -93,7 +93,7 @@ static fencing_set_t modes_of_writer(const struct context *context, node_id_t no
 		const struct heartbeats *disk = member_disk(context, leg);
 
 		if (disk != NULL && disk->nodes[node - 1].newest.active &&
-		    matches_header(context, node, &disk->nodes[node - 1].newest))
+		    matches_header(context, node, disk->nodes[node - 1].newest.boot))
 			modes |= disk->nodes[node - 1].newest.fencing;
 	}
 	return modes;
@@ -114,6 +114,12 @@ static void track_unreachable(const struct context *context)
 	liveness->confirmed = peers_answered(context->peers, liveness->headers_ticket)
 				  ? nodes
 				  : liveness->confirmed & nodes;
+}
+
+/* Fencing reaches whichever machine and boot has the node ID now. */
+static bool needs_fencing(const struct context *context, node_id_t node)
+{
+	return !liveness_is_replaced(context, node) && !standing_has_proof(context, node);
 }
 
 /* The program runs only for a node that has not shut down cleanly. A disk that the others have failed cannot show that. */
@@ -140,12 +146,7 @@ static unsigned rank(const struct context *context)
 	return count;
 }
 
-/* --- judging --- */
-
-static uint64_t later(uint64_t a_ns, uint64_t b_ns)
-{
-	return a_ns > b_ns ? a_ns : b_ns;
-}
+/* --- the check of life --- */
 
 static void poll_at(const struct context *context, uint64_t at_ns)
 {
@@ -156,29 +157,129 @@ static void poll_at(const struct context *context, uint64_t at_ns)
 		if (member_disk(context, leg) != NULL)
 			heartbeat_poll(context, leg);
 	/* The node may yet release its slot. */
-	if (context->host->config.fencing == FENCING_PROGRAM)
+	if (context->host->config.fencing == FENCING_PROGRAM || context_phase(context) == PHASE_LOADING)
 		(void)peers_ask(context->peers);
 }
 
-/* A rebuilding leg may lack the node's heartbeats, and with them its mode. */
-static bool is_silent(const struct context *context, const struct fence_watch *watch)
+static void keep_polling(const struct context *context)
 {
+	poll_at(context, context->liveness->polled_ns + HEARTBEAT_NS);
+	context_wake(context, context->liveness->polled_ns + HEARTBEAT_NS);
+}
+
+/* This node asks about its own ID only before it writes, and a copy of a running machine has the same boot. */
+static bool is_of_peer(const struct context *context, node_id_t node, uint64_t boot)
+{
+	return node != context->node && host_has_member(context->host, node, boot);
+}
+
+static bool shows_outsider(const struct context *context, node_id_t node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = member_disk(context, leg);
+
+		if (disk != NULL && disk->nodes[node - 1].newest.active &&
+		    !is_of_peer(context, node, disk->nodes[node - 1].newest.boot))
+			return true;
+	}
+	return false;
+}
+
+/* A read that begins then shows silence. A rebuilding leg may lack the node's heartbeats, and with them its mode. */
+static uint64_t silent_at_ns(const struct context *context, struct life_question question, unsigned leg)
+{
+	const struct pulse *pulse = pulse_of(context, question.node);
+	uint64_t alive_ns = is_of_peer(context, question.node, pulse->boot) ? 0 : pulse->seen_ns;
+
+	if (context->superblock.legs[leg].state != LEG_GOOD || member_disk(context, leg) == NULL)
+		return NEVER_NS;
+	if (question.trusts_last && !shows_outsider(context, question.node))
+		return question.until_ns;
+	return later(later(context->liveness->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS,
+		     question.until_ns);
+}
+
+static bool has_written(const struct context *context, struct life_question question)
+{
+	const struct pulse *pulse = pulse_of(context, question.node);
+
+	return pulse->seen_ns != 0 && pulse->after_ns >= question.since_ns &&
+	       !is_of_peer(context, question.node, pulse->boot);
+}
+
+static enum life check_life(const struct context *context, struct life_question question)
+{
+	uint64_t read_ns = question.until_ns;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t due_ns = silent_at_ns(context, question, leg),
+			 begun_ns = context->liveness->legs[leg].reading.begun_ns;
+
+		if (begun_ns >= due_ns)
+			return LIFE_SILENT;
+		if (due_ns != NEVER_NS)
+			read_ns = later(read_ns, begun_ns);
+	}
+	if (has_written(context, question))
+		return LIFE_WRITING;
+	return context->host->now_ns >= read_ns + HEARTBEAT_NS + DISK_SILENT_NS ? LIFE_UNREADABLE
+										: LIFE_UNDECIDED;
+}
+
+enum life liveness_watch(const struct context *context, struct life_question question)
+{
+	enum life life = check_life(context, question);
+
+	if (life == LIFE_SILENT)
+		return life;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		poll_at(context, silent_at_ns(context, question, leg));
+	keep_polling(context);
+	return life;
+}
+
+/* --- judging --- */
+
+/* The last write of a node that was powered off may land a little late. */
+static struct life_question after_proof(node_id_t node, uint64_t proof_ns)
+{
+	return (struct life_question){.node = node,
+				      .since_ns = proof_ns + HEARTBEAT_NS,
+				      .until_ns = proof_ns + 1,
+				      .trusts_last = true};
+}
+
+static bool is_contradicted(const struct context *context, node_id_t node, uint64_t proof_ns)
+{
+	return has_written(context, after_proof(node, proof_ns)) &&
+	       matches_header(context, node, pulse_of(context, node)->boot);
+}
+
+static void refute(const struct context *context, node_id_t node)
+{
+	struct fence_watch *watch = watch_of(context, node);
+
+	if (watch->state != WATCH_REFUTED)
+		log_mirror(context, LOG_ERR,
+			   "fencing has not worked: node %u was reported dead, but still writes", node);
+	host_refute(context->host, watch);
+	standing_note_silent(context, node, false);
+	pulse_of(context, node)->proof_ns = 0;
+	context_wake(context, context->host->now_ns + 1);
+}
+
+/* A verdict of fencing holds for all mirrors, so the heartbeats of each count. */
+static bool verdict_stands(const struct context *context, const struct fence_watch *watch)
+{
+	struct life_question question = after_proof(watch->node, watch->verdict_ns);
+
 	/* The node may be writing to disks that only the others read. */
 	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
 		return false;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct observed_disk *seen = &context->liveness->legs[leg];
-		uint64_t due_ns = later(later(seen->since_ns, watch->alive_ns) + HEARTBEAT_MISSED_NS,
-					watch->verdict_ns + 1);
-
-		if (context->superblock.legs[leg].state != LEG_GOOD || member_disk(context, leg) == NULL)
-			continue;
-		if (seen->reading.begun_ns >= due_ns)
-			return true;
-		poll_at(context, due_ns);
-	}
-	poll_at(context, watch->verdict_ns + 1);
-	return false;
+	poll_at(context, question.until_ns);
+	question.until_ns = later(question.until_ns, watch->alive_ns + HEARTBEAT_MISSED_NS);
+	question.trusts_last = false;
+	return liveness_watch(context, question) == LIFE_SILENT;
 }
 
 /* Rules 1 and 6 of FENCING. */
@@ -192,7 +293,7 @@ static void check_death(const struct context *context, const struct fence_watch 
 
 		if (read_ns > watch->verdict_ns &&
 		    read_ns >= liveness->legs[leg].since_ns + HEARTBEAT_MISSED_NS &&
-		    read_ns >= liveness->advanced_ns[watch->node - 1] + HEARTBEAT_MISSED_NS)
+		    read_ns >= liveness->pulses[watch->node - 1].seen_ns + HEARTBEAT_MISSED_NS)
 			witnesses |= leg_bit(leg);
 	}
 	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
@@ -203,13 +304,16 @@ static void check_death(const struct context *context, const struct fence_watch 
 		  peers_header(context->peers, watch->node)->boot == watch->boot);
 }
 
-static void judge(const struct context *context, node_id_t node)
+static void judge_by_fencing(const struct context *context, node_id_t node)
 {
 	struct fence_watch *watch = watch_of(context, node);
 
 	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
-	watch->alive_ns = later(watch->alive_ns, context->liveness->advanced_ns[node - 1]);
-	if (host_proof_for(context->host, node) == FENCING_NONE) {
+	watch->alive_ns = later(watch->alive_ns, pulse_of(context, node)->seen_ns);
+	if (watch->state == WATCH_ANSWERED && is_contradicted(context, node, watch->verdict_ns))
+		refute(context, node);
+	if (host_proof_for(context->host, node) == FENCING_NONE ||
+	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
 		host_unwatch(context->host, watch);
 		return;
 	}
@@ -217,26 +321,163 @@ static void judge(const struct context *context, node_id_t node)
 		return;
 	if (may_ask(context, node))
 		host_watch(context->host, watch, rank(context));
-	if (watch->state == WATCH_ANSWERED && is_silent(context, watch)) {
+	if (watch->state == WATCH_ANSWERED && verdict_stands(context, watch)) {
 		check_death(context, watch);
 		host_set_dead(context->host, node, watch->boot);
 		context_wake(context, context->host->now_ns + 1);
 		return;
 	}
-	poll_at(context, context->liveness->polled_ns + HEARTBEAT_NS);
-	context_wake(context, context->liveness->polled_ns + HEARTBEAT_NS);
+	keep_polling(context);
+}
+
+static void track_since(const struct context *context, uint64_t *since_ns, bool holds)
+{
+	if (!holds)
+		*since_ns = 0;
+	else if (*since_ns == 0)
+		*since_ns = context->host->now_ns;
+}
+
+static void track_slot(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+	const struct replica *replica = &context->host->replica;
+	struct pulse *pulse = pulse_of(context, node);
+	uint64_t boot = replica->nodes[node - 1].boot;
+
+	if (pulse->incarnation != header->life) {
+		pulse->incarnation = header->life;
+		pulse->found_ns = context->host->now_ns;
+		pulse->outside_ns = pulse->proof_ns = 0;
+	}
+	track_since(context, &pulse->outside_ns,
+		    !replica_is_member(replica, node) || (boot != 0 && boot != header->boot));
+	track_since(context, &pulse->proof_ns,
+		    standing_has_proof(context, node) || peers_is_recovered(context->peers, node));
+	if (pulse->proof_ns == 0 && boot == header->boot)
+		standing_note_silent(context, node, false);
+}
+
+/* Rule 7 of FENCING. A node without quorum or with outdated disks may have missed that the other has returned. */
+static void note_revival(const struct context *context, node_id_t node)
+{
+	if (!context->host->quorate || context_superblock_is_old(context) ||
+	    peers_unreadable(context->peers, node))
+		return;
+	context->liveness->false_deaths += standing_is_proven_dead(context, node) &&
+					   context_is_in_use(context);
+	context->liveness->revived |= node_bit(node);
+	refute(context, node);
+}
+
+/* For each proof but a pending verdict of fencing, before and after it has counted. */
+static void judge_by_proof(const struct context *context, node_id_t node)
+{
+	const struct pulse *pulse = pulse_of(context, node);
+	bool is_dead = standing_is_proven_dead(context, node);
+
+	if (pulse->outside_ns != 0 &&
+	    is_contradicted(context, node, later(pulse->proof_ns, pulse->outside_ns))) {
+		if (is_dead || peers_is_recovered(context->peers, node))
+			note_revival(context, node);
+		else
+			refute(context, node);
+	} else if (!is_dead && standing_has_proof(context, node) &&
+		   liveness_watch(context, after_proof(node, pulse->proof_ns)) == LIFE_SILENT) {
+		standing_note_silent(context, node, true);
+		context_wake(context, context->host->now_ns + 1);
+	}
+}
+
+static bool stays_revived(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return header->state == SLOT_IN_USE && !standing_is_proven_dead(context, node) &&
+	       host_watch_state(context->host, node, header->boot) == WATCH_REFUTED;
+}
+
+/* Not only the absent ones: a member that has yet to report may be another machine. */
+node_set_t liveness_being_confirmed(const struct context *context)
+{
+	node_set_t nodes = context->host->confirming & nodes_others(context) &
+			   (peers_in_use(context->peers) | context->liveness->revived);
+
+	NODE_FOREACH (node, nodes)
+		if (host_has_member(context->host, node, peers_header(context->peers, node)->boot) ||
+		    standing_is_proven_dead(context, node))
+			nodes &= ~node_bit(node);
+	return nodes;
+}
+
+static struct life_question after_confirmation(const struct context *context, node_id_t node)
+{
+	return after_proof(node, context->host->confirmations[node - 1].since_ns);
 }
 
 void liveness_advance(const struct context *context)
 {
+	struct liveness *liveness = context->liveness;
+
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		observe(context, leg);
+	NODE_FOREACH (node, peers_unreleased(context->peers) & nodes_others(context)) {
+		track_slot(context, node);
+		if (pulse_of(context, node)->proof_ns != 0)
+			judge_by_proof(context, node);
+	}
+	NODE_FOREACH (node, liveness->revived)
+		node_set_put(&liveness->revived, node, stays_revived(context, node));
 	track_unreachable(context);
-	NODE_FOREACH (node, context->liveness->unreachable)
-		judge(context, node);
+	NODE_FOREACH (node, liveness->unreachable)
+		judge_by_fencing(context, node);
+	NODE_FOREACH (node, liveness_being_confirmed(context))
+		(void)liveness_watch(context, after_confirmation(context, node));
+}
+
+/* A slot header can precede the first heartbeat of its incarnation. */
+static struct life_question before_activation(const struct context *context, node_id_t node)
+{
+	const struct pulse *pulse = pulse_of(context, node);
+	bool trusts_last = pulse->proof_ns != 0 || peers_unreadable(context->peers, node);
+
+	return (struct life_question){.node = node,
+				      .since_ns = pulse->outside_ns,
+				      .until_ns = trusts_last ? 0 : pulse->found_ns + HEARTBEAT_MISSED_NS,
+				      .trusts_last = trusts_last};
+}
+
+enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node)
+{
+	enum life worst = LIFE_SILENT;
+
+	*ret_node = NODE_NONE;
+	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_others(context)) {
+		enum life life = pulse_of(context, node)->outside_ns == 0
+				     ? LIFE_SILENT
+				     : liveness_watch(context, before_activation(context, node));
+
+		if (life > worst) {
+			worst = life;
+			*ret_node = node;
+		}
+	}
+	return worst;
 }
 
 /* --- queries --- */
+
+enum life liveness_of_confirmed(const struct context *context, node_id_t node)
+{
+	return check_life(context, after_confirmation(context, node));
+}
+
+bool liveness_is_replaced(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return host_is_replaced(context->host, node, header->machine, header->boot);
+}
 
 bool liveness_awaits(const struct context *context, const struct fence_watch *watch)
 {
@@ -258,12 +499,17 @@ struct condition liveness_explain(const struct context *context, struct conditio
 	enum watch_state state = host_watch_state(host, wait.node,
 						  peers_header(context->peers, wait.node)->boot);
 
+	if (state != WATCH_ANSWERED && liveness_is_replaced(context, wait.node))
+		wait.advice = ADVICE_FORMER_MACHINE;
 	if (state == WATCH_REFUTED)
 		wait.code = wait.code == WAIT_UNREACHABLE_NODE ? WAIT_UNFENCED_NODE : CONDITION_UNFENCED_NODE;
-	else if (state == WATCH_ANSWERED && wait.code == WAIT_UNREACHABLE_NODE)
+	else if ((state == WATCH_ANSWERED || standing_has_proof(context, wait.node)) &&
+		 wait.code == WAIT_UNREACHABLE_NODE)
 		wait.code = WAIT_SILENCE;
-	else if (host_proof_for(host, wait.node) != host->config.fencing)
+	else if (wait.advice == ADVICE_DEFAULT && host_proof_for(host, wait.node) != host->config.fencing)
 		wait.advice = ADVICE_OTHER_FENCING;
+	if (!disks_can_serve(context))
+		wait.advice = ADVICE_FORCE_CONFIRMATION;
 	return wait;
 }
 
@@ -283,7 +529,7 @@ void liveness_check_waits(const struct context *context)
 							  peers_header(context->peers, node)->boot);
 		enum fencing proof = host_proof_for(host, node);
 
-		INVARIANT(IMPLIES(state == WATCH_SUSPECTED,
+		INVARIANT(IMPLIES(state == WATCH_SUSPECTED && needs_fencing(context, node),
 				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
 				  proof != FENCING_NONE &&

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides when an unreachable node is dead (protocol/FENCING). Its heartbeats show which proof it offers, and can overrule the
- * verdict of fencing.
+ * The check of life: does a boot outside the group write heartbeats, or has it been silent for long enough? Every proof of death
+ * and every activation passes it (protocol/FENCING).
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 #define DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
@@ -18,14 +18,67 @@ struct observed_disk {
 	uint32_t counts[SLOTS_MAX]; /* the low bits, by node ID - 1 */
 };
 
+/* What is known of the heartbeats under one node ID. A time of 0 means never, or not now. */
+struct pulse {
+	uint64_t boot;		    /* of the last new heartbeat */
+	uint64_t after_ns, seen_ns; /* it was written between these */
+	uint64_t incarnation;	    /* in the slot header; the rest is about that one */
+	uint64_t found_ns;	    /* when it was first read */
+	uint64_t outside_ns;	    /* since when its boot is known to be outside the group */
+	uint64_t proof_ns;	    /* since when there is a proof of its death, or its slot is recovered */
+};
+
 struct liveness {
 	struct observed_disk legs[LEGS];
-	uint64_t advanced_ns[SLOTS_MAX];  /* when a read has last found a new heartbeat */
+	struct pulse pulses[SLOTS_MAX];
+	node_set_t revived; /* they have written after they counted as dead */
+	unsigned false_deaths;
 	node_set_t unreachable;		  /* at the last step */
 	node_set_t confirmed;		  /* those whose header was read after they had become so */
 	uint64_t lost_ns, headers_ticket; /* of the last such loss */
 	uint64_t polled_ns;
 };
+
+/* In rising order of concern. */
+enum life {
+	LIFE_SILENT,
+	LIFE_UNREADABLE, /* no leg in sync could be read in time */
+	LIFE_UNDECIDED,
+	LIFE_WRITING,
+};
+
+struct life_question {
+	node_id_t node;
+	uint64_t since_ns; /* a heartbeat that was written after this shows life */
+	uint64_t until_ns; /* silence needs a read that began then or later */
+	bool
+	    trusts_last; /* that read is enough if the last heartbeat is a member's, or records a deactivation */
+};
+
+/* The check. It has the disks read until the node is silent, so repeat it in each step. */
+enum life liveness_watch(const struct context *context, struct life_question question);
+
+/* The nodes that this mirror checks for a pending `confirm-dead`, and the result for one of them. */
+node_set_t liveness_being_confirmed(const struct context *context);
+enum life liveness_of_confirmed(const struct context *context, node_id_t node);
+
+/* The same check for all slots in use outside the group. Returns the worst result, and sets its node. */
+enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
+
+/* The slot is in use by a boot that no member has, and another machine has had that node ID since. */
+bool liveness_is_replaced(const struct context *context, node_id_t node);
+
+/* The nodes that have written after they counted as dead, and have neither returned nor died since. Nothing is copied meanwhile. */
+static inline node_set_t liveness_revived(const struct context *context)
+{
+	return context->liveness->revived;
+}
+
+/* How often that has happened after a proof of death. */
+static inline unsigned liveness_false_deaths(const struct context *context)
+{
+	return context->liveness->false_deaths;
+}
 
 /* In any phase, because each may have to wait until a node has acknowledged a leg change or is dead. */
 void liveness_advance(const struct context *context);

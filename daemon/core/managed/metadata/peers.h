@@ -123,6 +123,12 @@ bool peers_bar(const struct peers *peers, node_id_t node);
 /* All such nodes. */
 node_set_t peers_in_use(const struct peers *peers);
 
+/* The same, with the slots that were recovered. */
+static inline node_set_t peers_unreleased(const struct peers *peers)
+{
+	return peers->in_use;
+}
+
 /* The slots that were released with regions left to resync, and that nobody has recovered. */
 node_set_t peers_released(const struct peers *peers);
 

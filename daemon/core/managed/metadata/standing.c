@@ -7,14 +7,24 @@
 
 /* --- deciding --- */
 
-/* Nothing else ends a slot that its node has not released. */
-static bool is_dead(const struct context *context, node_id_t node)
+bool standing_has_proof(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
 
 	return !peers_awaits_rewrite(context->peers, node) &&
-	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
+	       (host_knows_dead(context->host, node, header->boot) ||
+		host_hears_dead(context->host, node, header->machine, header->boot) ||
 		(header->life != 0 && context->standings->ended[node - 1] == header->life));
+}
+
+/* Nothing else ends a slot that its node has not released. This node's own slot gets the check of life at its admission. */
+bool standing_is_proven_dead(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return standing_has_proof(context, node) && (context->standings->silent[node - 1] == header->life ||
+						     host_knows_dead(context->host, node, header->boot) ||
+						     header->state != SLOT_IN_USE || node == context->node);
 }
 
 /* An unreadable header names no boot. It counts as the member's if that one is known to use, to join or to have left the mirror. */
@@ -72,7 +82,7 @@ static struct standing_sets compute(const struct context *context)
 		node_set_put(&sets.void_locks, node, (standing & STANDING_HALTED) != 0);
 		if (!node_set_has(slots, node))
 			continue;
-		if (is_dead(context, node))
+		if (standing_is_proven_dead(context, node))
 			standing = STANDING_DEAD;
 		else if (node != context->node && !is_in_group(context, node))
 			standing = STANDING_ABSENT;
@@ -97,10 +107,28 @@ static struct standing_sets current(const struct context *context)
 								     : compute(context);
 }
 
+/* The same damage gives the same incarnation again, so a proof must not outlast the header. */
+static void forget_old_proofs(const struct context *context)
+{
+	struct standings *standings = context->standings;
+
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+		uint64_t life = peers_awaits_rewrite(context->peers, node)
+				    ? 0
+				    : peers_header(context->peers, node)->life;
+
+		if (standings->ended[node - 1] != life)
+			standings->ended[node - 1] = 0;
+		if (standings->silent[node - 1] != life)
+			standings->silent[node - 1] = 0;
+	}
+}
+
 void standing_update(const struct context *context)
 {
 	if (context->standings->version == input_version(context))
 		return;
+	forget_old_proofs(context);
 	context->standings->sets = compute(context);
 	context->standings->version = input_version(context);
 }
@@ -116,6 +144,15 @@ void standing_note_ended(const struct context *context, node_id_t node)
 {
 	context->standings->ended[node - 1] = peers_header(context->peers, node)->life;
 	context->standings->version = 0;
+}
+
+void standing_note_silent(const struct context *context, node_id_t node, bool is_silent)
+{
+	uint64_t life = is_silent ? peers_header(context->peers, node)->life : 0;
+
+	if (context->standings->silent[node - 1] != life)
+		context->standings->version = 0;
+	context->standings->silent[node - 1] = life;
 }
 
 /* --- queries --- */

@@ -6,6 +6,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
@@ -282,6 +283,25 @@ static bool waits_for_rival(struct mirror *mirror)
 	return true;
 }
 
+/* Two clusters that start together each find the other's slot. The higher node withdraws first, so that the lower one can serve. */
+static bool waits_for_outsider(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct condition wait;
+
+	if (admission_check_outsiders(context, &wait) == ADMISSION_GRANTED)
+		return false;
+	(void)lifecycle_wait(mirror, wait);
+	if (wait.code == WAIT_OUTSIDE_WRITER &&
+	    context_is_due(context,
+			   mirror->lifecycle.wait_ns + (wait.node < context->node ? 1 : 2) * FENCED_NS)) {
+		log_mirror(context, LOG_WARNING, "not activated: %s", condition_text(context, wait));
+		lifecycle_answer(mirror, -EBUSY, condition_text(context, wait));
+		lifecycle_begin_removal(mirror);
+	}
+	return true;
+}
+
 /* Rule 7 of LEG-CHANGES: the slot is on every member, and all of them were read after that. */
 static void check_survey(const struct mirror *mirror)
 {
@@ -317,6 +337,8 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (waits_for_degraded(mirror) || waits_for_rival(mirror))
 		return false;
+	if (waits_for_outsider(mirror))
+		return context_phase(context) != PHASE_SURVEYING;
 	if (context->incarnation == INCARNATION_CONTINUED ||
 	    context_shares_epoch(context, lifecycle->slot_generation)) {
 		check_survey(mirror);

@@ -28,7 +28,7 @@ static node_id_t foreign_user(const struct context *context)
 			continue;
 		if ((node == context->node || config->alone) &&
 		    !unreadable_is_left_to_admission(context, node) && header->machine != config->machine &&
-		    !standing_is(context, node, STANDING_DEAD))
+		    !standing_has_proof(context, node))
 			return node;
 	}
 	return NODE_NONE;
@@ -103,6 +103,7 @@ static bool is_admitted(struct mirror *mirror)
 					     admission_diverged_node(context), context->name,
 					     admission_diverged_node(context)));
 		return false;
+	case ADMISSION_STRANGER: lifecycle_refuse(mirror, condition_text(context, wait)); return false;
 	case ADMISSION_TWIN:
 		lifecycle_refuse(
 		    mirror, effect_text(&context->host->effects,

@@ -300,8 +300,8 @@ static bool step_lifecycle(struct mirror *mirror)
 	if (context_needs_upgrade(context) && wants_to_serve)
 		return (!phase_has(context, TRAIT_LOADED) && halt_advance(mirror)) || activate_halt(mirror);
 	unreadable_advance(context);
-	liveness_advance(context);
 	departure_advance(context);
+	liveness_advance(context);
 	degraded_advance(&mirror->context);
 	if (activate_refuse_if_lapsed(mirror) || halt_advance(mirror))
 		return true;

@@ -7,8 +7,8 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/legs/reservation.h"
-#include "daemon/core/managed/node/probes.h"
 #include "daemon/core/managed/node/records.h"
+#include "daemon/core/managed/node/confirmation.h"
 #include "protocol/local/control.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
@@ -72,27 +72,6 @@ static void set_resync_limits(struct core *core, const struct event *event)
 	       core->host.quorate ? ""
 				  : "warning: this node has no quorum, so the others may not get the "
 				    "setting. Next: repeat the command on a node with quorum");
-}
-
-static void confirm_dead(struct core *core, const struct event *event)
-{
-	node_id_t node = event->command.node;
-	char text[128];
-
-	if (!core->host.quorate) {
-		answer(core, event->token, -EAGAIN, "without quorum no node can be declared dead");
-	} else if (host_confirm_dead(&core->host, node) || probes_is_pending(&core->host, node)) {
-		probes_confirm(&core->host, node);
-		answer(core, event->token, 0, "");
-	} else if (replica_is_member(&core->host.replica, node)) {
-		(void)snprintf(text, sizeof(text),
-			       "node %u is alive, and a member of the group: power it off first", node);
-		answer(core, event->token, -EBUSY, text);
-	} else {
-		(void)snprintf(text, sizeof(text),
-			       "node %u uses no mirror that this node knows: nothing to confirm", node);
-		answer(core, event->token, -ENOENT, text);
-	}
 }
 
 /*
@@ -160,7 +139,8 @@ void commands_handle(struct core *core, const struct event *event)
 	case CONTROL_COPY_PAUSE:
 	case CONTROL_COPY_RESUME:
 	case CONTROL_COPY_RATE: set_resync_limits(core, event); return;
-	case CONTROL_CONFIRM_DEAD: confirm_dead(core, event); return;
+	case CONTROL_CONFIRM_DEAD:
+	case CONTROL_CONFIRM_DEAD_FORCED: confirmation_begin(core, event); return;
 	case CONTROL_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
 	case CONTROL_ENDED: note_end(core, event); return;
 	case CONTROL_CHECK_UNUSED: check_unused(core, event); return;
@@ -179,6 +159,7 @@ void commands_handle_end(struct core *core, uint64_t token)
 {
 	struct mirror *mirror;
 
+	confirmation_cancel(core, token);
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		mirror_handle_command_end(mirror, token);
 }

@@ -29,23 +29,44 @@ static struct fence_watch *watch_find(const struct host *host, node_id_t node, u
 	return NULL;
 }
 
-static bool has_reported(const struct host *host, node_id_t node, uint64_t boot)
+bool host_has_member(const struct host *host, node_id_t node, uint64_t boot)
 {
 	return replica_is_member(&host->replica, node) && host->replica.nodes[node - 1].boot == boot;
 }
 
-bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot)
+{
+	return !host_has_member(host, node, boot) && host_watch_state(host, node, boot) == WATCH_DEAD;
+}
+
+bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
 {
 	const struct fence_watch *watch = watch_find(host, node, boot);
 	const struct node_report *report = &host->replica.nodes[node - 1];
 
-	if (has_reported(host, node, boot))
+	if (host_has_member(host, node, boot))
 		return false;
-	if (watch != NULL && watch->state == WATCH_DEAD)
+	if (report->boot != 0 && report->machine == machine &&
+	    (watch == NULL || watch->void_boot != report->boot))
 		return true;
-	if (report->boot != 0 && report->machine == machine && report->boot != boot)
-		return true;
-	return replica_says_dead(&host->replica, node, boot);
+	return replica_says_dead(&host->replica, node, boot) && (watch == NULL || !watch->void_records);
+}
+
+void host_refute(struct host *host, struct fence_watch *watch)
+{
+	host_unwatch(host, watch);
+	watch->state = WATCH_REFUTED;
+	watch->void_boot = host->owners[watch->node - 1].boot;
+	watch->void_records = replica_says_dead(&host->replica, watch->node, watch->boot);
+	host->deaths_version++;
+}
+
+/* An unreadable header names no machine. */
+bool host_is_replaced(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+{
+	const struct id_owner *owner = &host->owners[node - 1];
+
+	return machine != 0 && owner->boot != 0 && owner->machine != machine && owner->boot != boot;
 }
 
 static void watch_remove(struct host *host, unsigned index)
@@ -71,7 +92,7 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 
 static void declare_dead(struct host *host, struct fence_watch *watch)
 {
-	assert(!has_reported(host, watch->node, watch->boot));
+	assert(!host_has_member(host, watch->node, watch->boot));
 	host_unwatch(host, watch);
 	host->has_new_death |= watch->state != WATCH_DEAD;
 	host->deaths_version++;
@@ -80,7 +101,7 @@ static void declare_dead(struct host *host, struct fence_watch *watch)
 
 void host_set_dead(struct host *host, node_id_t node, uint64_t boot)
 {
-	if (has_reported(host, node, boot))
+	if (host_has_member(host, node, boot))
 		return;
 	declare_dead(host, host_suspect(host, node, 0, boot));
 }
@@ -99,10 +120,11 @@ bool host_confirm_dead(struct host *host, node_id_t node)
 	for (unsigned i = 0; i < host->watch_count; i++) {
 		struct fence_watch *watch = &host->watches[i];
 
-		if (watch->node != node || has_reported(host, node, watch->boot))
+		if (watch->node != node || host_has_member(host, node, watch->boot))
 			continue;
 		/* A member may be alive although a former boot of it is dead. */
-		found |= !host_knows_dead(host, node, watch->machine, watch->boot) ||
+		found |= (watch->state != WATCH_DEAD &&
+			  !host_hears_dead(host, node, watch->machine, watch->boot)) ||
 			 !replica_is_member(&host->replica, node);
 		declare_dead(host, watch);
 	}
@@ -123,7 +145,7 @@ void host_watch(struct host *host, struct fence_watch *watch, unsigned rank)
 	if (watch->state != WATCH_SUSPECTED)
 		return;
 	INVARIANT(watch->node != host->config.node && host_proof_for(host, watch->node) != FENCING_NONE);
-	INVARIANT(!has_reported(host, watch->node, watch->boot) &&
+	INVARIANT(!host_has_member(host, watch->node, watch->boot) &&
 		  !replica_says_dead(&host->replica, watch->node, watch->boot));
 	watch->state = WATCH_ASKED;
 	add_effect(host, EFFECT_FENCE_WATCH, watch)->fence.rank = rank;
@@ -168,10 +190,14 @@ enum fencing host_proof_for(const struct host *host, node_id_t node)
 
 bool host_node_reports(struct host *host, node_id_t node)
 {
+	const struct node_report *report = replica_node(&host->replica, node);
+
+	if (report != NULL && report->boot != 0)
+		host->owners[node - 1] = (struct id_owner){.machine = report->machine, .boot = report->boot};
 	for (unsigned i = 0; i < host->watch_count; i++) {
 		struct fence_watch *watch = &host->watches[i];
 
-		if (watch->node != node || !has_reported(host, node, watch->boot))
+		if (watch->node != node || !host_has_member(host, node, watch->boot))
 			continue;
 		watch_remove(host, i);
 		return true;
@@ -205,6 +231,6 @@ void host_check_invariants(const struct host *host)
 
 		INVARIANT(watch_find(host, watch->node, watch->boot) == watch);
 		INVARIANT(IMPLIES(watch->state != WATCH_SUSPECTED,
-				  !has_reported(host, watch->node, watch->boot)));
+				  !host_has_member(host, watch->node, watch->boot)));
 	}
 }

@@ -14,7 +14,7 @@ enum watch_state {
 	WATCH_SUSPECTED,
 	WATCH_ASKED,	/* EFFECT_FENCE_WATCH stands */
 	WATCH_ANSWERED, /* fencing has given its verdict */
-	WATCH_REFUTED,	/* the node's heartbeats have advanced after that */
+	WATCH_REFUTED,	/* the node's heartbeats have advanced after that, or after any other proof */
 	WATCH_DEAD,
 };
 
@@ -25,6 +25,8 @@ struct fence_watch {
 	enum watch_state state;
 	uint64_t verdict_ns; /* when fencing has answered */
 	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
+	uint64_t void_boot;  /* a later boot of that machine, beside which this one has written */
+	bool void_records;   /* it has written although a member had sent a DEAD record */
 };
 #define FENCE_WATCHES_MAX 256
 
@@ -40,6 +42,16 @@ struct probe_state {
 struct known_modes {
 	fencing_set_t recent; /* it has announced these, or may be writing with them */
 	fencing_set_t former; /* from heartbeats of any age; they count if nothing else is known */
+};
+
+/* The last member that has had a node ID. */
+struct id_owner {
+	uint64_t machine, boot;
+};
+
+/* A `confirm-dead` that waits for the check of life. */
+struct confirmation {
+	uint64_t token, since_ns;
 };
 
 /* The state of records.h. */
@@ -69,10 +81,13 @@ struct host {
 	uint64_t expel_ns;	   /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
-	uint64_t deaths_version;	      /* grows when a watch becomes dead or is removed */
+	uint64_t deaths_version;	      /* grows when a watch becomes dead, or is refuted or removed */
 	bool has_new_death;		      /* since the last frame was built */
 	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
 	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */
+	struct id_owner owners[SLOTS_MAX];
+	node_set_t confirming; /* Owner: confirmation.c */
+	struct confirmation confirmations[SLOTS_MAX];
 
 	struct records records;
 	LIST_HEAD(, refusal) refusals; /* Owner: refusals.c */
@@ -83,9 +98,20 @@ struct host {
 /* A number that is not 0. */
 uint64_t host_random(struct host *host);
 
-/* True when that boot of that node can write nothing any more: fenced, confirmed dead, or the same machine has booted
- * again. A silent node is not dead. */
-bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
+/* A member of the group has reported that boot. */
+bool host_has_member(const struct host *host, node_id_t node, uint64_t boot);
+
+/* That boot can write nothing any more: this node has had it fenced, or has accepted `confirm-dead`. A silent node is not dead. */
+bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot);
+
+/* The group says so, by a new boot of the same machine or a DEAD record. That has yet to pass the check of life. */
+bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
+
+/* The boot has written after a proof of its death, so all that exist now are void. */
+void host_refute(struct host *host, struct fence_watch *watch);
+
+/* Another machine has had its node ID last, and fencing would reach that one. */
+bool host_is_replaced(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
 
 /* Keep that a boot is dead. */
 void host_set_dead(struct host *host, node_id_t node, uint64_t boot);

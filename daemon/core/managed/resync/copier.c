@@ -5,6 +5,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 enum copier_state { COPIER_IDLE, COPIER_LOCKING, COPIER_COPYING, COPIER_FLUSHING, COPIER_CONFIRMING };
@@ -72,7 +73,7 @@ static bool may_copy(const struct copier *copier)
 	       members_are_usable(context) && !change_failure_is_pending(context) &&
 	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
 	       replica_is_complete(&context->host->replica) && !standing_self_is_declared_dead(context) &&
-	       !devices_may_write_unmarked(copier->devices);
+	       !devices_may_write_unmarked(copier->devices) && liveness_revived(context) == 0;
 }
 
 static bool job_may_continue(const struct copier *copier)

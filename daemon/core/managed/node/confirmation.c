@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/node/confirmation.h"
+
+#include <errno.h>
+
+#include "daemon/core/managed/metadata/liveness.h"
+#include "daemon/core/managed/node/internal.h"
+#include "daemon/core/managed/node/probes.h"
+
+static void conclude(struct host *host, node_id_t node, uint64_t token, enum life life)
+{
+	struct effect_list *effects = &host->effects;
+
+	if (life == LIFE_WRITING) {
+		effect_answer(effects, &token, -ETXTBSY,
+			      effect_text(effects,
+					  "a host still writes to the disks as node %u: power it off first. "
+					  "--force overrides this check, and can lose data",
+					  node));
+	} else if (life == LIFE_UNREADABLE) {
+		effect_answer(
+		    effects, &token, -ETXTBSY,
+		    effect_text(effects,
+				"no disk could be read to check that node %u has stopped writing. Next: "
+				"restore the paths to the disks, or if that node is off, add --force",
+				node));
+	} else if (!host->quorate) {
+		effect_answer(effects, &token, -EAGAIN, "without quorum no node can be declared dead");
+	} else if (host_confirm_dead(host, node) || probes_is_pending(host, node)) {
+		probes_confirm(host, node);
+		effect_answer(effects, &token, 0, "");
+	} else if (replica_is_member(&host->replica, node)) {
+		effect_answer(effects, &token, -EBUSY,
+			      effect_text(effects,
+					  "node %u is alive, and a member of the group: power it off first",
+					  node));
+	} else {
+		effect_answer(effects, &token, -ENOENT,
+			      effect_text(effects,
+					  "node %u uses no mirror that this node knows: nothing to confirm",
+					  node));
+	}
+}
+
+void confirmation_begin(struct core *core, const struct event *event)
+{
+	struct host *host = &core->host;
+	node_id_t node = event->command.node;
+	struct confirmation *pending;
+
+	if (event->command.type == CONTROL_CONFIRM_DEAD_FORCED || !host->quorate || node == NODE_NONE ||
+	    node > SLOTS_MAX) {
+		conclude(host, node, event->token, LIFE_UNDECIDED);
+		return;
+	}
+	pending = &host->confirmations[node - 1];
+	if (node_set_has(host->confirming, node))
+		effect_answer(&host->effects, &pending->token, -ECANCELED,
+			      "this command was superseded by another `confirm-dead`");
+	else
+		pending->since_ns = host->now_ns;
+	pending->token = event->token;
+	host->confirming |= node_bit(node);
+}
+
+void confirmation_cancel(struct core *core, uint64_t token)
+{
+	struct host *host = &core->host;
+
+	NODE_FOREACH (node, host->confirming)
+		node_set_put(&host->confirming, node, host->confirmations[node - 1].token != token);
+}
+
+/* The worst result of the mirrors that can read a disk. */
+static enum life worst_result(const struct core *core, node_id_t node)
+{
+	const struct mirror *mirror;
+	unsigned found[LIFE_WRITING + 1] = {0};
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		if (node_set_has(liveness_being_confirmed(mirror_context(mirror)), node))
+			found[liveness_of_confirmed(mirror_context(mirror), node)]++;
+	if (found[LIFE_WRITING] > 0)
+		return LIFE_WRITING;
+	if (found[LIFE_UNDECIDED] > 0)
+		return LIFE_UNDECIDED;
+	return found[LIFE_UNREADABLE] > 0 && found[LIFE_SILENT] == 0 ? LIFE_UNREADABLE : LIFE_SILENT;
+}
+
+bool confirmation_advance(struct core *core)
+{
+	struct host *host = &core->host;
+	node_set_t before = host->confirming;
+
+	NODE_FOREACH (node, before) {
+		enum life life = worst_result(core, node);
+
+		if (life == LIFE_UNDECIDED)
+			continue;
+		host->confirming &= ~node_bit(node);
+		conclude(host, node, host->confirmations[node - 1].token, life);
+	}
+	return host->confirming != before;
+}

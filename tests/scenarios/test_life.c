@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The check of life, for each proof of death and for activations (protocol/FENCING). */
+#include <errno.h>
+#include <string.h>
+
+#include "tests/scenarios/disk_incidents.h"
+
+static const struct control_request CONFIRMATION = {.type = CONTROL_CONFIRM_DEAD, .node = 3},
+				    FORCED = {.type = CONTROL_CONFIRM_DEAD_FORCED, .node = 3};
+
+/* Nodes 1 and 3 use the mirror, and the daemon of node 3 has left the group. */
+static struct small_cluster *with_lost_writer(enum fencing mode)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	node_changes_fencing(cluster, 1, mode);
+	node_changes_fencing(cluster, 3, mode);
+	members_are(cluster, 7);
+	activate(cluster, 1);
+	activate(cluster, 3);
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	writes(cluster, 3, 5);
+	data_on_disk(cluster, 0, 5)[0] = 0xcd;
+	node_kill_daemon(cluster, 3);
+	return cluster;
+}
+
+static void lost_writer_runs(struct small_cluster *cluster, unsigned intervals)
+{
+	for (unsigned i = 0; i < intervals; i++) {
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+			struct heartbeat next = heartbeats_on_disk(cluster, leg).nodes[2].newest;
+
+			next.count++;
+			next.pairs[0].shared++;
+			heartbeat_encode(&next, 3,
+					 metadata_on_disk(cluster, leg) +
+					     heartbeat_block_offset(3, next.count));
+		}
+		pass_ms(cluster, INTERVAL_MS);
+	}
+}
+
+static bool is_recovered(const struct small_cluster *cluster)
+{
+	return header_on_disk(cluster, 0, 1).adopted[2] != 0;
+}
+
+static struct status_mirror status_on(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+static void ends_only_by_confirmation(struct small_cluster *cluster)
+{
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	assert_false(is_recovered(cluster));
+	assert_contains(status_on(cluster, 1).trouble.help, "confirm-dead 3");
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
+	pass_ms(cluster, 100);
+	assert_true(is_recovered(cluster));
+	assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+	cluster_free(cluster);
+}
+
+/* --- proofs --- */
+
+static void a_second_boot_does_not_outrank_heartbeats(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	lost_writer_runs(cluster, 2);
+	node_start(cluster, 3, true);
+	command_begins(cluster, 3, &ACTIVATION);
+	lost_writer_runs(cluster, 4);
+	assert_contains(last_answer_of(cluster, 3), "another host with this machine ID");
+	assert_contains(last_error_of(cluster, 1), "still writes");
+	ends_only_by_confirmation(cluster);
+}
+
+static void a_real_reboot_costs_no_further_wait(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	pass_ms(cluster, 4 * INTERVAL_MS);
+	node_start(cluster, 3, true);
+	pass_ms(cluster, 100);
+	assert_true(is_recovered(cluster));
+	command_begins(cluster, 3, &ACTIVATION);
+	pass_ms(cluster, 100);
+	assert_true(status_on(cluster, 3).active);
+	cluster_free(cluster);
+}
+
+static void a_dead_record_does_not_outrank_heartbeats(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	node_sends(cluster, 2,
+		   &(struct record){.type = RECORD_DEAD,
+				    .dead = {.node = 3, .boot = header_on_disk(cluster, 0, 3).boot}});
+	lost_writer_runs(cluster, 4);
+	ends_only_by_confirmation(cluster);
+}
+
+static void a_writer_is_not_confirmed_dead(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	command_begins(cluster, 1, &CONFIRMATION);
+	node_is_replaced(cluster, 3);
+	lost_writer_runs(cluster, 4);
+	assert_int_equal(command_ends(cluster, 1, NULL), -ETXTBSY);
+	ends_only_by_confirmation(cluster);
+}
+
+static void an_interrupted_confirmation_does_nothing(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	command_begins(cluster, 1, &CONFIRMATION);
+	command_is_interrupted(cluster, 1);
+	ends_only_by_confirmation(cluster);
+}
+
+static void a_confirmation_without_readable_disks_needs_force(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		leg_fails(cluster, leg, 1, true);
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), -ETXTBSY);
+	assert_contains(last_answer_of(cluster, 1), "no disk could be read");
+	assert_int_equal(command(cluster, 1, &FORCED, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void another_machine_with_the_id_proves_nothing_and_is_not_fenced(void **state)
+{
+	(void)state;
+	for (enum fencing mode = 0; mode < FENCING_MODES; mode++) {
+		struct small_cluster *cluster = with_lost_writer(mode);
+
+		node_is_replaced(cluster, 3);
+		pass_ms(cluster, 4 * INTERVAL_MS);
+		node_kill_daemon(cluster, 3);
+		pass_ms(cluster, INTERVAL_MS);
+		assert_false(fencing_is_asked(cluster, 1, 3));
+		ends_only_by_confirmation(cluster);
+	}
+}
+
+static void the_new_owner_is_not_expelled_for_the_old_one(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_DLM);
+
+	(void)state;
+	node_is_replaced(cluster, 3);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 150000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	cluster_free(cluster);
+}
+
+static void a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
+	assert_int_equal(command(cluster, 1, &FORCED, NULL), 0);
+	lost_writer_runs(cluster, 4);
+	assert_true(is_recovered(cluster));
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_RESUME}, NULL),
+			 0);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	assert_contains(status_on(cluster, 1).trouble.text, "Resync is stopped");
+	assert_int_not_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
+
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_int_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
+	node_crashes(cluster, 1);
+	activate(cluster, 1);
+	assert_int_not_equal(status_on(cluster, 1).lost_writes_s, 0);
+	cluster_free(cluster);
+}
+
+/* --- activations --- */
+
+/* Node 3 is a cluster of its own. */
+static struct small_cluster *two_clusters(void)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 3,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .is_always_quorate = true});
+
+	members_are(cluster, 3);
+	return cluster;
+}
+
+static void an_activation_names_a_writer_and_waits_for_it(void **state)
+{
+	struct small_cluster *cluster = two_clusters();
+
+	(void)state;
+	activate(cluster, 3);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 10 * INTERVAL_MS);
+	assert_contains(status_on(cluster, 1).trouble.text, "writes to the disks as node 3");
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].stored, 0);
+	deactivate(cluster, 3);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void a_writer_that_cannot_join_gets_the_activation_refused(void **state)
+{
+	struct small_cluster *cluster = two_clusters();
+
+	(void)state;
+	activate(cluster, 3);
+	last_node_is_unlisted(cluster, 1);
+	assert_activation_refused(cluster, 1, "writes to the disks as node 3");
+	cluster_free(cluster);
+}
+
+static void a_peer_without_a_daemon_does_not_prevent_an_activation(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	activate(cluster, 2);
+	ends_only_by_confirmation(cluster);
+}
+
+static void one_of_two_clusters_that_start_together_serves(void **state)
+{
+	struct small_cluster *cluster = two_clusters();
+
+	(void)state;
+	command_is_sent(cluster, 1, &ACTIVATION);
+	command_begins(cluster, 3, &ACTIVATION);
+	pass_ms(cluster, 20000);
+	assert_int_equal(command_ends(cluster, 3, NULL), -EBUSY);
+	assert_int_equal(table_of(cluster, 3), 0);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_second_boot_does_not_outrank_heartbeats),
+	    cmocka_unit_test(a_real_reboot_costs_no_further_wait),
+	    cmocka_unit_test(a_dead_record_does_not_outrank_heartbeats),
+	    cmocka_unit_test(a_writer_is_not_confirmed_dead),
+	    cmocka_unit_test(an_interrupted_confirmation_does_nothing),
+	    cmocka_unit_test(a_confirmation_without_readable_disks_needs_force),
+	    cmocka_unit_test(another_machine_with_the_id_proves_nothing_and_is_not_fenced),
+	    cmocka_unit_test(the_new_owner_is_not_expelled_for_the_old_one),
+	    cmocka_unit_test(a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync),
+	    cmocka_unit_test(an_activation_names_a_writer_and_waits_for_it),
+	    cmocka_unit_test(a_writer_that_cannot_join_gets_the_activation_refused),
+	    cmocka_unit_test(a_peer_without_a_daemon_does_not_prevent_an_activation),
+	    cmocka_unit_test(one_of_two_clusters_that_start_together_serves),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
