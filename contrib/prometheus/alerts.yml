@@ -141,7 +141,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Mirror {{ $labels.mirror }} may have lost writes with a disk's cache"
+          summary: "Mirror {{ $labels.mirror }} may have lost writes with a disk's cache, or by failed fencing"
           description: "Applications may not have seen an error. Next, on {{ $labels.instance }}: mirrorlogctl status {{ $labels.mirror }}"
 
       - alert: MirrorlogMismatch
