@@ -132,16 +132,19 @@ static void an_interrupted_confirmation_does_nothing(void **state)
 	ends_only_by_confirmation(cluster);
 }
 
-static void a_confirmation_without_readable_disks_needs_force(void **state)
+static void a_confirmation_without_readable_disks_warns(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
 
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, true);
-	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), -ETXTBSY);
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
 	assert_contains(last_answer_of(cluster, 1), "no disk could be read");
-	assert_int_equal(command(cluster, 1, &FORCED, NULL), 0);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		leg_fails(cluster, leg, 1, false);
+	pass_ms(cluster, 30000);
+	assert_true(is_recovered(cluster));
 	cluster_free(cluster);
 }
 
@@ -269,7 +272,7 @@ int main(void)
 	    cmocka_unit_test(a_dead_record_does_not_outrank_heartbeats),
 	    cmocka_unit_test(a_writer_is_not_confirmed_dead),
 	    cmocka_unit_test(an_interrupted_confirmation_does_nothing),
-	    cmocka_unit_test(a_confirmation_without_readable_disks_needs_force),
+	    cmocka_unit_test(a_confirmation_without_readable_disks_warns),
 	    cmocka_unit_test(another_machine_with_the_id_proves_nothing_and_is_not_fenced),
 	    cmocka_unit_test(the_new_owner_is_not_expelled_for_the_old_one),
 	    cmocka_unit_test(a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync),

@@ -175,13 +175,10 @@ static void deactivate(struct advice *advice)
 
 static void confirm_dead(struct advice *advice)
 {
-	char *rest;
-	unsigned node = (unsigned)strtoul(advice->command + strlen("confirm-dead"), &rest, 10);
-	enum control_request_type type = strstr(rest, " --force") == rest ? CONTROL_CONFIRM_DEAD_FORCED
-									  : CONTROL_CONFIRM_DEAD;
+	unsigned node = (unsigned)strtoul(advice->command + strlen("confirm-dead"), NULL, 10);
 
 	if (node > advice->sim->node_count || !advice->sim->nodes[node].up)
-		give(advice, (struct control_request){.type = type, .node = node});
+		give(advice, (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = node});
 }
 
 /* The leg in the word after the name of the mirror. With more than two legs, advice must give the UUID of its disk. */

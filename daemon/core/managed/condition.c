@@ -235,8 +235,8 @@ static const char *const ADVICE[ADVICE_END] = {
 			     "mode, so if it is off: mirrorlogctl confirm-dead {node}",
     [ADVICE_FORMER_MACHINE] = "another machine has that node ID now, so the former one cannot be fenced. "
 			      "Once the former one is off: mirrorlogctl confirm-dead {node}",
-    [ADVICE_FORCE_CONFIRMATION] = "restore the paths to the disks, which show whether node {node} still "
-				  "writes. Only if it is off, here: mirrorlogctl confirm-dead {node} --force",
+    [ADVICE_UNREAD_HEARTBEATS] = "restore the paths to the disks, which show whether node {node} still "
+				 "writes. Only if it is off, here: mirrorlogctl confirm-dead {node}",
     [ADVICE_HEADER_OF_STOPPED] =
 	"node {node} has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
     [ADVICE_HEADER_OF_RUNNING] =

@@ -509,7 +509,7 @@ struct condition liveness_explain(const struct context *context, struct conditio
 	else if (wait.advice == ADVICE_DEFAULT && host_proof_for(host, wait.node) != host->config.fencing)
 		wait.advice = ADVICE_OTHER_FENCING;
 	if (!disks_can_serve(context))
-		wait.advice = ADVICE_FORCE_CONFIRMATION;
+		wait.advice = ADVICE_UNREAD_HEARTBEATS;
 	return wait;
 }
 

@@ -17,18 +17,15 @@ static void conclude(struct host *host, node_id_t node, uint64_t token, enum lif
 					  "a host still writes to the disks as node %u: power it off first. "
 					  "--force overrides this check, and can lose data",
 					  node));
-	} else if (life == LIFE_UNREADABLE) {
-		effect_answer(
-		    effects, &token, -ETXTBSY,
-		    effect_text(effects,
-				"no disk could be read to check that node %u has stopped writing. Next: "
-				"restore the paths to the disks, or if that node is off, add --force",
-				node));
 	} else if (!host->quorate) {
 		effect_answer(effects, &token, -EAGAIN, "without quorum no node can be declared dead");
 	} else if (host_confirm_dead(host, node) || probes_is_pending(host, node)) {
 		probes_confirm(host, node);
-		effect_answer(effects, &token, 0, "");
+		effect_answer(
+		    effects, &token, 0,
+		    life == LIFE_UNREADABLE
+			? "warning: no disk could be read to check that the node has stopped writing"
+			: "");
 	} else if (replica_is_member(&host->replica, node)) {
 		effect_answer(effects, &token, -EBUSY,
 			      effect_text(effects,
