@@ -200,6 +200,29 @@ static void a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync(vo
 	cluster_free(cluster);
 }
 
+static void a_node_that_rejoins_unseen_raises_the_alarm_itself(void **state)
+{
+	(void)state;
+	for (unsigned has_daemon = 0; has_daemon <= 1; has_daemon++) {
+		struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+		if (has_daemon) {
+			node_start(cluster, 3, false);
+			pass_ms(cluster, INTERVAL_MS);
+			members_are(cluster, 3);
+		}
+		assert_int_equal(command(cluster, 1, has_daemon ? &FORCED : &CONFIRMATION, NULL), 0);
+		pass_ms(cluster, 100);
+		assert_true(is_recovered(cluster));
+		if (!has_daemon)
+			node_start(cluster, 3, false);
+		members_are(cluster, 7);
+		pass_ms(cluster, 70000);
+		assert_int_not_equal(status_on(cluster, 1).lost_writes_s, 0);
+		cluster_free(cluster);
+	}
+}
+
 /* --- activations --- */
 
 /* Node 3 is a cluster of its own. */
@@ -280,6 +303,7 @@ int main(void)
 	    cmocka_unit_test(a_writer_that_cannot_join_gets_the_activation_refused),
 	    cmocka_unit_test(a_peer_without_a_daemon_does_not_prevent_an_activation),
 	    cmocka_unit_test(one_of_two_clusters_that_start_together_serves),
+	    cmocka_unit_test(a_node_that_rejoins_unseen_raises_the_alarm_itself),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/timers.h"
 
@@ -387,6 +388,13 @@ static void judge_by_proof(const struct context *context, node_id_t node)
 		standing_note_silent(context, node, true);
 		context_wake(context, context->host->now_ns + 1);
 	}
+}
+
+/* The recovery of an unreadable header may be that of an earlier incarnation. */
+void liveness_note_own_revival(const struct context *context)
+{
+	context->liveness->false_deaths += context_devices_exist(context) && !service_is_frozen(context) &&
+					   !peers_unreadable(context->peers, context->node);
 }
 
 static bool stays_revived(const struct context *context, node_id_t node)

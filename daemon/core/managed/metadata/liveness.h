@@ -80,6 +80,9 @@ static inline unsigned liveness_false_deaths(const struct context *context)
 	return context->liveness->false_deaths;
 }
 
+/* This node finds its own slot recovered. The others may have seen no heartbeat before it rejoined. */
+void liveness_note_own_revival(const struct context *context);
+
 /* In any phase, because each may have to wait until a node has acknowledged a leg change or is dead. */
 void liveness_advance(const struct context *context);
 

@@ -170,6 +170,9 @@ static bool take_over_slot(struct mirror *mirror)
 		pledge_inherit(context, context->legs_ran);
 		return lifecycle_move_with(mirror, PHASE_SURVEYING, INCARNATION_CONTINUED);
 	}
+	if (header.state == SLOT_IN_USE && peers_is_recovered(context->peers, context->node) &&
+	    !context->was_suspended)
+		liveness_note_own_revival(context);
 	/* The devices of an incarnation that is over must not write before the new one begins. */
 	if (context_devices_exist(context))
 		return lifecycle_move(mirror, PHASE_HOLDING);

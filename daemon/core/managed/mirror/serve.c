@@ -102,6 +102,7 @@ static bool serve(struct mirror *mirror)
 		log_mirror(context, LOG_ERR,
 			   "other nodes declared this node dead, and are resyncing the regions that it was "
 			   "writing. I/O is suspended until the mirror reactivates automatically");
+		liveness_note_own_revival(context);
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
 	if (mirror->lifecycle.command != 0)
