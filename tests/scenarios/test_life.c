@@ -176,17 +176,24 @@ static void the_new_owner_is_not_expelled_for_the_old_one(void **state)
 	cluster_free(cluster);
 }
 
-static void a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync(void **state)
+static struct small_cluster *with_revived_writer(void)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
 
-	(void)state;
 	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
 	assert_int_equal(command(cluster, 1, &FORCED, NULL), 0);
 	lost_writer_runs(cluster, 4);
 	assert_true(is_recovered(cluster));
 	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_RESUME}, NULL),
 			 0);
+	return cluster;
+}
+
+static void a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync(void **state)
+{
+	struct small_cluster *cluster = with_revived_writer();
+
+	(void)state;
 	pass_ms(cluster, 5 * INTERVAL_MS);
 	assert_contains(status_on(cluster, 1).trouble.text, "Resync is stopped");
 	assert_int_not_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
@@ -221,6 +228,19 @@ static void a_node_that_rejoins_unseen_raises_the_alarm_itself(void **state)
 		assert_int_not_equal(status_on(cluster, 1).lost_writes_s, 0);
 		cluster_free(cluster);
 	}
+}
+
+static void a_restarted_daemon_copies_nothing_beside_a_revived_writer(void **state)
+{
+	struct small_cluster *cluster = with_revived_writer();
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	lost_writer_runs(cluster, 6);
+	assert_contains(status_on(cluster, 1).trouble.text, "Resync is stopped");
+	assert_int_not_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
+	cluster_free(cluster);
 }
 
 /* --- activations --- */
@@ -264,6 +284,19 @@ static void a_writer_that_cannot_join_gets_the_activation_refused(void **state)
 	cluster_free(cluster);
 }
 
+static void nobody_activates_beside_a_revived_writer(void **state)
+{
+	struct small_cluster *cluster = with_revived_writer();
+
+	(void)state;
+	command_begins(cluster, 2, &ACTIVATION);
+	lost_writer_runs(cluster, 6);
+	assert_int_equal(table_of(cluster, 2), 0);
+	assert_contains(status_on(cluster, 2).trouble.text, "writes to the disks as node 3");
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	cluster_free(cluster);
+}
+
 static void a_peer_without_a_daemon_does_not_prevent_an_activation(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
@@ -304,6 +337,8 @@ int main(void)
 	    cmocka_unit_test(a_peer_without_a_daemon_does_not_prevent_an_activation),
 	    cmocka_unit_test(one_of_two_clusters_that_start_together_serves),
 	    cmocka_unit_test(a_node_that_rejoins_unseen_raises_the_alarm_itself),
+	    cmocka_unit_test(a_restarted_daemon_copies_nothing_beside_a_revived_writer),
+	    cmocka_unit_test(nobody_activates_beside_a_revived_writer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

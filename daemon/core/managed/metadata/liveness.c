@@ -423,6 +423,38 @@ static struct life_question after_confirmation(const struct context *context, no
 	return after_proof(node, context->host->confirmations[node - 1].since_ns);
 }
 
+/* A slot header can precede the first heartbeat of its incarnation. */
+static struct life_question before_activation(const struct context *context, node_id_t node)
+{
+	const struct pulse *pulse = pulse_of(context, node);
+	bool trusts_last = pulse->proof_ns != 0 || peers_unreadable(context->peers, node);
+
+	return (struct life_question){.node = node,
+				      .since_ns = pulse->outside_ns,
+				      .until_ns = trusts_last ? 0 : pulse->found_ns + HEARTBEAT_MISSED_NS,
+				      .trusts_last = trusts_last};
+}
+
+/* The alarm may be for a false death that this daemon has not seen. While it stands, the recovery of a slot proves nothing. */
+static node_set_t doubted_recoveries(const struct context *context)
+{
+	struct loss_alarm alarm = peers_alarm(context->peers);
+	node_set_t nodes;
+
+	if (alarm.raised_s == 0 || alarm.is_cleared)
+		return 0;
+	nodes = peers_unreleased(context->peers) & ~peers_in_use(context->peers) &
+		~peers_all_unreadable(context->peers) & nodes_others(context);
+	NODE_FOREACH (node, nodes) {
+		const struct pulse *pulse = pulse_of(context, node);
+
+		node_set_put(&nodes, node,
+			     pulse->outside_ns != 0 &&
+				 (pulse->seen_ns == 0 || matches_header(context, node, pulse->boot)));
+	}
+	return nodes;
+}
+
 void liveness_advance(const struct context *context)
 {
 	struct liveness *liveness = context->liveness;
@@ -436,6 +468,10 @@ void liveness_advance(const struct context *context)
 	}
 	NODE_FOREACH (node, liveness->revived)
 		node_set_put(&liveness->revived, node, stays_revived(context, node));
+	liveness->doubted = 0;
+	NODE_FOREACH (node, doubted_recoveries(context))
+		node_set_put(&liveness->doubted, node,
+			     liveness_watch(context, before_activation(context, node)) != LIFE_SILENT);
 	track_unreachable(context);
 	NODE_FOREACH (node, liveness->unreachable)
 		judge_by_fencing(context, node);
@@ -443,24 +479,13 @@ void liveness_advance(const struct context *context)
 		(void)liveness_watch(context, after_confirmation(context, node));
 }
 
-/* A slot header can precede the first heartbeat of its incarnation. */
-static struct life_question before_activation(const struct context *context, node_id_t node)
-{
-	const struct pulse *pulse = pulse_of(context, node);
-	bool trusts_last = pulse->proof_ns != 0 || peers_unreadable(context->peers, node);
-
-	return (struct life_question){.node = node,
-				      .since_ns = pulse->outside_ns,
-				      .until_ns = trusts_last ? 0 : pulse->found_ns + HEARTBEAT_MISSED_NS,
-				      .trusts_last = trusts_last};
-}
-
 enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node)
 {
 	enum life worst = LIFE_SILENT;
 
 	*ret_node = NODE_NONE;
-	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_others(context)) {
+	NODE_FOREACH (node,
+		      (peers_in_use(context->peers) | context->liveness->doubted) & nodes_others(context)) {
 		enum life life = pulse_of(context, node)->outside_ns == 0
 				     ? LIFE_SILENT
 				     : liveness_watch(context, before_activation(context, node));

@@ -32,6 +32,7 @@ struct liveness {
 	struct observed_disk legs[LEGS];
 	struct pulse pulses[SLOTS_MAX];
 	node_set_t revived; /* they have written after they counted as dead */
+	node_set_t doubted; /* their slots are recovered, but they may have done so too */
 	unsigned false_deaths;
 	node_set_t unreachable;		  /* at the last step */
 	node_set_t confirmed;		  /* those whose header was read after they had become so */
@@ -68,7 +69,7 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 /* The slot is in use by a boot that no member has, and another machine has had that node ID since. */
 bool liveness_is_replaced(const struct context *context, node_id_t node);
 
-/* The nodes that have written after they counted as dead, and have neither returned nor died since. Nothing is copied meanwhile. */
+/* The nodes that have written after they counted as dead, and have neither returned nor died since. */
 static inline node_set_t liveness_revived(const struct context *context)
 {
 	return context->liveness->revived;
@@ -78,6 +79,11 @@ static inline node_set_t liveness_revived(const struct context *context)
 static inline unsigned liveness_false_deaths(const struct context *context)
 {
 	return context->liveness->false_deaths;
+}
+
+static inline bool liveness_allows_copying(const struct context *context)
+{
+	return (context->liveness->revived | context->liveness->doubted) == 0;
 }
 
 /* This node finds its own slot recovered. The others may have seen no heartbeat before it rejoined. */

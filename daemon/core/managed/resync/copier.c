@@ -73,7 +73,7 @@ static bool may_copy(const struct copier *copier)
 	       members_are_usable(context) && !change_failure_is_pending(context) &&
 	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
 	       replica_is_complete(&context->host->replica) && !standing_self_is_declared_dead(context) &&
-	       !devices_may_write_unmarked(copier->devices) && liveness_revived(context) == 0;
+	       !devices_may_write_unmarked(copier->devices) && liveness_allows_copying(context);
 }
 
 static bool job_may_continue(const struct copier *copier)
