@@ -279,6 +279,25 @@ static void an_end_without_a_daemon_lasts_until_the_mirror_is_used(void **state)
 	cluster_free(cluster);
 }
 
+static void a_leftover_that_lacks_no_member_needs_a_command(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct uuid mirror = label_on_disk(cluster, 0).mirror;
+
+	(void)state;
+	first_disk_dies(cluster);
+	deactivate(cluster, 1);
+	pass_ms(cluster, 100);
+	node_record_end(record_file_of(cluster, 3)->sector, &mirror);
+	power_fails(cluster, leg_bit(1));
+	assert_activation_refused(cluster, 1, ENDED);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	pass_ms(cluster, 100);
+	power_fails(cluster, leg_bit(1));
+	activate(cluster, 2);
+	cluster_free(cluster);
+}
+
 /* --- the delay --- */
 
 static void an_old_refusal_does_not_use_up_the_delay(void **state)
@@ -321,6 +340,7 @@ int main(void)
 	    cmocka_unit_test(an_end_reaches_a_node_that_was_down),
 	    cmocka_unit_test(an_end_without_a_daemon_lasts_until_the_mirror_is_used),
 	    cmocka_unit_test(an_old_refusal_does_not_use_up_the_delay),
+	    cmocka_unit_test(a_leftover_that_lacks_no_member_needs_a_command),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

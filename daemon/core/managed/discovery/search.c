@@ -214,6 +214,11 @@ static const char *open_legs(const struct context *context, const struct screene
 	return fitting_refusal(context);
 }
 
+static bool starts_by_itself(const struct context *context)
+{
+	return !context->inherited && !degraded_is_allowed(context) && !nodes_others_are_present(context);
+}
+
 const char *search_conclude(const struct context *context, struct evidence evidence)
 {
 	leg_set_t found = context->search->found;
@@ -235,8 +240,13 @@ const char *search_conclude(const struct context *context, struct evidence evide
 		    "only former disks of %s were found. Next: mirrorlogctl scan. If its present disks are "
 		    "lost: mirrorlogctl activate %s --degraded, which returns to the older data",
 		    context->name, context->name);
-	if (refusal == NULL && !context->inherited && !degraded_is_allowed(context) &&
-	    !nodes_others_are_present(context) && evidence_is_discarded(context))
+	if (refusal == NULL && starts_by_itself(context) && evidence_is_leftover(context))
+		return effect_text(
+		    &context->host->effects,
+		    "%s was destroyed or released, and only some of its disks remain. Next, to use "
+		    "them anyway: mirrorlogctl activate %s --degraded",
+		    context->name, context->name);
+	if (refusal == NULL && starts_by_itself(context) && evidence_is_discarded(context))
 		return effect_text(&context->host->effects,
 				   "only former disks of %s were found. %s. Next: mirrorlogctl scan. To "
 				   "return to that older data: mirrorlogctl keep %s DISK",

@@ -102,6 +102,23 @@ bool evidence_is_discarded(const struct context *context)
 	return false;
 }
 
+static node_set_t witnesses_of_end(const struct context *context)
+{
+	node_set_t nodes = 0;
+
+	NODE_FOREACH (node, nodes_members(context) | node_bit(context->node)) {
+		const struct node_record *record = records_of(context->host, node, &context->id);
+
+		node_set_put(&nodes, node, record != NULL && horizon_is_ended(&record->horizon));
+	}
+	return nodes;
+}
+
+bool evidence_is_leftover(const struct context *context)
+{
+	return superblock_failed(&context->superblock) != 0 && witnesses_of_end(context) != 0;
+}
+
 /* --- whether the records are complete --- */
 
 /* What the heartbeats on the judged disks show. */
@@ -189,14 +206,12 @@ static void doubt(struct evidence *evidence, enum evidence_kind kind, node_set_t
 
 static void add_horizons(const struct context *context, unsigned leg, struct evidence *evidence)
 {
-	node_set_t against = 0, ended = 0;
+	node_set_t against = 0, ended = witnesses_of_end(context);
 
 	NODE_FOREACH (node, nodes_members(context) | node_bit(context->node)) {
 		const struct node_record *record = records_of(context->host, node, &context->id);
 
-		if (record != NULL && horizon_is_ended(&record->horizon))
-			ended |= node_bit(node);
-		else if (record != NULL && horizon_excludes(&record->horizon, &context->superblock, leg))
+		if (record != NULL && horizon_excludes(&record->horizon, &context->superblock, leg))
 			against |= node_bit(node);
 	}
 	if (ended != 0 && !evidence_is_outdated(evidence->kind))

@@ -48,6 +48,9 @@ struct evidence evidence_against(const struct context *context);
 /* A node has used the mirror without any of the disks that this superblock has in sync. */
 bool evidence_is_discarded(const struct context *context);
 
+/* The mirror was destroyed or released, and a leg is out. A full set of disks was restored on purpose. */
+bool evidence_is_leftover(const struct context *context);
+
 /* A sentence without a full stop, and the word of struct status_refusal. */
 struct evidence_text evidence_text(struct evidence evidence);
 const char *evidence_keyword(struct evidence evidence);
