@@ -243,6 +243,29 @@ static void a_restarted_daemon_copies_nothing_beside_a_revived_writer(void **sta
 	cluster_free(cluster);
 }
 
+static void old_heartbeats_of_a_dead_node_raise_no_alarm(void **state)
+{
+	enum { ROLLBACK, LATE_READ, CASES };
+
+	(void)state;
+	for (unsigned i = 0; i < CASES; i++) {
+		struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+		snapshot_take(cluster, 1);
+		reads_wait(cluster, 1, i == LATE_READ);
+		lost_writer_runs(cluster, 3);
+		assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
+		pass_ms(cluster, 3 * INTERVAL_MS);
+		reads_wait(cluster, 1, false);
+		if (i == ROLLBACK)
+			snapshot_restore(cluster, 1);
+		pass_ms(cluster, 5 * INTERVAL_MS);
+		assert_true(is_recovered(cluster));
+		assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+		cluster_free(cluster);
+	}
+}
+
 /* --- activations --- */
 
 /* Node 3 is a cluster of its own. */
@@ -297,6 +320,31 @@ static void nobody_activates_beside_a_revived_writer(void **state)
 	cluster_free(cluster);
 }
 
+static void sixteen_nodes_start_after_a_power_cut(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 16,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	for (node_id_t node = 1; node <= shape.nodes; node++)
+		activate(cluster, node);
+	for (node_id_t node = 1; node <= shape.nodes; node++)
+		node_kill_daemon(cluster, node);
+	for (node_id_t node = 1; node < shape.nodes; node++)
+		node_start(cluster, node, true);
+	for (node_id_t node = 1; node < shape.nodes; node++)
+		command_begins(cluster, node, &ACTIVATION);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	for (node_id_t node = 1; node < shape.nodes; node++) {
+		assert_true(status_on(cluster, node).active);
+		assert_int_equal(status_on(cluster, node).lost_writes_s, 0);
+	}
+	cluster_free(cluster);
+}
+
 static void a_peer_without_a_daemon_does_not_prevent_an_activation(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
@@ -339,6 +387,8 @@ int main(void)
 	    cmocka_unit_test(a_node_that_rejoins_unseen_raises_the_alarm_itself),
 	    cmocka_unit_test(a_restarted_daemon_copies_nothing_beside_a_revived_writer),
 	    cmocka_unit_test(nobody_activates_beside_a_revived_writer),
+	    cmocka_unit_test(old_heartbeats_of_a_dead_node_raise_no_alarm),
+	    cmocka_unit_test(sixteen_nodes_start_after_a_power_cut),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
