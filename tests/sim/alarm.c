@@ -149,6 +149,8 @@ void alarm_run_ends(struct sim *sim)
 		if (count_reporting_nodes(sim, mirror) == 0) {
 			(void)excuse_if(sim, EXCUSE_SILENT_INTERRUPTED, alarm->was_interrupted);
 			(void)excuse_if(sim, EXCUSE_SILENT_COPIED, alarm->was_copied);
+		} else if (!(alarm->has_cause && alarm->is_allowed) && excuse_mistake(sim)) {
+			sim->ends_with_alarm = true;
 		} else if (!alarm->has_cause) {
 			sim_fail(sim, 8,
 				 "%s reports lost writes, although no error has looked like a lost cache",
