@@ -34,6 +34,7 @@ core_sources = files(
   'managed/metadata/superblock.c',
   'managed/metadata/evidence.c',
   'managed/condition.c',
+  'managed/metadata/pulse.c',
   'managed/metadata/liveness.c',
   'managed/discovery/degraded.c',
   'managed/discovery/screening.c',

@@ -202,7 +202,7 @@ static enum life watch_for_twin(const struct context *context)
 		struct life_question question = {.node = node,
 						 .until_ns = context->admission->begun_ns +
 							     HEARTBEAT_WATCH_NS};
-		enum life life = heartbeat_shows_active(context, node) ? liveness_watch(context, question)
+		enum life life = heartbeat_shows_active(context, node) ? pulse_watch(context, question)
 								       : LIFE_SILENT;
 
 		if (life > worst)

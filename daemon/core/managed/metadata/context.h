@@ -69,6 +69,7 @@ struct context {
 	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;
 	struct liveness *liveness;
+	struct pulses *pulses;
 	struct admission *admission;
 	struct screening *screening;
 	struct departure *departures; /* by node ID - 1 */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/liveness.h"
 
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "common/invariant.h"
@@ -9,12 +10,6 @@
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/timers.h"
-
-/* NULL unless the disk is open and a member. */
-static const struct heartbeats *member_disk(const struct context *context, unsigned leg)
-{
-	return context->superblock.legs[leg].state != LEG_OUT ? heartbeat_disk(context, leg) : NULL;
-}
 
 static struct fence_watch *watch_of(const struct context *context, node_id_t node)
 {
@@ -29,60 +24,9 @@ static bool matches_header(const struct context *context, node_id_t node, uint64
 	return boot == peers_header(context->peers, node)->boot || peers_unreadable(context->peers, node);
 }
 
-static struct pulse *pulse_of(const struct context *context, node_id_t node)
+static struct slot_watch *slot_of(const struct context *context, node_id_t node)
 {
-	return &context->liveness->pulses[node - 1];
-}
-
-static uint64_t later(uint64_t a_ns, uint64_t b_ns)
-{
-	return a_ns > b_ns ? a_ns : b_ns;
-}
-
-/* --- evidence --- */
-
-static void note_heartbeat(const struct context *context, const struct observed_disk *seen, node_id_t node,
-			   const struct heartbeat *heartbeat)
-{
-	struct pulse *pulse = pulse_of(context, node);
-	bool is_new = seen->reading.number != 0;
-
-	if (node != context->node && context->host->replica.nodes[node - 1].boot == 0)
-		probes_add_modes(context->host, node,
-				 (struct known_modes){.recent = is_new ? heartbeat->fencing : 0,
-						      .former = heartbeat->fencing});
-	if (!is_new)
-		return;
-	pulse->boot = heartbeat->boot;
-	pulse->after_ns = later(pulse->after_ns, later(seen->reading.begun_ns, seen->since_ns));
-	pulse->seen_ns = context->host->now_ns;
-}
-
-static void observe(const struct context *context, unsigned leg)
-{
-	struct observed_disk *seen = &context->liveness->legs[leg];
-	const struct heartbeats *disk;
-
-	if (seen->reading.number == heartbeat_last_reading(context, leg).number)
-		return;
-	disk = member_disk(context, leg);
-	if (disk == NULL)
-		return;
-	if (!uuid_equal(&seen->disk, &disk->disk))
-		*seen = (struct observed_disk){.disk = disk->disk, .since_ns = context->host->now_ns};
-	NODE_FOREACH (node, nodes_with_slot(context)) {
-		const struct heartbeat *newest = &disk->nodes[node - 1].newest;
-		uint32_t *count = &seen->counts[node - 1];
-
-		/* An unreadable block uncovers the previous heartbeat. */
-		if (newest->count == 0 || *count - (uint32_t)newest->count < BLOCKS_PER_NODE)
-			continue;
-		/* One that is hidden at first may be read after all. */
-		*count = (uint32_t)newest->count +
-			 (seen->reading.number == 0 && disk->nodes[node - 1].hidden);
-		note_heartbeat(context, seen, node, newest);
-	}
-	seen->reading = heartbeat_last_reading(context, leg);
+	return &context->liveness->slots[node - 1];
 }
 
 /* Empty unless the heartbeats show the mirror as active on that node. */
@@ -91,7 +35,7 @@ static fencing_set_t modes_of_writer(const struct context *context, node_id_t no
 	fencing_set_t modes = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct heartbeats *disk = member_disk(context, leg);
+		const struct heartbeats *disk = pulse_disk(context, leg);
 
 		if (disk != NULL && disk->nodes[node - 1].newest.active &&
 		    matches_header(context, node, disk->nodes[node - 1].newest.boot))
@@ -134,7 +78,7 @@ static bool may_ask(const struct context *context, node_id_t node)
 		return false;
 	return !peers_unreadable(context->peers, node) ||
 	       (modes_of_writer(context, node) != 0 &&
-		liveness->legs[peers_leg(context->peers)].reading.begun_ns >= liveness->lost_ns);
+		pulse_leg(context, peers_leg(context->peers))->reading.begun_ns >= liveness->lost_ns);
 }
 
 /* By the slot headers, because the reports of the new view may not have arrived. */
@@ -145,98 +89,6 @@ static unsigned rank(const struct context *context)
 	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_members(context) & nodes_lower(context))
 		count += host_proof_for(context->host, node) == FENCING_PROGRAM;
 	return count;
-}
-
-/* --- the check of life --- */
-
-static void poll_at(const struct context *context, uint64_t at_ns)
-{
-	if (context->liveness->polled_ns >= at_ns || !context_is_due(context, at_ns))
-		return;
-	context->liveness->polled_ns = context->host->now_ns;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (member_disk(context, leg) != NULL)
-			heartbeat_poll(context, leg);
-	/* The node may yet release its slot. */
-	if (context->host->config.fencing == FENCING_PROGRAM || context_phase(context) == PHASE_LOADING)
-		(void)peers_ask(context->peers);
-}
-
-static void keep_polling(const struct context *context)
-{
-	poll_at(context, context->liveness->polled_ns + HEARTBEAT_NS);
-	context_wake(context, context->liveness->polled_ns + HEARTBEAT_NS);
-}
-
-/* This node asks about its own ID only before it writes, and a copy of a running machine has the same boot. */
-static bool is_of_peer(const struct context *context, node_id_t node, uint64_t boot)
-{
-	return node != context->node && host_has_member(context->host, node, boot);
-}
-
-static bool shows_outsider(const struct context *context, node_id_t node)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct heartbeats *disk = member_disk(context, leg);
-
-		if (disk != NULL && disk->nodes[node - 1].newest.active &&
-		    !is_of_peer(context, node, disk->nodes[node - 1].newest.boot))
-			return true;
-	}
-	return false;
-}
-
-/* A read that begins then shows silence. A rebuilding leg may lack the node's heartbeats, and with them its mode. */
-static uint64_t silent_at_ns(const struct context *context, struct life_question question, unsigned leg)
-{
-	const struct pulse *pulse = pulse_of(context, question.node);
-	uint64_t alive_ns = is_of_peer(context, question.node, pulse->boot) ? 0 : pulse->seen_ns;
-
-	if (context->superblock.legs[leg].state != LEG_GOOD || member_disk(context, leg) == NULL)
-		return NEVER_NS;
-	if (question.trusts_last && !shows_outsider(context, question.node))
-		return question.until_ns;
-	return later(later(context->liveness->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS,
-		     question.until_ns);
-}
-
-static bool has_written(const struct context *context, struct life_question question)
-{
-	const struct pulse *pulse = pulse_of(context, question.node);
-
-	return pulse->seen_ns != 0 && pulse->after_ns >= question.since_ns &&
-	       !is_of_peer(context, question.node, pulse->boot);
-}
-
-static enum life check_life(const struct context *context, struct life_question question)
-{
-	uint64_t read_ns = question.until_ns;
-
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		uint64_t due_ns = silent_at_ns(context, question, leg),
-			 begun_ns = context->liveness->legs[leg].reading.begun_ns;
-
-		if (begun_ns >= due_ns)
-			return LIFE_SILENT;
-		if (due_ns != NEVER_NS)
-			read_ns = later(read_ns, begun_ns);
-	}
-	if (has_written(context, question))
-		return LIFE_WRITING;
-	return context->host->now_ns >= read_ns + HEARTBEAT_NS + DISK_SILENT_NS ? LIFE_UNREADABLE
-										: LIFE_UNDECIDED;
-}
-
-enum life liveness_watch(const struct context *context, struct life_question question)
-{
-	enum life life = check_life(context, question);
-
-	if (life == LIFE_SILENT)
-		return life;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		poll_at(context, silent_at_ns(context, question, leg));
-	keep_polling(context);
-	return life;
 }
 
 /* --- judging --- */
@@ -252,7 +104,7 @@ static struct life_question after_proof(node_id_t node, uint64_t proof_ns)
 
 static bool is_contradicted(const struct context *context, node_id_t node, uint64_t proof_ns)
 {
-	return has_written(context, after_proof(node, proof_ns)) &&
+	return pulse_has_written(context, after_proof(node, proof_ns)) &&
 	       matches_header(context, node, pulse_of(context, node)->boot);
 }
 
@@ -265,7 +117,7 @@ static void refute(const struct context *context, node_id_t node)
 			   "fencing has not worked: node %u was reported dead, but still writes", node);
 	host_refute(context->host, watch);
 	standing_note_silent(context, node, false);
-	pulse_of(context, node)->proof_ns = 0;
+	slot_of(context, node)->proof_ns = 0;
 	context_wake(context, context->host->now_ns + 1);
 }
 
@@ -277,24 +129,23 @@ static bool verdict_stands(const struct context *context, const struct fence_wat
 	/* The node may be writing to disks that only the others read. */
 	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
 		return false;
-	poll_at(context, question.until_ns);
-	question.until_ns = later(question.until_ns, watch->alive_ns + HEARTBEAT_MISSED_NS);
+	pulse_poll_at(context, question.until_ns);
+	question.until_ns = MAX(question.until_ns, watch->alive_ns + HEARTBEAT_MISSED_NS);
 	question.trusts_last = false;
-	return liveness_watch(context, question) == LIFE_SILENT;
+	return pulse_watch(context, question) == LIFE_SILENT;
 }
 
 /* Rules 1 and 6 of FENCING. */
 static void check_death(const struct context *context, const struct fence_watch *watch)
 {
-	const struct liveness *liveness = context->liveness;
 	leg_set_t witnesses = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		uint64_t read_ns = liveness->legs[leg].reading.begun_ns;
+		uint64_t read_ns = pulse_leg(context, leg)->reading.begun_ns;
 
 		if (read_ns > watch->verdict_ns &&
-		    read_ns >= liveness->legs[leg].since_ns + HEARTBEAT_MISSED_NS &&
-		    read_ns >= liveness->pulses[watch->node - 1].seen_ns + HEARTBEAT_MISSED_NS)
+		    read_ns >= pulse_leg(context, leg)->since_ns + HEARTBEAT_MISSED_NS &&
+		    read_ns >= pulse_of(context, watch->node)->seen_ns + HEARTBEAT_MISSED_NS)
 			witnesses |= leg_bit(leg);
 	}
 	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
@@ -310,7 +161,7 @@ static void judge_by_fencing(const struct context *context, node_id_t node)
 	struct fence_watch *watch = watch_of(context, node);
 
 	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
-	watch->alive_ns = later(watch->alive_ns, pulse_of(context, node)->seen_ns);
+	watch->alive_ns = MAX(watch->alive_ns, pulse_of(context, node)->seen_ns);
 	if (watch->state == WATCH_ANSWERED && is_contradicted(context, node, watch->verdict_ns))
 		refute(context, node);
 	if (host_proof_for(context->host, node) == FENCING_NONE ||
@@ -328,7 +179,7 @@ static void judge_by_fencing(const struct context *context, node_id_t node)
 		context_wake(context, context->host->now_ns + 1);
 		return;
 	}
-	keep_polling(context);
+	pulse_keep_polling(context);
 }
 
 static void track_since(const struct context *context, uint64_t *since_ns, bool holds)
@@ -343,19 +194,19 @@ static void track_slot(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
 	const struct replica *replica = &context->host->replica;
-	struct pulse *pulse = pulse_of(context, node);
+	struct slot_watch *slot = slot_of(context, node);
 	uint64_t boot = replica->nodes[node - 1].boot;
 
-	if (pulse->incarnation != header->life) {
-		pulse->incarnation = header->life;
-		pulse->found_ns = context->host->now_ns;
-		pulse->outside_ns = pulse->proof_ns = 0;
+	if (slot->incarnation != header->life) {
+		slot->incarnation = header->life;
+		slot->found_ns = context->host->now_ns;
+		slot->outside_ns = slot->proof_ns = 0;
 	}
-	track_since(context, &pulse->outside_ns,
+	track_since(context, &slot->outside_ns,
 		    !replica_is_member(replica, node) || (boot != 0 && boot != header->boot));
-	track_since(context, &pulse->proof_ns,
+	track_since(context, &slot->proof_ns,
 		    standing_has_proof(context, node) || peers_is_recovered(context->peers, node));
-	if (pulse->proof_ns == 0 && boot == header->boot)
+	if (slot->proof_ns == 0 && boot == header->boot)
 		standing_note_silent(context, node, false);
 }
 
@@ -374,17 +225,16 @@ static void note_revival(const struct context *context, node_id_t node)
 /* For each proof but a pending verdict of fencing, before and after it has counted. */
 static void judge_by_proof(const struct context *context, node_id_t node)
 {
-	const struct pulse *pulse = pulse_of(context, node);
+	const struct slot_watch *slot = slot_of(context, node);
 	bool is_dead = standing_is_proven_dead(context, node);
 
-	if (pulse->outside_ns != 0 &&
-	    is_contradicted(context, node, later(pulse->proof_ns, pulse->outside_ns))) {
+	if (slot->outside_ns != 0 && is_contradicted(context, node, MAX(slot->proof_ns, slot->outside_ns))) {
 		if (is_dead || peers_is_recovered(context->peers, node))
 			note_revival(context, node);
 		else
 			refute(context, node);
 	} else if (!is_dead && standing_has_proof(context, node) &&
-		   liveness_watch(context, after_proof(node, pulse->proof_ns)) == LIFE_SILENT) {
+		   pulse_watch(context, after_proof(node, slot->proof_ns)) == LIFE_SILENT) {
 		standing_note_silent(context, node, true);
 		context_wake(context, context->host->now_ns + 1);
 	}
@@ -426,12 +276,12 @@ static struct life_question after_confirmation(const struct context *context, no
 /* A slot header can precede the first heartbeat of its incarnation. */
 static struct life_question before_activation(const struct context *context, node_id_t node)
 {
-	const struct pulse *pulse = pulse_of(context, node);
-	bool trusts_last = pulse->proof_ns != 0 || peers_unreadable(context->peers, node);
+	const struct slot_watch *slot = slot_of(context, node);
+	bool trusts_last = slot->proof_ns != 0 || peers_unreadable(context->peers, node);
 
 	return (struct life_question){.node = node,
-				      .since_ns = pulse->outside_ns,
-				      .until_ns = trusts_last ? 0 : pulse->found_ns + HEARTBEAT_MISSED_NS,
+				      .since_ns = slot->outside_ns,
+				      .until_ns = trusts_last ? 0 : slot->found_ns + HEARTBEAT_MISSED_NS,
 				      .trusts_last = trusts_last};
 }
 
@@ -449,7 +299,7 @@ static node_set_t doubted_recoveries(const struct context *context)
 		const struct pulse *pulse = pulse_of(context, node);
 
 		node_set_put(&nodes, node,
-			     pulse->outside_ns != 0 &&
+			     slot_of(context, node)->outside_ns != 0 &&
 				 (pulse->seen_ns == 0 || matches_header(context, node, pulse->boot)));
 	}
 	return nodes;
@@ -459,11 +309,10 @@ void liveness_advance(const struct context *context)
 {
 	struct liveness *liveness = context->liveness;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		observe(context, leg);
+	pulse_observe(context);
 	NODE_FOREACH (node, peers_unreleased(context->peers) & nodes_others(context)) {
 		track_slot(context, node);
-		if (pulse_of(context, node)->proof_ns != 0)
+		if (slot_of(context, node)->proof_ns != 0)
 			judge_by_proof(context, node);
 	}
 	NODE_FOREACH (node, liveness->revived)
@@ -471,12 +320,12 @@ void liveness_advance(const struct context *context)
 	liveness->doubted = 0;
 	NODE_FOREACH (node, doubted_recoveries(context))
 		node_set_put(&liveness->doubted, node,
-			     liveness_watch(context, before_activation(context, node)) != LIFE_SILENT);
+			     pulse_watch(context, before_activation(context, node)) != LIFE_SILENT);
 	track_unreachable(context);
 	NODE_FOREACH (node, liveness->unreachable)
 		judge_by_fencing(context, node);
 	NODE_FOREACH (node, liveness_being_confirmed(context))
-		(void)liveness_watch(context, after_confirmation(context, node));
+		(void)pulse_watch(context, after_confirmation(context, node));
 }
 
 enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node)
@@ -486,9 +335,9 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 	*ret_node = NODE_NONE;
 	NODE_FOREACH (node,
 		      (peers_in_use(context->peers) | context->liveness->doubted) & nodes_others(context)) {
-		enum life life = pulse_of(context, node)->outside_ns == 0
+		enum life life = slot_of(context, node)->outside_ns == 0
 				     ? LIFE_SILENT
-				     : liveness_watch(context, before_activation(context, node));
+				     : pulse_watch(context, before_activation(context, node));
 
 		if (life > worst) {
 			worst = life;
@@ -502,7 +351,7 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 
 enum life liveness_of_confirmed(const struct context *context, node_id_t node)
 {
-	return check_life(context, after_confirmation(context, node));
+	return pulse_check(context, after_confirmation(context, node));
 }
 
 bool liveness_is_replaced(const struct context *context, node_id_t node)
@@ -565,8 +414,7 @@ void liveness_check_waits(const struct context *context)
 		INVARIANT(IMPLIES(state == WATCH_SUSPECTED && needs_fencing(context, node),
 				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
-				  proof != FENCING_NONE &&
-				      context_awaits(context, liveness->polled_ns + HEARTBEAT_NS)));
+				  proof != FENCING_NONE && pulse_is_polling(context)));
 		INVARIANT(IMPLIES(state == WATCH_DEAD, context_awaits(context, host->now_ns + 1)));
 	}
 }

@@ -1,69 +1,35 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The check of life: does a boot outside the group write heartbeats, or has it been silent for long enough? Every proof of death
- * and every activation passes it (protocol/FENCING).
- */
+/* Asks fencing, and holds each proof of death and each activation against the check of life (pulse.h, protocol/FENCING). */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 #define DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 
 #include "daemon/core/managed/condition.h"
 #include "daemon/core/managed/metadata/context.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/pulse.h"
 
-/* It outlasts closing and reopening the disk. */
-struct observed_disk {
-	struct uuid disk;
-	uint64_t since_ns;
-	struct heartbeat_reading reading;
-	uint32_t counts[SLOTS_MAX]; /* the low bits, by node ID - 1 */
-};
-
-/* What is known of the heartbeats under one node ID. A time of 0 means never, or not now. */
-struct pulse {
-	uint64_t boot;		    /* of the last new heartbeat */
-	uint64_t after_ns, seen_ns; /* it was written between these */
-	uint64_t incarnation;	    /* in the slot header; the rest is about that one */
-	uint64_t found_ns;	    /* when it was first read */
-	uint64_t outside_ns;	    /* since when its boot is known to be outside the group */
-	uint64_t proof_ns;	    /* since when there is a proof of its death, or its slot is recovered */
+/* About the incarnation in a slot header. A time of 0 means not now. */
+struct slot_watch {
+	uint64_t incarnation;
+	uint64_t found_ns;   /* when it was first read */
+	uint64_t outside_ns; /* since when its boot is known to be outside the group */
+	uint64_t proof_ns;   /* since when there is a proof of its death, or its slot is recovered */
 };
 
 struct liveness {
-	struct observed_disk legs[LEGS];
-	struct pulse pulses[SLOTS_MAX];
+	struct slot_watch slots[SLOTS_MAX];
 	node_set_t revived; /* they have written after they counted as dead */
 	node_set_t doubted; /* their slots are recovered, but they may have done so too */
 	unsigned false_deaths;
 	node_set_t unreachable;		  /* at the last step */
 	node_set_t confirmed;		  /* those whose header was read after they had become so */
 	uint64_t lost_ns, headers_ticket; /* of the last such loss */
-	uint64_t polled_ns;
 };
-
-/* In rising order of concern. */
-enum life {
-	LIFE_SILENT,
-	LIFE_UNREADABLE, /* no leg in sync could be read in time */
-	LIFE_UNDECIDED,
-	LIFE_WRITING,
-};
-
-struct life_question {
-	node_id_t node;
-	uint64_t since_ns; /* a heartbeat that was written after this shows life */
-	uint64_t until_ns; /* silence needs a read that began then or later */
-	bool
-	    trusts_last; /* that read is enough if the last heartbeat is a member's, or records a deactivation */
-};
-
-/* The check. It has the disks read until the node is silent, so repeat it in each step. */
-enum life liveness_watch(const struct context *context, struct life_question question);
 
 /* The nodes that this mirror checks for a pending `confirm-dead`, and the result for one of them. */
 node_set_t liveness_being_confirmed(const struct context *context);
 enum life liveness_of_confirmed(const struct context *context, node_id_t node);
 
-/* The same check for all slots in use outside the group. Returns the worst result, and sets its node. */
+/* The check for all slots in use outside the group. Returns the worst result, and sets its node. */
 enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
 
 /* The slot is in use by a boot that no member has, and another machine has had that node ID since. */

@@ -107,6 +107,7 @@ struct mirror {
 	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;
 	struct liveness liveness;
+	struct pulses pulses;
 	struct admission admission;
 	struct screening screening;
 	struct departure departures[SLOTS_MAX];

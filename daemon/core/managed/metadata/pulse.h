@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The check of life: does a boot outside the group write heartbeats, or has it been silent for long enough? Every proof of death
+ * and every activation passes it (protocol/FENCING).
+ */
+#ifndef DAEMON_CORE_MANAGED_METADATA_PULSE_H
+#define DAEMON_CORE_MANAGED_METADATA_PULSE_H
+
+#include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+
+/* It outlasts closing and reopening the disk. */
+struct observed_disk {
+	struct uuid disk;
+	uint64_t since_ns;
+	struct heartbeat_reading reading;
+	uint32_t counts[SLOTS_MAX]; /* the low bits, by node ID - 1 */
+};
+
+/* What is known of the heartbeats under one node ID. A time of 0 means never. */
+struct pulse {
+	uint64_t boot;		    /* of the last new heartbeat */
+	uint64_t after_ns, seen_ns; /* it was written between these */
+};
+
+struct pulses {
+	struct observed_disk legs[LEGS];
+	struct pulse nodes[SLOTS_MAX];
+	uint64_t polled_ns;
+};
+
+/* In rising order of concern. */
+enum life {
+	LIFE_SILENT,
+	LIFE_UNREADABLE, /* no leg in sync could be read in time */
+	LIFE_UNDECIDED,
+	LIFE_WRITING,
+};
+
+struct life_question {
+	node_id_t node;
+	uint64_t since_ns; /* a heartbeat that was written after this shows life */
+	uint64_t until_ns; /* silence needs a read that began then or later */
+	/* that read is enough if the last heartbeat is a member's, or records a deactivation */
+	bool trusts_last;
+};
+
+/* The check. It has the disks read until the node is silent, so repeat it in each step. */
+enum life pulse_watch(const struct context *context, struct life_question question);
+
+/* The same without further reads, and whether the node has written even if it is silent now. */
+enum life pulse_check(const struct context *context, struct life_question question);
+bool pulse_has_written(const struct context *context, struct life_question question);
+
+/* Takes in the reads since the last step. */
+void pulse_observe(const struct context *context);
+
+/* Have the disks read at that time, or once per heartbeat. Repeat these in each step. */
+void pulse_poll_at(const struct context *context, uint64_t at_ns);
+void pulse_keep_polling(const struct context *context);
+bool pulse_is_polling(const struct context *context);
+
+/* NULL unless the disk is open and a member. */
+const struct heartbeats *pulse_disk(const struct context *context, unsigned leg);
+
+static inline const struct observed_disk *pulse_leg(const struct context *context, unsigned leg)
+{
+	return &context->pulses->legs[leg];
+}
+
+static inline const struct pulse *pulse_of(const struct context *context, node_id_t node)
+{
+	return &context->pulses->nodes[node - 1];
+}
+
+#endif
