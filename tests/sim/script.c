@@ -495,6 +495,9 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		return;
 	}
 	story(sim, 0, "---- %s", words);
+	/* As in a random run, a write is a change only once it has succeeded. */
+	if (strcmp(verb, "write") != 0)
+		request_rate_note_change(sim, 0);
 	if (!strcmp(verb, "boot"))
 		host_boot(sim, node);
 	else if (!strcmp(verb, "write") || !strcmp(verb, "read"))

@@ -284,8 +284,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 
 static bool is_fault_or_repair(enum sim_event_type type)
 {
-	return type == SIM_FAULT || type == SIM_AIMED_FAULT || type == SIM_DISK_MEND || type == SIM_SCRIPT ||
-	       type == SIM_LASTING;
+	return type == SIM_FAULT || type == SIM_AIMED_FAULT || type == SIM_DISK_MEND || type == SIM_LASTING;
 }
 
 /* A process that is paused gets its events later, in their order. */

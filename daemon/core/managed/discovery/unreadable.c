@@ -147,6 +147,12 @@ static void watch_headers(const struct context *context)
 
 /* --- bitmaps --- */
 
+static void plan_bitmap_check(const struct context *context)
+{
+	bitmaps_begin(&context->unreadable->own, context->node);
+	context->unreadable->check_ns = context->host->now_ns + POLL_IDLE_NS;
+}
+
 /* To other nodes an unreadable block has all regions set, so a rebuild would never complete. Only its owner can rewrite it. */
 static void check_bitmaps(const struct context *context)
 {
@@ -160,10 +166,8 @@ static void check_bitmaps(const struct context *context)
 		return;
 	}
 	if (unreadable->check_ns == 0 || (context_is_due(context, unreadable->check_ns) &&
-					  bitmaps_advance(&unreadable->own, context, FOR_BITMAP_CHECK))) {
-		bitmaps_begin(&unreadable->own, context->node);
-		unreadable->check_ns = context->host->now_ns + POLL_IDLE_NS;
-	}
+					  bitmaps_advance(&unreadable->own, context, FOR_BITMAP_CHECK)))
+		plan_bitmap_check(context);
 	context_wake(context, unreadable->check_ns);
 	context_wake(context, unreadable->own.retry_ns);
 }
@@ -173,6 +177,9 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 	const uint8_t *bytes = unreadable_filter(context, event);
 
 	bitmaps_take(&context->unreadable->own, context->host, &context->superblock, bytes, event->io.size);
+	/* No I/O waits for this check, so a failing disk is spared the retries. */
+	if (bytes == NULL)
+		plan_bitmap_check(context);
 	if (bytes == NULL || !event->io.salvaged || !context_is_active(context))
 		return;
 	log_mirror(context, LOG_WARNING, "a block of this node's bitmaps is unreadable, and is rewritten");
