@@ -62,6 +62,30 @@ static void a_late_heartbeat_hides_no_rollback_whenever_a_block_fails(void **sta
 	}
 }
 
+/* This is why a sound disk is rejected if a block fails during a heartbeat. */
+static void only_the_other_block_tells_a_late_heartbeat_from_a_sound_one(void **state)
+{
+	struct small_cluster *clusters[] = {cluster_with_old_snapshot(), cluster_with_old_snapshot()};
+	uint64_t block = block_with(clusters[0], NEWEST);
+
+	(void)state;
+	for (unsigned i = 0; i < 2; i++) {
+		heartbeat_begins(clusters[i]);
+		if (i == 1)
+			snapshot_restore(clusters[i], 0);
+		block_becomes_unreadable(clusters[i], 0, block);
+		heartbeat_lands(clusters[i]);
+		pass_ms(clusters[i], 2 * INTERVAL_MS);
+		assert_leg_rejected(clusters[i], 1, 0, DISK_STALE);
+	}
+	for (uint64_t at = 0; at <= superblock_header_offset(1); at += BLOCK_BYTES)
+		assert_int_equal(memcmp(metadata_on_disk(clusters[0], 0) + at,
+					metadata_on_disk(clusters[1], 0) + at, BLOCK_BYTES) != 0,
+				 at == block);
+	cluster_free(clusters[0]);
+	cluster_free(clusters[1]);
+}
+
 static void either_block_is_repaired_within_one_interval(void **state)
 {
 	(void)state;
@@ -278,6 +302,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_late_heartbeat_hides_no_rollback_whenever_a_block_fails),
+	    cmocka_unit_test(only_the_other_block_tells_a_late_heartbeat_from_a_sound_one),
 	    cmocka_unit_test(either_block_is_repaired_within_one_interval),
 	    cmocka_unit_test(the_only_leg_stays_if_a_block_fails_during_a_heartbeat),
 	    cmocka_unit_test(a_repair_is_not_the_second_copy_of_a_superblock),

@@ -57,6 +57,7 @@ void disk_clear_metadata(struct sim_disk *disk)
 	disk->label_known = false;
 	disk->headers_known = 0;
 	disk->has_bad_block = false;
+	disk->witnesses = 0;
 }
 
 /* A disk that nobody has used: any content, no label. */
@@ -828,7 +829,7 @@ static void heads_read(uint8_t *to, const uint8_t *from)
 }
 
 /* With 32 slots, it may also be a read of the superblocks. */
-static bool is_heartbeat_read(const struct sim_disk *disk, const struct extent *extent)
+static bool is_heartbeat_io(const struct sim_disk *disk, const struct extent *extent)
 {
 	return extent->offset_bytes < SUPERBLOCK_AREA_BYTES && extent->size_bytes <= disk->owned_bytes;
 }
@@ -891,11 +892,34 @@ static void blocks_move(struct sim *sim, struct disk_io *io, unsigned which, boo
 				block_tear(sim, is_unowned(disk, extent->offset_bytes + at) ? NULL : bytes,
 					   block);
 			else if (extent->offset_bytes <= superblock_header_offset(1) &&
-				 !is_heartbeat_read(disk, extent))
+				 !is_heartbeat_io(disk, extent))
 				heads_read(bytes, block);
 			else
 				memcpy(bytes, block, BLOCK_BYTES);
 		}
+}
+
+/* A block that the node knew to be unreadable is no witness of a write, because the node must repair it first. */
+static void track_witnesses(const struct sim *sim, const struct disk_io *io, struct sim_disk *disk, bool all)
+{
+	const struct extent *extent = &io->extents[0];
+
+	for (unsigned i = 0; i < BLOCKS_PER_NODE && is_heartbeat_io(disk, extent); i++) {
+		uint64_t offset_bytes = heartbeat_block_offset(io->node, i);
+		uint64_t bit = UINT64_C(1) << (offset_bytes / BLOCK_BYTES);
+		bool is_bad = disk->has_bad_block && disk->bad_bytes == offset_bytes;
+		bool is_covered = offset_bytes - extent->offset_bytes < extent->size_bytes;
+
+		if (io->type == EFFECT_WRITE) {
+			disk->witnesses &= ~bit;
+			if (!is_covered && !(is_bad && disk->bad_seen_ns <= io->begun_ns))
+				disk->witnesses |= bit;
+		} else if (all && is_covered && !is_bad) {
+			disk->witnesses &= ~bit;
+		} else if (all && is_covered && disk->bad_seen_ns == NEVER) {
+			disk->bad_seen_ns = sim->now_ns;
+		}
+	}
 }
 
 /* Move sectors between the disk and the memory of the daemon: all, or each by chance. */
@@ -910,6 +934,7 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 		memcpy(io->bytes, disk->metadata + io->extents[0].offset_bytes, io->size);
 	else
 		blocks_move(sim, io, which, all);
+	track_witnesses(sim, io, disk, all);
 	if (io->type == EFFECT_WRITE)
 		check_written(sim, disk, io);
 	else if (all && io->extents[0].offset_bytes == 0 &&
@@ -1121,6 +1146,7 @@ void disk_break_block(struct sim_disk *disk, uint64_t block)
 {
 	disk->has_bad_block = disk->troubled = true;
 	disk->bad_bytes = block * BLOCK_BYTES;
+	disk->bad_seen_ns = NEVER;
 }
 
 static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)

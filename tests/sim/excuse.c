@@ -51,6 +51,7 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_REPLACED_FAULTY] = {"replaced-faulty", "a disk is failed before its replacement is in sync"},
     [EXCUSE_END_NO_LEG] = {"end-no-leg", "run ends: no intact leg has all data"},
     [EXCUSE_END_HIDDEN] = {"end-hidden", "run ends: a bad block hides a wrong disk"},
+    [EXCUSE_END_UNPROVEN] = {"end-unproven", "run ends: a block fails during a heartbeat to the other"},
     [EXCUSE_END_CLONE] = {"end-clone", "run ends: no node could expose a clone"},
     [EXCUSE_END_FORMER_DISKS] = {"end-former-disks", "run ends: only restored former disks are seen"},
     [EXCUSE_END_DEGRADED] = {"end-degraded", "run ends: --degraded keeps a failed disk"},

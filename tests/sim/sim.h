@@ -180,7 +180,9 @@ struct sim_disk {
 	uint64_t salvaged_ns;	    /* when a read of a daemon last met an unreadable metadata block */
 	bool has_bad_block;	    /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
-	bool wrong;		     /* rolled back, overwritten or a clone */
+	uint64_t bad_seen_ns; /* when a heartbeat read of its owner first met that block; NEVER: none has */
+	uint64_t witnesses;   /* by bit: blocks that their owner has not read since it wrote its other */
+	bool wrong;	      /* rolled back, overwritten or a clone */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* truth.c */
 	uint64_t given_up_under;  /* generation with which `activate --degraded` fails it; 0: none does */

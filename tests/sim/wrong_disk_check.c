@@ -9,6 +9,15 @@
 #define DETECTION_NS (HEARTBEAT_INTERVAL_S * SECOND + CHECK_NS)
 #define SLOW_NS	     (50 * MS) /* an I/O that takes longer is not covered by CHECK_NS */
 
+static leg_set_t numbers_of(struct sim *sim, const struct open_disk *open)
+{
+	const struct superblock *label = truth_label(sim, open->disk->mirror);
+
+	if (!uuid_equal(&label->legs[open->leg].disk, &open->uuid))
+		return open->numbers;
+	return open->numbers | leg_bit(superblock_number_of(label, open->leg));
+}
+
 /* Messages name a leg by its number, and the node that writes one may not know of the latest removal. */
 void wrong_disk_track_numbers(struct sim *sim)
 {
@@ -18,9 +27,8 @@ void wrong_disk_track_numbers(struct sim *sim)
 		sim->incident.numbers |= leg_bit(superblock_number_of(label, sim->incident.leg));
 	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 		for (struct open_disk *open = node->open; open < node->open + SIM_HANDLES; open++)
-			if (open->handle != 0 && open->disk->mirror == 0 &&
-			    uuid_equal(&label->legs[open->leg].disk, &open->uuid))
-				open->numbers |= leg_bit(superblock_number_of(label, open->leg));
+			if (open->handle != 0 && open->disk->mirror == 0)
+				open->numbers = numbers_of(sim, open);
 }
 
 /* `words` begin with "leg ". */
@@ -31,24 +39,43 @@ static bool names_one_of(const char *words, leg_set_t numbers)
 	return number < LEGS && leg_set_has(numbers, number);
 }
 
+static bool names_disk(struct sim *sim, const char *text, const struct open_disk *open)
+{
+	const char *leg = strstr(text, "leg ");
+
+	return leg != NULL && open->handle != 0 && open->disk != &sim->disks[SIM_SNAPSHOT] &&
+	       strstr(text, sim->mirrors[open->disk->mirror].name) != NULL &&
+	       names_one_of(leg, numbers_of(sim, open));
+}
+
 /* A node that missed a leg's failure may still have the former disk open, which is wrong, or which `replace` has wiped since. */
 static bool is_about_former_disk(struct sim *sim, unsigned number, const char *text)
 {
 	const struct sim_node *node = &sim->nodes[number];
-	const char *leg = strstr(text, "leg ");
 
-	for (const struct open_disk *open = node->open; leg != NULL && open < node->open + SIM_HANDLES;
-	     open++) {
-		const struct sim_disk *disk = open->disk;
-
-		if (open->handle == 0 || disk == &sim->disks[SIM_SNAPSHOT] ||
-		    strstr(text, sim->mirrors[disk->mirror].name) == NULL ||
-		    !names_one_of(leg, open->numbers))
-			continue;
-		if (!uuid_equal(&open->uuid, &disk->uuid) ||
-		    (disk->wrong && disk != truth_disk(sim, 0, open->leg)))
+	for (const struct open_disk *open = node->open; open < node->open + SIM_HANDLES; open++)
+		if (names_disk(sim, text, open) &&
+		    (!uuid_equal(&open->uuid, &open->disk->uuid) ||
+		     (open->disk->wrong && open->disk != truth_disk(sim, 0, open->leg))))
 			return true;
-	}
+	return false;
+}
+
+static bool has_lost_witness(const struct sim_disk *disk, unsigned node)
+{
+	return disk->has_bad_block && disk->bad_bytes / HEARTBEAT_NODE_BYTES == node - 1 &&
+	       (disk->witnesses >> (disk->bad_bytes / BLOCK_BYTES) & 1) != 0;
+}
+
+/* The node's blocks would read the same if its last heartbeat had landed after a rollback, and another leg is in sync. */
+static bool is_about_unproven_disk(struct sim *sim, unsigned number, const char *text)
+{
+	const struct sim_node *node = &sim->nodes[number];
+
+	for (const struct open_disk *open = node->open; open < node->open + SIM_HANDLES; open++)
+		if (names_disk(sim, text, open) && has_lost_witness(open->disk, number) &&
+		    (superblock_in_sync(truth_label(sim, open->disk->mirror)) & ~leg_bit(open->leg)) != 0)
+			return strstr(text, disk_fault_text(DISK_STALE)) != NULL;
 	return false;
 }
 
@@ -92,8 +119,12 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 		return;
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
-	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner))
-		sim_fail_as(sim, FAILURE_OTHER, 7, "node %u rejects a healthy disk: %s", node, text);
+	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner)) {
+		if (!is_about_unproven_disk(sim, node, text))
+			sim_fail_as(sim, FAILURE_OTHER, 7, "node %u rejects a healthy disk: %s", node, text);
+		excuse_rest_of_run(sim, EXCUSE_END_UNPROVEN);
+		return;
+	}
 	incident->informed |= mask_of(node);
 	if (strstr(text, "is no longer used") != NULL)
 		incident->rejected_by[node] = sim->nodes[node].daemon;
