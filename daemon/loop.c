@@ -16,6 +16,7 @@
 #include "daemon/device_inspector.h"
 #include "daemon/external_commands.h"
 #include "daemon/io_sampler.h"
+#include "daemon/kept_identity.h"
 #include "daemon/node_id.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/cluster/fencing_files.h"
@@ -596,7 +597,8 @@ static void recall_state(struct loop *loop)
 
 	for (size_t i = 0; i < state->record_count; i++)
 		if (!core_recall_record(loop->core, state->records[i].sector))
-			log_write(LOG_WARNING, "%s/%s is damaged or belongs to another node, and is ignored",
+			log_write(LOG_WARNING,
+				  "%s/%s is ignored: the node ID or machine ID has changed, or it is damaged",
 				  loop->options->state_dir, state->records[i].name);
 	for (size_t i = 0; i < state->node_count; i++)
 		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
@@ -649,8 +651,10 @@ static void on_node_id(void *context, int error, node_id_t node)
 
 	if (error == 0) {
 		loop->core_config.node = node;
-		error = serve(loop);
+		error = kept_identity_apply(loop->options->run_dir, &loop->core_config);
 	}
+	if (error == 0)
+		error = serve(loop);
 	if (error == 0)
 		return;
 	log_write(LOG_ERR, "cannot start: %s", strerror(-error));

@@ -44,11 +44,12 @@ void collector_free(struct collector *collector)
 	free(collector);
 }
 
-/* What the core cannot know: why the daemon is not serving yet, and fencing. */
+/* What the core cannot know: why the daemon is not serving yet, a changed node ID, and fencing. */
 static void explain_ports(const struct status_source *source, struct core_status *status)
 {
 	struct status_trouble *trouble = &status->trouble;
 	const char *fencing = NULL;
+	node_id_t new_id = source->serving ? cluster_new_node_id(source->cluster) : NODE_NONE;
 
 	status->starting = !source->serving;
 	if (status->starting)
@@ -61,6 +62,12 @@ static void explain_ports(const struct status_source *source, struct core_status
 	} else if (status->starting) {
 		status_explain(trouble, REASON_TABLES, "waiting for device-mapper");
 		status_help(trouble, "dmsetup version");
+	} else if (new_id != NODE_NONE) {
+		status_explain(trouble, REASON_COROSYNC,
+			       "the node ID has changed from %u to %u, so this daemon cannot join the others",
+			       source->node, new_id);
+		status_help(trouble, "restore the nodeid in corosync.conf, and restart corosync. Or "
+				     "deactivate all mirrors here, then: systemctl restart mirrorlogd");
 	} else if (fencing != NULL) {
 		status_explain(trouble, REASON_FENCING, "%s", fencing);
 	}

@@ -281,6 +281,16 @@ const struct listed_nodes *cluster_listed_nodes(const struct cluster *cluster)
 	return &cluster->listed;
 }
 
+node_id_t cluster_new_node_id(const struct cluster *cluster)
+{
+#ifdef HAVE_COROSYNC
+	return cluster->cpg != NULL ? cpg_port_new_id(cluster->cpg) : NODE_NONE;
+#else
+	(void)cluster;
+	return NODE_NONE;
+#endif
+}
+
 const char *cluster_fencing_trouble(const struct cluster *cluster)
 {
 #ifdef HAVE_DLM

@@ -53,6 +53,9 @@ int cluster_open(const struct port_config *config, const struct cluster_config *
  * in corosync's node list nor in its ring. */
 void cluster_perform(struct cluster *cluster, const struct effect *effect);
 
+/* The other ID that corosync now gives this node, which keeps it out of the group; otherwise NODE_NONE. */
+node_id_t cluster_new_node_id(const struct cluster *cluster);
+
 /* What fencing waits for, a sentence that is valid until the next event; NULL: nothing. */
 const char *cluster_fencing_trouble(const struct cluster *cluster);
 

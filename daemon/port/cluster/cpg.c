@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,9 +64,10 @@ struct cpg_port {
 	int fd;
 	enum connection_state connection;
 	bool in_dispatch;
-	bool refused;	      /* another daemon of this node is in the group; final */
-	bool waiting_said;    /* the connector's thread has logged what it waits for */
-	uint64_t delivery_ns; /* set by the connector's thread for each connection */
+	bool refused;		  /* another daemon of this node is in the group; final */
+	bool waiting_said;	  /* the connector's thread has logged what it waits for */
+	_Atomic node_id_t new_id; /* set by that thread */
+	uint64_t delivery_ns;	  /* set by the connector's thread for each connection */
 
 	struct nodes members; /* as CPG told last */
 	uint64_t processes;   /* digest of the group's processes */
@@ -419,6 +421,11 @@ bool cpg_port_is_without(const struct cpg_port *cpg, node_id_t node)
 	return cpg->ring.seq != 0 && !nodes_has(&cpg->ring_members, node);
 }
 
+node_id_t cpg_port_new_id(const struct cpg_port *cpg)
+{
+	return atomic_load(&cpg->new_id);
+}
+
 /* --- one daemon a node --- */
 
 /* A process that has ended, or that can do nothing but end. */
@@ -569,13 +576,12 @@ static int join(struct cpg_port *cpg)
 	cs_error_t error = cpg_local_get(cpg->handle, &node);
 
 	if (error == CS_OK && node != cpg->cpg_config.node) {
-		if (!cpg->waiting_said)
-			log_write(LOG_ERR,
-				  "corosync now gives this node the ID %u, but it was %u: restart mirrorlogd",
-				  node, cpg->cpg_config.node);
-		cpg->waiting_said = true;
+		if (atomic_exchange(&cpg->new_id, node) != node && cpg->cpg_config.group == NULL)
+			log_write(LOG_ERR, "the node ID has changed from %u to %u. Next: mirrorlogctl status",
+				  cpg->cpg_config.node, node);
 		return -EXDEV;
 	}
+	atomic_store(&cpg->new_id, NODE_NONE);
 	if (error == CS_OK)
 		error = cpg_fd_get(cpg->handle, &cpg->fd);
 	if (error == CS_OK && join_allowed(cpg))

@@ -50,6 +50,9 @@ void cpg_port_flush(struct cpg_port *cpg);
 /* True when corosync runs here, and its ring does not have that node. */
 bool cpg_port_is_without(const struct cpg_port *cpg, node_id_t node);
 
+/* See cluster_new_node_id(). */
+node_id_t cpg_port_new_id(const struct cpg_port *cpg);
+
 /* Leave the group and disconnect. Waits two seconds at most for corosync. NULL is allowed. */
 void cpg_port_close(struct cpg_port *cpg);
 
