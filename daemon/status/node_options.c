@@ -8,6 +8,14 @@ static const char *zeroes_name(const struct record_options *values)
 	return values->writes_zeroes ? "write" : "skip";
 }
 
+static void add_listed(struct json_object *item, node_set_t listed)
+{
+	struct json_object *array = array_add(item, "listed_nodes");
+
+	NODE_FOREACH (node, listed)
+		json_object_array_add(array, json_object_new_uint64(node));
+}
+
 void node_options_add_json(struct json_object *object, const struct core_status *status)
 {
 	struct json_object *list = array_add(object, "node_options");
@@ -23,6 +31,8 @@ void node_options_add_json(struct json_object *object, const struct core_status 
 		number_add(item, "fence_timeout_s", options->values.fence_timeout_s);
 		number_add(item, "hang_timeout_s", options->values.hang_timeout_s);
 		text_add(item, "resync_zeroes", zeroes_name(&options->values));
+		add_listed(item, options->values.listed);
+		flag_add(item, "same_machine_id", options->is_clone);
 		json_object_array_add(list, item);
 	}
 }

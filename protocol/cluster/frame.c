@@ -397,6 +397,7 @@ static void write_options(struct bytes_writer *writer, const struct record *reco
 	write_bool(writer, options->writes_zeroes);
 	bytes_write_u8(writer, (uint8_t)length);
 	bytes_write_span(writer, options->fence_program, length);
+	bytes_write_u32(writer, options->listed);
 }
 
 static void read_options(struct bytes_reader *reader, struct record *record)
@@ -413,6 +414,7 @@ static void read_options(struct bytes_reader *reader, struct record *record)
 	program = bytes_read_span(reader, length);
 	if (program != NULL)
 		memcpy(options->fence_program, program, length);
+	options->listed = bytes_read_u32(reader);
 }
 
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */

@@ -6,11 +6,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "protocol/node_set.h"
+
 struct record_options {
 	uint32_t fence_timeout_s, hang_timeout_s; /* 0: never */
 	uint32_t fence_delay_ms;
 	bool writes_zeroes;
 	char fence_program[UINT8_MAX + 1];
+	node_set_t listed; /* in corosync's node list; all while that is not known */
 };
 
 #endif

@@ -137,7 +137,7 @@ static void write_frames(void)
 	    {.type = RECORD_DEAD, .dead = {.node = 1, .boot = 2}},
 	    {.type = RECORD_COPYING, .copying = {.paused = true}},
 	    {.type = RECORD_COMPLETE, .complete = {.members = {1, 2, 3}, .count = 3}},
-	    {.type = RECORD_OPTIONS, .options = {60, 30, 10000, true, "/sbin/fence"}},
+	    {.type = RECORD_OPTIONS, .options = {60, 30, 10000, true, "/sbin/fence", 7}},
 	    {.type = RECORD_REMEMBERED,
 	     .remembered.record = {.disk_count = 2, .boot = 5, .horizon = {4, {7, 5}}}},
 	};

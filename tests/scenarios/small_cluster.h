@@ -293,6 +293,7 @@ const char *last_answer_of(struct small_cluster *cluster, node_id_t node); /* to
 
 enum member_role role_of(struct small_cluster *cluster, node_id_t node); /* that it has broadcast last */
 
+uint64_t *machine_id_of(struct small_cluster *cluster, node_id_t node); /* for its next daemon */
 uint64_t cluster_now_ns(const struct small_cluster *cluster);
 struct core *core_of(struct small_cluster *cluster, node_id_t node);
 struct core_status *status_of(struct small_cluster *cluster, node_id_t node); /* see core_status_new() */

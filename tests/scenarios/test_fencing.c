@@ -70,7 +70,8 @@ static void the_status_has_the_options_that_members_have_sent(void **state)
 	struct core_status *status;
 
 	(void)state;
-	node_sends(cluster, 3, &(struct record){.type = RECORD_OPTIONS, .options.hang_timeout_s = 600});
+	node_sends(cluster, 3,
+		   &(struct record){.type = RECORD_OPTIONS, .options = {.hang_timeout_s = 600, .listed = 7}});
 	status = status_of(cluster, 1);
 	assert_int_equal(status->options_count, 3);
 	assert_int_equal(status->options[1].values.hang_timeout_s, 30);

@@ -335,13 +335,13 @@ static void frozen_record_is_optional(void **state)
 
 static void options_record_is_optional(void **state)
 {
-	struct record sent = {.type = RECORD_OPTIONS, .options = {86400, 0, 250, true, ""}};
+	struct record sent = {.type = RECORD_OPTIONS, .options = {86400, 0, 250, true, "", 5}};
 
 	(void)state;
 	memset(sent.options.fence_program, 'x', UINT8_MAX);
 	frame_put(&frame, &sent);
-	/* Type 15, optional, 269 bytes. */
-	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x0f\0\0\0\x0d\x01", GONE_BYTES);
+	/* Type 15, optional, 273 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x0f\0\0\0\x11\x01", GONE_BYTES);
 	struct frame_reader reader = open_frame();
 	const struct record_options received = expect_record(&reader, RECORD_OPTIONS).options;
 
@@ -349,11 +349,12 @@ static void options_record_is_optional(void **state)
 	assert_int_equal(received.hang_timeout_s, 0);
 	assert_int_equal(received.fence_delay_ms, 250);
 	assert_true(received.writes_zeroes);
+	assert_int_equal(received.listed, 5);
 	assert_string_equal(received.fence_program, sent.options.fence_program);
 	expect_end(&reader);
 
 	/* The path is longer than the payload. */
-	frame.bytes[FRAME_HEADER_BYTES + GONE_BYTES - 2]--;
+	frame.bytes[FRAME_HEADER_BYTES + GONE_BYTES - 2] -= 5;
 	reader = open_frame();
 	assert_int_equal(frame_next(&reader, &sent), -EBADMSG);
 }

@@ -51,7 +51,7 @@ def facts_of_other_nodes(lab: Lab) -> None:
     mirror.status_wait(own, "a safe start is possible", lambda status: status["safe_start"]["possible"])
     expect_equal("the options", own.status()["node_options"][1:],
                  [{"node": 2, "fencing": "program", "fence_program": "/bin/true", "fence_delay_ms": 2500, "fence_timeout_s": 0,
-                   "hang_timeout_s": 600, "resync_zeroes": "write"}])  # fmt: skip
+                   "hang_timeout_s": 600, "resync_zeroes": "write", "listed_nodes": [1, 2], "same_machine_id": False}])  # fmt: skip
     other.ready_wait()
     other.stop()
     expect_in(options, other.log())

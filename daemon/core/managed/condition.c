@@ -233,8 +233,13 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
     [ADVICE_OTHER_FENCING] = "if node {node} runs, there: systemctl start mirrorlogd. It has another fencing "
 			     "mode, so if it is off: mirrorlogctl confirm-dead {node}",
-    [ADVICE_FORMER_MACHINE] = "another machine has that node ID now, so the former one cannot be fenced. "
-			      "Once the former one is off: mirrorlogctl confirm-dead {node}",
+    [ADVICE_FORMER_MACHINE] =
+	"another machine has that node ID now, or its machine ID has changed, so the former one cannot be "
+	"fenced. Once that is off or has rebooted: mirrorlogctl confirm-dead {node}",
+    [ADVICE_RENUMBERED] = "its node ID has changed from {node} to {count}. Unless node {count} is a clone "
+			  "with the same machine ID: mirrorlogctl confirm-dead {node}",
+    [ADVICE_UNLISTED] = "node {node} is not in corosync's node list. List it again, or if it is off: "
+			"mirrorlogctl confirm-dead {node}",
     [ADVICE_UNREAD_HEARTBEATS] = "restore the paths to the disks, which show whether node {node} still "
 				 "writes. Only if it is off, here: mirrorlogctl confirm-dead {node}",
     [ADVICE_HEADER_OF_STOPPED] =

@@ -297,6 +297,7 @@ static void on_node_list(struct core *core, const struct event *event)
 	core->host.configured = event->node_list.count == 0 ? ALL_NODES : 0;
 	for (size_t i = 0; i < event->node_list.count; i++)
 		core->host.configured |= node_bit(event->node_list.nodes[i]);
+	reporter_restart(&core->reporter);
 }
 
 static void on_view(struct core *core, const struct event *event)

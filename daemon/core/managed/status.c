@@ -286,7 +286,7 @@ struct status_options core_options(const struct core *core)
 	const struct host *host = &core->host;
 
 	return (struct status_options){host->config.node, fencing_bit(host->config.fencing),
-				       host_options(host)};
+				       host_options(host), false};
 }
 
 static void fill_options(const struct core *core, struct core_status *status)
@@ -299,7 +299,8 @@ static void fill_options(const struct core *core, struct core_status *status)
 
 		if (node != host->config.node && report->has_options)
 			status->options[status->options_count++] =
-			    (struct status_options){node, host_modes_of(host, node), report->options};
+			    (struct status_options){node, host_modes_of(host, node), report->options,
+						    report->machine == host->config.machine};
 	}
 }
 

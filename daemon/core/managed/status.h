@@ -176,6 +176,7 @@ struct status_options {
 	node_id_t node;
 	fencing_set_t fencing;
 	struct record_options values;
+	bool is_clone; /* another node with this one's machine ID */
 };
 
 struct core_status {

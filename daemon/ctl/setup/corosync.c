@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
 
@@ -31,19 +32,17 @@ static void check_node_id(struct setup *setup, struct setup_node node)
 			highest = mirror->current->label.slots;
 	if (node.id != NODE_NONE && node.id <= highest)
 		return;
-	report_add(
-	    setup->report,
-	    (struct finding){
-		.code = "node-id",
-		.severity = HEALTH_WARNING,
-		.subject = node.name,
-		.text = report_format(setup->report,
-				      "%s has the node ID %u, but only 1 to %u can use all mirrors",
-				      node.name, node.id, highest),
-		.consequence = "that node cannot take over",
-		.help =
-		    "change its nodeid in corosync.conf, and restart corosync and the daemon on all nodes",
-	    });
+	report_add(setup->report,
+		   (struct finding){
+		       .code = "node-id",
+		       .severity = HEALTH_WARNING,
+		       .subject = node.name,
+		       .text = report_format(setup->report,
+					     "%s has the node ID %u, but only 1 to %u can use all mirrors",
+					     node.name, node.id, highest),
+		       .consequence = "that node cannot take over",
+		       .help = "give it another nodeid; see \"Replacing a node\" in mirrorlog(7)",
+		   });
 }
 
 static void read_nodes(struct setup *setup, const char *keys)
@@ -89,10 +88,48 @@ static void check_quorum(struct setup *setup, const char *keys)
 		   });
 }
 
+/* `own` and `other` are entries of `node_options`. */
+static void compare_member(struct report *report, struct json_object *own, struct json_object *other)
+{
+	const char *node = report_format(report, "%u", (unsigned)member_number(other, "node"));
+	struct json_object *here = member(own, "listed_nodes"), *there = member(other, "listed_nodes");
+
+	if (!json_object_equal(here, there))
+		report_add(report,
+			   (struct finding){
+			       .code = "node-list",
+			       .severity = HEALTH_WARNING,
+			       .subject = node,
+			       .text = report_format(report,
+						     "corosync's node list is %s here, but %s on node %s",
+						     json_object_to_json_string(here),
+						     json_object_to_json_string(there), node),
+			       .consequence = "a node cannot fence one that it does not list, and may start "
+					      "a mirror without asking it",
+			       .help = "copy the same corosync.conf to all nodes, then: corosync-cfgtool -R",
+			   });
+	if (member_flag(other, "same_machine_id"))
+		report_add(
+		    report,
+		    (struct finding){
+			.code = "machine-id",
+			.severity = HEALTH_WARNING,
+			.subject = node,
+			.text = report_format(report, "node %s has the same machine ID as this one", node),
+			.consequence = "if their node IDs change, one is taken for a new boot of the other",
+			.help = "on the clone, deactivate all mirrors, then: rm -f /etc/machine-id "
+				"/var/lib/dbus/machine-id; systemd-machine-id-setup; reboot",
+		    });
+}
+
 void check_corosync(struct setup *setup)
 {
 	struct query keys = QUERY("corosync-cmapctl", "nodelist.", "quorum.");
+	struct json_object *members = member(setup->status, "node_options"); /* this node is the first */
 
+	for (size_t i = 1; i < array_count(members); i++)
+		compare_member(setup->report, json_object_array_get_idx(members, 0),
+			       json_object_array_get_idx(members, i));
 	if (keys.status == 0) {
 		read_nodes(setup, keys.output);
 		check_quorum(setup, keys.output);

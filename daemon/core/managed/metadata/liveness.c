@@ -375,14 +375,38 @@ bool liveness_awaits_own_mode(const struct context *context)
 	       !heartbeat_is_settled(context);
 }
 
+node_id_t liveness_successor(const struct context *context, node_id_t node)
+{
+	uint64_t machine = peers_header(context->peers, node)->machine;
+
+	NODE_FOREACH (member, nodes_members(context) & ~node_bit(node))
+		if (machine != 0 && context->host->replica.nodes[member - 1].machine == machine)
+			return member;
+	return NODE_NONE;
+}
+
+/* While the node can return under its ID, or still writes, a member with its machine ID is just a clone. */
+static void explain_identity(const struct context *context, enum watch_state state, struct condition *wait)
+{
+	bool is_replaced = liveness_is_replaced(context, wait->node);
+
+	if (!is_replaced && node_set_has(context->host->configured, wait->node))
+		return;
+	wait->count = liveness_successor(context, wait->node);
+	if (wait->count != NODE_NONE && state != WATCH_REFUTED)
+		wait->advice = ADVICE_RENUMBERED;
+	else
+		wait->advice = is_replaced ? ADVICE_FORMER_MACHINE : ADVICE_UNLISTED;
+}
+
 struct condition liveness_explain(const struct context *context, struct condition wait)
 {
 	const struct host *host = context->host;
 	enum watch_state state = host_watch_state(host, wait.node,
 						  peers_header(context->peers, wait.node)->boot);
 
-	if (state != WATCH_ANSWERED && liveness_is_replaced(context, wait.node))
-		wait.advice = ADVICE_FORMER_MACHINE;
+	if (state != WATCH_ANSWERED)
+		explain_identity(context, state, &wait);
 	if (state == WATCH_REFUTED)
 		wait.code = wait.code == WAIT_UNREACHABLE_NODE ? WAIT_UNFENCED_NODE : CONDITION_UNFENCED_NODE;
 	else if ((state == WATCH_ANSWERED || standing_has_proof(context, wait.node)) &&

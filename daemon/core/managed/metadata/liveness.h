@@ -35,6 +35,9 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 /* The slot is in use by a boot that no member has, and another machine has had that node ID since. */
 bool liveness_is_replaced(const struct context *context, node_id_t node);
 
+/* Another member with the machine ID in that node's slot, or NODE_NONE. It may be a clone, so this is only for messages. */
+node_id_t liveness_successor(const struct context *context, node_id_t node);
+
 /* The nodes that have written after they counted as dead, and have neither returned nor died since. */
 static inline node_set_t liveness_revived(const struct context *context)
 {

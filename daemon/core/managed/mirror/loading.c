@@ -36,17 +36,25 @@ static node_id_t foreign_user(const struct context *context)
 
 static const char *foreign_user_text(const struct context *context, node_id_t node)
 {
+	node_id_t successor = liveness_successor(context, node);
+
 	if (peers_unreadable(context->peers, node))
 		return effect_text(
 		    &context->host->effects,
 		    "the slot header of node %u is damaged or needs a newer release. Next, if no other "
 		    "machine has %s active with that node ID: mirrorlogctl confirm-dead %u",
 		    node, context->name, node);
-	return effect_text(
-	    &context->host->effects,
-	    "another machine uses %s as node %u. If it is running, both need the same corosync.conf, with a "
-	    "nodeid for each. If it is dead: mirrorlogctl confirm-dead %u",
-	    context->name, node, node);
+	if (successor != NODE_NONE)
+		return effect_text(
+		    &context->host->effects,
+		    "another machine did not deactivate %s before its node ID changed from %u to %u. Next, "
+		    "unless node %u is a clone with the same machine ID: mirrorlogctl confirm-dead %u",
+		    context->name, node, successor, successor, node);
+	return effect_text(&context->host->effects,
+			   "another machine uses %s as node %u, or this one did and its machine ID has "
+			   "changed. If another is running, both need the same corosync.conf, with a nodeid "
+			   "for each. Otherwise: mirrorlogctl confirm-dead %u",
+			   context->name, node, node);
 }
 
 static void refuse_foreign_user(struct mirror *mirror, node_id_t node)

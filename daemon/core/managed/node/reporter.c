@@ -520,9 +520,11 @@ static void put_all(struct frame *frame, const struct node_report *own, struct m
 		record.features.compatible |= (uint64_t)fencing_bit(frame->host->config.fencing)
 					      << FEATURE_FENCING_SHIFT;
 		put_urgent(frame, &record);
+		records_send_again(frame->host);
+	}
+	if (own->boot == 0 || (own->has_options && own->options.listed != frame->host->configured)) {
 		record = (struct record){.type = RECORD_OPTIONS, .options = host_options(frame->host)};
 		put_urgent(frame, &record);
-		records_send_again(frame->host);
 	}
 	/* They precede GONE and COMPLETE, after which other nodes rely on them. */
 	while (!records_are_sent(frame->host)) {
