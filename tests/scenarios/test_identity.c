@@ -176,6 +176,30 @@ static void a_changed_node_list_reaches_the_other_members(void **state)
 	cluster_free(cluster);
 }
 
+static void a_node_that_was_listed_briefly_is_no_outsider(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request set = command_for(CONTROL_SET, MIRROR);
+	struct core_status *status;
+
+	(void)state;
+	stops(cluster, 3, 3);
+	last_node_is_unlisted(cluster, 1);
+	activate(cluster, 1);
+	settings_change_set(&set.settings, SETTING_START_AFTER, 30);
+	assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	node_start(cluster, 3, true);
+	activate(cluster, 3);
+	pass_ms(cluster, 5000);
+	deactivate(cluster, 3);
+	stops(cluster, 3, 3);
+	pass_ms(cluster, 5000);
+	status = status_of(cluster, 1);
+	assert_string_equal(status->mirrors[0].safe_start.text, "");
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -186,6 +210,7 @@ int main(void)
 	    cmocka_unit_test(two_inactive_nodes_swap_their_ids),
 	    cmocka_unit_test(a_clone_is_named_and_is_no_successor),
 	    cmocka_unit_test(a_changed_node_list_reaches_the_other_members),
+	    cmocka_unit_test(a_node_that_was_listed_briefly_is_no_outsider),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
