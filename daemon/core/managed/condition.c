@@ -236,6 +236,8 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_FORMER_MACHINE] =
 	"another machine has that node ID now, or its machine ID has changed, so the former one cannot be "
 	"fenced. Once that is off or has rebooted: mirrorlogctl confirm-dead {node}",
+    [ADVICE_CLONED] = "a clone with the same machine ID has joined as node {node}. Power off the host that "
+		      "is outside the cluster, and then: mirrorlogctl confirm-dead {node}",
     [ADVICE_RENUMBERED] = "its node ID has changed from {node} to {count}. Unless node {count} is a clone "
 			  "with the same machine ID: mirrorlogctl confirm-dead {node}",
     [ADVICE_UNLISTED] = "node {node} is not in corosync's node list. List it again, or if it is off: "

@@ -390,6 +390,8 @@ static void explain_identity(const struct context *context, enum watch_state sta
 {
 	bool is_replaced = liveness_is_replaced(context, wait->node);
 
+	if (state == WATCH_REFUTED && node_set_has(nodes_members(context), wait->node))
+		wait->advice = ADVICE_CLONED;
 	if (!is_replaced && node_set_has(context->host->configured, wait->node))
 		return;
 	wait->count = liveness_successor(context, wait->node);
