@@ -42,7 +42,7 @@ static struct verdict judge_survivors(const struct context *context, leg_set_t s
 
 	switch (evidence.kind) {
 	case EVIDENCE_CURRENT: return (struct verdict){OBSTACLE_NONE, 0};
-	case EVIDENCE_OUTSIDER:
+	case EVIDENCE_OUTSIDER: return (struct verdict){OBSTACLE_RECORD_BEHIND, node_bit(context->node)};
 	case EVIDENCE_NO_ANSWER: return (struct verdict){OBSTACLE_NO_ANSWER, evidence.nodes};
 	case EVIDENCE_NO_RECORD:
 		return older != 0 ? (struct verdict){OBSTACLE_OLD_RELEASE, older}
