@@ -130,12 +130,11 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 #define RETRY_LATER_NS REACTION_NS
 /* An attempt holds up the writes to some regions. */
 #define RETRY_REGION_NS (5 * REACTION_NS)
-/* An attempt holds up all writes, with a reload or a ballot. */
-#define DISRUPTION_NS (10 * REACTION_NS)
+/* An attempt holds up all writes, with a reload or a ballot. They then run for as long as an aborted change takes. */
+#define DISRUPTION_NS VOTE_NS
 /* Between searches at most, while I/O or another node may wait for the disk. */
 #define SEARCH_URGENT_NS (8 * RETRY_LATER_NS)
 
-static_assert(DISRUPTION_NS >= VOTE_NS, "writes run for as long as an aborted change has held them up");
 static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before it halts");
 
 /* --- the data path (protocol/DATA-PATH, protocol/EXTERNAL). These are tuned: run the benchmark after a change --- */
