@@ -261,6 +261,9 @@ node_set_t liveness_being_confirmed(const struct context *context)
 	node_set_t nodes = context->host->confirming & nodes_others(context) &
 			   (peers_in_use(context->peers) | context->liveness->revived);
 
+	/* Such a mirror reads no heartbeats, and decides nothing. */
+	if (context_needs_upgrade(context) || context_phase(context) == PHASE_ABANDONING)
+		return 0;
 	NODE_FOREACH (node, nodes)
 		if (host_has_member(context->host, node, peers_header(context->peers, node)->boot) ||
 		    standing_is_proven_dead(context, node))
