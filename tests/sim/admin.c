@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 
 static bool is_asked(const struct sim_node *node, unsigned mirror)
 {
@@ -60,6 +62,8 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 		sim_trace(sim, number, "leg number %u %s%s, replaces %#x", command.change.leg,
 			  leg_change_name(command.change.state), command.change.removes ? " for good" : "",
 			  command.change.replaces);
+	if (command.type == CONTROL_ACTIVATE)
+		writers_note_activation(sim, number, mirror);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);
 	input->event.command = command;
 	host_post(sim, number, input, NULL, sim_latency(sim, 50 * US));
@@ -114,8 +118,10 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 	if (node->commands[i].type == CONTROL_ACTIVATE)
 		wrong_disk_message(sim, number, effect->answer.text);
 	struct sim_device *device = &node->devices[node->commands[i].mirror];
-	if (node->commands[i].type == CONTROL_ACTIVATE)
+	if (node->commands[i].type == CONTROL_ACTIVATE) {
 		device->refusals = effect->answer.error ? device->refusals + 1 : 0;
+		(void)snprintf(device->refusal, sizeof(device->refusal), "%s", effect->answer.text);
+	}
 	if (node->commands[i].type == CONTROL_DEACTIVATE && !effect->answer.error)
 		device->rest_until_ns = sim->now_ns + sim_between(sim, MS, 20 * SECOND);
 	if (node->reply.awaited == effect->token) {
@@ -176,7 +182,7 @@ static bool is_degraded(struct sim *sim, unsigned number, unsigned mirror)
 		lost += !usable && leg_set_has(label->listed, leg);
 		good += usable && label->legs[leg].state == LEG_GOOD;
 	}
-	return lost && good;
+	return lost && good && sim->nodes[number].cluster == CLUSTER_HOME;
 }
 
 /* --degraded may be interrupted after 1 ms to 16 s. That has its own random numbers, so it changes no other run. */
@@ -201,7 +207,7 @@ static void activate(struct sim *sim, unsigned number, unsigned mirror)
 {
 	struct sim_device *device = &sim->nodes[number].devices[mirror];
 
-	if (sim->now_ns < device->rest_until_ns)
+	if (sim->now_ns < device->rest_until_ns || sim->nodes[number].stays_inactive)
 		return;
 	device->closed = false;
 	command_activation(sim, number, mirror, is_degraded(sim, number, mirror) && sim_chance(sim, 30));
@@ -272,6 +278,7 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 {
 	struct sim_device *device = &sim->nodes[number].devices[mirror];
 
+	device->closed |= sim->nodes[number].stays_inactive;
 	if (device->closed && !device->bios) {
 		admin_command(sim, number, mirror, (struct control_request){.type = CONTROL_DEACTIVATE});
 		return;
@@ -333,10 +340,48 @@ static void confirm_dead(struct sim *sim, unsigned number, const struct core_sta
 	for (unsigned i = 0; i < status->silent_count; i++) {
 		unsigned silent = status->silent[i];
 
-		if (silent > sim->node_count || (sim->nodes[silent].up && !(mistakes && sim_chance(sim, 30))))
+		if (silent > sim->node_count || (sim->nodes[machines_owner(sim, number, silent)].up &&
+						 !(mistakes && sim_chance(sim, 30))))
 			continue;
 		admin_command(sim, number, 0,
 			      (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = silent});
+	}
+}
+
+node_id_t admin_advised_death(const char *text)
+{
+	static const char COMMAND[] = "mirrorlogctl confirm-dead ";
+	const char *command = strstr(text, COMMAND);
+
+	return command == NULL ? NODE_NONE : (node_id_t)strtoul(command + strlen(COMMAND), NULL, 10);
+}
+
+/* The administrator looks only at the present owner of the ID, and so overlooks a machine that is cut off or in another cluster. */
+static void confirm_as_advised(struct sim *sim, unsigned number, const char *text)
+{
+	node_id_t id = admin_advised_death(text);
+	const struct sim_node *node = &sim->nodes[number],
+			      *owner = &sim->nodes[machines_owner(sim, number, id)];
+
+	if (id == NODE_NONE)
+		return;
+	if (!owner->up || ((node->group & mask_of(owner->id)) != 0 && node->core_view == node->view &&
+			   !disturbance_of_daemon(owner, sim_before(sim->now_ns, 2 * SECOND))))
+		admin_command(sim, number, 0,
+			      (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = id});
+}
+
+/* Fencing may be unable to judge the former owner of an ID. */
+static void confirm_former_owners(struct sim *sim, unsigned number, const struct core_status *status)
+{
+	if (!sim->has_spares || !sim_chance(sim, 30))
+		return;
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (sim->nodes[number].devices[mirror].refusals > 0)
+			confirm_as_advised(sim, number, sim->nodes[number].devices[mirror].refusal);
+	for (size_t i = 0; i < status->mirror_count; i++) {
+		confirm_as_advised(sim, number, status->mirrors[i].trouble.text);
+		confirm_as_advised(sim, number, status->mirrors[i].trouble.help);
 	}
 }
 
@@ -353,12 +398,13 @@ void admin_event(struct sim *sim, unsigned number)
 	if (sim->options.script)
 		return;
 	sim_plan(sim, SIM_ADMIN, number, sim_latency(sim, SECOND));
-	if (!node->core || node->paused_until_ns > sim->now_ns ||
+	if (!node->core || node->paused_until_ns > sim->now_ns || node->cluster == CLUSTER_CUT_OFF ||
 	    (sim->lasting.stage == LASTING_NOW && !lasting_needs_admin(sim)))
 		return;
 	status = core_status_new(node->core, sim->now_ns);
 	if (!status)
 		abort();
+	confirm_former_owners(sim, number, status);
 	if (!sim->fencing && sim_chance(sim, 30))
 		confirm_dead(sim, number, status);
 	if (status->copy_paused && sim->settling)

@@ -14,7 +14,9 @@
 #include <unistd.h>
 
 #include "tests/sim/causes.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 
 #define CALM_NS	     (35 * SECOND) /* corosync, fencing and the daemons have drawn their conclusions */
 #define ANSWER_NS    (20 * SECOND)
@@ -147,6 +149,26 @@ static void mend_unknown_faults(struct sim *sim)
 			}
 }
 
+/* Another machine's slot is a further obstacle, which the advice about a disk need not foresee. */
+static void give_activation(const struct advice *advice, bool degraded)
+{
+	struct sim *sim = advice->sim;
+	const struct control_request command = {.type = CONTROL_ACTIVATE, .degraded = degraded};
+	const char *refusal;
+
+	(void)admin_command(sim, advice->node, advice->mirror, command);
+	refusal = await_refusal(advice);
+	if (refusal == NULL || writers_has_stranger(sim, advice->node, NODE_NONE))
+		return;
+	if (!sim->has_spares || admin_advised_death(refusal) == NODE_NONE) {
+		complain(advice, "is refused", refusal);
+		return;
+	}
+	give(advice,
+	     (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = admin_advised_death(refusal)});
+	give(advice, command);
+}
+
 static void activate(struct advice *advice)
 {
 	char text[ADVICE_BYTES], option[16] = "";
@@ -154,11 +176,11 @@ static void activate(struct advice *advice)
 	(void)sscanf(advice->command, "activate %*s %10s", option);
 	if (strcmp(option, "--degraded") != 0) {
 		if (!is_listed(advice) && reaches_all_disks(advice))
-			give(advice, (struct control_request){.type = CONTROL_ACTIVATE});
+			give_activation(advice, false);
 		return;
 	}
 	mend_unknown_faults(advice->sim);
-	give(advice, (struct control_request){.type = CONTROL_ACTIVATE, .degraded = true});
+	give_activation(advice, true);
 	if (advice->sim->nodes[advice->node].reply.awaited != 0 && read_status(advice, text) &&
 	    strstr(text, "--degraded") != NULL)
 		complain(advice, "waits, and advises itself", text);
@@ -177,7 +199,8 @@ static void confirm_dead(struct advice *advice)
 {
 	unsigned node = (unsigned)strtoul(advice->command + strlen("confirm-dead"), NULL, 10);
 
-	if (node > advice->sim->node_count || !advice->sim->nodes[node].up)
+	if (!advice->sim->nodes[machines_owner(advice->sim, advice->node, node)].up &&
+	    !writers_has_stranger(advice->sim, advice->node, node))
 		give(advice, (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = node});
 }
 
@@ -309,7 +332,8 @@ static unsigned place_of(const struct advice *advice)
 
 	for (const char *at = advice->text; at < advice->command; at++) {
 		if (strncmp(at, "node ", 5) == 0 && at[5] >= '1' && at[5] <= '9') {
-			named = (unsigned)strtoul(at + 5, NULL, 10);
+			named = machines_owner(advice->sim, advice->node,
+					       (node_id_t)strtoul(at + 5, NULL, 10));
 			place = at >= advice->text + 3 && strncasecmp(at - 3, "on ", 3) == 0 ? named : place;
 		} else if (strncasecmp(at, "there:", 6) == 0) {
 			place = named;
@@ -323,8 +347,7 @@ static unsigned place_of(const struct advice *advice)
 
 static bool runs(const struct sim *sim, unsigned node)
 {
-	return node <= sim->node_count && sim->nodes[node].core != NULL &&
-	       sim->nodes[node].paused_until_ns <= sim->now_ns;
+	return sim->nodes[node].core != NULL && sim->nodes[node].paused_until_ns <= sim->now_ns;
 }
 
 static void follow_command(struct advice *advice)

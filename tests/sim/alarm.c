@@ -6,6 +6,7 @@
  */
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/status.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
 
 /* The witness needs one read and one write. While another leg is in sync, it first tries for 10 s to have this one failed. */
@@ -118,7 +119,7 @@ static unsigned count_reporting_nodes(const struct sim *sim, unsigned mirror)
 {
 	unsigned count = 0;
 
-	for (unsigned node = 1; node <= sim->node_count; node++) {
+	MASK_FOREACH (node, machines_of(sim, CLUSTER_HOME)) {
 		struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
 
 		for (size_t i = 0; i < status->mirror_count; i++)
@@ -135,7 +136,7 @@ bool alarm_is_missing(struct sim *sim, unsigned mirror)
 
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		is_due |= sim->disks[i].loss.is_final;
-	return is_due && count_reporting_nodes(sim, mirror) < sim->node_count &&
+	return is_due && count_reporting_nodes(sim, mirror) < node_set_count(sim->node_lists[CLUSTER_HOME]) &&
 	       !excuse_if(sim, EXCUSE_SILENT_UNREADABLE,
 			  sim->mirrors[mirror].alarm.was_unreadable &&
 			      (sim->options.faults >> FAULT_RECORD & 1) != 0);

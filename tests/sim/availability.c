@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "tests/sim/causes.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 
 #define RESUME_NS    (60 * SECOND) /* corosync, fencing, --hang-timeout and the leg change */
 #define BLOCKER_NS   (90 * SECOND) /* --fence-timeout, corosync and fencing, for each node that is stuck */
@@ -153,9 +155,10 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
 }
 
-static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
+static bool waits_for_fencing_by_hand(struct sim *sim, unsigned node, unsigned mirror)
 {
-	return !sim->fencing && (unsigned)__builtin_popcountll(sim->nodes[node].group) < sim->node_count;
+	return (!sim->fencing && mask_count(sim->nodes[node].group) < machines_listed_count(sim, node)) ||
+	       writers_has_orphan(sim, node, mirror);
 }
 
 static bool names_command(const struct status_mirror *status)
@@ -177,7 +180,7 @@ static enum excuse find_unmet_condition(struct sim *sim, unsigned number, unsign
 
 static enum excuse find_need_for_command(struct sim *sim, unsigned node, unsigned mirror)
 {
-	if (waits_for_fencing_by_hand(sim, node))
+	if (waits_for_fencing_by_hand(sim, node, mirror))
 		return EXCUSE_STALL_UNFENCED;
 	if (has_only_rebuilding_disk(sim, node, mirror))
 		return EXCUSE_STALL_REBUILD;

@@ -46,7 +46,7 @@ void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node)
 	if (superblock == NULL ||
 	    (leg_change_failing(&superblock->proposal) & superblock_in_sync(superblock)) == 0 ||
 	    superblock_kept(superblock, &superblock->proposal) != leg_bit(superblock->self) ||
-	    disk_header(disk, node)->vote != superblock->generation)
+	    disk_header(disk, sim->nodes[node].node_id)->vote != superblock->generation)
 		return;
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
 		struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
@@ -76,7 +76,8 @@ static bool has_voted_to_keep(struct sim *sim, struct sim_disk *disk, unsigned o
 	const struct superblock *truth = truth_label(sim, disk->mirror);
 
 	return !leg_set_has(truth_kept(sim, disk->mirror), other_leg) &&
-	       disk_header(disk, disk->loss.witness)->vote >= generation_decided(truth->generation);
+	       disk_header(disk, sim->nodes[disk->loss.witness].node_id)->vote >=
+		   generation_decided(truth->generation);
 }
 
 static bool has_failed_too(const struct sim_disk *other, const struct cache_loss *loss)

@@ -18,8 +18,10 @@
 
 #include "protocol/cluster/frame.h"
 #include "tests/sim/causes.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 
 /* --- what is on the disks --- */
 
@@ -34,8 +36,8 @@ void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io 
 		    io->extents[i].offset_bytes + io->extents[i].size_bytes <= headers)
 			continue;
 		if (io->extents[i].size_bytes == BLOCK_BYTES &&
-		    io->extents[i].offset_bytes == superblock_header_offset(io->node))
-			disk->headers_known &= ~node_bit(io->node);
+		    io->extents[i].offset_bytes == superblock_header_offset(sim->nodes[io->node].node_id))
+			disk->headers_known &= ~node_bit(sim->nodes[io->node].node_id);
 		else
 			disk->headers_known = 0;
 		cache_vote_lands(sim, disk, io->node);
@@ -295,7 +297,8 @@ void check_one_leg(struct sim *sim, unsigned node, unsigned mirror, region_t reg
 	const struct truth truth = truth_of(sim, mirror);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (truth.disks[leg] && disk_header(truth.disks[leg], node)->reconnect_open)
+		if (truth.disks[leg] &&
+		    disk_header(truth.disks[leg], sim->nodes[node].node_id)->reconnect_open)
 			return;
 	sim_fail(sim, 1, "node %u writes region %u of %s to one leg, unmarked", node, region,
 		 truth.mirror->name);
@@ -330,9 +333,9 @@ void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watch
 #define WAIT_MAX_NS (20 * SECOND)
 
 /* An unreadable slot header locks every region, and only its node can rewrite it. */
-static bool awaits_slow_rewrite(const struct sim *sim, const struct sim_disk *disk, node_id_t node)
+static bool awaits_slow_rewrite(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
-	return disk->has_bad_block && disk->bad_bytes == superblock_header_offset(node) &&
+	return disk->has_bad_block && disk->bad_bytes == superblock_header_offset(sim->nodes[node].node_id) &&
 	       sim->nodes[node].up &&
 	       (sim->nodes[node].hung_until_ns >= sim->now_ns ||
 		disturbance_of_disk(sim, disk, node, sim->now_ns) ||
@@ -368,11 +371,11 @@ static bool waits_for_lock(const struct truth *truth, const struct sim_node *nod
 /* Nodes are missing, or a request of one is slow, so that a leg change that is due may be unable to begin. */
 static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *node)
 {
-	for (unsigned i = 1; i <= sim->node_count; i++)
+	MASK_FOREACH (i, machines_of(sim, node->cluster))
 		if (!(node->group >> i & 1) || disturbance_of_daemon(&sim->nodes[i], sim->now_ns) ||
 		    sim->nodes[i].hung_until_ns > sim->now_ns)
 			return true;
-	return false;
+	return mask_count(node->group) < machines_listed_count(sim, node->id);
 }
 
 static bool shows_failed_leg(const struct sim_node *node, int device)
@@ -428,7 +431,9 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 	       excuse_wait(sim, bio, EXCUSE_WAIT_DISK,
 			   disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns)) ||
 	       excuse_wait(sim, bio, EXCUSE_WAIT_NODES,
-			   is_cluster_incomplete(sim, node) && leg_change_may_be_due(truth, node, bio)) ||
+			   (is_cluster_incomplete(sim, node) ||
+			    writers_has_orphan(sim, node->id, bio->mirror)) &&
+			       leg_change_may_be_due(truth, node, bio)) ||
 	       excuse_wait(sim, bio, EXCUSE_WAIT_LOCK, waits_for_lock(truth, node, bio));
 }
 
@@ -475,6 +480,8 @@ static enum failure_class class_of(const char *trouble)
 
 static const char *node_trouble(const struct sim *sim, const struct sim_node *node)
 {
+	if (node->cluster == CLUSTER_SPARE)
+		return NULL;
 	if (!node->up || !node->core)
 		return "is down";
 	for (unsigned i = 0; i < sim->mirror_count; i++) {
@@ -528,7 +535,9 @@ static const char *mirror_trouble(const struct truth *truth)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
 			const struct slot_header *header = disk_header(truth->disks[leg], node);
 
-			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life))
+			/* The slot of a retired node outlasts the header that has recorded its recovery. */
+			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life) ||
+			    header->life == truth->mirror->taken_on[node])
 				continue;
 			if (header->reconnect_open || header->lock.count ||
 			    has_resync_bits(truth, truth->disks[leg], node))
@@ -579,7 +588,7 @@ void check_look(struct sim *sim)
 	advice_look(sim);
 	if (sim->options.sites)
 		sites_look(sim);
-	if (sim->settling && sim->lasting.stage != LASTING_NOW)
+	if (sim->settling && sim->lasting.stage != LASTING_NOW && sim->changes.remaining == 0)
 		check_well(sim);
 }
 

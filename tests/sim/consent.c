@@ -22,15 +22,15 @@ void consent_note_log(struct sim *sim, unsigned node, const char *text)
 
 		if (strncmp(text, name, strlen(name)) == 0 &&
 		    strcmp(text + strlen(name), ": ballot -> accepting") == 0)
-			sim->mirrors[mirror].accepts[node].had_consent = has_consent(&sim->nodes[node],
-										     mirror);
+			sim->mirrors[mirror].accepts[sim->nodes[node].node_id].had_consent =
+			    has_consent(&sim->nodes[node], mirror);
 	}
 }
 
 /* Later writes repeat the record. A safe start needs no consent, and check 3 allows it no loss. */
 void consent_write_begins(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES])
 {
-	struct last_accept *last = &sim->mirrors[mirror].accepts[node];
+	struct last_accept *last = &sim->mirrors[mirror].accepts[sim->nodes[node].node_id];
 	struct accept_record accepted;
 	struct superblock proposal;
 

@@ -15,6 +15,7 @@
 #include "tests/sim/areas.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 
 #define SECTOR_BYTES  512
 #define REGION_BYTES  4096
@@ -691,6 +692,7 @@ static uint64_t write_begin(struct sim *sim, const struct disk_io *io, unsigned 
 {
 	bool is_superblock = writes_superblock(io, which);
 
+	writers_write_begins(sim, io, io->disks[which]);
 	if (is_superblock) {
 		trace_records(sim, io, which, "leaves for");
 		truth_write_begins(sim, io->node, io->mirror, io->bytes);
@@ -863,8 +865,9 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 		memcpy(disk->metadata + offset_bytes, block, BLOCK_BYTES);
 	else
 		block_tear(sim, disk->metadata + offset_bytes, block);
-	if (offset_bytes == superblock_header_offset(io->node))
-		node_set_put(&disk->torn_headers, io->node, !all);
+	writers_block_landed(sim, io->node, disk, block, offset_bytes);
+	if (offset_bytes == superblock_header_offset(sim->nodes[io->node].node_id))
+		node_set_put(&disk->torn_headers, sim->nodes[io->node].node_id, !all);
 	if (!changes)
 		return;
 	trace_records(sim, io, which, all ? "lands on" : "lands in part on");

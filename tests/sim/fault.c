@@ -39,14 +39,19 @@ int fault_parse(const char *list, uint32_t *ret_mask)
 		*ret_mask = (1u << FAULT_MISTAKE) - 1;
 		return 0;
 	}
+	return fault_parse_names(list, names, FAULT_KINDS, ret_mask);
+}
+
+int fault_parse_names(const char *list, const char *const *kinds, unsigned count, uint32_t *ret_mask)
+{
+	*ret_mask = 0;
 	while (*list) {
 		size_t length = strcspn(list, ",");
 		unsigned kind = 0;
 
-		while (kind < FAULT_KINDS &&
-		       (strlen(names[kind]) != length || strncmp(names[kind], list, length)))
+		while (kind < count && (strlen(kinds[kind]) != length || strncmp(kinds[kind], list, length)))
 			kind++;
-		if (kind == FAULT_KINDS)
+		if (kind == count)
 			return -EINVAL;
 		*ret_mask |= 1u << kind;
 		list += length + (list[length] == ',');
@@ -536,7 +541,7 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 		break;
 	case SIM_NODE_DIE: node_kill(sim, event->node); break;
 	case SIM_NODE_BOOT:
-		if (!node->up)
+		if (!node->up && !node->stays_off)
 			host_boot(sim, event->node);
 		break;
 	case SIM_HEAL: fault_split(sim, 0); break;
@@ -654,7 +659,8 @@ void fault_end(struct sim *sim)
 	fault_split(sim, 0);
 	/* What a leg alone has, and cannot read, nobody could ever copy. */
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
-		fault_disk(sim, i, 0);
+		if ((sim->changes.lost_disks >> i & 1) == 0)
+			fault_disk(sim, i, 0);
 		sim->disks[i].has_bad_block &= !may_hide_version_1(&sim->disks[i]);
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++)
 			sim->disks[i].blocks[k / SIM_BLOCKS][k % SIM_BLOCKS].unreadable = false;

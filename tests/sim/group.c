@@ -12,8 +12,10 @@
 #include <string.h>
 
 #include "protocol/cluster/frame.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 
 /* --- to the daemon --- */
 
@@ -29,13 +31,15 @@ static void post_view(struct sim *sim, unsigned node, uint64_t view, node_mask_t
 {
 	struct input *input = host_input(EVENT_VIEW, 0, SIM_NODES * sizeof(node_id_t));
 	node_id_t *list = (node_id_t *)input->more;
+	node_set_t ids = 0;
 
 	input->view = view;
 	input->event.view.members = list;
 	input->event.view.quorate = quorate;
-	for (unsigned member = 1; member <= sim->node_count; member++)
-		if (members & mask_of(member))
-			list[input->event.view.count++] = member;
+	MASK_FOREACH (member, members)
+		ids |= node_bit(sim->nodes[member].node_id);
+	NODE_FOREACH (id, ids)
+		list[input->event.view.count++] = id;
 	host_post(sim, node, input, &sim->nodes[node].cpg_channel_ns, sim_latency(sim, 20 * US));
 }
 
@@ -147,7 +151,7 @@ static void deliver_message(struct sim *sim, unsigned node, const struct item *i
 	sim->nodes[node].costs[COST_FRAMES_DELIVERED]++;
 	sim->nodes[node].costs[COST_FRAME_BYTES] += item->size;
 	input = host_input(EVENT_DELIVER, 0, item->size);
-	input->event.deliver.node = item->sender;
+	input->event.deliver.node = sim->nodes[item->sender].node_id;
 	input->event.deliver.bytes = memcpy(input->more, item->bytes, item->size);
 	input->event.deliver.size = item->size;
 	host_post(sim, node, input, &sim->nodes[node].cpg_channel_ns, sim_latency(sim, 20 * US));
@@ -190,12 +194,13 @@ void group_item(struct sim *sim, const struct sim_event *event)
 
 /* --- rings --- */
 
-static node_mask_t component_nodes(const struct sim *sim, unsigned component)
+static node_mask_t component_nodes(const struct sim *sim, const struct sim_node *self)
 {
 	node_mask_t nodes = 0;
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (sim->nodes[node].corosync_up && sim->nodes[node].component == component)
+		if (sim->nodes[node].corosync_up && sim->nodes[node].component == self->component &&
+		    sim->nodes[node].cluster == self->cluster)
 			nodes |= mask_of(node);
 	return nodes;
 }
@@ -204,7 +209,8 @@ static bool ring_fits(const struct sim *sim, const struct ring *ring)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if ((ring->nodes & mask_of(node)) &&
-		    component_nodes(sim, sim->nodes[node].component) != ring->nodes)
+		    (component_nodes(sim, &sim->nodes[node]) != ring->nodes ||
+		     machines_listed_count(sim, node) != ring->expected_votes))
 			return false;
 	return true;
 }
@@ -251,6 +257,11 @@ static void ring_flush(struct sim *sim, struct ring *ring, node_mask_t together)
 	free(lost);
 }
 
+static bool is_two_node(const struct sim *sim, const struct ring *ring)
+{
+	return sim->two_node && ring->expected_votes == 2;
+}
+
 static struct ring *ring_new(struct sim *sim, node_mask_t nodes)
 {
 	struct ring *ring = sim_alloc(sizeof(*ring));
@@ -259,14 +270,15 @@ static struct ring *ring_new(struct sim *sim, node_mask_t nodes)
 
 	ring->seq = ++sim->ring_seq;
 	ring->nodes = nodes;
+	ring->expected_votes = machines_listed_count(sim, (unsigned)__builtin_ctzll(nodes));
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		if (!(nodes & mask_of(node)))
 			continue;
-		sim->nodes[node].seen_all |= votes == sim->node_count;
+		sim->nodes[node].seen_all |= votes == ring->expected_votes;
 		seen_all |= sim->nodes[node].seen_all;
 		ring->limit[node] = UINT64_MAX;
 	}
-	ring->quorate = 2 * votes > sim->node_count || (sim->two_node && seen_all);
+	ring->quorate = 2 * votes > ring->expected_votes || (is_two_node(sim, ring) && seen_all);
 	TAILQ_INSERT_TAIL(&sim->rings, ring, link);
 	return ring;
 }
@@ -394,7 +406,7 @@ void group_reform(struct sim *sim)
 	sim->reform_planned = false;
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		const struct sim_node *self = &sim->nodes[node];
-		node_mask_t nodes = component_nodes(sim, self->component);
+		node_mask_t nodes = component_nodes(sim, self);
 
 		if (!self->corosync_up || (done & mask_of(node)))
 			continue;
@@ -489,6 +501,12 @@ void group_stop(struct sim *sim, unsigned node)
 
 /* --- fencing --- */
 
+void group_use_program(struct sim *sim)
+{
+	sim->fencing = false;
+	sim->mixes_fencing = sim->uses_program = true;
+}
+
 /* `a` node, `b` its boot, `c` who asks for it. */
 void group_fence(struct sim *sim, const struct sim_event *event)
 {
@@ -498,7 +516,7 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 
 	/* The switch does not know of a reboot. The request ends if the node has rejoined, was fenced, or quorum is lost. */
 	if (target->fenced_boot < event->b && judge->corosync_up && judge->ring && judge->ring->quorate &&
-	    !lasting_loses_fence_race(sim, judge->id)) {
+	    target->cluster == judge->cluster && !lasting_loses_fence_race(sim, judge->id)) {
 		if (target->up && !(judge->ring->nodes & mask_of(node))) {
 			sim_trace(sim, node, "is fenced");
 			story(sim, node, "is fenced");
@@ -519,14 +537,16 @@ static bool keeps_quorum_without(const struct sim *sim, unsigned node, unsigned 
 	const struct ring *ring = sim->nodes[node].ring;
 
 	return ring && ring->quorate &&
-	       (2 * ((unsigned)__builtin_popcountll(ring->nodes) - count) > sim->node_count || sim->two_node);
+	       (2 * ((unsigned)__builtin_popcountll(ring->nodes) - count) > ring->expected_votes ||
+		is_two_node(sim, ring));
 }
 
 /* Whichever nodes these are. */
 bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
 {
 	for (unsigned other = 1; other <= sim->node_count && sim->mixes_fencing; other++)
-		if (sim->nodes[other].fencing != sim->nodes[node].fencing)
+		if (sim->nodes[other].fencing != sim->nodes[node].fencing &&
+		    sim->nodes[other].cluster == sim->nodes[node].cluster)
 			return false;
 	return sim->nodes[node].fencing != FENCING_NONE && keeps_quorum_without(sim, node, count);
 }
@@ -576,10 +596,10 @@ static bool lock_is_granted(const struct sim *sim, const struct sim_node *self, 
 {
 	const struct sim_node *target = &sim->nodes[node];
 
-	if (target->fencing != FENCING_DLM)
+	if (node == 0 || target->fencing != FENCING_DLM)
 		return true;
-	/* The lock's name has no boot ID, so the hash that stands for one in an unreadable slot header means the present boot. */
-	if (boot > target->boot)
+	/* The lock's name has no boot ID, so the hash in an unreadable slot header, or a former owner's boot, means the present boot. */
+	if (boot > target->boot || machines_is_foreign_boot(sim, node, boot))
 		boot = target->boot;
 	if (target->boot != boot)
 		return target->fenced_boot >= boot || (self->ring->nodes & mask_of(node));
@@ -590,7 +610,8 @@ static bool lock_is_granted(const struct sim *sim, const struct sim_node *self, 
 
 static bool lockspace_runs(const struct sim_node *self)
 {
-	return self->core && self->ring && self->ring->quorate && !self->ring->frozen;
+	return self->core && self->ring && self->ring->quorate && !self->ring->frozen &&
+	       self->cluster != CLUSTER_CUT_OFF;
 }
 
 /* Without DLM there is no lock to wait for. */
@@ -617,6 +638,8 @@ void group_note_mode(struct sim_node *self, const struct event *delivery)
 		if (record.type == RECORD_FEATURES)
 			self->heard[delivery->deliver.node] = (fencing_set_t)(record.features.compatible >>
 									      FEATURE_FENCING_SHIFT);
+		if (record.type == RECORD_NODE)
+			self->met[delivery->deliver.node] = record.node.machine;
 		record_fini(&record);
 	}
 }
@@ -625,15 +648,18 @@ void group_note_mode(struct sim_node *self, const struct event *delivery)
 static bool hides_its_mode(const struct sim_node *self, const struct sim_node *target)
 {
 	return target->up && target->lock_boot == target->boot && target->fencing != FENCING_DLM &&
-	       self->heard[target->id] != fencing_bit(target->fencing);
+	       self->heard[target->node_id] != fencing_bit(target->fencing);
 }
 
 /* Corosync's node list rules out unused IDs. Other nodes take DLM, or an administrator. */
-static bool is_idle(const struct sim *sim, const struct sim_node *self, unsigned node)
+static bool is_idle(const struct sim *sim, const struct sim_node *self, node_id_t id)
 {
-	return node > sim->node_count || (self->fencing == FENCING_DLM && lockspace_runs(self) &&
-					  !hides_its_mode(self, &sim->nodes[node]) &&
-					  lock_is_granted(sim, self, node, sim->nodes[node].boot));
+	unsigned node = machines_owner(sim, self->id, id);
+
+	return !machines_is_listed(sim, self->id, id) ||
+	       (self->fencing == FENCING_DLM && lockspace_runs(self) &&
+		!hides_its_mode(self, &sim->nodes[node]) &&
+		lock_is_granted(sim, self, node, sim->nodes[node].boot));
 }
 
 static void check_probes(struct sim *sim, struct sim_node *self)
@@ -648,7 +674,7 @@ static void check_probes(struct sim *sim, struct sim_node *self)
 		input->event.node_dead.boot = self->probes[target];
 		input->event.node_dead.probe = true;
 		host_post(sim, self->id, input, NULL,
-			  sim_latency(sim, target > sim->node_count ? 20 * US : 500 * MS));
+			  sim_latency(sim, machines_is_listed(sim, self->id, target) ? 500 * MS : 20 * US));
 		self->probes[target] = 0;
 	}
 }
@@ -659,13 +685,21 @@ void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t seria
 	check_probes(sim, &sim->nodes[node]);
 }
 
-static bool program_has_fenced(struct sim *sim, struct sim_node *self, unsigned target, uint64_t boot)
+static bool program_has_fenced(struct sim *sim, struct sim_node *self, node_id_t id, uint64_t boot)
 {
+	unsigned target = machines_owner(sim, self->id, id);
+	bool is_foreign = machines_is_foreign_boot(sim, target, boot);
+
+	/* The program fails for an unknown node, and wrongly succeeds for one that is cut off. */
+	if (target == 0)
+		return machines_is_listed(sim, self->id, id);
 	if (self->ring->nodes & mask_of(target))
 		return false;
-	if (sim->nodes[target].fenced_boot >= boot ||
+	if ((!is_foreign && sim->nodes[target].fenced_boot >= boot) ||
 	    sim->nodes[target].fenced_boot == sim->nodes[target].boot)
 		return true;
+	if (is_foreign)
+		writers_check_fencing(sim, self->id, target, boot);
 	if (self->program_ns[target] <= sim->now_ns)
 		self->program_ns[target] = plan_fence(sim, target, self->id);
 	return false;
@@ -683,8 +717,9 @@ void group_watches_check(struct sim *sim)
 			unsigned target = self->watches[i].node;
 			uint64_t boot = self->watches[i].boot;
 
-			if (self->fencing == FENCING_DLM ? !lock_is_granted(sim, self, target, boot)
-							 : !program_has_fenced(sim, self, target, boot))
+			if (self->fencing == FENCING_DLM
+				? !lock_is_granted(sim, self, machines_owner(sim, node, target), boot)
+				: !program_has_fenced(sim, self, target, boot))
 				continue;
 			struct input *input = host_input(EVENT_NODE_DEAD, 0, 0);
 			input->event.node_dead.node = target;

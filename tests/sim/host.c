@@ -7,6 +7,7 @@
 
 #include "tests/sim/causes.h"
 #include "tests/sim/areas.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -125,6 +126,7 @@ static void trace_input(struct sim *sim, unsigned node, const struct event *even
 	    [EVENT_HEALED] = "healed",
 	    [EVENT_IDLE_CHECKED] = "idle checked",
 	    [EVENT_STORED] = "record stored",
+	    [EVENT_NODE_LIST] = "node list",
 	};
 	const struct ulog_request *ulog = &event->kernel;
 
@@ -175,7 +177,7 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 	if (input->event.type == EVENT_FENCE_HELD && node->lock_boot != node->boot)
 		return;
 	if (input->event.type == EVENT_VIEW ||
-	    (input->event.type == EVENT_DELIVER && input->event.deliver.node == planned->node))
+	    (input->event.type == EVENT_DELIVER && input->event.deliver.node == node->node_id))
 		node->sending = false;
 	if (input->event.type == EVENT_VIEW)
 		node->core_view = input->view;
@@ -393,7 +395,8 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 {
 	if ((effect->type == EFFECT_FENCE_WATCH || effect->type == EFFECT_FENCE_UNWATCH) &&
 	    effect->fence.probe) {
-		bool has_answer = !effect->fence.lacks_proof || effect->fence.node > sim->node_count;
+		bool has_answer = !effect->fence.lacks_proof ||
+				  !machines_is_listed(sim, node->id, effect->fence.node);
 
 		group_probe(sim, node->id, effect->fence.node,
 			    effect->type == EFFECT_FENCE_WATCH && has_answer ? effect->fence.boot : 0);
@@ -429,7 +432,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect); break;
 	case EFFECT_EXPEL:
 		if (!effect->fence.lacks_proof)
-			group_expel(sim, node->id, effect->fence.node);
+			group_expel(sim, node->id, machines_owner(sim, node->id, effect->fence.node));
 		break;
 	case EFFECT_HEAL: healer_start(sim, node->id, effect); break;
 	case EFFECT_HEAL_STOP: healer_stop(sim, node->id, effect->token); break;
@@ -467,6 +470,8 @@ static void perform_all(struct sim *sim, unsigned number, const struct effects *
 
 static enum fencing choose_fencing(struct sim *sim, const struct sim_node *node)
 {
+	if (sim->uses_program)
+		return FENCING_PROGRAM;
 	if (!sim->mixes_fencing)
 		return sim->fencing ? FENCING_DLM : FENCING_NONE;
 	if (node->lock_boot == node->boot)
@@ -481,14 +486,15 @@ void host_daemon_start(struct sim *sim, unsigned number)
 
 	if (node->core)
 		return;
-	config.node = number;
-	config.machine = 1000 + number;
+	config.node = node->node_id;
+	config.machine = node->machine_id;
 	config.boot = node->boot;
 	config.seed = sim_random(sim);
 	config.alone = sim->alone;
 	config.no_shortcut = sim_chance(sim, 10);
 	config.fencing = node->fencing = choose_fencing(sim, node);
 	memset(node->heard, 0, sizeof(node->heard));
+	memset(node->met, 0, sizeof(node->met));
 	node->core = core_new(&config);
 	if (!node->core)
 		abort();
@@ -551,7 +557,9 @@ void host_boot(struct sim *sim, unsigned number)
 
 	node->up = true;
 	node->life++;
-	node->boot = (uint64_t)number * 100000 + node->life;
+	node->boot = (uint64_t)number * BOOTS_MAX + node->life;
+	node->booted_ns = sim->now_ns;
+	node->cut_off_ns = 0;
 	node->kernel = kernel_new(&config);
 	if (!node->kernel)
 		abort();

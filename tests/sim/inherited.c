@@ -4,6 +4,7 @@
  * the slots of nodes that have crashed. The leg that is not the source may be behind.
  */
 #include "protocol/disk/superblock_v1.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
 
 #define START_S 1699990000 /* some hours before the run */
@@ -53,8 +54,8 @@ static void take_step(struct past *past, enum step step)
 
 	if (step == RETURN_PROPOSED)
 		prepare_return(past);
-	superblock->generation = superblock_generation_after(superblock->generation, wall_s,
-							     (node_id_t)sim_between(sim, 1, sim->node_count));
+	superblock->generation = superblock_generation_after(
+	    superblock->generation, wall_s, (node_id_t)sim_between(sim, 1, machines_listed_count(sim, 1)));
 	superblock->legs[past->leg].state = states[step / 2];
 	superblock->proposal = (struct leg_change){.wanted = false};
 	if (step % 2 != 0) {
@@ -97,7 +98,7 @@ static void write_slot(struct past *past, node_id_t node, bool has_crashed)
 	const struct superblock *superblock = &past->superblock;
 	struct slot_header header = {.state = has_crashed ? SLOT_IN_USE : SLOT_LEFT,
 				     .machine = 1000 + node,
-				     .boot = (uint64_t)node * 100000,
+				     .boot = (uint64_t)node * BOOTS_MAX,
 				     .life = sim_number(sim)};
 	struct region_set regions = REGION_SET_EMPTY;
 	uint64_t bitmap = has_crashed && past->last != REBUILDING
@@ -139,7 +140,7 @@ void inherited_setup(struct sim *sim, unsigned mirror)
 		  past.mirror->name, past.last, past.leg);
 	for (enum step step = IN_SYNC; step <= past.last; step++)
 		take_step(&past, step);
-	for (node_id_t node = 1; node <= sim->node_count; node++)
+	for (node_id_t node = 1; machines_is_listed(sim, 1, node); node++)
 		if (sim_chance(sim, 70))
 			write_slot(&past, node, past.last % 2 != 0 || sim_chance(sim, 50));
 	past.mirror->touched = true;

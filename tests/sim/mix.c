@@ -3,6 +3,7 @@
  * The options of a seed for which the command line gives none. They are drawn independently, so that every combination occurs,
  * and the expensive ones less often. The run does not share these random numbers: the same options, given explicitly, repeat it.
  */
+#include "tests/sim/changes.h"
 #include "tests/sim/sim.h"
 
 static uint32_t draw_kinds(struct random *random, uint32_t kinds, unsigned percent)
@@ -46,4 +47,11 @@ void mix_draw(struct sim_options *options)
 	options->hold = random_chance(&random, 20);
 	options->lasting = options->nodes_min > 1 && random_chance(&random, 8) ? lasting_draw(&random) : NULL;
 	options->faults = draw_faults(&random);
+	if (options->changes != 0) {
+		options->lasting = NULL;
+		options->faults &= ~WRONG_DISK_FAULTS;
+	} else if (options->lasting == NULL && (options->faults & WRONG_DISK_FAULTS) == 0 &&
+		   random_chance(&random, 20)) {
+		options->changes = ALL_CHANGES;
+	}
 }

@@ -4,6 +4,7 @@
 
 #include "daemon/core/managed/status.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/writers.h"
 #include "daemon/core/timers.h"
 
 #define NOTICE_NS (3 * SECOND) /* until the next heartbeat has failed */
@@ -147,13 +148,18 @@ static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t
 
 static bool group_is_whole(const struct sim *sim)
 {
-	const struct ring *ring = sim->nodes[1].ring;
+	const struct sim_node *first = NULL;
 
-	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		if (!node->connected || node->ring != ring || node->component != sim->nodes[1].component ||
+	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++) {
+		if (node->cluster == CLUSTER_SPARE)
+			continue;
+		if (first == NULL)
+			first = node;
+		if (!node->connected || node->ring != first->ring || node->component != first->component ||
 		    node->core_view != node->view)
 			return false;
-	return ring != NULL && ring->quorate && !ring->frozen;
+	}
+	return first != NULL && first->ring != NULL && first->ring->quorate && !first->ring->frozen;
 }
 
 /* A node that has closed such a disk gets no error until its next search, and none from a clone in its place. */
@@ -170,7 +176,7 @@ static bool a_disk_is_broken(const struct sim *sim)
 static bool cluster_is_healthy(struct sim *sim, uint64_t since_ns)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (disturbance_of_node(sim, node, since_ns))
+		if (sim->nodes[node].cluster != CLUSTER_SPARE && disturbance_of_node(sim, node, since_ns))
 			return false;
 	return sim->group_fault_ns < since_ns && sim->broken_disk_ns < since_ns;
 }
@@ -191,7 +197,8 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
 		return true;
 	if (status->state == MIRROR_FAILED && status->oldest_wait_ns < IO_OUTAGE_NS && !status->io_errors)
-		return !is_changing && cluster_is_healthy(sim, lately_ns);
+		return !is_changing && cluster_is_healthy(sim, lately_ns) &&
+		       !writers_has_orphan(sim, node->id, mirror);
 	return status->io_errors && device->error_ns < lately_ns && device->reported_error_ns < lately_ns &&
 	       !(is_changing &&
 		 disturbance_of_mirror(sim, mirror, node->id, sim_before(device->served_ns, 0)));

@@ -14,4 +14,15 @@ static inline node_mask_t mask_of(unsigned node)
 	return UINT64_C(1) << node;
 }
 
+static inline unsigned mask_count(node_mask_t mask)
+{
+	return (unsigned)__builtin_popcountll(mask);
+}
+
+#define MASK_FOREACH(node, mask)                                                                             \
+	for (node_mask_t node##_rest = (mask); node##_rest != 0; node##_rest = 0)                            \
+		for (unsigned node;                                                                          \
+		     node##_rest != 0 && ((node) = (unsigned)__builtin_ctzll(node##_rest), 1);               \
+		     node##_rest &= node##_rest - 1)
+
 #endif

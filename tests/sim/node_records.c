@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
 
 static bool is_enabled(const struct sim *sim)
@@ -20,14 +21,12 @@ static bool strikes(struct sim *sim, unsigned percent)
 
 void node_records_load(struct sim *sim, struct sim_node *node)
 {
-	node_id_t ids[SIM_NODES];
+	struct input *list = machines_node_list(sim, node->id);
 
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
 		(void)core_recall_record(node->core, node->records[mirror].cached);
-	for (unsigned i = 0; i < sim->node_count; i++)
-		ids[i] = i + 1;
-	host_step(sim, node->id,
-		  &(struct event){.type = EVENT_NODE_LIST, .node_list = {ids, sim->node_count}});
+	host_step(sim, node->id, &list->event);
+	host_input_free(list);
 }
 
 void node_records_store(struct sim *sim, struct sim_node *node, const struct effect *effect)
@@ -73,7 +72,7 @@ bool node_records_configure(struct sim *sim, unsigned node, unsigned mirror,
 	struct control_request set = {.type = CONTROL_SET};
 	bool is_on = known->upkeep.settings.values[SETTING_START_AFTER] != 0;
 
-	if (!strikes(sim, is_on ? 1 : 90))
+	if (!strikes(sim, is_on ? 1 : 90) && (is_on || sim->settling || !sim->changes.sets_start_after))
 		return false;
 	settings_change_set(&set.settings, SETTING_START_AFTER, is_on ? 0 : (uint32_t)sim_between(sim, 1, 4));
 	return admin_command(sim, node, mirror, set) != 0;

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "tests/sim/changes.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 
 #include <errno.h>
@@ -297,7 +299,7 @@ static int line_read(struct script *script, const char *line)
 	double seconds, until;
 	int at = 0;
 
-	if (sscanf(line, "nodes %u", &script->nodes) == 1)
+	if (sscanf(line, "nodes %u spares %u", &script->nodes, &script->spares) >= 1)
 		return 0;
 	if (sscanf(line, "legs %u", &script->legs) == 1)
 		return script->legs >= LEGS_MIN && script->legs <= LEGS ? 0 : -EINVAL;
@@ -336,6 +338,7 @@ int script_read(struct script *script, const char *path)
 void script_setup(struct sim *sim)
 {
 	sim->node_count = sim->options.script->nodes;
+	machines_setup(sim, sim->options.script->spares);
 	sim->two_node = sim->alone = false;
 	sim->fencing = sim->socket_kept = true;
 	sim->fence_delay_ns = SECOND;
@@ -529,7 +532,8 @@ void script_event(struct sim *sim, const struct sim_event *event)
 	else if (!strcmp(verb, "use-block"))
 		sim->nodes[node].script_block = argument % SIM_BLOCKS;
 	else if (!command_event(sim, verb, node, argument) && !disk_event(sim, verb, node, argument) &&
-		 !cluster_event(sim, verb, node, argument) && !expectation(sim, verb, node, argument))
+		 !cluster_event(sim, verb, node, argument) && !expectation(sim, verb, node, argument) &&
+		 !machine_verbs_run(sim, verb, node, argument))
 		sim_fail(sim, 0, "script: %s", words);
 }
 

@@ -20,7 +20,7 @@ struct sim_event;
 struct disk_io;
 
 struct script {
-	unsigned nodes;
+	unsigned nodes, spares;
 	unsigned legs;		    /* at first, as with --legs; 0: always two */
 	uint64_t from_ns, until_ns; /* what is told */
 	struct {

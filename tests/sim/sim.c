@@ -7,7 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/changes.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/script.h"
+#include "tests/sim/writers.h"
 
 #define HOLD_NS (90 * SECOND) /* at least */
 
@@ -202,7 +205,9 @@ static enum failure_class class_of(int guarantee)
 	case 4:
 	case 7:
 	case 13:
-	case 16: return FAILURE_DATA;
+	case 16:
+	case 17:
+	case 18: return FAILURE_DATA;
 	case 5:
 	case 6:
 	case 9: return FAILURE_HANG;
@@ -214,6 +219,11 @@ static enum failure_class class_of(int guarantee)
 
 static _Noreturn void end_run(struct sim *sim, enum failure_class kind, int guarantee)
 {
+	size_t used = strlen(sim->failure_text);
+
+	if (sim->changes.subject != 0)
+		(void)snprintf(sim->failure_text + used, sizeof(sim->failure_text) - used,
+			       " (last change: %s)", CHANGE_NAMES[sim->changes.kind]);
 	sim->failure_class = kind;
 	sim->failure_guarantee = guarantee;
 	if (sim->options.trace)
@@ -277,6 +287,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_TOOL: tool_event(sim, event); break;
 	case SIM_CYCLE: shortcut_cycle(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
+	case SIM_CHANGE: changes_event(sim); break;
 	case SIM_TICK: break;
 	case SIM_EVENT_TYPES: abort();
 	}
@@ -349,7 +360,7 @@ static bool is_held(const struct sim *sim, const struct sim_event *event)
 	if (!sim_is_holding(sim))
 		return false;
 	/* A node's own writes would hide its other requests from request_rate.c, so the users pause in half of the runs. */
-	return is_fault_or_repair(type) || type == SIM_ADMIN || type == SIM_NODE_BOOT ||
+	return is_fault_or_repair(type) || type == SIM_ADMIN || type == SIM_CHANGE || type == SIM_NODE_BOOT ||
 	       type == SIM_DAEMON_START || type == SIM_COROSYNC_START || type == SIM_HEAL ||
 	       (type == SIM_USER && sim->options.seed % 2 == 0);
 }
@@ -384,6 +395,8 @@ void sim_step(struct sim *sim)
 	if (is_fault_or_repair(event->type))
 		request_rate_note_change(sim, 0);
 	dispatch(sim, event);
+	if (sim->has_spares)
+		writers_step(sim);
 	wrong_disk_step(sim);
 	check_step(sim);
 	sim_event_free(event);
@@ -416,7 +429,7 @@ static void setup(struct sim *sim)
 	TAILQ_INIT(&sim->ios);
 	sim->node_count = (unsigned)sim_between(sim, sim->options.nodes_min, sim->options.nodes_max);
 	sim->two_node = sim->node_count == 2 && (sim_chance(sim, 50) || sim->options.lasting);
-	sim->alone = sim->node_count == 1 && sim_chance(sim, 50);
+	sim->alone = sim->node_count == 1 && sim_chance(sim, 50) && sim->options.changes == 0;
 	sim->fencing = !sim_chance(sim, 25) || sim->options.lasting;
 	sim->mixes_fencing = !sim->options.lasting && !sim->options.script && sim->node_count > 1 &&
 			     sim_chance(sim, 25);
@@ -430,12 +443,15 @@ static void setup(struct sim *sim)
 	choose_limits(sim);
 	if (sim->options.script)
 		script_setup(sim);
+	else
+		machines_setup(sim, sim->options.changes != 0 ? CHANGE_SPARES : 0);
 	disk_setup(sim);
 	fault_start(sim);
+	if (sim->options.changes != 0)
+		changes_start(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++) {
-		sim->nodes[node].id = node;
 		TAILQ_INIT(&sim->nodes[node].requests);
-		if (!sim->options.script)
+		if (!sim->options.script && !sim->nodes[node].stays_off)
 			host_boot(sim, node);
 	}
 	sim_plan(sim, SIM_LOOK, 0, SECOND);

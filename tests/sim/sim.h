@@ -79,6 +79,7 @@ enum sim_event_type {
 	SIM_HEALER, /* the mirrorlogctl of a daemon starts */
 	SIM_TOOL,   /* a mirrorlogctl takes its next step */
 	SIM_TICK,   /* only makes time pass */
+	SIM_CHANGE,
 	SIM_EVENT_TYPES
 };
 
@@ -301,6 +302,9 @@ struct sim_mirror {
 		bool had_consent;
 		uint64_t forced_ballot; /* the highest whose accept record was written */
 	} accepts[SIM_NODES + 1];
+	uint64_t taken_on
+	    [SIM_NODES +
+	     1]; /* writers.c: by node ID, the last released incarnation whose resync another node has taken on */
 	struct alarm_record alarm;
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
@@ -379,6 +383,14 @@ struct tool {
 	struct superblock label; /* for that disk */
 };
 
+/* writers.c; a time of 0 means never, or not now */
+struct writer {
+	uint64_t begun_ns;			 /* its first write since it has opened the disks */
+	uint64_t active_ns;			 /* since when it has the devices */
+	uint64_t heartbeat_ns[SIM_SNAPSHOT + 1]; /* by disk */
+	node_mask_t outsiders; /* have written outside its group ever since its activation began */
+};
+
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, route, direct, legs[LEGS]; /* devices of the kernel model, -1: none */
@@ -402,18 +414,20 @@ struct sim_device {
 	bool closed;				 /* users have left it: it is to be deactivated */
 	uint64_t error_ns;			 /* when a user last got an error */
 	uint64_t served_ns;			 /* when a write last succeeded */
-	uint64_t reported_error_ns; /* when the status of its table last showed the daemon an error */
-	unsigned refusals;	    /* of the last commands to activate it */
-	uint64_t rest_until_ns;	    /* it stays inactive */
-	bool is_reconnecting;	    /* the log of its table */
-	struct helper *helpers;	    /* the first one is at work, the others wait until it has ended */
-	uint64_t command;	    /* of the helper, 0: none */
+	uint64_t reported_error_ns;	 /* when the status of its table last showed the daemon an error */
+	unsigned refusals;		 /* of the last commands to activate it */
+	char refusal[STATUS_TEXT_BYTES]; /* the last one */
+	uint64_t rest_until_ns;		 /* it stays inactive */
+	bool is_reconnecting;		 /* the log of its table */
+	struct helper *helpers;		 /* the first one is at work, the others wait until it has ended */
+	uint64_t command;		 /* of the helper, 0: none */
 	/* Questions for the status, the first one under way. 0: nobody has asked, but something has happened. */
 	uint64_t health[SIM_QUESTIONS];
 	unsigned health_count;
 	bool watched, asking;
 	struct mirror_health letters; /* of the status command that runs */
 	uint64_t health_channel_ns; /* no answer is older than the one before; see daemon/port/dm/health.c */
+	struct writer writer;
 	struct healer_run healer;
 	struct tool tool;
 	uint64_t window_ns; /* request_rate.c */
@@ -452,10 +466,20 @@ struct open_disk {
 /* The work of a daemon. Each extent on each disk is a request; a copy is one, without bytes. */
 enum cost { COST_REQUESTS, COST_BYTES, COST_FRAMES_SENT, COST_FRAMES_DELIVERED, COST_FRAME_BYTES, COSTS };
 
+/* Machines talk to and fence only those with the same value. */
+enum sim_cluster { CLUSTER_HOME, CLUSTER_OTHER, CLUSTER_CUT_OFF, CLUSTER_SPARE, CLUSTERS };
+
 struct sim_node {
-	unsigned id;
+	unsigned id; /* the number of the machine; see machines.h */
+	node_id_t node_id;
+	uint64_t machine_id;
+	uint64_t first_boot; /* with these two */
+	enum sim_cluster cluster;
+	uint64_t cut_off_ns;		/* when this boot was last cut off; 0: never */
+	bool stays_off, stays_inactive; /* until a change has got further */
 	bool up;
 	uint64_t boot, life; /* `life` changes when it boots and when it dies */
+	uint64_t booted_ns;
 	struct kernel *kernel;
 	uint64_t kernel_soon_ns, kernel_later_ns; /* when it is planned to run; NEVER: not */
 	struct requests requests;
@@ -514,6 +538,7 @@ struct sim_node {
 	enum fencing fencing;		    /* of its last daemon */
 	fencing_set_t heard[SIM_NODES + 1]; /* the modes that others have announced to this daemon */
 	uint64_t program_ns[SIM_NODES + 1]; /* until then its fence program runs for that node */
+	uint64_t met[SIM_NODES + 1];	    /* the machine ID that this daemon has last heard, by node ID */
 	bool lock_wanted;
 	uint64_t lock_boot;    /* the boot that holds the node's lock, 0: none */
 	uint64_t quorate_boot; /* the last one that was in a ring with quorum */
@@ -545,6 +570,7 @@ struct ring {
 	TAILQ_ENTRY(ring) link;
 	uint64_t seq;
 	node_mask_t nodes;
+	unsigned expected_votes;
 	bool frozen, quorate;
 	struct item **items;
 	uint64_t count, room;
@@ -617,11 +643,24 @@ struct lasting {
 	bool accepts_leg; /* an administrator may continue with the near legs */
 };
 
+/* changes.c */
+struct changes {
+	unsigned remaining; /* including the one under way */
+	unsigned kind, subject;
+	unsigned step;	  /* from 1; 0: between two changes */
+	uint64_t step_ns; /* when it began */
+	bool is_orderly;  /* it deactivates the mirrors before it powers off a machine */
+	bool sets_start_after;
+	uint32_t lost_disks; /* by bit of their number */
+	node_mask_t exposed; /* machines that only their heartbeats protect */
+};
+
 struct sim_options {
 	uint64_t seed;
 	unsigned nodes_min, nodes_max; /* the seed says which */
 	uint64_t steps;		       /* events before the faults stop */
 	uint32_t faults;	       /* by bit of enum fault_kind */
+	uint32_t changes;	       /* by bit of the index in CHANGE_NAMES */
 	bool trace;
 	bool mixed;		     /* the seed has yet to draw the other options */
 	bool heal;		     /* spares and automatic re-add are on, whatever the seed */
@@ -644,7 +683,10 @@ struct sim {
 	uint64_t now_ns, order, steps;
 	struct sim_event **heap;
 	size_t heap_count, heap_room;
-	unsigned node_count;
+	unsigned node_count; /* machines, including spare ones; also the slots of a mirror */
+	bool has_spares;
+	node_set_t node_lists[CLUSTERS];
+	struct changes changes;
 	struct sim_node nodes[SIM_NODES + 1]; /* by id, from 1 */
 	unsigned mirror_count, mirror_disks;
 	struct sim_mirror mirrors[SIM_MIRRORS];
@@ -658,6 +700,7 @@ struct sim {
 	bool reform_planned, two_node, socket_kept, alone;
 	bool fencing;	    /* all nodes use DLM */
 	bool mixes_fencing; /* each daemon chooses a mode */
+	bool uses_program;  /* and all choose the fence program */
 	uint64_t fence_delay_ns;
 	uint64_t token_ns;	 /* corosync takes this much longer than 2 s to notice a loss */
 	unsigned aim_percent;	 /* of the writes of a leg change that a fault is aimed at */
@@ -747,6 +790,7 @@ void group_note_mode(struct sim_node *self, const struct event *delivery);
 void group_watches_check(struct sim *sim);
 bool group_can_expel(const struct sim *sim, unsigned node, unsigned count); /* that many members */
 void group_expel(struct sim *sim, unsigned node, unsigned target);
+void group_use_program(struct sim *sim);
 void group_free(struct sim *sim);
 
 /* host.c */
@@ -829,6 +873,7 @@ void admin_event(struct sim *sim, unsigned node);
 void admin_answer(struct sim *sim, unsigned node, const struct effect *effect);
 bool admin_note_input(struct sim *sim, unsigned node, const struct event *event); /* false: drop it */
 void admin_interrupt(struct sim *sim, unsigned node);				  /* all its commands */
+node_id_t admin_advised_death(const char *text); /* the node of its `confirm-dead`, or NODE_NONE */
 /* Returns the token of the command; 0 if none was given. */
 uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct control_request command);
 /* These take the number of a leg. */
@@ -887,6 +932,7 @@ void fault_begin_hold(struct sim *sim); /* some legs fail for some nodes, and a 
 void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);
+int fault_parse_names(const char *list, const char *const *kinds, unsigned count, uint32_t *ret_mask);
 void fault_split(struct sim *sim, node_mask_t nodes);
 void fault_power_cut(struct sim *sim);
 void fault_disk(struct sim *sim, unsigned disk, node_mask_t nodes);

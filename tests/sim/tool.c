@@ -471,8 +471,8 @@ static node_mask_t unseen_nodes(struct sim *sim, const struct tool *tool)
 
 		for (unsigned node = 1;
 		     node <= sim->node_count && disk != NULL && label->legs[leg].state == LEG_GOOD; node++)
-			if (disk_header(disk, node)->state != SLOT_IN_USE ||
-			    disk_header(disk, node)->boot != sim->nodes[node].boot)
+			if (disk_header(disk, sim->nodes[node].node_id)->state != SLOT_IN_USE ||
+			    disk_header(disk, sim->nodes[node].node_id)->boot != sim->nodes[node].boot)
 				nodes |= mask_of(node);
 	}
 	return nodes & ~sim->nodes[tool->node].group;

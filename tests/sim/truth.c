@@ -343,7 +343,8 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 
 	history_write_begins(sim, mirror, block);
 	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
-	    written.proposal.state != LEG_OUT || generation_node(written.generation) != node)
+	    written.proposal.state != LEG_OUT ||
+	    generation_node(written.generation) != sim->nodes[node].node_id)
 		return;
 	/* A safe start gives up a disk, too, but has no excuse for a lost write. */
 	if (!runs_degraded(&sim->nodes[node], mirror, &lost_disks) &&

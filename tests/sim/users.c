@@ -9,6 +9,7 @@
 #define SLOTS (SIM_WATCHED * SIM_BLOCKS)
 
 #define ROUTED_STEPS_MIN 1500
+#define CHANGE_PACE_NS	 (500 * MS) /* so that the events last until the nodes change */
 #define LULL_PACE_NS	 (100 * MS) /* slower writers earn no route, and faster ones use up the events first */
 
 uint64_t users_value(unsigned watched, unsigned block, uint64_t number)
@@ -124,14 +125,15 @@ static uint64_t pace_ns(const struct sim *sim, const struct sim_node *node)
 		return sim->now_ns > sim->lasting.begun_ns + 2 * SECOND ? 3 * SECOND : node->pace_ns;
 	if (sim_is_holding(sim) && sim->now_ns > sim->hold_from_ns + 2 * SECOND)
 		return 3 * SECOND;
-	return sim_is_in_lull(sim) ? LULL_PACE_NS : node->pace_ns;
+	return sim_is_in_lull(sim) ? LULL_PACE_NS
+				   : node->pace_ns + (sim->options.changes != 0 ? CHANGE_PACE_NS : 0);
 }
 
 void users_event(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
 
-	if (sim->settling && sim->now_ns >= sim->users_until_ns)
+	if (sim->settling && sim->now_ns >= sim->users_until_ns && sim->changes.remaining == 0)
 		return;
 	sim_plan(sim, SIM_USER, number, sim_latency(sim, pace_ns(sim, node)));
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
@@ -210,7 +212,7 @@ static bool source_is_being_failed(struct sim *sim, unsigned node, unsigned mirr
 
 	for (unsigned leg = 0; leg < LEGS && label->proposal.wanted; leg++) {
 		struct sim_disk *disk = truth_disk(sim, mirror, leg);
-		uint64_t vote = disk == NULL ? 0 : disk_header(disk, node)->vote;
+		uint64_t vote = disk == NULL ? 0 : disk_header(disk, sim->nodes[node].node_id)->vote;
 
 		if (generation_has_epoch(vote) &&
 		    generation_decided(vote) == generation_decided(label->generation) &&

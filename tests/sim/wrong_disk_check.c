@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/sim/helper.h"
+#include "tests/sim/writers.h"
 
 /* The window of protocol/LIMITS: until the next check. That takes a few I/Os, and then the leg is suspended. */
 #define CHECK_NS     (200 * MS)
@@ -110,7 +111,7 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	if (strstr(text, disk_fault_text(DISK_STALE)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_REASSIGNED)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_OVERWRITTEN)) == NULL &&
-	    strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL)
+	    (strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL || writers_has_twin(sim, node)))
 		return;
 	if (excuse_if(sim, EXCUSE_FORMER_DISK,
 		      is_about_former_disk(sim, node, text) ||
