@@ -187,12 +187,26 @@ static bool is_vouched_for(const struct context *context)
 		peers_header(context->peers, context->node)->boot == context->host->config.boot);
 }
 
+/* A previous daemon may also have ended before its watch did. It then has left no receipt. */
+static bool inherits_admission(const struct context *context)
+{
+	struct heartbeat_receipt receipts[LEGS];
+
+	if (!context->inherited)
+		return false;
+	heartbeat_receipts(context, receipts);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!uuid_is_zero(&receipts[leg].disk))
+			return true;
+	return context_devices_exist(context);
+}
+
 /* The worst result for this node's ID, or without a cluster for all IDs. */
 static enum life watch_for_twin(const struct context *context)
 {
 	enum life worst = LIFE_SILENT;
 
-	if (context->inherited)
+	if (inherits_admission(context))
 		return worst;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_rejection(context, leg) == DISK_CONTENDED)
