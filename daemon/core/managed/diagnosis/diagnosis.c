@@ -20,6 +20,19 @@ static bool explain_tables(const struct mirror *mirror, struct status_mirror *st
 				 .detail = devices_error_text(mirror_devices(mirror))));
 }
 
+/* A deactivation finishes the leg change that it leads, and so waits for the same nodes as an active mirror. */
+static bool explain_last_ballot(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+
+	if (context_phase(context) != PHASE_DROPPING || !context->superblock.proposal.wanted ||
+	    disks_lack_data(context) ||
+	    !(explain_unreadable_header(mirror, status) || explain_group(mirror, status)))
+		return false;
+	status->state = condition_state(CONDITION_PHASE);
+	return true;
+}
+
 static bool explain_start(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -30,7 +43,7 @@ static bool explain_start(const struct mirror *mirror, struct status_mirror *sta
 		return false;
 	if (mirror_wait(mirror).code != CONDITION_NONE)
 		condition = mirror_wait(mirror);
-	else if (explain_tables(mirror, status))
+	else if (explain_tables(mirror, status) || explain_last_ballot(mirror, status))
 		return true;
 	if (phase_has(context, TRAIT_PAST_REMOVAL) && context_is_in_use(context) && disks_lack_data(context))
 		condition.advice = ADVICE_FORCE_DEACTIVATION;
