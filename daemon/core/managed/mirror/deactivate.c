@@ -184,10 +184,19 @@ static bool is_flushed(struct mirror *mirror)
 	return false;
 }
 
+/* Another host has written with this node's ID. A node that has never had devices can find that, too. */
+static bool data_is_contended(const struct context *context)
+{
+	for (leg_set_t legs = superblock_in_sync(&context->superblock); legs != 0; legs &= legs - 1)
+		if (disks_rejection(context, leg_set_first(legs)) == DISK_CONTENDED)
+			return disks_lack_data(context);
+	return false;
+}
+
 /* No disk is left that could record the deactivation, so the slot stays as after a crash. */
 static bool leaves_slot_in_use(const struct mirror *mirror)
 {
-	return disks_data_is_rejected(&mirror->context) ||
+	return disks_data_is_rejected(&mirror->context) || data_is_contended(&mirror->context) ||
 	       (mirror->lifecycle.is_forced && disks_lack_data(&mirror->context) &&
 		ballot_is_idle(&mirror->ballot) && !writes_to_former_disk(&mirror->context));
 }
