@@ -14,6 +14,12 @@
 void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness, uint64_t daemon)
 {
 	sim_trace(sim, witness, "disk %u has lost its cache", disk->number);
+	/* The new witness owes no alarm for an earlier loss that alarm.c has yet to look at. */
+	if (disk->loss.is_final &&
+	    (disk->loss.is_interrupted || sim->nodes[disk->loss.witness].daemon > disk->loss.daemon)) {
+		sim->mirrors[disk->mirror].alarm.was_interrupted = true;
+		disk->loss.is_final = false;
+	}
 	disk->loss = (struct cache_loss){.witness = witness,
 					 .daemon = daemon,
 					 .at_ns = sim->now_ns,
