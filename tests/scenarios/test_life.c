@@ -25,18 +25,21 @@ static struct small_cluster *with_lost_writer(enum fencing mode)
 	return cluster;
 }
 
+static void node_3_beats(struct small_cluster *cluster, unsigned leg, bool has_rebooted)
+{
+	struct heartbeat next = heartbeats_on_disk(cluster, leg).nodes[2].newest;
+
+	next.count++;
+	next.boot += has_rebooted;
+	next.pairs[0].shared++;
+	heartbeat_encode(&next, 3, metadata_on_disk(cluster, leg) + heartbeat_block_offset(3, next.count));
+}
+
 static void lost_writer_runs(struct small_cluster *cluster, unsigned intervals)
 {
 	for (unsigned i = 0; i < intervals; i++) {
-		for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
-			struct heartbeat next = heartbeats_on_disk(cluster, leg).nodes[2].newest;
-
-			next.count++;
-			next.pairs[0].shared++;
-			heartbeat_encode(&next, 3,
-					 metadata_on_disk(cluster, leg) +
-					     heartbeat_block_offset(3, next.count));
-		}
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			node_3_beats(cluster, leg, false);
 		pass_ms(cluster, INTERVAL_MS);
 	}
 }
@@ -368,9 +371,29 @@ static void one_of_two_clusters_that_start_together_serves(void **state)
 	cluster_free(cluster);
 }
 
+/* Nobody has read it before the leg failed, and the next boot has written since. */
+static void an_old_heartbeat_on_a_returning_disk_raises_no_alarm(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 500);
+	fail_leg(cluster, 1);
+	node_3_beats(cluster, 1, false);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	node_3_beats(cluster, 0, true);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	re_add_leg(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(an_old_heartbeat_on_a_returning_disk_raises_no_alarm),
 	    cmocka_unit_test(a_second_boot_does_not_outrank_heartbeats),
 	    cmocka_unit_test(a_real_reboot_costs_no_further_wait),
 	    cmocka_unit_test(a_dead_record_does_not_outrank_heartbeats),

@@ -29,6 +29,9 @@ static void note_heartbeat(const struct context *context, const struct observed_
 						      .former = heartbeat->fencing});
 	if (!is_new)
 		return;
+	/* A disk that returns may have the last heartbeat of an earlier boot. */
+	if (pulse->boot != heartbeat->boot)
+		pulse->after_ns = 0;
 	pulse->boot = heartbeat->boot;
 	pulse->after_ns = later(pulse->after_ns, later(seen->reading.begun_ns, seen->since_ns));
 	pulse->seen_ns = context->host->now_ns;
