@@ -377,7 +377,7 @@ static void an_old_heartbeat_on_a_returning_disk_raises_no_alarm(void **state)
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
 
 	(void)state;
-	node_is_dead(cluster, 3);
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
 	pass_ms(cluster, 500);
 	fail_leg(cluster, 1);
 	node_3_beats(cluster, 1, false);
