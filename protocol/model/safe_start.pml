@@ -22,6 +22,7 @@
  * rule NEEDS_BOOT    a record covers only the heartbeats of its own machine
  * rule MARKS_FOREIGN a heartbeat repeats a stamp only if the record covers it
  * rule LAST_USER     no node outside the cluster has written since a member's last stamp
+ * rule USED_SINCE    a user that is removed counts as such a node
  */
 #define RESTORES 1
 #define REMOVALS 2
@@ -69,7 +70,7 @@ inline take_slot(d, value) {
 	:: failed != d ->
 		shown[AT(d, n)] = (old[n] -> 0 : (APART && MARKS_FOREIGN && !COVERS(d, n) -> FOREIGN : shown[AT(d, n)]));
 		in_use[AT(d, n)] = value; traced[AT(d, n)] = true; writer[AT(d, n)] = n;
-		visited[AT(d, 1 - n)] = WORLD == OTHER_ID
+		visited[AT(d, 1 - n)] = visited[AT(d, 1 - n)] || WORLD == OTHER_ID
 	:: else
 	fi
 }
@@ -118,7 +119,12 @@ end:	do
 		    (failed == NONE || saved_stamp < shown[AT(failed, n)] || (traced[AT(failed, 1)] && (against[1] & LEAVING))) ->
 		stamp[n] = saved_stamp; against[n] = saved_against }
 #elif WORLD == REMOVALS
-	:: d_step { !runs[n] && !untold[n] -> removed[n] = true }
+	:: d_step { !runs[n] && !removed[n] && !(untold[n] && destroyed) ->
+		removed[n] = true;
+		visited[AT(0, 1 - n)] = USED_SINCE && traced[AT(0, n)]; visited[AT(1, 1 - n)] = USED_SINCE && traced[AT(1, n)] }
+	/* `activate --degraded`, while the other node is down. */
+	:: d_step { IDLE && !destroyed && proposed == NONE && traced[AT(0, n)] ->
+		proposed = 0; failed = 0; against[n] = 1; heard[n] = heard[n] | 1; untold[n] = true }
 	:: d_step { IDLE && !destroyed -> destroyed = true; untold[n] = true; heard[n] = ENDED }
 
 	/* A start is announced. The other node merges a horizon, or takes that of a renewal. */

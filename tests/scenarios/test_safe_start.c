@@ -252,6 +252,9 @@ static void an_unlisted_node_counts_while_its_slot_is_in_use(void **state)
 	struct small_cluster *cluster = with_setting(cluster_active_on(3));
 
 	(void)state;
+	node_kill_daemon(cluster, 3);
+	last_node_is_unlisted(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
 	power_fails(cluster, leg_bit(0));
 	node_kill_daemon(cluster, 3);
 	last_node_is_unlisted(cluster, 1);
@@ -265,6 +268,9 @@ static void a_retired_node_is_not_awaited(void **state)
 
 	(void)state;
 	deactivate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	last_node_is_unlisted(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
 	power_fails(cluster, leg_bit(0));
 	node_kill_daemon(cluster, 3);
 	last_node_is_unlisted(cluster, 1);

@@ -39,6 +39,17 @@ static void a_start_outlives_the_starter(void **state)
 	cluster_free(cluster);
 }
 
+static void a_removed_node_may_have_given_up_a_disk_alone(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(3);
+
+	(void)state;
+	only_these_disks_work(cluster, leg_bit(0));
+	last_node_is_removed(cluster);
+	assert_waits_for_person(cluster, 1, "outside this cluster, by node 3");
+	cluster_free(cluster);
+}
+
 static void a_start_waits_until_every_user_has_stored_it(void **state)
 {
 	struct small_cluster *cluster = after_shutdown_of(3);
@@ -328,6 +339,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_start_outlives_the_starter),
+	    cmocka_unit_test(a_removed_node_may_have_given_up_a_disk_alone),
 	    cmocka_unit_test(a_start_waits_until_every_user_has_stored_it),
 	    cmocka_unit_test(the_starter_is_not_fenced_for_that_wait),
 	    cmocka_unit_test(a_start_that_was_given_up_is_forgotten_by_idle_nodes),

@@ -57,10 +57,17 @@ static node_set_t cluster_nodes(const struct context *context)
 	return context->host->configured | nodes_members(context) | node_bit(context->node);
 }
 
-/* Its heartbeats would look like those of another cluster, once it is retired. */
-static bool has_unrecorded_node(const struct context *context)
+/* The last heartbeats of a node may be read only after its removal. */
+static bool cluster_has_changed(const struct context *context)
 {
-	return (cluster_nodes(context) & ~records_read(context->recording->own)->cluster) != 0;
+	const struct node_record *record = records_read(context->recording->own);
+
+	for (unsigned leg = 0; leg < LEGS && is_relied_on(context); leg++)
+		if (heartbeat_disk(context, leg) != NULL &&
+		    record->outside_counts[leg] !=
+			node_record_outside_count(record, heartbeat_disk(context, leg)))
+			return true;
+	return cluster_nodes(context) != record->cluster;
 }
 
 static void record_cluster(const struct context *context, struct node_record *record)
@@ -116,7 +123,7 @@ static void record_epoch(const struct context *context)
 	/* Only a participant knows that no later epoch exists. */
 	assert(context_participates(context) && !superblock->proposal.wanted);
 	INVARIANT((superblock_in_sync(superblock) & ~disks_present(context)) == 0);
-	INVARIANT(IMPLIES(recording->generation == superblock->generation && !has_unrecorded_node(context),
+	INVARIANT(IMPLIES(recording->generation == superblock->generation && !cluster_has_changed(context),
 			  is_relied_on(context) &&
 			      context->host->now_ns >= recording->renewed_ns + REFRESH_NS));
 	/* Any increase would do, but a daemon of release 0.5 tells machines apart by the time. */
@@ -146,7 +153,7 @@ static bool epoch_is_due(const struct context *context)
 	if (!context_participates(context) || superblock->proposal.wanted)
 		return false;
 	/* A renewal exposes an older snapshot of the node or of a disk, and a record that has become unwritable. */
-	if (recording->generation == superblock->generation && !has_unrecorded_node(context) &&
+	if (recording->generation == superblock->generation && !cluster_has_changed(context) &&
 	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + REFRESH_NS)))
 		return false;
 	return (superblock_in_sync(superblock) & ~disks_present(context)) == 0;

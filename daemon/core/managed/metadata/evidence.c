@@ -129,12 +129,15 @@ struct traces {
 	bool has_visitor;     /* a node of another cluster may have been the last user */
 };
 
-static bool was_last_used_here(const struct context *context, const struct heartbeats *disk)
+/* A user that was removed since then may have given up this disk while no other member ran. */
+static bool was_last_used_here(const struct context *context, const struct heartbeats *disk, node_set_t users)
 {
+	node_set_t removed = users & ~(context->host->configured | nodes_members(context));
+
 	NODE_FOREACH (node, nodes_members(context)) {
 		const struct node_record *record = records_of(context->host, node, &context->id);
 
-		if (record != NULL && record->cluster != 0 &&
+		if (record != NULL && record->cluster != 0 && (record->cluster & removed) == 0 &&
 		    record->outside_counts[disk->leg] == node_record_outside_count(record, disk))
 			return true;
 	}
@@ -143,7 +146,6 @@ static bool was_last_used_here(const struct context *context, const struct heart
 
 static void add_traces(const struct context *context, const struct heartbeats *disk, struct traces *traces)
 {
-	traces->has_visitor |= !was_last_used_here(context, disk);
 	NODE_FOREACH (node, nodes_with_slot(context)) {
 		const struct heartbeat_history *history = &disk->nodes[node - 1];
 		const struct node_record *record = records_of(context->host, node, &context->id);
@@ -156,6 +158,7 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 		if (!node_record_covers(record, &history->newest))
 			traces->forgetful |= node_bit(node);
 	}
+	traces->has_visitor |= !was_last_used_here(context, disk, traces->users);
 }
 
 /* The ballot that turns the setting off may have been published only on the missing disk. */
@@ -277,7 +280,7 @@ struct evidence_text evidence_text(struct evidence evidence)
 				  ", as recorded by "},
 	    [EVIDENCE_ENDED] = {"Leg", "is left over from a mirror that was destroyed or released",
 				", as recorded by "},
-	    [EVIDENCE_OUTSIDER] = {UNKNOWN, "it may last have been used outside this cluster, by "},
+	    [EVIDENCE_OUTSIDER] = {UNKNOWN, "the mirror may last have been used outside this cluster, by "},
 	    [EVIDENCE_NO_ANSWER] = {UNKNOWN, "there is no answer from "},
 	    [EVIDENCE_NO_RECORD] = {UNKNOWN, "there is no current record on "},
 	    [EVIDENCE_UNREAD] = {UNKNOWN, "no node has recorded its failure, but its slots were not read"},
