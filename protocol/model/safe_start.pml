@@ -17,7 +17,6 @@
  * rule NEEDS_PROMISE a node whose slot is in use must have left a stamp
  * rule WITHDRAWS     a leader does without the record only after that disk has its heartbeat without a stamp
  * rule KNOWN_STARTER only a node that has written to the missing disk gives it up
- * rule LEARN_FIRST   a start is decided only when every node that has used the mirror has stored it
  * rule LEARNS_END    the end of a mirror is passed on to the other members
  * rule NEEDS_BOOT    a record covers only the heartbeats of its own machine
  * rule MARKS_FOREIGN a heartbeat repeats a stamp only if the record covers it
@@ -63,7 +62,6 @@ bool destroyed, untold[2]; /* the machine that has destroyed it has not met the 
 	(APART || removed[1 - n] -> !in_use[AT(d, 1 - n)] : !ALL_ANSWER || VOUCHES(d, 1 - n)))
 #define MAY_START(d) (IDLE && failed != 1 - d && VOUCHES(d, n) && OTHER_VOUCHES(d) && \
 	(!KNOWN_STARTER || stamp[n] != 0) && (!LAST_USER || !visited[AT(d, n)]))
-#define IS_TOLD(d) (WORLD != REMOVALS || !LEARN_FIRST || removed[1 - n] || stamp[1 - n] == 0 || (heard[1 - n] & 1 << (1 - d)))
 
 inline take_slot(d, value) {
 	if
@@ -76,7 +74,7 @@ inline take_slot(d, value) {
 }
 
 inline start_with(d) {
-	d_step { MAY_START(d) && IS_TOLD(d) ->
+	d_step { MAY_START(d) ->
 		assert(failed != d && !destroyed);
 		proposed = 1 - d; failed = proposed; against[n] = against[n] | LEAVING;
 		runs[n] = true; take_slot(d, true) }
@@ -127,9 +125,7 @@ end:	do
 		proposed = 0; failed = 0; against[n] = 1; heard[n] = heard[n] | 1; untold[n] = true }
 	:: d_step { IDLE && !destroyed -> destroyed = true; untold[n] = true; heard[n] = ENDED }
 
-	/* A start is announced. The other node merges a horizon, or takes that of a renewal. */
-	:: d_step { MAY_START(0) -> heard[n] = heard[n] | 2 }
-	:: d_step { MAY_START(1) -> heard[n] = heard[n] | 1 }
+	/* The other node merges a horizon, or takes that of a renewal. */
 	:: d_step { !removed[n] -> heard[1 - n] = heard[1 - n] | (destroyed && !LEARNS_END -> 0 : heard[n]); untold[n] = false }
 	:: d_step { runs[n] && offered[n] != 0 -> heard[1 - n] = heard[n] }
 #elif WORLD == SAME_ID

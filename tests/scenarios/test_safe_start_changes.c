@@ -50,43 +50,21 @@ static void a_removed_node_may_have_given_up_a_disk_alone(void **state)
 	cluster_free(cluster);
 }
 
-static void a_start_waits_until_every_user_has_stored_it(void **state)
+static void a_start_that_no_other_node_has_stored_outlives_the_starter(void **state)
 {
 	struct small_cluster *cluster = after_shutdown_of(3);
 
 	(void)state;
 	only_these_disks_work(cluster, leg_bit(1));
-	record_file_of(cluster, 2)->error = -EIO;
-	command_begins(cluster, 3, &ACTIVATION);
-	pass_ms(cluster, 50000);
-	assert_status_says(cluster, 3, "until node 2 has stored");
-	node_kill_daemon(cluster, 2);
-	pass_ms(cluster, 5000);
-	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
-	record_file_of(cluster, 2)->error = 0;
-	node_start(cluster, 2, true);
-	pass_ms(cluster, 10000);
-	writes(cluster, 3, 5);
+	record_file_of(cluster, 1)->error = record_file_of(cluster, 2)->error = -EIO;
+	assert_starts(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	*record_file_of(cluster, 3) = (struct record_file){0};
+	power_fails(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, "no current record on node 3");
+	last_node_is_removed(cluster);
+	assert_waits_for_person(cluster, 1, "outside this cluster, by node 3");
 	cluster_free(cluster);
-}
-
-/* Node 1 activates too, with the same disk or with both. */
-static void the_starter_is_not_fenced_for_that_wait(void **state)
-{
-	(void)state;
-	for (unsigned sees_both = 0; sees_both <= 1; sees_both++) {
-		struct small_cluster *cluster = after_shutdown_of(3);
-
-		leg_fails(cluster, 0, sees_both ? 3 : NODE_NONE, true);
-		record_file_of(cluster, 2)->error = -EIO;
-		command_begins(cluster, 3, &ACTIVATION);
-		pass_ms(cluster, sees_both ? 40000 : 0);
-		command_begins(cluster, 1, &ACTIVATION);
-		pass_ms(cluster, 200000);
-		assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
-		assert_true(sees_both || label_on_disk(cluster, 1).legs[0].state == LEG_GOOD);
-		cluster_free(cluster);
-	}
 }
 
 static void a_start_that_was_given_up_is_forgotten_by_idle_nodes(void **state)
@@ -340,8 +318,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_start_outlives_the_starter),
 	    cmocka_unit_test(a_removed_node_may_have_given_up_a_disk_alone),
-	    cmocka_unit_test(a_start_waits_until_every_user_has_stored_it),
-	    cmocka_unit_test(the_starter_is_not_fenced_for_that_wait),
+	    cmocka_unit_test(a_start_that_no_other_node_has_stored_outlives_the_starter),
 	    cmocka_unit_test(a_start_that_was_given_up_is_forgotten_by_idle_nodes),
 	    cmocka_unit_test(a_node_that_was_down_learns_from_one_that_never_used_the_mirror),
 	    cmocka_unit_test(a_visit_shows_whatever_the_clocks_did),

@@ -26,14 +26,6 @@ static uint64_t decision_of(const struct superblock *superblock)
 	return generation_base(superblock->generation) + (is_forced ? DEGRADED_EPOCHS : 1) * GENERATION_EPOCH;
 }
 
-static bool is_safe_start(const struct context *context)
-{
-	return degraded_is_allowed(context) && !degraded_is_commanded(context) &&
-	       context->superblock.proposal.wanted &&
-	       generation_round_is_forced(generation_round(context->superblock.generation)) &&
-	       legs_left_behind(&context->superblock) != 0;
-}
-
 /* --- who has used the disks --- */
 
 /* A boot that has left no heartbeat does not displace the one that the disks still show. */
@@ -189,20 +181,6 @@ static void record_leaving(const struct context *context)
 	record_receipts(context, record);
 }
 
-/* It must prevail over any horizon that the members have. */
-static void record_start(const struct context *context)
-{
-	const struct superblock *superblock = &context->superblock;
-	const struct horizon *known = &records_read(context->recording->own)->horizon;
-	struct horizon next = {.generation = decision_of(superblock)};
-
-	if (known->generation > next.generation)
-		next.generation = known->generation;
-	for (leg_set_t legs = superblock_kept(superblock, &superblock->proposal); legs != 0; legs &= legs - 1)
-		horizon_add(&next, &superblock->legs[leg_set_first(legs)].disk);
-	records_set_horizon(context->host, context->recording->own, horizon_merge(known, &next));
-}
-
 void recording_advance(const struct context *context)
 {
 	struct recording *recording = context->recording;
@@ -216,8 +194,6 @@ void recording_advance(const struct context *context)
 	if (epoch_is_due(context))
 		record_epoch(context);
 	record_leaving(context);
-	if (is_safe_start(context))
-		record_start(context);
 	if (!records_is_stored(recording->own))
 		context_wake(context, records_unwritable_ns(recording->own));
 	if (recording->generation == 0)
@@ -256,44 +232,11 @@ static bool is_witness(const struct context *context, node_id_t node, leg_set_t 
 	return true;
 }
 
-static bool has_stored_start(const struct context *context, const struct record_remembered *report)
-{
-	const struct superblock *superblock = &context->superblock;
-
-	for (leg_set_t legs = legs_left_behind(superblock); legs != 0; legs &= legs - 1)
-		if (!horizon_excludes(&report->record.horizon, superblock, leg_set_first(legs)))
-			return false;
-	return report->is_stored && report->record.horizon.generation >= decision_of(superblock);
-}
-
-/* Only a node that has used the mirror could start on the other disks. One of release 0.5 would never store this start. */
-node_id_t recording_awaited_node(const struct context *context)
-{
-	const struct replica *replica = &context->host->replica;
-	node_set_t answering = nodes_members(context) & ~replica_incomplete(replica);
-
-	if (!is_safe_start(context))
-		return NODE_NONE;
-	NODE_FOREACH (node, (context->host->configured | nodes_members(context)) & nodes_with_slot(context) &
-				~node_bit(context->node)) {
-		const struct record_remembered *report = replica_remembered(replica, node, &context->id);
-
-		if ((answering & node_bit(node)) == 0)
-			return node;
-		if ((replica_supporting(replica, FEATURE_HORIZON) & node_bit(node)) != 0 && report != NULL &&
-		    report->record.disk_count != 0 && !has_stored_start(context, report))
-			return node;
-	}
-	return NODE_NONE;
-}
-
 bool recording_is_awaited(const struct context *context)
 {
 	const struct own_record *own = context->recording->own;
 	leg_set_t legs = legs_left_behind(&context->superblock);
 
-	if (recording_awaited_node(context) != NODE_NONE)
-		return true;
 	if (context_participates(context))
 		legs &= ~heartbeat_unstamped_legs(context);
 	if (!is_relied_on(context) || legs == 0 || own == NULL || records_is_stored(own))

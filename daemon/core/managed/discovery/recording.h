@@ -22,9 +22,6 @@ void recording_end(const struct context *context);
 /* The proposal must not be decided yet, because a disk that it leaves behind could later pass as current. */
 bool recording_is_awaited(const struct context *context);
 
-/* Another node that has yet to store this node's safe start, or NODE_NONE. */
-node_id_t recording_awaited_node(const struct context *context);
-
 void recording_check_waits(const struct context *context);
 
 #endif

@@ -206,9 +206,6 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 		return lifecycle_wait(mirror,
 				      CONDITION(WAIT_ACKNOWLEDGEMENT, .node = late, .leg = proposal->leg,
 						.detail = leg_change_name(proposal->state)));
-	if (recording_awaited_node(context) != NODE_NONE)
-		return lifecycle_wait(mirror,
-				      CONDITION(WAIT_OTHER_RECORD, .node = recording_awaited_node(context)));
 	if (recording_is_awaited(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
 	if (disks_is_rejected(context, leg))

@@ -96,7 +96,7 @@ const struct node_record *records_of(const struct host *host, node_id_t node, co
 
 /* --- the horizon --- */
 
-void records_set_horizon(struct host *host, struct own_record *own, struct horizon horizon)
+static void set_horizon(struct host *host, struct own_record *own, struct horizon horizon)
 {
 	if (!horizon_equal(&own->record.horizon, &horizon))
 		records_change(host, own)->horizon = horizon;
@@ -120,7 +120,7 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 		return;
 	own = records_open(host, &other->mirror);
 	/* A user knows best: a start may have been given up, or an administrator may have gone back to older disks. */
-	records_set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
+	set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
 	if (other->decision != 0 && heard.generation >= other->decision && !own->is_awaited) {
 		own->is_awaited = true;
 		(void)records_change(host, own);
@@ -131,7 +131,7 @@ bool records_end(struct host *host, const struct uuid *mirror)
 {
 	struct own_record *own = records_open(host, mirror);
 
-	records_set_horizon(host, own, HORIZON_ENDED);
+	set_horizon(host, own, HORIZON_ENDED);
 	return records_is_stored(own);
 }
 

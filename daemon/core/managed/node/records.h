@@ -20,8 +20,6 @@ const struct node_record *records_of(const struct host *host, node_id_t node, co
 
 /* --- the horizon --- */
 
-void records_set_horizon(struct host *host, struct own_record *own, struct horizon horizon);
-
 /* The node has just stamped this record, so it uses the mirror. Ask before the replica has the record. */
 bool records_is_renewal(const struct host *host, node_id_t node, const struct node_record *record);
 
