@@ -10,6 +10,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/mirror/deactivate.h"
 #include "daemon/core/managed/mirror/finding.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/mirror/halt.h"
@@ -457,7 +458,7 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 
 bool activate_advance(struct mirror *mirror)
 {
-	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror))
+	if (deactivate_if_contended(mirror) || give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return finding_advance(mirror);

@@ -2,6 +2,7 @@
 #include "daemon/core/managed/mirror/deactivate.h"
 
 #include <errno.h>
+#include <syslog.h>
 
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
@@ -191,6 +192,23 @@ static bool data_is_contended(const struct context *context)
 		if (disks_rejection(context, leg_set_first(legs)) == DISK_CONTENDED)
 			return disks_lack_data(context);
 	return false;
+}
+
+bool deactivate_if_contended(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *why;
+
+	if (!context_is_in_use(context) || !activation_can_be_cancelled(mirror) ||
+	    !data_is_contended(context))
+		return false;
+	why = effect_text(&context->host->effects,
+			  "%s. Next: deactivate %s there, and keep that host off these disks",
+			  disk_fault_text(DISK_CONTENDED), context->name);
+	log_mirror(context, LOG_WARNING, "not activated: %s", why);
+	lifecycle_answer(mirror, -EIO, why);
+	lifecycle_begin_removal(mirror);
+	return true;
 }
 
 /* No disk is left that could record the deactivation, so the slot stays as after a crash. */

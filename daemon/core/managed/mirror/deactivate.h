@@ -12,4 +12,7 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 bool deactivate_advance(struct mirror *mirror);
 void deactivate_flushed(struct mirror *mirror, const int errors[LEGS]);
 
+/* End an activation that has no devices yet, and has lost its disks for good to another host with this node's ID. */
+bool deactivate_if_contended(struct mirror *mirror);
+
 #endif
