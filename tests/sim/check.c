@@ -239,6 +239,18 @@ static _Noreturn void fail_uncovered(const struct truth *truth, unsigned watched
 		 truth->mirror->watched[watched], text);
 }
 
+/* A leg that was erased or rolled back is not in sync, although the superblock may say so for long. */
+static bool has_wrong_leg(struct sim *sim, unsigned mirror)
+{
+	for (leg_set_t legs = truth_label(sim, mirror)->listed; legs != 0; legs &= legs - 1) {
+		const struct sim_disk *disk = truth_disk(sim, mirror, leg_set_first(legs));
+
+		if (disk != NULL && disk->wrong)
+			return true;
+	}
+	return false;
+}
+
 static void check_mirror(struct sim *sim, unsigned number)
 {
 	truth_judge(sim, number);
@@ -246,7 +258,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 	alarm_judge_errors(sim, number);
 	replacement_judge(sim, number);
 	causes_judge(sim, number);
-	if (truth_kept(sim, number) == truth_label(sim, number)->listed)
+	if (truth_kept(sim, number) == truth_label(sim, number)->listed && !has_wrong_leg(sim, number))
 		sim->mirrors[number].in_sync_ns = sim->now_ns;
 
 	const struct truth truth = truth_of(sim, number);

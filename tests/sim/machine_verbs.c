@@ -26,6 +26,14 @@ static bool change_machine(struct sim *sim, const char *verb, unsigned number, u
 	return true;
 }
 
+static void change_setting(struct sim *sim, unsigned number, unsigned setting, unsigned value)
+{
+	struct control_request set = {.type = CONTROL_SET};
+
+	settings_change_set(&set.settings, setting, value);
+	(void)admin_command(sim, number, 0, set);
+}
+
 bool machine_verbs_run(struct sim *sim, const char *verb, unsigned number, unsigned argument)
 {
 	if (strcmp(verb, "fence-program") == 0) {
@@ -34,10 +42,9 @@ bool machine_verbs_run(struct sim *sim, const char *verb, unsigned number, unsig
 		(void)admin_command(sim, number, 0,
 				    (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = argument});
 	} else if (strcmp(verb, "start-after") == 0) {
-		struct control_request set = {.type = CONTROL_SET};
-
-		settings_change_set(&set.settings, SETTING_START_AFTER, argument);
-		(void)admin_command(sim, number, 0, set);
+		change_setting(sim, number, SETTING_START_AFTER, argument);
+	} else if (strcmp(verb, "spare-after") == 0) {
+		change_setting(sim, number, SETTING_SPARE_AFTER, argument);
 	} else if (strcmp(verb, "expect-inactive") == 0) {
 		if (sim->nodes[number].devices[0].number >= 0)
 			sim_fail(sim, 18, "machine %u has activated the mirror", number);
