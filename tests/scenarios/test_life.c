@@ -135,6 +135,23 @@ static void an_interrupted_confirmation_does_nothing(void **state)
 	ends_only_by_confirmation(cluster);
 }
 
+static void unreadable_disks_do_not_clear_a_known_writer(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	node_start(cluster, 3, true);
+	lost_writer_runs(cluster, 4);
+	assert_contains(last_error_of(cluster, 1), "still writes");
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		leg_fails(cluster, leg, 1, true);
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), -ETXTBSY);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		leg_fails(cluster, leg, 1, false);
+	pass_ms(cluster, 30000);
+	ends_only_by_confirmation(cluster);
+}
+
 static void a_confirmation_without_readable_disks_warns(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
@@ -399,6 +416,7 @@ int main(void)
 	    cmocka_unit_test(a_dead_record_does_not_outrank_heartbeats),
 	    cmocka_unit_test(a_writer_is_not_confirmed_dead),
 	    cmocka_unit_test(an_interrupted_confirmation_does_nothing),
+	    cmocka_unit_test(unreadable_disks_do_not_clear_a_known_writer),
 	    cmocka_unit_test(a_confirmation_without_readable_disks_warns),
 	    cmocka_unit_test(another_machine_with_the_id_proves_nothing_and_is_not_fenced),
 	    cmocka_unit_test(the_new_owner_is_not_expelled_for_the_old_one),
