@@ -187,7 +187,7 @@ static bool is_vouched_for(const struct context *context)
 		peers_header(context->peers, context->node)->boot == context->host->config.boot);
 }
 
-/* A previous daemon may also have ended before its watch did. It then has left no receipt. */
+/* A previous daemon may also have ended before its watch did. It then has left neither a receipt nor a slot header. */
 static bool inherits_admission(const struct context *context)
 {
 	struct heartbeat_receipt receipts[LEGS];
@@ -198,7 +198,9 @@ static bool inherits_admission(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!uuid_is_zero(&receipts[leg].disk))
 			return true;
-	return context_devices_exist(context);
+	return context_devices_exist(context) ||
+	       (peers_bar(context->peers, context->node) &&
+		peers_header(context->peers, context->node)->boot == context->host->config.boot);
 }
 
 /* The worst result for this node's ID, or without a cluster for all IDs. */
