@@ -21,7 +21,7 @@ static inline unsigned mask_count(node_mask_t mask)
 
 #define MASK_FOREACH(node, mask)                                                                             \
 	for (node_mask_t node##_rest = (mask); node##_rest != 0; node##_rest = 0)                            \
-		for (unsigned node;                                                                          \
+		for (unsigned(node);                                                                         \
 		     node##_rest != 0 && ((node) = (unsigned)__builtin_ctzll(node##_rest), 1);               \
 		     node##_rest &= node##_rest - 1)
 
