@@ -53,7 +53,7 @@ def degraded_twice(lab):
         raise CheckError(f"--degraded did not wait for {first.name}: {command.status()} {command.stderr()}")
 
     daemons[first].start()
-    if command.wait(PROGRESS_SECONDS) == 0 or "other nodes use the disk" not in command.stderr():
+    if command.wait(PROGRESS_SECONDS) == 0 or "Leg 1 is OUTDATED" not in command.stderr():
         raise CheckError(f"--degraded was not refused after the daemon had returned: {command.stderr()}")
     if daemons[second].mirror_status(mirror.name):
         raise CheckError(f"the mirror is in use on {second.name}")
