@@ -28,7 +28,11 @@
 	ROW(SETTING_LEG2_NODES, 6, "leg2-nodes", "NODES", SETTING_NODES("leg2_nodes"), "the same for leg 2") \
 	ROW(SETTING_LEG3_NODES, 7, "leg3-nodes", "NODES", SETTING_NODES("leg3_nodes"), "the same for leg 3") \
 	ROW(SETTING_START_AFTER, 8, "start-after", "TIME", SETTING_TIME("start_after"),                      \
-	    "then start without a disk, if nothing is lost")
+	    "then start without a disk, if nothing is lost")                                                 \
+	ROW(SETTING_KEEP_SOURCE, 9, "keep-source", "on", SETTING_SWITCH("keep_source"),                      \
+	    "a slow leg stays the source of reads")                                                          \
+	ROW(SETTING_SPREAD_READS, 10, "spread-reads", "on", SETTING_SWITCH("spread_reads"),                  \
+	    "each node reads from all legs in sync")
 
 #define SETTINGS_MAX   16 /* numbers that the formats have room for */
 #define SETTINGS_FIXED 2  /* the first ones are in every record and request, and have no feature flag */
