@@ -3,6 +3,7 @@
 # The disks and mirrors that the groups measure. All mirrors have default settings.
 
 LATENCY_NS=200000
+FIRST_LATENCY_NS= # of the first leg, if it differs
 HEAD_MIB=1024
 SUBJECTS=$(cat /subjects)
 MIRRORS=${SUBJECTS#disk}
@@ -36,6 +37,7 @@ null_disk() {
 disk() (
 	name=$1 tail_mib=$(($2 * 1024 - HEAD_MIB))
 	shift 2
+	case $name in *a) LATENCY_NS=${FIRST_LATENCY_NS:-$LATENCY_NS} ;; esac
 	null_disk "$name-head" $HEAD_MIB memory_backed=1 "$@"
 	table="0 $((HEAD_MIB * 2048)) linear /dev/$name-head 0"
 	if [ "$tail_mib" -gt 0 ]; then
