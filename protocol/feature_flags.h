@@ -33,8 +33,6 @@ struct features {
 #define FEATURE_PROGRESS (UINT64_C(1) << 7)
 /* Compatible: the daemon can answer a challenge once for all nodes that join together. */
 #define FEATURE_ONE_ANSWER (UINT64_C(1) << 8)
-/* Compatible: the daemon stores the horizon of other nodes' records, and reports when it has. */
-#define FEATURE_HORIZON (UINT64_C(1) << 11)
 /* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
 #define FEATURE_FENCING_SHIFT 24
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */
@@ -55,8 +53,7 @@ struct features {
 
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
-	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURE_PROGRESS | FEATURE_ONE_ANSWER | FEATURE_HORIZON |         \
-	 FEATURES_OF_SETTINGS)
+	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURE_PROGRESS | FEATURE_ONE_ANSWER | FEATURES_OF_SETTINGS)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

@@ -15,7 +15,7 @@ static bool write_sample(void)
 
 	while (record.disk_count < RECORDED_DISKS)
 		record.disks[record.disk_count++].rejection = (struct rejection){DISK_STALE, 1, 6};
-#ifdef FEATURE_HORIZON
+#ifdef HORIZON_ENDED
 	record.boot = 7;
 	record.horizon = (struct horizon){8, {7, 5, 3, 1}};
 #endif
@@ -30,7 +30,7 @@ static void print_record(const struct node_record *record)
 {
 	printf("stamp %" PRIu64 ", generation %" PRIu64 ", %u disks, alarm %u", record->stamp,
 	       record->generation, record->disk_count, record->alarm.raised_s);
-#ifdef FEATURE_HORIZON
+#ifdef HORIZON_ENDED
 	printf(", boot %" PRIu64 ", horizon %" PRIu64, record->boot, record->horizon.generation);
 #endif
 	putchar(';');

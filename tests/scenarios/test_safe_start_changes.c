@@ -219,7 +219,6 @@ static void records_of_release_0_5_allow_a_start(void **state)
 	for (node_id_t node = 1; node <= 3; node++)
 		as_release_0_5_stores_it(record_file_of(cluster, node), node);
 	power_fails(cluster, leg_bit(0));
-	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_HORIZON);
 	record_file_of(cluster, 3)->hangs = true;
 	assert_starts(cluster, 1);
 	cluster_free(cluster);

@@ -14,8 +14,7 @@ struct own_record {
 	bool is_changed;  /* since the last store began, or that has failed */
 	bool was_written; /* by this daemon */
 	bool is_unsent;
-	bool is_awaited; /* another node may wait for its stores */
-	uint64_t token;	 /* of the store in progress; 0: none */
+	uint64_t token; /* of the store in progress; 0: none */
 	uint64_t retry_ns, unwritable_ns;
 };
 
@@ -121,10 +120,6 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 	own = records_open(host, &other->mirror);
 	/* A user knows best: a start may have been given up, or an administrator may have gone back to older disks. */
 	set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
-	if (other->decision != 0 && heard.generation >= other->decision && !own->is_awaited) {
-		own->is_awaited = true;
-		(void)records_change(host, own);
-	}
 }
 
 bool records_end(struct host *host, const struct uuid *mirror)
@@ -210,7 +205,7 @@ const struct uuid *records_stored(struct host *host, const struct event *event)
 	} else {
 		own->unwritable_ns = own->is_changed ? host->now_ns + DISK_SILENT_NS : NEVER_NS;
 	}
-	if (records_is_stored(own) && (own->record.decision != 0 || own->is_awaited))
+	if (records_is_stored(own) && own->record.decision != 0)
 		send_soon(host, own);
 	return &own->record.mirror;
 }
