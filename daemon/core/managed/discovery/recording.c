@@ -50,16 +50,23 @@ static node_set_t cluster_nodes(const struct context *context)
 }
 
 /* The last heartbeats of a node may be read only after its removal. */
+static void compare_heartbeats(const struct context *context, unsigned leg)
+{
+	struct recording *recording = context->recording;
+	const struct node_record *record = records_read(recording->own);
+	uint64_t reading = heartbeat_last_reading(context, leg).number;
+
+	if (recording->readings[leg] == reading || heartbeat_disk(context, leg) == NULL)
+		return;
+	recording->readings[leg] = reading;
+	if (record->outside_counts[leg] != node_record_outside_count(record, heartbeat_disk(context, leg)))
+		recording->lacks_heartbeats = true;
+}
+
 static bool cluster_has_changed(const struct context *context)
 {
-	const struct node_record *record = records_read(context->recording->own);
-
-	for (unsigned leg = 0; leg < LEGS && is_relied_on(context); leg++)
-		if (heartbeat_disk(context, leg) != NULL &&
-		    record->outside_counts[leg] !=
-			node_record_outside_count(record, heartbeat_disk(context, leg)))
-			return true;
-	return cluster_nodes(context) != record->cluster;
+	return context->recording->lacks_heartbeats ||
+	       cluster_nodes(context) != records_read(context->recording->own)->cluster;
 }
 
 static void record_cluster(const struct context *context, struct node_record *record)
@@ -191,6 +198,8 @@ void recording_advance(const struct context *context)
 		recording->own = records_open(context->host, &context->id);
 	if (records_read(recording->own)->boot != context->host->config.boot)
 		record_boot(context);
+	for (unsigned leg = 0; leg < LEGS && is_relied_on(context); leg++)
+		compare_heartbeats(context, leg);
 	if (epoch_is_due(context))
 		record_epoch(context);
 	record_leaving(context);

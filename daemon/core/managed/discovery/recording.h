@@ -9,7 +9,9 @@ struct recording {
 	struct own_record *own; /* NULL until the mirror is in use */
 	uint64_t generation;	/* of the superblock whose legs were last recorded; 0: none */
 	uint64_t renewed_ns;
-	uint64_t decision; /* for which these legs were recorded */
+	uint64_t readings[LEGS]; /* of heartbeats, as last compared with the record */
+	bool lacks_heartbeats;	 /* of a node outside the cluster */
+	uint64_t decision;	 /* for which these legs were recorded */
 	leg_set_t leaving;
 };
 
