@@ -97,7 +97,7 @@ void degraded_note_disks(const struct context *context)
 	degraded->against = degraded->loss.kind;
 }
 
-static bool gives_up_disk(const struct context *context)
+bool degraded_gives_up_disk(const struct context *context)
 {
 	return degraded_is_allowed(context) && context_has_superblock(context) && !disks_all_work(context);
 }
@@ -254,8 +254,8 @@ static node_set_t forcers(const struct context *context)
 /* Those that must be members, or be found idle. */
 static node_set_t possible_users(const struct context *context)
 {
-	return gives_up_disk(context) && !context->host->config.alone ? nodes_with_slot(context)
-								      : forcers(context);
+	return degraded_gives_up_disk(context) && !context->host->config.alone ? nodes_with_slot(context)
+									       : forcers(context);
 }
 
 void degraded_advance(struct context *context)
@@ -275,7 +275,7 @@ void degraded_advance(struct context *context)
 			context_wake(context, host->probes[node - 1].joined_ns + LEGACY_LOAD_NS);
 		}
 	}
-	if (!gives_up_disk(context))
+	if (!degraded_gives_up_disk(context))
 		return;
 	watch_quorum(context);
 	watch_absent_nodes(context);
@@ -300,7 +300,7 @@ struct condition degraded_obstacle(const struct context *context)
 	uint64_t contested_ns = context->degraded->contested_ns;
 	node_id_t unreachable;
 
-	if (!gives_up_disk(context))
+	if (!degraded_gives_up_disk(context))
 		return CONDITION(CONDITION_NONE);
 	if (!context->host->quorate)
 		return CONDITION(WAIT_QUORUM);
@@ -325,14 +325,14 @@ bool degraded_must_halt(const struct context *context)
 {
 	if (degraded_forces(context))
 		return nodes_others_are_running(context);
-	return gives_up_disk(context) && replica_is_complete(&context->host->replica) &&
+	return degraded_gives_up_disk(context) && replica_is_complete(&context->host->replica) &&
 	       !nodes_others_can_serve(context);
 }
 
 bool degraded_requests(const struct context *context)
 {
-	return gives_up_disk(context) && !disks_lack_data(context) && !nodes_others_can_serve(context) &&
-	       degraded_obstacle(context).code == CONDITION_NONE;
+	return degraded_gives_up_disk(context) && !disks_lack_data(context) &&
+	       !nodes_others_can_serve(context) && degraded_obstacle(context).code == CONDITION_NONE;
 }
 
 bool degraded_is_next(const struct context *context)
@@ -419,7 +419,8 @@ void degraded_check_waits(const struct context *context)
 
 	INVARIANT(IMPLIES(context_participates(context) || phase_has(context, TRAIT_DEACTIVATING),
 			  degraded->consent == CONSENT_NONE));
-	if (!gives_up_disk(context) || degraded_lapse(context) != NULL || context_needs_upgrade(context))
+	if (!degraded_gives_up_disk(context) || degraded_lapse(context) != NULL ||
+	    context_needs_upgrade(context))
 		return;
 	INVARIANT(IMPLIES(context->incarnation != INCARNATION_NONE, degraded->generation != 0));
 	INVARIANT(IMPLIES(degraded->consent == CONSENT_PROOF,

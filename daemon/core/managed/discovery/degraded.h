@@ -55,6 +55,7 @@ bool degraded_is_needed(const struct context *context);
 void degraded_allow(const struct context *context, enum consent consent);
 bool degraded_is_allowed(const struct context *context);
 bool degraded_is_commanded(const struct context *context);
+bool degraded_gives_up_disk(const struct context *context); /* it is allowed, and a member does not work */
 
 /* Call when the disks were found. The consent covers no loss that becomes known after this. */
 void degraded_note_disks(const struct context *context);

@@ -97,14 +97,20 @@ static inline bool context_is_due(const struct context *context, uint64_t at_ns)
 	return context->host->now_ns >= at_ns;
 }
 
-/* True once a condition has held for that long. `since_ns` keeps its start, and is 0 while it does not hold. */
-static inline bool context_has_lasted(const struct context *context, uint64_t *since_ns, bool holds,
-				      uint64_t timeout_ns)
+/* `since_ns` keeps the start of a condition, and is 0 while it does not hold. */
+static inline void context_track_since(const struct context *context, uint64_t *since_ns, bool holds)
 {
 	if (!holds)
 		*since_ns = 0;
 	else if (*since_ns == 0)
 		*since_ns = context->host->now_ns;
+}
+
+/* The same, and true once it has held for that long. */
+static inline bool context_has_lasted(const struct context *context, uint64_t *since_ns, bool holds,
+				      uint64_t timeout_ns)
+{
+	context_track_since(context, since_ns, holds);
 	return holds && context_is_due(context, *since_ns + timeout_ns);
 }
 

@@ -182,14 +182,6 @@ static void judge_by_fencing(const struct context *context, node_id_t node)
 	pulse_keep_polling(context);
 }
 
-static void track_since(const struct context *context, uint64_t *since_ns, bool holds)
-{
-	if (!holds)
-		*since_ns = 0;
-	else if (*since_ns == 0)
-		*since_ns = context->host->now_ns;
-}
-
 static void track_slot(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
@@ -202,10 +194,10 @@ static void track_slot(const struct context *context, node_id_t node)
 		slot->found_ns = context->host->now_ns;
 		slot->outside_ns = slot->proof_ns = 0;
 	}
-	track_since(context, &slot->outside_ns,
-		    !replica_is_member(replica, node) || (boot != 0 && boot != header->boot));
-	track_since(context, &slot->proof_ns,
-		    standing_has_proof(context, node) || peers_is_recovered(context->peers, node));
+	context_track_since(context, &slot->outside_ns,
+			    !replica_is_member(replica, node) || (boot != 0 && boot != header->boot));
+	context_track_since(context, &slot->proof_ns,
+			    standing_has_proof(context, node) || peers_is_recovered(context->peers, node));
 	if (slot->proof_ns == 0 && boot == header->boot)
 		standing_note_silent(context, node, false);
 }

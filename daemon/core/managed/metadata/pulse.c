@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/pulse.h"
 
+#include <sys/param.h>
+
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/timers.h"
@@ -8,11 +10,6 @@
 const struct heartbeats *pulse_disk(const struct context *context, unsigned leg)
 {
 	return context->superblock.legs[leg].state != LEG_OUT ? heartbeat_disk(context, leg) : NULL;
-}
-
-static uint64_t later(uint64_t a_ns, uint64_t b_ns)
-{
-	return a_ns > b_ns ? a_ns : b_ns;
 }
 
 /* --- evidence --- */
@@ -33,7 +30,7 @@ static void note_heartbeat(const struct context *context, const struct observed_
 	if (pulse->boot != heartbeat->boot)
 		pulse->after_ns = 0;
 	pulse->boot = heartbeat->boot;
-	pulse->after_ns = later(pulse->after_ns, later(seen->reading.begun_ns, seen->since_ns));
+	pulse->after_ns = MAX(pulse->after_ns, MAX(seen->reading.begun_ns, seen->since_ns));
 	pulse->seen_ns = context->host->now_ns;
 }
 
@@ -119,8 +116,8 @@ static uint64_t silent_at_ns(const struct context *context, struct life_question
 		return NEVER_NS;
 	if (question.trusts_last && !shows_outsider(context, question.node))
 		return question.until_ns;
-	return later(later(context->pulses->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS,
-		     question.until_ns);
+	return MAX(MAX(context->pulses->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS,
+		   question.until_ns);
 }
 
 bool pulse_has_written(const struct context *context, struct life_question question)
@@ -142,7 +139,7 @@ enum life pulse_check(const struct context *context, struct life_question questi
 		if (begun_ns >= due_ns)
 			return LIFE_SILENT;
 		if (due_ns != NEVER_NS)
-			read_ns = later(read_ns, begun_ns);
+			read_ns = MAX(read_ns, begun_ns);
 	}
 	if (pulse_has_written(context, question))
 		return LIFE_WRITING;

@@ -146,12 +146,13 @@ static bool settle(struct mirror *mirror)
 	if (!disks_are_fresh(mirror))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
 	if (!context_is_in_use(context))
-		return degraded_is_allowed(context) && !disks_all_work(context)
-			   ? lifecycle_move(mirror, PHASE_STOPPED)
-			   : begin_incarnation(mirror);
-	if (degraded_is_next(context))
+		return degraded_gives_up_disk(context) ? lifecycle_move(mirror, PHASE_STOPPED)
+						       : begin_incarnation(mirror);
+	if (degraded_is_next(context)) {
 		search_close_broken(context);
-	if (degraded_is_next(context) || may_resume(mirror))
+		return begin_incarnation(mirror);
+	}
+	if (may_resume(mirror))
 		return begin_incarnation(mirror);
 	if (degraded_requests(context) && !nodes_others_are_running(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_USERS));
