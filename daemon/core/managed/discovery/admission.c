@@ -9,12 +9,13 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
-enum admission_state { NOT_BEGUN, CHALLENGING, VERIFYING, ADMITTED };
+enum admission_state { NOT_BEGUN, CHALLENGING, VERIFYING, WATCHING, ADMITTED };
 
 static const struct machine_state STATES[] = {
     [NOT_BEGUN] = {"not begun", TO(CHALLENGING) | TO(VERIFYING)},
     [CHALLENGING] = {"waiting for the active nodes", TO(VERIFYING)},
-    [VERIFYING] = {"verifying the disks", TO(VERIFYING) | TO(ADMITTED)},
+    [VERIFYING] = {"verifying the disks", TO(WATCHING) | TO(ADMITTED)},
+    [WATCHING] = {"watching for a twin", TO(VERIFYING)},
     [ADMITTED] = {"admitted", 0},
 };
 
@@ -350,18 +351,18 @@ enum admission_result admission_request(const struct context *context, struct co
 		return result;
 	if (admission->state.now == CHALLENGING && challenge_is_answered(context, ret_wait))
 		verify_begin(context);
-	if (admission->state.now != VERIFYING || !verify_is_over(context))
+	if (admission->state.now == CHALLENGING || !verify_is_over(context))
 		return ADMISSION_PENDING;
 	if (!context_devices_exist(context) && admission_diverged_node(context) != NODE_NONE)
 		return ADMISSION_DIVERGED;
 	if (twin == LIFE_UNDECIDED && !is_vouched_for(context)) {
 		*ret_wait = CONDITION(WAIT_TWIN_WATCH);
-		admission->has_watched = true;
+		if (admission->state.now == VERIFYING)
+			machine_move(&admission->state, WATCHING);
 		return ADMISSION_PENDING;
 	}
 	/* One disk shows silence, but the twin may reach only another. */
-	if (admission->has_watched) {
-		admission->has_watched = false;
+	if (admission->state.now == WATCHING) {
 		verify_begin(context);
 		context_wake(context, context->host->now_ns + 1);
 		return ADMISSION_PENDING;

@@ -14,8 +14,7 @@ struct admission {
 	uint64_t begun_ns, verify_ns;
 	bool vouched; /* an admitted node has answered */
 	bool had_disk[LEGS];
-	bool has_watched; /* for a twin, since the disks were last verified */
-	bool had_writer;  /* outside the group */
+	bool had_writer; /* outside the group */
 
 	/* As an admitted node: the challenges that `round` of heartbeats is for, and those that were answered. */
 	uint64_t answering, round, round_ns, answered;

@@ -24,8 +24,11 @@
 
 bool degraded_is_possible(const struct context *context)
 {
+	uint64_t since_ns = context->degraded->leaderless_ns;
+	bool is_leaderless = since_ns != 0 && context->host->now_ns >= since_ns + ISOLATION_NS;
+
 	return context->host->quorate && !degraded_is_allowed(context) &&
-	       (!nodes_others_are_running(context) || context->degraded->is_leaderless);
+	       (!nodes_others_are_running(context) || is_leaderless);
 }
 
 bool degraded_is_needed(const struct context *context)
@@ -262,11 +265,10 @@ void degraded_advance(struct context *context)
 {
 	struct host *host = context->host;
 
-	context->degraded->is_leaderless = context_has_lasted(context, &context->degraded->leaderless_ns,
-							      !disks_all_work(context) &&
-								  !nodes_others_can_serve(context) &&
-								  nodes_others_are_running(context),
-							      ISOLATION_NS);
+	(void)context_has_lasted(context, &context->degraded->leaderless_ns,
+				 !disks_all_work(context) && !nodes_others_can_serve(context) &&
+				     nodes_others_are_running(context),
+				 ISOLATION_NS);
 	NODE_FOREACH (node, possible_users(context)) {
 		if (node_set_has(nodes_unaccounted(context), node)) {
 			probes_start(host, node);

@@ -17,7 +17,6 @@ enum consent { CONSENT_NONE, CONSENT_COMMAND, CONSENT_PROOF };
 struct degraded {
 	/* Other nodes run, and none can lead. That is normal for a moment, while they activate. */
 	uint64_t leaderless_ns;
-	bool is_leaderless;
 
 	enum consent consent;
 	char lapse[STATUS_TEXT_BYTES]; /* why it no longer holds; empty while it does */
