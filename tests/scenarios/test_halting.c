@@ -126,6 +126,7 @@ static void slow_helper_halts_its_node_only_after_the_timeout(void **state)
 	assert_false(has_halted(cluster, LATE));
 	pass_ms(cluster, UINT64_C(2) * MARGIN_MS);
 	assert_true(has_halted(cluster, LATE));
+	assert_null(strstr(last_error_of(cluster, LATE), "disk"));
 	assert_failure_proposed(cluster, leg_bit(1)); /* its I/O has not ended yet */
 	tables_wait(cluster, false);
 	pass_ms(cluster, SETTLE_MS);

@@ -93,9 +93,9 @@ bool halt_now(struct mirror *mirror)
 
 	if (has_running_devices(context)) {
 		log_mirror(context, LOG_ERR,
-			   "this node cannot take part in a leg change, because a disk is missing or does "
-			   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
-		change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
+			   "this node cannot take part in a leg change. I/O is suspended until it can. "
+			   "Next: mirrorlogctl status");
+		change_end(context, "this node cannot take part in a leg change. Next: mirrorlogctl status");
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
 	if (context_phase(context) == PHASE_DROPPING) {
