@@ -59,7 +59,8 @@ void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t secon
 void node_is_dead(struct small_cluster *cluster, node_id_t node);   /* confirmed on each node that asks */
 void node_is_fenced(struct small_cluster *cluster, node_id_t node); /* or so fencing says */
 void node_changes_fencing(struct small_cluster *cluster, node_id_t node,
-			  enum fencing mode); /* by a restart */
+			  enum fencing mode);			      /* by a restart */
+void lock_is_withheld(struct small_cluster *cluster, node_id_t node); /* from its next daemon */
 unsigned fencing_rank_of(struct small_cluster *cluster, node_id_t node);
 bool fencing_is_asked(struct small_cluster *cluster, node_id_t node, node_id_t about);
 void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */

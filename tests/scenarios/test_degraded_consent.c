@@ -364,6 +364,24 @@ static void a_repeated_command_reports_the_loss(void **state)
 	repeat_at_every_step(with_restarted_node);
 }
 
+static void a_node_without_its_lock_does_not_hold_up_others(void **state)
+{
+	struct small_cluster *cluster = with_restarted_node();
+
+	(void)state;
+	node_kill_daemon(cluster, 2);
+	lock_is_withheld(cluster, 2);
+	node_start(cluster, 2, false);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, SETTLE_MS);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, SETTLE_MS);
+	assert_true(is_given_up(cluster, 0));
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
 static void every_lost_leg_is_named(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
@@ -427,6 +445,7 @@ int main(void)
 	    cmocka_unit_test(the_first_of_opposite_commands_wins),
 	    cmocka_unit_test(one_of_two_opposite_commands_wins_after_both_have_waited),
 	    cmocka_unit_test(a_repeated_command_reports_the_loss),
+	    cmocka_unit_test(a_node_without_its_lock_does_not_hold_up_others),
 	    cmocka_unit_test(every_lost_leg_is_named),
 	    cmocka_unit_test(a_cancelled_command_discards_no_epoch),
 	};

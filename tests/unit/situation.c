@@ -271,6 +271,7 @@ struct context *given(enum phase phase, unsigned facts)
 						 .stands = facts & HAS_DEVICES});
 	here = &LIST_FIRST(&core->mirrors)->context;
 	here->inherited = facts & INHERITED;
+	core->host.fence_held = true;
 	pass_s(100);
 	form_group(facts);
 	open_disks(&superblock, facts);

@@ -331,9 +331,10 @@ bool degraded_must_halt(const struct context *context)
 	       !nodes_others_can_serve(context);
 }
 
+/* A request holds up all later ones, so its node must be able to begin an incarnation. */
 bool degraded_requests(const struct context *context)
 {
-	return degraded_gives_up_disk(context) && !disks_lack_data(context) &&
+	return context->host->fence_held && degraded_gives_up_disk(context) && !disks_lack_data(context) &&
 	       !nodes_others_can_serve(context) && degraded_obstacle(context).code == CONDITION_NONE;
 }
 
