@@ -75,6 +75,55 @@ static void worse_evidence_needs_a_second_command(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 has replaced both disks, and is down. The others see only the former ones, restored to a time when it was active. */
+static struct small_cluster *with_former_disks(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	deactivate(cluster, 2);
+	deactivate(cluster, 3);
+	snapshot_take(cluster, 0);
+	snapshot_take(cluster, 1);
+	for (unsigned leg = 0; leg < 2; leg++) {
+		succeeds(cluster, 1, addition_of(cluster, leg + 2));
+		pass_ms(cluster, SETTLE_MS);
+	}
+	succeeds(cluster, 1, removal_of(cluster, 0));
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	await_legs(cluster, "--gg");
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_kill_daemon(cluster, node);
+	snapshot_restore(cluster, 0);
+	snapshot_restore(cluster, 1);
+	only_these_disks_work(cluster, leg_bit(0) | leg_bit(1));
+	node_start(cluster, 2, true);
+	node_start(cluster, 3, true);
+	return cluster;
+}
+
+static void assert_late_record_stops(const struct control_request *request)
+{
+	struct small_cluster *cluster = with_former_disks();
+
+	command_begins(cluster, 2, request);
+	pass_ms(cluster, INTERVAL_MS);
+	node_start(cluster, 1, true);
+	pass_ms(cluster, SETTLE_MS);
+	assert_int_equal(table_of(cluster, 2), 0);
+	assert_int_not_equal(command_ends(cluster, 2, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "is OUTDATED");
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "on former disks");
+	cluster_free(cluster);
+}
+
+static void a_late_record_stops_a_start_on_former_disks(void **state)
+{
+	(void)state;
+	assert_late_record_stops(&DEGRADED_ACTIVATION);
+	assert_late_record_stops(&ACTIVATION);
+}
+
 static void confirm_dead_after_an_interruption_needs_a_second_command(void **state)
 {
 	struct small_cluster *cluster = waiting_with_outdated_disk();
@@ -434,6 +483,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(an_interrupted_command_does_not_serve_old_data),
 	    cmocka_unit_test(worse_evidence_needs_a_second_command),
+	    cmocka_unit_test(a_late_record_stops_a_start_on_former_disks),
 	    cmocka_unit_test(confirm_dead_after_an_interruption_needs_a_second_command),
 	    cmocka_unit_test(a_plain_activation_does_not_inherit_the_consent),
 	    cmocka_unit_test(a_fresh_node_is_interrupted),

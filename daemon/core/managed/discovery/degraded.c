@@ -203,12 +203,31 @@ static void watch_members(const struct context *context)
 			       "newer data on it");
 }
 
+static void watch_records(const struct context *context)
+{
+	const struct degraded *degraded = context->degraded;
+	struct evidence now = evidence_against(context);
+
+	if (now.kind != EVIDENCE_CURRENT && now.kind != degraded->against &&
+	    !evidence_is_outdated(degraded->against))
+		lapse(context, effect_text(&context->host->effects,
+					   "the node records have changed while the activation waited. %s",
+					   evidence_text(now).text));
+}
+
+/* Former disks can be a complete set. A node that joins others, or has written its slot, has merely fallen behind. */
+static bool starts_on_former_disks(const struct context *context)
+{
+	return degraded_is_allowed(context) && context_phase(context) != PHASE_FINDING &&
+	       !context_is_in_use(context) && !context->inherited && !nodes_others_are_present(context) &&
+	       evidence_is_discarded(context);
+}
+
 /* A proof holds only for exactly its legs. The activation itself changes the evidence, so the loss is judged before the grant. */
 static void watch_evidence(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
 	leg_set_t legs = evidence_legs(context);
-	struct evidence now = evidence_against(context);
 
 	degraded->missed |= superblock_members(&context->superblock) & ~disks_working(context);
 	if (degraded->judged == 0)
@@ -216,11 +235,7 @@ static void watch_evidence(const struct context *context)
 	if (degraded_is_commanded(context) ? legs != 0 && (legs & degraded->judged) == 0
 					   : legs != degraded->judged)
 		lapse(context, "the disks have changed while the activation waited");
-	if (now.kind != EVIDENCE_CURRENT && now.kind != degraded->against &&
-	    !evidence_is_outdated(degraded->against))
-		lapse(context, effect_text(&context->host->effects,
-					   "the node records have changed while the activation waited. %s",
-					   evidence_text(now).text));
+	watch_records(context);
 	if (degraded_is_commanded(context) && degraded->given_up == 0 && legs != 0 &&
 	    !evidence_is_outdated(degraded->loss.kind))
 		degraded->loss = evidence_judge(context, legs, phase_has(context, TRAIT_LOADED));
@@ -277,6 +292,8 @@ void degraded_advance(struct context *context)
 			context_wake(context, host->probes[node - 1].joined_ns + LEGACY_LOAD_NS);
 		}
 	}
+	if (starts_on_former_disks(context))
+		watch_records(context);
 	if (!degraded_gives_up_disk(context))
 		return;
 	watch_quorum(context);

@@ -219,6 +219,11 @@ static bool starts_by_itself(const struct context *context)
 	return !context->inherited && !degraded_is_allowed(context) && !nodes_others_are_present(context);
 }
 
+bool search_is_refuted(const struct context *context)
+{
+	return starts_by_itself(context) && (evidence_is_leftover(context) || evidence_is_discarded(context));
+}
+
 const char *search_conclude(const struct context *context, struct evidence evidence)
 {
 	leg_set_t found = context->search->found;

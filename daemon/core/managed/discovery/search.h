@@ -37,6 +37,9 @@ const char *search_choose(const struct context *context, const struct found_disk
 /* After that has succeeded: NULL, or why the open disks do not suffice. */
 const char *search_conclude(const struct context *context, struct evidence evidence);
 
+/* A node record shows that this node would start the mirror on former disks, or on its remains. */
+bool search_is_refuted(const struct context *context);
+
 /* For a mirror in use: search for disks that are missing, have failed, or may have grown. */
 bool search_advance(const struct context *context);
 void search_ended(const struct context *context, const struct found_disk *found, size_t count);

@@ -4,6 +4,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/mirror/lifecycle.h"
 #include "daemon/core/managed/metadata/cleared.h"
@@ -201,6 +202,9 @@ bool loading_advance(struct mirror *mirror)
 		refuse_foreign_user(mirror, foreign);
 		return context_phase(context) == PHASE_ENDED;
 	}
+	/* That record has arrived since the search. The next one gives the refusal. */
+	if (search_is_refuted(context))
+		return loading_restart(mirror);
 	if (!is_admitted(mirror))
 		return context_phase(context) != PHASE_LOADING;
 	if (unreadable_awaits_heartbeats(context))
