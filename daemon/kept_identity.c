@@ -2,17 +2,23 @@
 #include "daemon/kept_identity.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/open_mirrors.h"
 
+#define PATH_FORMAT "%s/identity"
+
 /* The content of the file, which only daemons of the same boot read. */
 struct identity {
 	uint64_t boot, machine, node;
+	struct id_owner owners[SLOTS_MAX];
 };
 
 static void store(const char *path, const struct identity *identity)
@@ -25,10 +31,12 @@ static void store(const char *path, const struct identity *identity)
 		(void)fclose(file);
 }
 
+/* The file of an earlier daemon may lack the owners. */
 static bool load(const char *path, struct identity *ret_identity)
 {
 	FILE *file = fopen(path, "re");
-	bool is_complete = file != NULL && fread(ret_identity, sizeof(*ret_identity), 1, file) == 1;
+	bool is_complete = file != NULL && fread(ret_identity, 1, sizeof(*ret_identity), file) >=
+					       offsetof(struct identity, owners);
 
 	if (file != NULL)
 		(void)fclose(file);
@@ -47,11 +55,13 @@ static bool has_mirrors(const char *run_dir)
 int kept_identity_apply(const char *run_dir, struct core_config *config)
 {
 	char path[PATH_MAX];
-	struct identity kept;
+	struct identity kept = {0};
 
-	(void)snprintf(path, sizeof(path), "%s/identity", run_dir);
+	(void)snprintf(path, sizeof(path), PATH_FORMAT, run_dir);
 	if (!has_mirrors(run_dir) || !load(path, &kept) || kept.boot != config->boot) {
-		store(path, &(struct identity){config->boot, config->machine, config->node});
+		store(path, &(struct identity){.boot = config->boot,
+					       .machine = config->machine,
+					       .node = config->node});
 		return 0;
 	}
 	if (config->alone && kept.node != config->node) {
@@ -67,5 +77,21 @@ int kept_identity_apply(const char *run_dir, struct core_config *config)
 			  "effect. Next: deactivate them, and restart mirrorlogd");
 	config->node = (node_id_t)kept.node;
 	config->machine = kept.machine;
+	memcpy(config->owners, kept.owners, sizeof(kept.owners));
 	return 0;
+}
+
+/* In place, so that a daemon that is killed leaves its IDs in any case. */
+void kept_identity_note_owner(const char *run_dir, node_id_t node, struct id_owner owner)
+{
+	size_t offset = offsetof(struct identity, owners) + (node - 1) * sizeof(owner);
+	char path[PATH_MAX];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), PATH_FORMAT, run_dir);
+	fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (fd < 0 || pwrite(fd, &owner, sizeof(owner), (off_t)offset) < 0)
+		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
+	if (fd >= 0)
+		close(fd);
 }

@@ -14,4 +14,7 @@
  */
 int kept_identity_apply(const char *run_dir, struct core_config *config);
 
+/* EFFECT_REMEMBER_OWNER. The next daemon gets the owners together with the IDs. */
+void kept_identity_note_owner(const char *run_dir, node_id_t node, struct id_owner owner);
+
 #endif

@@ -390,6 +390,9 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 		fencing_remember_node(loop->config.run_dir, effect->fence.node, effect->fence.modes);
 		state_files_perform(loop->state_files, effect);
 		break;
+	case EFFECT_REMEMBER_OWNER:
+		kept_identity_note_owner(loop->options->run_dir, effect->id.node, effect->id.owner);
+		break;
 	case EFFECT_DEBT:
 	case EFFECT_STORE: state_files_perform(loop->state_files, effect); break;
 	case EFFECT_FIND:

@@ -92,6 +92,11 @@ enum service_state {
 	SERVICE_STATES_END,
 };
 
+/* The last member that has had a node ID. */
+struct id_owner {
+	uint64_t machine, boot;
+};
+
 #define SERVICE_INCARNATIONS 4
 
 /* What the next daemon can learn neither from the kernel nor, if it lacks them, from the disks. */
@@ -230,6 +235,7 @@ enum effect_type {
 	EFFECT_FIND, /* look at the superblocks of all disks, open those of this mirror (by name, or by uuid when `name` is
 			  empty). Waits until I/O of a former daemon to these disks has ended (hazard R2) */
 	EFFECT_REMEMBER, /* that this mirror is in use here, or no longer is: a daemon that ends leaves it to the next one */
+	EFFECT_REMEMBER_OWNER, /* of a node ID, for the next daemon if that inherits a mirror. No answer */
 	EFFECT_STORE,  /* a node record, durably. One at a time for a mirror; the answer may never come */
 	EFFECT_CLOSE,  /* a disk. What is in flight there ends, and is answered; the close is not */
 	EFFECT_READ,   /* disks[0], the extents one after the other in their order */
@@ -311,6 +317,10 @@ struct effect {
 			uint64_t generation; /* that each leg in sync has had; 0: none */
 			struct service_note service;
 		} remember;
+		struct {
+			node_id_t node;
+			struct id_owner owner;
+		} id;
 		struct {
 			const struct extent *extents;
 			size_t count;

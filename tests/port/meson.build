@@ -33,6 +33,8 @@ foreach name : ['health', 'launcher', 'tables', 'writeback']
 endforeach
 test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state_files.c',
   dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
+test('kept_identity', executable('test_port_kept_identity', 'test_kept_identity.c', '../../daemon/kept_identity.c',
+  dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
 one_effect = executable('one_effect', 'one_effect.c', '../../daemon/state_files.c', dependencies: port_dep)
 test('listeners', executable('test_port_listeners', 'test_listeners.c', dependencies: [status_dep, port_test_dep]),
   suite: 'unit', protocol: 'exitcode', timeout: 120)

@@ -183,6 +183,23 @@ static void another_machine_with_the_id_proves_nothing_and_is_not_fenced(void **
 	}
 }
 
+static void a_restarted_daemon_does_not_fence_the_new_owner(void **state)
+{
+	(void)state;
+	for (enum fencing mode = 0; mode < FENCING_MODES; mode++) {
+		struct small_cluster *cluster = with_lost_writer(mode);
+
+		node_is_replaced(cluster, 3);
+		pass_ms(cluster, 4 * INTERVAL_MS);
+		node_kill_daemon(cluster, 3);
+		node_kill_daemon(cluster, 1);
+		node_start(cluster, 1, false);
+		pass_ms(cluster, INTERVAL_MS);
+		assert_false(fencing_is_asked(cluster, 1, 3));
+		ends_only_by_confirmation(cluster);
+	}
+}
+
 static void the_new_owner_is_not_expelled_for_the_old_one(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_DLM);
@@ -419,6 +436,7 @@ int main(void)
 	    cmocka_unit_test(unreadable_disks_do_not_clear_a_known_writer),
 	    cmocka_unit_test(a_confirmation_without_readable_disks_warns),
 	    cmocka_unit_test(another_machine_with_the_id_proves_nothing_and_is_not_fenced),
+	    cmocka_unit_test(a_restarted_daemon_does_not_fence_the_new_owner),
 	    cmocka_unit_test(the_new_owner_is_not_expelled_for_the_old_one),
 	    cmocka_unit_test(a_heartbeat_after_the_death_raises_the_alarm_and_stops_the_resync),
 	    cmocka_unit_test(an_activation_names_a_writer_and_waits_for_it),

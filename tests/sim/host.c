@@ -420,6 +420,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 		break;
 	case EFFECT_FIND: disk_find(sim, node->id, effect); break;
 	case EFFECT_REMEMBER: tables_remember(sim, node->id, effect); break;
+	case EFFECT_REMEMBER_OWNER: node->owners[effect->id.node - 1] = effect->id.owner; break;
 	case EFFECT_STORE: node_records_store(sim, node, effect); break;
 	case EFFECT_CLOSE: disk_close(sim, node->id, effect->disks[0]); break;
 	case EFFECT_READ:
@@ -479,6 +480,20 @@ static enum fencing choose_fencing(struct sim *sim, const struct sim_node *node)
 	return sim_chance(sim, 20) ? FENCING_NONE : sim_chance(sim, 50) ? FENCING_DLM : FENCING_PROGRAM;
 }
 
+/* As daemon/kept_identity.c. */
+static void recall_owners(const struct sim *sim, struct sim_node *node, struct core_config *config)
+{
+	bool inherits = false;
+
+	for (unsigned i = 0; i < sim->mirror_count; i++)
+		inherits |= node->devices[i].remembered;
+	if (!inherits)
+		memset(node->owners, 0, sizeof(node->owners));
+	memcpy(config->owners, node->owners, sizeof(node->owners));
+	for (node_id_t id = 1; id <= SIM_NODES; id++)
+		node->met[id] = node->owners[id - 1].machine;
+}
+
 void host_daemon_start(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -494,7 +509,7 @@ void host_daemon_start(struct sim *sim, unsigned number)
 	config.no_shortcut = sim_chance(sim, 10);
 	config.fencing = node->fencing = choose_fencing(sim, node);
 	memset(node->heard, 0, sizeof(node->heard));
-	memset(node->met, 0, sizeof(node->met));
+	recall_owners(sim, node, &config);
 	node->core = core_new(&config);
 	if (!node->core)
 		abort();

@@ -539,6 +539,7 @@ struct sim_node {
 	fencing_set_t heard[SIM_NODES + 1]; /* the modes that others have announced to this daemon */
 	uint64_t program_ns[SIM_NODES + 1]; /* until then its fence program runs for that node */
 	uint64_t met[SIM_NODES + 1];	    /* the machine ID that this daemon has last heard, by node ID */
+	struct id_owner owners[SLOTS_MAX]; /* in its run directory */
 	bool lock_wanted;
 	uint64_t lock_boot;    /* the boot that holds the node's lock, 0: none */
 	uint64_t quorate_boot; /* the last one that was in a ring with quorum */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <syslog.h>
 
 #include "common/invariant.h"
@@ -48,6 +49,7 @@ struct core *core_new(const struct core_config *config)
 	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, HANG_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, FENCE_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	core->host.configured = config->alone ? node_bit(config->node) : ALL_NODES;
+	memcpy(core->host.owners, config->owners, sizeof(config->owners));
 	core->host.random = config->seed;
 	core->wake_ns = NEVER_NS;
 	bytes_writer_init(&core->reporter.frame);
@@ -367,11 +369,11 @@ static bool on_deliver(struct core *core, const struct event *event)
 		all |= !record_take(core, node, &record);
 		record_fini(&record);
 	}
-	all |= host_node_reports(&core->host, node);
 	if (result < 0)
 		effect_log(&core->host.effects, LOG_ERR, "node %u: a message was refused: %s", node,
 			   result == -EPROTONOSUPPORT ? "its daemon runs an incompatible version"
 						      : "malformed");
+	all |= host_node_reports(&core->host, node);
 	/* The newest limits for copying count, whoever knows them. */
 	if (report != NULL && report->copying.stamp > core->host.copying.stamp)
 		core->host.copying = report->copying;

@@ -18,6 +18,8 @@ struct core_config {
 	enum fencing fencing;
 	bool no_shortcut; /* all writes pass through the daemon */
 
+	struct id_owner owners[SLOTS_MAX]; /* from EFFECT_REMEMBER_OWNER, by node ID - 1 */
+
 	uint32_t linger_regions;  /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
 	uint32_t extent_regions;  /* that a busy writer marks at once */
 	uint32_t widening_misses; /* new marks in one second that make a writer busy */

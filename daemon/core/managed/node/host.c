@@ -188,12 +188,25 @@ enum fencing host_proof_for(const struct host *host, node_id_t node)
 	return fencing_proof(host->config.fencing, host_modes_of(host, node));
 }
 
+static void set_owner(struct host *host, node_id_t node, struct id_owner owner)
+{
+	struct id_owner *known = &host->owners[node - 1];
+	struct effect *effect;
+
+	if (known->machine == owner.machine && known->boot == owner.boot)
+		return;
+	*known = owner;
+	effect = effect_add(&host->effects, EFFECT_REMEMBER_OWNER, 0);
+	effect->id.node = node;
+	effect->id.owner = owner;
+}
+
 bool host_node_reports(struct host *host, node_id_t node)
 {
 	const struct node_report *report = replica_node(&host->replica, node);
 
 	if (report != NULL && report->boot != 0)
-		host->owners[node - 1] = (struct id_owner){.machine = report->machine, .boot = report->boot};
+		set_owner(host, node, (struct id_owner){.machine = report->machine, .boot = report->boot});
 	for (unsigned i = 0; i < host->watch_count; i++) {
 		struct fence_watch *watch = &host->watches[i];
 

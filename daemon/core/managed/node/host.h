@@ -44,11 +44,6 @@ struct known_modes {
 	fencing_set_t former; /* from heartbeats of any age; they count if nothing else is known */
 };
 
-/* The last member that has had a node ID. */
-struct id_owner {
-	uint64_t machine, boot;
-};
-
 /* A `confirm-dead` that waits for the check of life. */
 struct confirmation {
 	uint64_t token, since_ns;

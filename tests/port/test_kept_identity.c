@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the file `identity` passes on to the next daemon. */
+#include "daemon/kept_identity.h"
+#include "daemon/port/system/open_mirrors.h"
+#include "tests/port/port_test.h"
+
+static const struct open_mirror MIRROR = {.id = {{1}}, .name = "data"};
+
+static struct core_config daemon_starts(const struct port_test *test)
+{
+	struct core_config config = {.boot = 1, .machine = 2, .node = 3};
+
+	assert_int_equal(kept_identity_apply(test->dir, &config), 0);
+	return config;
+}
+
+static void owners_are_inherited_only_with_a_mirror(void **state)
+{
+	const struct port_test *test = *state;
+
+	(void)daemon_starts(test);
+	kept_identity_note_owner(test->dir, SLOTS_MAX, (struct id_owner){.machine = 7, .boot = 8});
+	open_mirror_note(test->dir, &MIRROR);
+	assert_int_equal(daemon_starts(test).owners[SLOTS_MAX - 1].machine, 7);
+	assert_int_equal(daemon_starts(test).owners[SLOTS_MAX - 1].boot, 8);
+	open_mirror_forget(test->dir, &MIRROR);
+	assert_int_equal(daemon_starts(test).owners[SLOTS_MAX - 1].boot, 0);
+	open_mirror_note(test->dir, &MIRROR);
+	assert_int_equal(daemon_starts(test).owners[SLOTS_MAX - 1].boot, 0);
+}
+
+static void a_file_without_owners_is_extended(void **state)
+{
+	const struct port_test *test = *state;
+	const uint64_t ids[] = {1, 2, 4};
+
+	port_test_write(test, "identity", ids, sizeof(ids));
+	open_mirror_note(test->dir, &MIRROR);
+	assert_int_equal(daemon_starts(test).node, 4);
+	kept_identity_note_owner(test->dir, 2, (struct id_owner){.machine = 7, .boot = 8});
+	assert_int_equal(daemon_starts(test).node, 4);
+	assert_int_equal(daemon_starts(test).owners[1].boot, 8);
+	assert_int_equal(daemon_starts(test).owners[2].boot, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(owners_are_inherited_only_with_a_mirror, port_test_setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(a_file_without_owners_is_extended, port_test_setup,
+					    port_test_teardown),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
