@@ -182,6 +182,7 @@ struct event {
 						 after it; NULL: nothing, or it could not be read */
 			size_t size;
 			bool salvaged; /* READ: some blocks were unreadable, see protocol/disk/salvage.h */
+			bool is_write_through; /* READ with `checks_cache`; as in struct disk_traits */
 			uint64_t
 			    different_bytes; /* COPY: how much of the target was different, or unreadable; with
 						     COPY_ALL 0 */
@@ -328,6 +329,7 @@ struct effect {
 			/* WRITE: read from disks[after_disk] when all is durable on each; size 0: nothing */
 			struct extent after;
 			unsigned after_disk;
+			bool checks_cache; /* READ: also ask the kernel whether the disk has one */
 		} io;
 		struct {
 			enum copy_kind kind;

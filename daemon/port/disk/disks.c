@@ -11,6 +11,7 @@
 
 #include "daemon/port/disk/copy.h"
 #include "daemon/port/disk/disks_private.h"
+#include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
@@ -44,7 +45,7 @@ struct request {
 	struct extent after; /* is read when all is written; its bytes follow the data */
 	struct disk *after_disk;
 	int after_error;
-	bool salvaged;
+	bool salvaged, checks_cache, is_write_through;
 	size_t extent_count;
 	struct extent *extents; /* at the end */
 	size_t room_bytes;	/* for all of this */
@@ -118,6 +119,7 @@ static int extents_read(struct request *request, const struct disk *disk)
 						   extent->offset_bytes, &request->salvaged);
 		at += extent->size_bytes;
 	}
+	request->is_write_through = request->checks_cache && traits_is_write_through(disk->read_fd);
 	return error;
 }
 
@@ -259,6 +261,7 @@ static void request_done(struct job *job)
 		event.io.bytes = request->bytes;
 		event.io.size = request->size_bytes;
 		event.io.salvaged = request->salvaged;
+		event.io.is_write_through = request->is_write_through;
 	}
 	if (request->after_disk != NULL && request->after_error == 0) {
 		event.io.bytes = request->bytes + request->size_bytes;
@@ -310,6 +313,7 @@ static struct request *request_begin(struct disks *disks, const struct effect *e
 	request_count(request, 1);
 	request->size_bytes = size_bytes;
 	request->salvaged = false;
+	request->checks_cache = effect->type == EFFECT_READ && effect->io.checks_cache;
 	request->after = after;
 	request->after_disk = after.size_bytes > 0 ? used[effect->io.after_disk] : NULL;
 	request->extents = (void *)(request->bytes + size_bytes + after.size_bytes);

@@ -11,13 +11,18 @@
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
 
-int traits_read(int fd, struct disk_traits *traits)
+bool traits_is_write_through(int fd)
 {
 	struct stat status;
+
+	return fstat(fd, &status) == 0 && S_ISBLK(status.st_mode) && !has_write_cache(status.st_rdev);
+}
+
+int traits_read(int fd, struct disk_traits *traits)
+{
 	int read_only = 0;
 
-	traits->is_write_through = fstat(fd, &status) == 0 && S_ISBLK(status.st_mode) &&
-				   !has_write_cache(status.st_rdev);
+	traits->is_write_through = traits_is_write_through(fd);
 	/* open(2) grants O_RDWR on most write-protected disks; only the writes fail. */
 	traits->read_only = ioctl(fd, BLKROGET, &read_only) == 0 && read_only != 0;
 	return block_device_geometry(fd, &traits->size_bytes, &traits->sector_bytes);

@@ -5,6 +5,8 @@
 
 #include "protocol/disk/fit.h"
 
+bool traits_is_write_through(int fd);
+
 /* Set the size, the sector size and the write protection of an open disk or file. Returns 0 or a negative errno. */
 int traits_read(int fd, struct disk_traits *traits);
 
