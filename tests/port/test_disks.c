@@ -802,6 +802,56 @@ static void test_errors_of_one_disk(void **state)
 	loop_device_free(&device);
 }
 
+static bool set_cache(const struct loop_device *device, const char *mode)
+{
+	char path[64];
+	bool is_set;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/queue/write_cache", device->major,
+		       device->minor);
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_set = write(fd, mode, strlen(mode)) > 0;
+	close(fd);
+	return is_set;
+}
+
+static bool read_finds_no_cache(struct lab *lab, bool checks_cache)
+{
+	const struct extent extent = {MIB, BLOCK_BYTES};
+
+	ask(lab, (struct effect){.type = EFFECT_READ,
+				 .disks = {lab->b},
+				 .io = {.extents = &extent, .count = 1, .checks_cache = checks_cache}});
+	return answer(lab, EVENT_IO)->io.is_write_through;
+}
+
+static void test_read_checks_the_cache(void **state)
+{
+	struct lab *lab = *state;
+	struct loop_device device;
+	bool if_asked, unasked;
+
+	if (!loop_device_possible())
+		skip();
+	assert_int_equal(rename(disk_path(lab, "b"), port_test_path(lab->test, "backing")), 0);
+	assert_int_equal(loop_device_make(lab->test, "backing", DISK_BYTES, &device), 0);
+	assert_int_equal(symlink(device.path, disk_path(lab, "b")), 0);
+	open_mirror(lab);
+	if (!set_cache(&device, "write through")) {
+		loop_device_free(&device);
+		skip();
+	}
+	if_asked = read_finds_no_cache(lab, true);
+	unasked = read_finds_no_cache(lab, false);
+	assert_true(set_cache(&device, "write back")); /* it stays so for the next user */
+	assert_true(if_asked && !unasked);
+	assert_false(read_finds_no_cache(lab, true));
+	loop_device_free(&device);
+}
+
 /* --- copying --- */
 
 /* Not whole pieces, and not even whole blocks at the end. */
@@ -1155,6 +1205,7 @@ int main(int argc, char *argv[])
 	    TEST(test_idle_check_sees_a_former_daemon),
 	    TEST(test_idle_check_sees_a_tool_until_it_exits),
 	    TEST(test_errors_of_one_disk),
+	    TEST(test_read_checks_the_cache),
 	    TEST(test_copy_all),
 	    TEST(test_copy_compare),
 	    TEST(test_copy_unreadable),

@@ -417,6 +417,22 @@ static void disk_without_a_cache_raises_none(void **state)
 	cluster_free(cluster);
 }
 
+static void cache_that_has_changed_since_the_search_raises_it(void **state)
+{
+	(void)state;
+	for (unsigned had_cache = 0; had_cache <= 1; had_cache++) {
+		struct small_cluster *cluster = degraded_cluster();
+
+		disk_changes(cluster, 0, 3, (struct disk_change){.is_write_through = !had_cache});
+		activate(cluster, 3);
+		searches_wait(cluster, true);
+		disk_changes(cluster, 0, 3, (struct disk_change){.is_write_through = had_cache});
+		health_is(cluster, 3, "DA");
+		assert_true(is_alarmed(cluster, 3));
+		cluster_free(cluster);
+	}
+}
+
 static void mirror_without_writes_raises_none(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -504,6 +520,7 @@ int main(void)
 	    cmocka_unit_test(path_outage_raises_none),
 	    cmocka_unit_test(reservation_conflict_raises_none),
 	    cmocka_unit_test(disk_without_a_cache_raises_none),
+	    cmocka_unit_test(cache_that_has_changed_since_the_search_raises_it),
 	    cmocka_unit_test(mirror_without_writes_raises_none),
 	    cmocka_unit_test(node_records_keep_it_if_its_only_header_is_lost),
 	    cmocka_unit_test(old_node_record_does_not_raise_it_again),

@@ -769,6 +769,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		return;
 	}
 	if (io->type == EFFECT_READ || io->type == EFFECT_WRITE) {
+		io->checks_cache = effect->io.checks_cache;
 		io->extent_count = effect->io.count;
 		io->extents = sim_alloc(io->extent_count * sizeof(*io->extents));
 		memcpy(io->extents, effect->io.extents, io->extent_count * sizeof(*io->extents));
@@ -1024,6 +1025,7 @@ static void io_end(struct sim *sim, struct disk_io *io)
 			input->event.io.bytes = io->bytes;
 			input->event.io.size = io->size;
 			input->event.io.salvaged = io->salvaged;
+			input->event.io.is_write_through = io->checks_cache && !io->disks[0]->cache;
 		}
 		/* What was read may be old when the daemon sees it. */
 		uint64_t delay_ns = io->type == EFFECT_READ && sim_chance(sim, 20)

@@ -231,7 +231,7 @@ struct disk_io {
 	size_t size;
 	struct extent after; /* is read from that disk when all is written; size 0: nothing */
 	unsigned after_disk;
-	bool reads_after, salvaged;
+	bool reads_after, salvaged, checks_cache;
 	/* EFFECT_COPY */
 	enum copy_kind kind;
 	uint64_t first_byte, end_byte;

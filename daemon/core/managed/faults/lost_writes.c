@@ -88,7 +88,8 @@ static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 		if (slot_header_decode(event->io.bytes + i * BLOCK_BYTES, (node_id_t)i + 1, &header) == 0)
 			(void)loss_alarm_merge(&newest, header.alarm);
 	learn(lost, newest);
-	lost->doubted |= lost->probed & leg_bit(TOKEN_LEG(event->token));
+	if (!event->io.is_write_through)
+		lost->doubted |= lost->probed & leg_bit(TOKEN_LEG(event->token));
 }
 
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
@@ -129,13 +130,15 @@ static bool may_have_cached_writes(const struct context *context)
 	       (peers_in_use(context->peers) & nodes_others(context)) != 0;
 }
 
+/* A cache may have been enabled since the last search. One that has been disabled may still have lost writes. */
 static void probe(const struct context *context, unsigned leg)
 {
 	const struct extent headers = peers_extent(context->superblock.slots);
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	if (disk->handle != 0 && !disk->traits.is_write_through && may_have_cached_writes(context))
-		disk_io_read(context, FOR_LOSS_PROBE, leg, &headers, 1);
+	if (disk->handle != 0 && may_have_cached_writes(context))
+		disk_io_read(context, FOR_LOSS_PROBE, leg, &headers, 1)
+		    ->io.checks_cache = disk->traits.is_write_through;
 }
 
 /* No leg in sync is free of doubt, or a doubted one is back in use because it could not be failed. */

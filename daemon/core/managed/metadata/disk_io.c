@@ -47,14 +47,15 @@ static struct effect *begin_on_legs(const struct context *context, enum effect_t
 	return effect;
 }
 
-void disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
-		  const struct extent *extents, size_t count)
+struct effect *disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
+			    const struct extent *extents, size_t count)
 {
 	struct effect *effect = begin_on_leg(context, EFFECT_READ, purpose, leg);
 	size_t size = count * sizeof(*extents);
 
 	effect->io.extents = memcpy(effect_memory(&context->host->effects, size), extents, size);
 	effect->io.count = count;
+	return effect;
 }
 
 struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg)

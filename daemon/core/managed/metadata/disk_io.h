@@ -25,8 +25,8 @@ struct disk_io {
 /* --- requests --- */
 
 /* The extents are copied. */
-void disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
-		  const struct extent *extents, size_t count);
+struct effect *disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
+			    const struct extent *extents, size_t count);
 
 /* The caller completes these two. A slot write has one completion, with an error for each leg. Its token names `read_leg`. */
 struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg);
