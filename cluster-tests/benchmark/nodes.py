@@ -15,11 +15,13 @@ from umlcluster.fencing import PowerSwitch
 from umlcluster.lab import wait_until
 from umlcluster.load import WriterLoad
 
+from . import paced_rebuild
 from .subjects import BareDisk, External, Managed, MdCluster
 
 SUBJECTS = {"disk": BareDisk, "md": MdCluster, "mirrorlogd": Managed}
+OTHER_SUBJECTS = {"external_nodes": {"mirrorlogd": External}, **dict.fromkeys(paced_rebuild.GROUPS, paced_rebuild.SUBJECTS)}
 DISK_MIB, SPARSE_MIB = 256, 8192
-WARM_SECONDS, RATE_SECONDS, REBUILD_SECONDS = 4, 4, 8
+WARM_SECONDS, RATE_SECONDS = 4, 4
 POLL_SECONDS = 0.2
 ABSENT_SECONDS = 20  # for which a daemon is stopped, or fencing is withheld
 AFTERMATH_SECONDS = 2  # in which a pause still counts, after a fault has been handled
@@ -50,17 +52,6 @@ class Run:
         seconds = time.monotonic() - begin
         return (self.load.total() - before) / seconds, self.subject.rebuilt_mib() / seconds
 
-    def running_rebuild(self) -> tuple[float, float]:
-        """The same for REBUILD_SECONDS from the first progress, or until the end if that comes sooner."""
-        self.subject.rebuild_start()
-        first_mib = wait_until("the rebuild has begun", self.subject.rebuilt_mib, poll_seconds=POLL_SECONDS)
-        begin, before = time.monotonic(), self.load.total()
-        while time.monotonic() < begin + REBUILD_SECONDS and self.subject.is_degraded():
-            time.sleep(1)
-        mib = self.subject.rebuilt_mib() - first_mib
-        seconds = time.monotonic() - begin
-        return (self.load.total() - before) / seconds, mib / seconds
-
     def pause(self, fault: Callable[[], None]) -> float:
         """The longest wait of a write on any living node. `fault` returns when the cluster has handled it.
 
@@ -73,10 +64,6 @@ class Run:
 
     def longest_write(self, nodes: list, since: float) -> float:
         return max(end - max(start, since) for node in nodes for _, _, start, end in self.load.entries(node, since))
-
-    def leg_dies(self) -> None:
-        on_each(lambda node: self.subject.disk_break(node, "leg1"), self.alive)
-        wait_until("the leg has failed", self.subject.is_degraded, poll_seconds=1)
 
     def disk_returns(self) -> None:
         on_each(lambda node: self.subject.disk_mend(node, "leg1"), self.alive)
@@ -97,17 +84,9 @@ class Run:
         wait_until("the new daemon has reloaded the tables", lambda: "devices -> live" in daemon.log()[logged:])
 
 
-def _measure_sparse(name: str, run: Run, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
+def _measure_sparse(run: Run, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
     run.subject.start(mdadm)
-    yield "sparse_nodes_writes", (in_sync := run.write_rate())
-    if name == "disk":
-        return
-    run.leg_dies()
-    time.sleep(AFTERMATH_SECONDS)
-    run.disk_returns()
-    writes, mib = run.running_rebuild()
-    yield "sparse_nodes_resync_share", writes / in_sync
-    yield "sparse_nodes_resync", mib
+    yield "sparse_nodes_writes", run.write_rate()
 
 
 def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> Iterator[tuple[str, float]]:
@@ -116,7 +95,7 @@ def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> I
     yield "nodes_writes", (in_sync := run.write_rate())
     if name == "disk":
         return
-    yield "leg_pause", run.pause(run.leg_dies)
+    yield "leg_pause", run.pause(run.subject.lose_leg)
     run.disk_returns()
     writes, mib = run.whole_rebuild()
     yield "nodes_resync_share", writes / in_sync
@@ -155,7 +134,7 @@ def _measure_external(run: Run, mdadm: pathlib.Path, switch: GatedSwitch) -> Ite
 
 def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str]) -> Iterator[str]:
     """Yields lines like those of the guest's groups. Call it inside the sandbox."""
-    kinds = {"mirrorlogd": External} if group == "external_nodes" else SUBJECTS
+    kinds = OTHER_SUBJECTS.get(group, SUBJECTS)
     for name in (subject for subject in subjects if subject in kinds):
         cluster = Cluster(tempfile.mkdtemp(dir=work_dir), leg_mib=DISK_MIB if group == "nodes" else SPARSE_MIB, build_dir=build)
         try:
@@ -165,7 +144,8 @@ def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, 
             switch = GatedSwitch(cluster)
             dlm_start(cluster, cluster.nodes)
             run = Run(cluster, kinds[name](cluster))
-            measurements = {"nodes": _measure(name, run, mdadm, switch), "sparse_nodes": _measure_sparse(name, run, mdadm),
+            measurements = {"nodes": _measure(name, run, mdadm, switch), "sparse_nodes": _measure_sparse(run, mdadm),
+                            **{paced: paced_rebuild.measure(paced, run.subject, mdadm) for paced in paced_rebuild.GROUPS},
                             "external_nodes": _measure_external(run, mdadm, switch)}
             for row, value in measurements[group]:
                 yield f"figure {row} {name} {value}"

@@ -4,12 +4,14 @@
 Each is a Mirror, which provides the disks, their faults and each node's slice of the device.
 """
 
+import abc
 import pathlib
 import shutil
 
 from umlcluster.cluster import on_each
 from umlcluster.daemon import daemons_start
 from umlcluster.guest import MODULE_ROOT, SHARE
+from umlcluster.lab import wait_until
 from umlcluster.mirror import Mirror
 
 REGION_KIB = 512  # mirrorlogd's default
@@ -30,7 +32,23 @@ class BareDisk(Mirror):
         self.device = self.disk_device("leg0")
 
 
-class MdCluster(BareDisk):
+class Redundant(BareDisk, abc.ABC):
+    delay_ms = 0  # of each request to a disk; set it before start()
+
+    @abc.abstractmethod
+    def is_degraded(self) -> bool:
+        """A leg has failed, or is being rebuilt."""
+
+    def lose_leg(self) -> None:
+        on_each(lambda node: self.disk_break(node, "leg1"), self.cluster.nodes)
+        wait_until("the leg has failed", self.is_degraded, poll_seconds=1)
+
+    def _disk_table(self, disk: str) -> str:
+        table = super()._disk_table(disk)
+        return f"{table.replace('linear', 'delay')} {self.delay_ms}" if self.delay_ms else table
+
+
+class MdCluster(Redundant):
     _rebuilt_sectors = 0
 
     def start(self, mdadm: pathlib.Path) -> None:
@@ -66,9 +84,18 @@ class MdCluster(BareDisk):
         return self._attribute("degraded") != "0"
 
 
-class Managed(BareDisk):
+class UnlimitedMdCluster(MdCluster):
+    def start(self, mdadm: pathlib.Path) -> None:
+        super().start(mdadm)
+        for node in self.cluster.nodes:
+            node.shell("cd /sys/block/md0/md && echo 10000000 >sync_speed_max && echo 10000000 >sync_speed_min")
+
+
+class Managed(Redundant):
+    daemon_options: tuple[str, ...] = ()
+
     def start(self, _mdadm: pathlib.Path) -> None:
-        self.daemons = daemons_start(self.cluster, log_option="-f", fencing="dlm")
+        self.daemons = daemons_start(self.cluster, log_option="-f", fencing="dlm", options=self.daemon_options)
         self.create(self.cluster.nodes[0], "--assume-clean")
         self.activate(*self.cluster.nodes)
 
@@ -87,6 +114,12 @@ class Managed(BareDisk):
 
     def is_degraded(self) -> bool:
         return any(leg["state"] != "good" for leg in self._status()["legs"])
+
+
+class DenseManaged(Managed):
+    """Its rebuild of sparse files has the I/O of disks that are full of data."""
+
+    daemon_options = ("--resync-zeroes=write",)
 
 
 class External(BareDisk):

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define DEPTH_MAX   256
+#define DEPTH_MAX 256
+#ifndef START_BYTES
 #define START_BYTES (1L << 30)
+#endif
 
 static inline long now_us(void)
 {
