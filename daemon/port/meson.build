@@ -27,6 +27,7 @@ port_sources = files(
   'disk/small_cgroups.c',
   'disk/copy.c',
   'disk/copy_buffer.c',
+  'disk/copy_depth.c',
   'disk/crew.c',
   'disk/disk.c',
   'disk/disks.c',

@@ -5,7 +5,9 @@ port_test_lib = static_library('port_test', 'port_test.c', dependencies: [port_d
 port_test_dep = declare_dependency(link_with: port_test_lib, dependencies: [port_dep, cmocka_dep])
 foreach name : [
     'block_device',
+    'copy_depth',
     'crew',
+    'deep_copies',
     'disks',
     'extent_writes',
     'external_cluster',

@@ -252,6 +252,14 @@ void port_test_read(const struct port_test *test, const char *name, void *ret_by
 	close(fd);
 }
 
+unsigned port_test_thread_count(void)
+{
+	struct stat tasks;
+
+	assert_int_equal(stat("/proc/self/task", &tasks), 0);
+	return (unsigned)tasks.st_nlink - 2;
+}
+
 uint64_t port_test_now_ns(void)
 {
 	struct timespec now;

@@ -54,6 +54,7 @@ void port_test_read(const struct port_test *test, const char *name, void *ret_by
 /* Open descriptors of this process whose link begins with `target`. */
 unsigned port_test_open_count(const char *target);
 
+unsigned port_test_thread_count(void);
 uint64_t port_test_now_ns(void);
 
 /* --- loop devices; gone with the last descriptor, also when the test dies --- */

@@ -65,13 +65,15 @@ static int disks_zero(void **state)
 
 static void run(struct copy *copy)
 {
-	static uint8_t buffer[COPY_BUFFER_BYTES];
+	static uint8_t buffer[2 * COPY_THREAD_BYTES];
 
 	memset(buffer, 0, sizeof(buffer)); /* what was not read looks as if it could be skipped */
 	copy->fds[COPY_SOURCE] = COPY_SOURCE;
 	copy->fds[COPY_TARGET] = COPY_TARGET;
-	copy->buffer = buffer;
+	copy->buffer = (struct copy_buffer){.bytes = buffer, .depth = 2}; /* as if memory were short */
+	copy->depth = COPY_DEPTH_MAX;
 	copy_run(copy);
+	assert_in_range(copy->depth, 1, 2);
 }
 
 /* A resync that must succeed, and leave that range equal. */

@@ -6,7 +6,6 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/crew.h"
@@ -28,21 +27,13 @@ struct lab {
 
 static sem_t disk_answers;
 
-static unsigned thread_count(void)
-{
-	struct stat tasks;
-
-	assert_int_equal(stat("/proc/self/task", &tasks), 0);
-	return (unsigned)tasks.st_nlink - 2;
-}
-
 static void await_threads(unsigned count)
 {
 	uint64_t end_ns = port_test_now_ns() + PORT_TEST_TIMEOUT_NS;
 
-	while (thread_count() != count && port_test_now_ns() < end_ns)
+	while (port_test_thread_count() != count && port_test_now_ns() < end_ns)
 		(void)usleep(1000);
-	assert_int_equal(thread_count(), count);
+	assert_int_equal(port_test_thread_count(), count);
 }
 
 static void hang(struct job *job)
@@ -89,7 +80,7 @@ static struct lab lab_begin(struct port_test *test)
 	assert_int_equal(sem_init(&disk_answers, 0, 0), 0);
 	assert_int_equal(worker_hub_open(test->config.loop, &lab.hub), 0);
 	assert_int_equal(crew_start(lab.hub, "test", 1, &lab.crew), 0);
-	lab.idle_threads = thread_count();
+	lab.idle_threads = port_test_thread_count();
 	return lab;
 }
 
@@ -138,8 +129,8 @@ struct test_batch {
 	struct test_job job;
 	struct crew *crew;
 	pthread_barrier_t together;
-	atomic_uint ended;
-	unsigned ended_at_return;
+	atomic_uint_fast64_t ended;
+	uint64_t ended_at_return;
 };
 
 static void batch_call(void *context, unsigned index)
@@ -147,7 +138,7 @@ static void batch_call(void *context, unsigned index)
 	struct test_batch *batch = context;
 
 	(void)pthread_barrier_wait(&batch->together);
-	atomic_fetch_add(&batch->ended, 1U << index);
+	atomic_fetch_add(&batch->ended, UINT64_C(1) << index);
 }
 
 static void batch_run(struct job *job)
@@ -169,7 +160,7 @@ static void a_batch_runs_side_by_side_and_returns_after_its_last_call(void **sta
 						      round % 2 ? CREW_BATCH_THREADS : 1),
 				 0);
 		run(&lab, &batch.job, batch_run);
-		assert_int_equal(batch.ended_at_return, (1U << BATCH_CALLS) - 1);
+		assert_int_equal(batch.ended_at_return, (UINT64_C(1) << BATCH_CALLS) - 1);
 		assert_int_equal(pthread_barrier_destroy(&batch.together), 0);
 	}
 	lab_end(&lab);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/port/disk/copy.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
+#include "daemon/port/system/clock.h"
 #include "protocol/disk/salvage.h"
 
 /* Blocks are compared, and written, as a whole. Smaller ones would not do for what cannot be read: many disks have
@@ -205,23 +207,36 @@ static bool has_errors(struct copy *copy)
 static void pieces_copy(void *context, unsigned thread)
 {
 	struct copy *copy = context;
-	uint8_t *buffer = copy->buffer + 2 * COPY_PIECE_BYTES * thread;
+	uint8_t *buffer = copy->buffer.bytes + COPY_THREAD_BYTES * thread;
 	struct piece piece = {.copy = copy, .source = buffer, .target = buffer + COPY_PIECE_BYTES};
+	uint64_t begin_ns = clock_ns(CLOCK_MONOTONIC);
 
 	while (!has_errors(copy)) {
 		uint64_t at = atomic_fetch_add(&copy->taken_bytes, COPY_PIECE_BYTES);
 
 		if (at >= copy->size_bytes)
-			return;
+			break;
 		piece.offset_bytes = copy->offset_bytes + at;
 		piece.size_bytes = smaller(COPY_PIECE_BYTES, copy->size_bytes - at);
 		piece_copy(copy, &piece);
 	}
+	atomic_fetch_add(&copy->busy_ns, clock_ns(CLOCK_MONOTONIC) - begin_ns);
+}
+
+static uint64_t piece_count(const struct copy *copy)
+{
+	return (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
 }
 
 void copy_run(struct copy *copy)
 {
-	uint64_t pieces = (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
+	static_assert(COPY_DEPTH_MAX <= CREW_BATCH_THREADS, "each piece in flight has a thread");
+	assert(copy->depth > 0 && copy->buffer.depth > 0);
+	copy->depth = (unsigned)smaller(piece_count(copy), smaller(copy->depth, copy->buffer.depth));
+	crew_run_batch(copy->crew, pieces_copy, copy, copy->depth);
+}
 
-	crew_run_batch(copy->crew, pieces_copy, copy, (unsigned)smaller(pieces, COPY_THREADS));
+uint64_t copy_piece_ns(struct copy *copy)
+{
+	return has_errors(copy) || copy->depth < COPY_DEPTH_BASIC ? 0 : copy->busy_ns / piece_count(copy);
 }

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "daemon/core/core.h"
+#include "daemon/port/disk/copy_depth.h"
 #include "daemon/port/disk/crew.h"
 
 #define COPY_PIECE_BYTES ((size_t)1024 * 1024)
@@ -15,22 +16,27 @@
  * writes of ordinary data. */
 #define COPY_CHUNK_BYTES ((size_t)64 * 1024)
 
-/* Pieces that are copied at the same time, each by a thread: some read while others write. */
-#define COPY_THREADS CREW_BATCH_THREADS
+/* Each piece in flight has a thread, with room for what it reads from both disks. */
+#define COPY_THREAD_BYTES (2 * COPY_PIECE_BYTES)
 
-#define COPY_BUFFER_BYTES (2 * COPY_PIECE_BYTES * COPY_THREADS)
+struct copy_buffer {
+	uint8_t *bytes; /* aligned; NULL: none */
+	unsigned depth; /* its size, in COPY_THREAD_BYTES */
+};
 
 enum { COPY_SOURCE, COPY_TARGET, COPY_SIDES }; /* as in EFFECT_COPY */
 
 struct copy {
 	struct crew *crew;
-	uint8_t *buffer; /* aligned, of COPY_BUFFER_BYTES */
+	struct copy_buffer buffer;
+	unsigned depth; /* copy_run() reduces it to that of the buffer, and to the number of pieces */
 	int fds[COPY_SIDES];
 	enum copy_kind kind;
 	bool write_zeroes; /* COPY_ALL: also where the target reads as zeroes */
 	uint64_t offset_bytes, size_bytes;
 	/* Zero at first. */
 	atomic_uint_fast64_t taken_bytes; /* pieces that a thread has begun with */
+	atomic_uint_fast64_t busy_ns;	  /* of all threads together */
 	atomic_uint_fast64_t different_bytes, skipped_bytes;
 	atomic_uint_fast64_t unreadable_bytes; /* the first block of the source that was found so */
 	atomic_int errors[COPY_SIDES]; /* the first of each side, a negative errno; it ends the copy */
@@ -38,5 +44,8 @@ struct copy {
 
 /* Returns when all of its I/O has ended. Threads of the crew only. */
 void copy_run(struct copy *copy);
+
+/* The mean time of a piece, after copy_run(). 0 if the copy has failed, or was too small to judge the disks by. */
+uint64_t copy_piece_ns(struct copy *copy);
 
 #endif

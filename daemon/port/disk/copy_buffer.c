@@ -5,39 +5,44 @@
 #include <sys/mman.h>
 
 #include "common/duration.h"
-#include "daemon/port/disk/copy.h"
 
 /* Each fork of a table helper would write-protect the pages, and the copy would fault on all of them again. */
-static uint8_t *copy_buffer_new(void)
+static struct copy_buffer copy_buffer_new(unsigned depth)
 {
-	void *buffer = mmap(NULL, COPY_BUFFER_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1,
-			    0);
+	for (; depth > 0; depth /= 2) {
+		void *bytes = mmap(NULL, depth * COPY_THREAD_BYTES, PROT_READ | PROT_WRITE,
+				   MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
-	if (buffer == MAP_FAILED)
-		abort(); /* as port_alloc() */
-	(void)madvise(buffer, COPY_BUFFER_BYTES, MADV_DONTFORK);
-	return buffer;
+		if (bytes == MAP_FAILED)
+			continue;
+		(void)madvise(bytes, depth * COPY_THREAD_BYTES, MADV_DONTFORK);
+		return (struct copy_buffer){.bytes = bytes, .depth = depth};
+	}
+	abort(); /* as port_alloc() */
 }
 
-void copy_buffer_free(uint8_t *buffer)
+void copy_buffer_free(struct copy_buffer buffer)
 {
-	if (buffer != NULL)
-		(void)munmap(buffer, COPY_BUFFER_BYTES);
+	if (buffer.bytes != NULL)
+		(void)munmap(buffer.bytes, buffer.depth * COPY_THREAD_BYTES);
 }
 
-static uint8_t *take_spare(struct spare_buffer *spare)
+static struct copy_buffer take_spare(struct spare_buffer *spare)
 {
-	uint8_t *buffer = spare->bytes;
+	struct copy_buffer buffer = spare->buffer;
 
-	if (buffer != NULL)
+	if (buffer.bytes != NULL)
 		(void)qb_loop_timer_del(spare->loop, spare->timer);
-	spare->bytes = NULL;
+	spare->buffer = (struct copy_buffer){0};
 	return buffer;
 }
 
-uint8_t *copy_buffer_take(struct spare_buffer *spare)
+struct copy_buffer copy_buffer_take(struct spare_buffer *spare, unsigned depth)
 {
-	return spare->bytes != NULL ? take_spare(spare) : copy_buffer_new();
+	if (spare->buffer.depth >= depth)
+		return take_spare(spare);
+	copy_buffer_free_spare(spare);
+	return copy_buffer_new(depth);
 }
 
 void copy_buffer_free_spare(struct spare_buffer *spare)
@@ -49,16 +54,16 @@ static void expire(void *context)
 {
 	struct spare_buffer *spare = context;
 
-	copy_buffer_free(spare->bytes);
-	spare->bytes = NULL;
+	copy_buffer_free(spare->buffer);
+	spare->buffer = (struct copy_buffer){0};
 }
 
-void copy_buffer_give(struct spare_buffer *spare, qb_loop_t *loop, uint8_t *buffer)
+void copy_buffer_give(struct spare_buffer *spare, qb_loop_t *loop, struct copy_buffer buffer)
 {
-	if (buffer == NULL)
+	if (buffer.bytes == NULL)
 		return;
 	copy_buffer_free_spare(spare);
-	*spare = (struct spare_buffer){.bytes = buffer, .loop = loop};
+	*spare = (struct spare_buffer){.buffer = buffer, .loop = loop};
 	if (qb_loop_timer_add(loop, QB_LOOP_LOW, NS_PER_S, spare, expire, &spare->timer) != 0)
 		expire(spare);
 }

@@ -35,7 +35,7 @@ int crew_start_shared(struct worker_hub *hub, const char *name, struct crew **re
  */
 void crew_submit(struct crew *crew, struct job *job);
 
-#define CREW_BATCH_THREADS 4
+#define CREW_BATCH_THREADS 16
 
 /*
  * Call run_fn with each index below `count`, in up to CREW_BATCH_THREADS threads at once, and return when all calls have ended. The

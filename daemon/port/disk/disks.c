@@ -46,6 +46,7 @@ struct request {
 	struct disk *after_disk;
 	int after_error;
 	bool salvaged, checks_cache, is_write_through;
+	uint64_t read_ns; /* EFFECT_READ: for all extents */
 	size_t extent_count;
 	struct extent *extents; /* at the end */
 	size_t room_bytes;	/* for all of this */
@@ -109,6 +110,7 @@ static void request_give(struct disk_set *set, struct request *request)
 
 static int extents_read(struct request *request, const struct disk *disk)
 {
+	uint64_t begin_ns = clock_ns(CLOCK_MONOTONIC);
 	uint8_t *at = request->bytes;
 	int error = 0;
 
@@ -119,6 +121,7 @@ static int extents_read(struct request *request, const struct disk *disk)
 						   extent->offset_bytes, &request->salvaged);
 		at += extent->size_bytes;
 	}
+	request->read_ns = clock_ns(CLOCK_MONOTONIC) - begin_ns;
 	request->is_write_through = request->checks_cache && traits_is_write_through(disk->read_fd);
 	return error;
 }
@@ -245,6 +248,28 @@ static void request_count(const struct request *request, int change)
 	}
 }
 
+static void note_latency(const struct request *request, struct disk *disk)
+{
+	for (size_t i = 0; i < request->extent_count; i++)
+		idle_latency_add_read(&disk->latency, request->size_bytes / request->extent_count,
+				      request->read_ns / request->extent_count);
+}
+
+static void copy_end(struct request *request)
+{
+	struct disks *disks = request->disks;
+	struct disk *target = request->parts[COPY_TARGET].disk;
+	struct copy_timing timing = {.depth = request->copy.depth,
+				     .piece_ns = copy_piece_ns(&request->copy),
+				     .idle_ns = request->parts[COPY_SOURCE].disk->latency.ns +
+						target->latency.ns};
+
+	if (timing.piece_ns > 0)
+		target->copy_depth = copy_depth_adapt(timing);
+	disks->copies--;
+	copy_buffer_give(&disks->spare_buffer, disks->config.loop, request->copy.buffer);
+}
+
 static void request_done(struct job *job)
 {
 	struct request *request = (struct request *)job;
@@ -262,6 +287,8 @@ static void request_done(struct job *job)
 		event.io.size = request->size_bytes;
 		event.io.salvaged = request->salvaged;
 		event.io.is_write_through = request->is_write_through;
+		if (used[0] != NULL && !request->salvaged)
+			note_latency(request, used[0]);
 	}
 	if (request->after_disk != NULL && request->after_error == 0) {
 		event.io.bytes = request->bytes + request->size_bytes;
@@ -271,9 +298,10 @@ static void request_done(struct job *job)
 		event.io.different_bytes = request->copy.different_bytes;
 		event.io.skipped_bytes = request->copy.skipped_bytes;
 		event.io.unreadable_bytes = request->copy.unreadable_bytes;
-		event.io.merge = request->copy.kind == COPY_MERGE ? &request->merged : NULL;
-		copy_buffer_give(&request->disks->spare_buffer, request->disks->config.loop,
-				 request->copy.buffer);
+		if (request->copy.kind == COPY_MERGE)
+			event.io.merge = &request->merged;
+		else
+			copy_end(request);
 	}
 	request_count(request, -1);
 	event_sink_post(&request->disks->config.sink, &event);
@@ -351,11 +379,14 @@ static void copy_begin(struct disks *disks, const struct effect *effect)
 	struct request *request = request_begin(disks, effect);
 	const struct disk *source = request->parts[COPY_SOURCE].disk,
 			  *target = request->parts[COPY_TARGET].disk;
+	unsigned depth;
 
 	/* The threads of a mirror have no other disks open. */
 	assert(source != NULL && target != NULL && source->set == target->set);
+	depth = copy_depth_share(target->copy_depth, disks->copies++);
 	request->copy = (struct copy){.crew = source->set->crew,
-				      .buffer = copy_buffer_take(&disks->spare_buffer),
+				      .buffer = copy_buffer_take(&disks->spare_buffer, depth),
+				      .depth = depth,
 				      .fds = {[COPY_SOURCE] = source->read_fd},
 				      .kind = effect->copy.kind,
 				      .write_zeroes = needs_zeroes(disks, target),

@@ -35,6 +35,7 @@ struct disks {
 	uint64_t daemon; /* for struct io_lock */
 	uint32_t last_number;
 	struct spare_buffer spare_buffer;
+	unsigned copies; /* in flight, without merges */
 	/* search.c */
 	struct crew *searchers;
 	struct crew *waiters; /* share the descriptors of the loop, for libudev */
@@ -68,6 +69,8 @@ struct disk {
 	struct search *search; /* that opens it */
 	int error;	       /* of opening */
 	bool has_unstable_zeroes;
+	struct idle_latency latency;
+	unsigned copy_depth; /* for the next copy that has it as the target */
 	/* Descriptors of the crew. */
 	int lock_fd, read_fd;
 	atomic_int write_fd;	 /* -1: nothing was written yet */

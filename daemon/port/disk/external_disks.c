@@ -73,7 +73,7 @@ struct table {
 	struct extent *extents;
 	size_t extent_count;
 
-	uint8_t *copy_buffer; /* a piece for each part */
+	struct copy_buffer copy_buffer; /* a piece for each part */
 	uint64_t copy_end_bytes;
 	atomic_uint_fast64_t copy_next_bytes; /* the first piece that no thread has taken */
 };
@@ -256,7 +256,8 @@ static void run_copy_pieces(struct job *job)
 {
 	struct table *table = part_table(job);
 	const struct part *part = (struct part *)job;
-	uint8_t *buffer = table->copy_buffer + (size_t)(part - part->operation->parts) * COPY_PIECE_BYTES;
+	uint8_t *buffer = table->copy_buffer.bytes +
+			  (size_t)(part - part->operation->parts) * COPY_PIECE_BYTES;
 	int error = 0;
 
 	while (error == 0 && atomic_load(&table->operations[EXTERNAL_IO_COPY].error) == 0) {
@@ -269,7 +270,7 @@ static void run_copy_pieces(struct job *job)
 	part_end(job, error);
 }
 
-/* Open the other legs for writing, then copy with one thread per piece, up to COPY_THREADS. */
+/* Open the other legs for writing, then copy with one thread per piece, up to the depth of the buffer. */
 static void run_copy(struct job *job)
 {
 	struct table *table = part_table(job);
@@ -284,7 +285,7 @@ static void run_copy(struct job *job)
 		part_end(job, error);
 		return;
 	}
-	for (unsigned i = 1; i < COPY_THREADS && i * COPY_PIECE_BYTES < size_bytes; i++) {
+	for (unsigned i = 1; i < table->copy_buffer.depth && i * COPY_PIECE_BYTES < size_bytes; i++) {
 		atomic_fetch_add(&operation->parts_left, 1);
 		part_submit(operation, i, run_copy_pieces);
 	}
@@ -359,7 +360,7 @@ static void operation_finish(struct job *job)
 		write_buffer_release(table);
 	} else if (result.kind == EXTERNAL_IO_COPY) {
 		copy_buffer_give(&table->disks->spare_buffer, table->disks->config.loop, table->copy_buffer);
-		table->copy_buffer = NULL;
+		table->copy_buffer = (struct copy_buffer){0};
 	} else if (result.kind == EXTERNAL_IO_CLOSE) {
 		if (table->crew != NULL)
 			(void)crew_stop(table->crew, 0);
@@ -464,7 +465,7 @@ static void start_io(struct external_disks *disks, uint64_t id, const struct ext
 		start_write_log(table, request->extents, request->extent_count, request->data);
 		break;
 	case EXTERNAL_IO_COPY:
-		table->copy_buffer = copy_buffer_take(&disks->spare_buffer);
+		table->copy_buffer = copy_buffer_take(&disks->spare_buffer, COPY_DEPTH_BASIC);
 		atomic_store(&table->copy_next_bytes, request->offset_bytes);
 		table->copy_end_bytes = request->offset_bytes + request->size_bytes;
 		operation_start(table, request->kind, 1, run_copy);

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/copy_depth.h"
+
+#define SMALL_READ_BYTES ((size_t)256 * 1024)
+#define GROUP_READS	 4 /* few, so that a new disk completes a group before a copy loads it */
+
+/*
+ * A piece may take so many idle latencies. More time is spent in a queue, in which the writers wait too. The idle latency is a best
+ * case without the transfer, so a factor of 2 leaves the benchmark's slow disks at a depth of about 5.
+ */
+#define LATENCY_FACTOR 3
+
+static unsigned clamp(uint64_t value, unsigned least, unsigned most)
+{
+	if (value > most)
+		value = most;
+	return value < least ? least : (unsigned)value;
+}
+
+void idle_latency_add_read(struct idle_latency *latency, size_t size_bytes, uint64_t took_ns)
+{
+	uint64_t mean_ns;
+
+	if (size_bytes > SMALL_READ_BYTES)
+		return;
+	latency->sum_ns += took_ns;
+	if (++latency->reads < GROUP_READS)
+		return;
+	mean_ns = latency->sum_ns / GROUP_READS;
+	*latency = (struct idle_latency){.ns = latency->ns == 0 || mean_ns < latency->ns ? mean_ns
+											 : latency->ns};
+}
+
+/* By Little's law, depth / piece_ns is the throughput. So this is a multiple of the bandwidth-delay product, rounded up. */
+unsigned copy_depth_adapt(struct copy_timing last)
+{
+	return clamp(LATENCY_FACTOR * last.idle_ns * last.depth / (last.piece_ns + 1) + 1, COPY_DEPTH_BASIC,
+		     COPY_DEPTH_MAX);
+}
+
+unsigned copy_depth_share(unsigned wanted, unsigned others)
+{
+	return clamp(COPY_DEPTH_NODE / (others + 1), 1, wanted);
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The rules for the depth of a copy, on a model of two equal disks. */
+#include "tests/unit/unit.h"
+
+#include "common/duration.h"
+#include "daemon/port/disk/copy_depth.h"
+
+struct disk_model {
+	uint64_t latency_ms, pieces_per_s, queued_pieces; /* the last are those of writers */
+};
+
+static unsigned settled_depth(struct disk_model disk, unsigned depth)
+{
+	uint64_t idle_ns = 2 * disk.latency_ms * NS_PER_MS;
+
+	for (unsigned window = 0; window < 10; window++) {
+		uint64_t queue_ns = (depth + disk.queued_pieces) * NS_PER_S / disk.pieces_per_s;
+
+		depth = copy_depth_adapt((struct copy_timing){.depth = depth,
+							      .piece_ns = queue_ns > idle_ns ? queue_ns
+											     : idle_ns,
+							      .idle_ns = idle_ns});
+	}
+	return depth;
+}
+
+static void latency_raises_the_depth_but_a_queue_does_not(void **state)
+{
+	static const struct {
+		struct disk_model disk;
+		unsigned depth;
+	} cases[] = {{{13, 1000, 0}, 16}, {{1000, 1000, 0}, 16}, {{13, 100, 0}, 8}, {{13, 100, 8}, 4},
+		     {{13, 10, 0}, 4},	  {{5, 100, 0}, 4},	 {{1, 500, 0}, 4},  {{0, 1000, 0}, 4}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		for (unsigned first = COPY_DEPTH_BASIC; first <= COPY_DEPTH_MAX; first++)
+			assert_int_equal(settled_depth(cases[i].disk, first), cases[i].depth);
+}
+
+static void the_idle_latency_is_the_lowest_mean_of_four_small_reads(void **state)
+{
+	static const struct {
+		size_t kib;
+		uint64_t took_ns, idle_ns;
+	} reads[] = {{4, 10, 0},  {4, 30, 0}, {256, 20, 0}, {260, 900, 0}, {4, 20, 20},
+		     {4, 90, 20}, {4, 1, 20}, {4, 90, 20},  {4, 90, 20},   {4, 5, 20},
+		     {4, 5, 20},  {4, 5, 20}, {4, 5, 5}};
+	struct idle_latency latency = {0};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(reads) / sizeof(reads[0]); i++) {
+		idle_latency_add_read(&latency, reads[i].kib * 1024, reads[i].took_ns);
+		assert_int_equal(latency.ns, reads[i].idle_ns);
+	}
+}
+
+static void copies_share_the_depth_of_the_node(void **state)
+{
+	(void)state;
+	assert_int_equal(copy_depth_share(4, 0), 4);
+	assert_int_equal(copy_depth_share(16, 3), 16);
+	assert_int_equal(copy_depth_share(16, 7), 8);
+	assert_int_equal(copy_depth_share(4, 49), 1);
+	assert_int_equal(copy_depth_share(16, 199), 1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(latency_raises_the_depth_but_a_queue_does_not),
+	    cmocka_unit_test(the_idle_latency_is_the_lowest_mean_of_four_small_reads),
+	    cmocka_unit_test(copies_share_the_depth_of_the_node),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
