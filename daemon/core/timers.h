@@ -143,6 +143,8 @@ static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before
 #define MOMENT_NS (100 * NS_PER_MS)
 /* A resync holds up a write for this long at a time: with a window, a claim or a yield request. */
 #define RESYNC_SLICE_NS (250 * NS_PER_MS)
+/* A range lock that takes longer is slow, and is used for larger windows. */
+#define SLOW_LOCK_NS (RESYNC_SLICE_NS / 5)
 /* A resync waits for all regions of its yield request; longer if the request slides; and then asks for a single one. */
 #define YIELD_WHOLE_NS	 (50 * NS_PER_MS)
 #define YIELD_SLIDING_NS (150 * NS_PER_MS)

@@ -357,6 +357,33 @@ static void windows_take_up_to_250_ms(void **state)
 	}
 }
 
+static void slow_locks_make_windows_larger(void **state)
+{
+	static const struct {
+		uint32_t lock_ms, copy_ms, is_zeroes, window, stride; /* sizes in basic windows */
+	} cases[] = {{50, 120, false, 8, 2},  {51, 120, false, 8, 4}, {600, 120, false, 8, 4},
+		     {600, 130, false, 1, 1}, {50, 1, true, 1, 1},    {51, 1, true, 2, 2},
+		     {600, 1, true, 2, 2},    {600, 130, true, 1, 1}};
+
+	(void)state;
+	for (size_t i = 0; i < CASES(cases); i++) {
+		begin(RESYNC, MANY);
+		for (unsigned round = 0; round < 3; round++) {
+			struct window window = WINDOW(0, schedule_window_regions(&schedule));
+
+			schedule_start_clock(&schedule);
+			pass(cases[i].lock_ms);
+			schedule_note_locked(&schedule);
+			pass(cases[i].copy_ms);
+			schedule_note_skipped(&schedule, REGION_BYTES * window.count * cases[i].is_zeroes);
+			schedule_count_window(&schedule, window);
+		}
+		assert_int_equal(schedule_window_regions(&schedule), cases[i].window * BASIC);
+		assert_window(choose(), NONE);
+		assert_window(request(), WINDOW(0, cases[i].stride * BASIC));
+	}
+}
+
 static void windows_fit_an_eighth_of_the_mirror_and_a_bitmap_block(void **state)
 {
 	(void)state;
@@ -496,6 +523,7 @@ int main(void)
 	    cmocka_unit_test(the_next_window_is_requested_as_late_as_the_writers_allow),
 	    cmocka_unit_test(the_request_of_a_verify_moves_on_when_half_is_done),
 	    cmocka_unit_test(windows_take_up_to_250_ms),
+	    cmocka_unit_test(slow_locks_make_windows_larger),
 	    cmocka_unit_test(windows_fit_an_eighth_of_the_mirror_and_a_bitmap_block),
 	    cmocka_unit_test(a_timer_runs_during_a_request_and_its_pause),
 	    cmocka_unit_test(only_a_pause_of_the_rate_limit_ends_a_request),

@@ -220,6 +220,7 @@ static void copy(struct copier *copier)
 static void follow_lock(struct copier *copier)
 {
 	if (range_lock_is_granted(&copier->lock)) {
+		schedule_note_locked(&copier->schedule);
 		if (!copier->job->merges)
 			copier->targets = copier->job->targets(copier->job, copier->window) &
 					  ~leg_bit(copier->context->superblock.source);

@@ -16,6 +16,8 @@
 
 /* A sliding request never lets up, so its windows grow only to this part of a writer's marks. */
 #define STRIDE_SHARE 512
+/* With slow locks, most of a write's wait does not depend on the size. Two such windows still meet under 1 % of the writes. */
+#define SLOW_STRIDE_SHARE 256
 
 #define BLOCKED_WINDOWS 16 /* in a row */
 
@@ -38,6 +40,11 @@ static uint64_t rate_ns(const struct schedule *schedule, uint32_t regions)
 
 	return rate_limit(schedule) == 0 ? 0
 					 : (uint64_t)(bytes * CORE_NS_PER_S / (double)rate_limit(schedule));
+}
+
+static bool lock_was_slow(const struct schedule *schedule)
+{
+	return schedule->lock_ns > SLOW_LOCK_NS;
 }
 
 /* --- yield requests --- */
@@ -82,7 +89,8 @@ static uint32_t choose_stride(const struct schedule *schedule)
 {
 	uint64_t marked = count_marks(schedule->context).largest;
 	uint64_t basic = context_window_regions(schedule->context);
-	uint64_t limit = marked / STRIDE_SHARE > basic ? marked / STRIDE_SHARE : basic;
+	uint64_t share = marked / (lock_was_slow(schedule) ? SLOW_STRIDE_SHARE : STRIDE_SHARE);
+	uint64_t limit = share > basic ? share : basic;
 	uint32_t regions = schedule_window_regions(schedule);
 
 	if (marked < basic * schedule->context->host->config.sliding_windows ||
@@ -336,16 +344,16 @@ uint32_t schedule_window_regions(const struct schedule *schedule)
 }
 
 /* Windows grow only after a fast copy of one that had more than half of the full size. */
-static void adapt_windows(struct schedule *schedule, struct window window, uint64_t took_ns)
+static void adapt_windows(struct schedule *schedule, struct window window, uint64_t copy_ns)
 {
 	uint64_t regions = (uint64_t)context_window_regions(schedule->context) << schedule->doublings;
 	uint64_t doubled = 2 * regions;
 
-	if (took_ns > RESYNC_SLICE_NS)
-		schedule->doublings = took_ns > 2 * RESYNC_SLICE_NS || schedule->doublings == 0
+	if (copy_ns > RESYNC_SLICE_NS)
+		schedule->doublings = copy_ns > 2 * RESYNC_SLICE_NS || schedule->doublings == 0
 					  ? 0
 					  : schedule->doublings - 1;
-	else if (window.count > regions / 2 && took_ns * doubled < RESYNC_SLICE_NS * window.count &&
+	else if (window.count > regions / 2 && copy_ns * doubled < RESYNC_SLICE_NS * window.count &&
 		 doubled <= (uint64_t)REGIONS_IN_BLOCK &&
 		 doubled <= context_regions(schedule->context) / LARGE_WINDOWS_MIN)
 		schedule->doublings++;
@@ -462,6 +470,11 @@ void schedule_limit_rate(struct schedule *schedule, struct window window)
 	schedule->rate_until_ns += rate_ns(schedule, window.count);
 }
 
+void schedule_note_locked(struct schedule *schedule)
+{
+	schedule->lock_ns = now_ns(schedule) - schedule->clock_ns;
+}
+
 void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes)
 {
 	schedule->skipped_bytes = skipped_bytes;
@@ -470,16 +483,20 @@ void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes)
 void schedule_count_window(struct schedule *schedule, struct window window)
 {
 	uint64_t bytes = window_bytes(schedule, window), took_ns = now_ns(schedule) - schedule->clock_ns;
+	uint64_t copy_ns = took_ns - schedule->lock_ns;
 
 	schedule->copied_bytes += bytes;
 	schedule_limit_rate(schedule, window);
 	adapt_ahead_delay(schedule, took_ns);
-	/* Unallocated blocks are read much faster than data is copied, so they must not size a window that writers wait for. */
-	if (schedule->skipped_bytes > bytes / 2 && took_ns <= RESYNC_SLICE_NS)
+	/* Unallocated blocks are read much faster than data is copied, so they double a window at most once, for slow locks. */
+	if (schedule->skipped_bytes > bytes / 2 && copy_ns <= RESYNC_SLICE_NS) {
+		if (schedule->doublings == 0 && lock_was_slow(schedule))
+			adapt_windows(schedule, window, copy_ns);
 		return;
+	}
 	schedule->measured_bytes += bytes;
 	count_time(schedule);
-	adapt_windows(schedule, window, took_ns);
+	adapt_windows(schedule, window, copy_ns);
 }
 
 void schedule_count_flush(struct schedule *schedule)

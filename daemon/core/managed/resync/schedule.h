@@ -31,7 +31,7 @@ struct schedule {
 	bool is_working; /* since the first window; only then do waits count towards the pause */
 
 	uint64_t clock_ns, copied_bytes;
-	uint64_t skipped_bytes;		     /* of the last window */
+	uint64_t lock_ns, skipped_bytes;     /* of the last window */
 	uint64_t measured_bytes, copying_ns; /* of the windows that were mostly written */
 };
 
@@ -89,6 +89,7 @@ void schedule_window_was_free(struct schedule *schedule);
 
 /* A window or a flush begins. */
 void schedule_start_clock(struct schedule *schedule);
+void schedule_note_locked(struct schedule *schedule);
 void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes); /* before the next function */
 void schedule_count_window(struct schedule *schedule, struct window window);
 void schedule_limit_rate(struct schedule *schedule, struct window window); /* for one that was only read */
