@@ -9,7 +9,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "daemon/port/disk/copy.h"
+#include "daemon/port/disk/copy_buffer.h"
 #include "daemon/port/disk/disks.h"
 
 #define WINDOW_BYTES (20 * COPY_PIECE_BYTES)
@@ -169,6 +169,17 @@ static void threads_and_memory_are_released_after_the_last_copy(void **state)
 	AWAIT(*state, !is_mapped(last_piece) && port_test_thread_count() <= threads);
 }
 
+static void a_buffer_that_cannot_be_had_is_reduced(void **state)
+{
+	struct spare_buffer spare = {0};
+	struct copy_buffer buffer = copy_buffer_take(&spare, UINT32_MAX);
+
+	(void)state;
+	assert_in_range(buffer.depth, 1, UINT32_MAX / 2);
+	assert_true(is_mapped(buffer.bytes + (buffer.depth - 1) * COPY_THREAD_BYTES));
+	copy_buffer_free(buffer);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, mirror_open, mirror_close)
 
 int main(void)
@@ -177,6 +188,7 @@ int main(void)
 	    TEST(the_depth_falls_when_pieces_queue),
 	    TEST(simultaneous_copies_are_less_deep),
 	    TEST(threads_and_memory_are_released_after_the_last_copy),
+	    cmocka_unit_test(a_buffer_that_cannot_be_had_is_reduced),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

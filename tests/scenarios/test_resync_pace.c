@@ -83,6 +83,21 @@ static void assert_windows_follow_at_once(struct small_cluster *cluster)
 	}
 }
 
+static void windows_grow_although_each_lock_takes_long(void **state)
+{
+	struct small_cluster *cluster = marked_cluster((struct cluster_shape){0}, WINDOW);
+
+	(void)state;
+	for (unsigned i = 0; i < 4; i++) {
+		writes_wait(cluster, true);
+		(void)next_lock(cluster, 50);
+		pass_ms(cluster, 300);
+		writes_wait(cluster, false);
+	}
+	assert_int_equal(lock_of(cluster).count, 8 * WINDOW);
+	cluster_free(cluster);
+}
+
 /* --- sliding requests --- */
 
 static void the_next_window_is_yielded_during_a_copy(void **state)
@@ -288,6 +303,7 @@ static void a_route_recedes_ahead_of_the_requests_in_few_swaps(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(windows_grow_although_each_lock_takes_long),
 	    cmocka_unit_test(the_next_window_is_yielded_during_a_copy),
 	    cmocka_unit_test(the_next_window_is_yielded_during_a_comparison),
 	    cmocka_unit_test(writers_that_yield_quickly_are_asked_late),
