@@ -9,19 +9,21 @@ struct disk_model {
 	uint64_t latency_ms, pieces_per_s, queued_pieces; /* the last are those of writers */
 };
 
-static unsigned settled_depth(struct disk_model disk, unsigned depth)
+/* Returns how many of the copies had the expected depth. */
+static unsigned run(struct copy_depth *rule, struct disk_model disk, unsigned copies, unsigned expected)
 {
 	uint64_t idle_ns = 2 * disk.latency_ms * NS_PER_MS;
+	unsigned count = 0;
 
-	for (unsigned window = 0; window < 10; window++) {
+	while (copies-- > 0) {
+		unsigned depth = copy_depth_share(rule, 0);
 		uint64_t queue_ns = (depth + disk.queued_pieces) * NS_PER_S / disk.pieces_per_s;
+		uint64_t piece_ns = queue_ns > idle_ns ? queue_ns : idle_ns;
 
-		depth = copy_depth_adapt((struct copy_timing){.depth = depth,
-							      .piece_ns = queue_ns > idle_ns ? queue_ns
-											     : idle_ns,
-							      .idle_ns = idle_ns});
+		count += depth == expected;
+		copy_depth_adapt(rule, (struct copy_timing){depth, piece_ns, piece_ns / depth, idle_ns});
 	}
-	return depth;
+	return count;
 }
 
 static void latency_raises_the_depth_but_a_queue_does_not(void **state)
@@ -29,13 +31,28 @@ static void latency_raises_the_depth_but_a_queue_does_not(void **state)
 	static const struct {
 		struct disk_model disk;
 		unsigned depth;
-	} cases[] = {{{13, 1000, 0}, 16}, {{1000, 1000, 0}, 16}, {{13, 100, 0}, 8}, {{13, 100, 8}, 4},
-		     {{13, 10, 0}, 4},	  {{5, 100, 0}, 4},	 {{1, 500, 0}, 4},  {{0, 1000, 0}, 4}};
+	} cases[] = {{{13, 1000, 0}, 16}, {{1000, 1000, 0}, 16}, {{13, 100, 0}, 4},
+		     {{13, 150, 0}, 4},	  {{13, 100, 8}, 4},	 {{13, 10, 0}, 4},
+		     {{5, 100, 0}, 4},	  {{1, 500, 0}, 4},	 {{0, 1000, 0}, 4}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-		for (unsigned first = COPY_DEPTH_BASIC; first <= COPY_DEPTH_MAX; first++)
-			assert_int_equal(settled_depth(cases[i].disk, first), cases[i].depth);
+		assert_in_range(run(&(struct copy_depth){0}, cases[i].disk, 2000, cases[i].depth), 1980,
+				2000);
+}
+
+static void the_depth_follows_a_limit_that_comes_and_goes(void **state)
+{
+	const struct disk_model unlimited = {13, 1000, 0}, limited = {13, 100, 0};
+	struct copy_depth rule = {0};
+
+	(void)state;
+	for (unsigned round = 0; round < 5; round++) {
+		assert_in_range(run(&rule, unlimited, 100, 16), 90, 100);
+		assert_int_equal(run(&rule, limited, 2, 4), 0);
+		assert_int_equal(run(&rule, unlimited, 10, 4), 0);
+		assert_int_equal(run(&rule, limited, 15, 4), 12);
+	}
 }
 
 static void the_idle_latency_is_the_lowest_mean_of_four_small_reads(void **state)
@@ -57,18 +74,21 @@ static void the_idle_latency_is_the_lowest_mean_of_four_small_reads(void **state
 
 static void copies_share_the_depth_of_the_node(void **state)
 {
+	const struct copy_depth basic = {0}, deep = {.extra = 12};
+
 	(void)state;
-	assert_int_equal(copy_depth_share(4, 0), 4);
-	assert_int_equal(copy_depth_share(16, 3), 16);
-	assert_int_equal(copy_depth_share(16, 7), 8);
-	assert_int_equal(copy_depth_share(4, 49), 1);
-	assert_int_equal(copy_depth_share(16, 199), 1);
+	assert_int_equal(copy_depth_share(&basic, 0), 4);
+	assert_int_equal(copy_depth_share(&deep, 3), 16);
+	assert_int_equal(copy_depth_share(&deep, 7), 8);
+	assert_int_equal(copy_depth_share(&basic, 49), 1);
+	assert_int_equal(copy_depth_share(&deep, 199), 1);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(latency_raises_the_depth_but_a_queue_does_not),
+	    cmocka_unit_test(the_depth_follows_a_limit_that_comes_and_goes),
 	    cmocka_unit_test(the_idle_latency_is_the_lowest_mean_of_four_small_reads),
 	    cmocka_unit_test(copies_share_the_depth_of_the_node),
 	};

@@ -127,11 +127,12 @@ static void assert_pieces_in_flight(struct port_test *test, unsigned copies, siz
 	assert_int_equal(test->events[test->event_count - 1].event.io.skipped_bytes, size_bytes);
 }
 
-/* Pieces take no time at all, so the depth reaches its maximum at once. */
+/* Pieces take no time at all, so the depth reaches its maximum as soon as it may. */
 static void deepen(struct port_test *test)
 {
 	read_days = 0;
-	assert_pieces_in_flight(test, 1, WINDOW_BYTES, COPY_DEPTH_BASIC);
+	for (unsigned i = 0; i < 2; i++)
+		assert_pieces_in_flight(test, 1, WINDOW_BYTES, COPY_DEPTH_BASIC);
 }
 
 static void the_depth_falls_when_pieces_queue(void **state)
@@ -147,9 +148,10 @@ static void the_depth_falls_when_pieces_queue(void **state)
 
 static void simultaneous_copies_are_less_deep(void **state)
 {
+	for (unsigned i = 0; i < 5; i++) /* those that have ended do not count */
+		assert_pieces_in_flight(*state, 1, COPY_PIECE_BYTES, 1);
 	deepen(*state);
 	assert_pieces_in_flight(*state, 5, WINDOW_BYTES, 4 * COPY_DEPTH_MAX + COPY_DEPTH_NODE / 5);
-	assert_pieces_in_flight(*state, 1, WINDOW_BYTES, COPY_DEPTH_MAX);
 }
 
 static bool is_mapped(void *page)

@@ -223,20 +223,18 @@ static void pieces_copy(void *context, unsigned thread)
 	atomic_fetch_add(&copy->busy_ns, clock_ns(CLOCK_MONOTONIC) - begin_ns);
 }
 
-static uint64_t piece_count(const struct copy *copy)
-{
-	return (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
-}
-
 void copy_run(struct copy *copy)
 {
+	uint64_t pieces = (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
+	uint64_t begin_ns = clock_ns(CLOCK_MONOTONIC);
+
 	static_assert(COPY_DEPTH_MAX <= CREW_BATCH_THREADS, "each piece in flight has a thread");
 	assert(copy->depth > 0 && copy->buffer.depth > 0);
-	copy->depth = (unsigned)smaller(piece_count(copy), smaller(copy->depth, copy->buffer.depth));
+	copy->depth = (unsigned)smaller(pieces, smaller(copy->depth, copy->buffer.depth));
 	crew_run_batch(copy->crew, pieces_copy, copy, copy->depth);
-}
-
-uint64_t copy_piece_ns(struct copy *copy)
-{
-	return has_errors(copy) || copy->depth < COPY_DEPTH_BASIC ? 0 : copy->busy_ns / piece_count(copy);
+	if (pieces > 0 && !has_errors(copy))
+		copy->timing = (struct copy_timing){.depth = copy->depth,
+						    .piece_ns = copy->busy_ns / pieces,
+						    .interval_ns = (clock_ns(CLOCK_MONOTONIC) - begin_ns) /
+								   pieces};
 }

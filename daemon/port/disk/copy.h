@@ -40,12 +40,10 @@ struct copy {
 	atomic_uint_fast64_t different_bytes, skipped_bytes;
 	atomic_uint_fast64_t unreadable_bytes; /* the first block of the source that was found so */
 	atomic_int errors[COPY_SIDES]; /* the first of each side, a negative errno; it ends the copy */
+	struct copy_timing timing;     /* without idle_ns; stays zero after an error */
 };
 
 /* Returns when all of its I/O has ended. Threads of the crew only. */
 void copy_run(struct copy *copy);
-
-/* The mean time of a piece, after copy_run(). 0 if the copy has failed, or was too small to judge the disks by. */
-uint64_t copy_piece_ns(struct copy *copy);
 
 #endif

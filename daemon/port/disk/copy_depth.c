@@ -10,6 +10,12 @@
  */
 #define LATENCY_FACTOR 3
 
+/* Even that queue is in vain if the throughput is the limit. So a deeper copy must take at most this part of the time. */
+#define GAINFUL_PERCENT 80
+#define MISSES_MAX	3
+#define PAUSE_MIN	16
+#define PAUSE_MAX	1024
+
 static unsigned clamp(uint64_t value, unsigned least, unsigned most)
 {
 	if (value > most)
@@ -32,13 +38,40 @@ void idle_latency_add_read(struct idle_latency *latency, size_t size_bytes, uint
 }
 
 /* By Little's law, depth / piece_ns is the throughput. So this is a multiple of the bandwidth-delay product, rounded up. */
-unsigned copy_depth_adapt(struct copy_timing last)
+static unsigned depth_for_latency(struct copy_timing last)
 {
 	return clamp(LATENCY_FACTOR * last.idle_ns * last.depth / (last.piece_ns + 1) + 1, COPY_DEPTH_BASIC,
 		     COPY_DEPTH_MAX);
 }
 
-unsigned copy_depth_share(unsigned wanted, unsigned others)
+static void check_gain(struct copy_depth *depth, uint64_t interval_ns)
 {
-	return clamp(COPY_DEPTH_NODE / (others + 1), 1, wanted);
+	uint64_t basic_ns = depth->basic_ns[0] < depth->basic_ns[1] ? depth->basic_ns[0] : depth->basic_ns[1];
+
+	if (100 * interval_ns <= GAINFUL_PERCENT * basic_ns) {
+		depth->misses -= depth->misses > 0;
+		depth->pause -= depth->pause > 0;
+	} else if (++depth->misses == MISSES_MAX) {
+		depth->misses = 0;
+		depth->pause = depth->pause_left = clamp(UINT64_C(4) * depth->pause, PAUSE_MIN, PAUSE_MAX);
+	}
+}
+
+void copy_depth_adapt(struct copy_depth *depth, struct copy_timing last)
+{
+	if (last.depth > COPY_DEPTH_BASIC) {
+		check_gain(depth, last.interval_ns);
+	} else {
+		depth->basic_ns[1] = depth->basic_ns[0];
+		depth->basic_ns[0] = last.interval_ns;
+		depth->pause_left -= depth->pause_left > 0;
+	}
+	depth->extra = depth->pause_left > 0 || depth->basic_ns[1] == 0
+			   ? 0
+			   : depth_for_latency(last) - COPY_DEPTH_BASIC;
+}
+
+unsigned copy_depth_share(const struct copy_depth *depth, unsigned others)
+{
+	return clamp(COPY_DEPTH_NODE / (others + 1), 1, COPY_DEPTH_BASIC + depth->extra);
 }

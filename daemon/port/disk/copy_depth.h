@@ -21,14 +21,22 @@ void idle_latency_add_read(struct idle_latency *latency, size_t size_bytes, uint
 
 struct copy_timing {
 	unsigned depth;
-	uint64_t piece_ns; /* the mean time of a piece at that depth */
-	uint64_t idle_ns;  /* the idle latencies of source and target, added */
+	uint64_t piece_ns;    /* the mean time of a piece at that depth */
+	uint64_t interval_ns; /* the time of the whole copy, divided by its pieces */
+	uint64_t idle_ns;     /* the idle latencies of source and target, added */
 };
 
-/* The depth that these disks should get next, from COPY_DEPTH_BASIC to COPY_DEPTH_MAX. */
-unsigned copy_depth_adapt(struct copy_timing last);
+/* For one target disk. All zero at first. */
+struct copy_depth {
+	unsigned extra;		    /* pieces beyond the basic depth */
+	uint64_t basic_ns[2];	    /* interval_ns of the last two copies at the basic depth */
+	unsigned misses;	    /* deeper copies that were hardly faster, less those that were */
+	unsigned pause, pause_left; /* in copies, before the next attempt to go deeper */
+};
+
+void copy_depth_adapt(struct copy_depth *depth, struct copy_timing last);
 
 /* The depth of a copy that begins while `others` run. It is at least 1, so a disk that hangs stops no other mirror. */
-unsigned copy_depth_share(unsigned wanted, unsigned others);
+unsigned copy_depth_share(const struct copy_depth *depth, unsigned others);
 
 #endif

@@ -142,7 +142,6 @@ struct disk *disk_open(struct disks *disks, const struct labelled_disk *labelled
 	atomic_init(&disk->write_fd, -1);
 	pthread_mutex_init(&disk->opening, NULL);
 	LIST_INSERT_HEAD(&disks->list, disk, entry);
-	disk->copy_depth = COPY_DEPTH_BASIC;
 	crew_submit(set->crew, &disk->job);
 	return disk;
 }

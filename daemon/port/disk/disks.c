@@ -259,13 +259,11 @@ static void copy_end(struct request *request)
 {
 	struct disks *disks = request->disks;
 	struct disk *target = request->parts[COPY_TARGET].disk;
-	struct copy_timing timing = {.depth = request->copy.depth,
-				     .piece_ns = copy_piece_ns(&request->copy),
-				     .idle_ns = request->parts[COPY_SOURCE].disk->latency.ns +
-						target->latency.ns};
+	struct copy_timing timing = request->copy.timing;
 
-	if (timing.piece_ns > 0)
-		target->copy_depth = copy_depth_adapt(timing);
+	timing.idle_ns = request->parts[COPY_SOURCE].disk->latency.ns + target->latency.ns;
+	if (timing.depth >= COPY_DEPTH_BASIC)
+		copy_depth_adapt(&target->copy_depth, timing);
 	disks->copies--;
 	copy_buffer_give(&disks->spare_buffer, disks->config.loop, request->copy.buffer);
 }
@@ -383,7 +381,7 @@ static void copy_begin(struct disks *disks, const struct effect *effect)
 
 	/* The threads of a mirror have no other disks open. */
 	assert(source != NULL && target != NULL && source->set == target->set);
-	depth = copy_depth_share(target->copy_depth, disks->copies++);
+	depth = copy_depth_share(&target->copy_depth, disks->copies++);
 	request->copy = (struct copy){.crew = source->set->crew,
 				      .buffer = copy_buffer_take(&disks->spare_buffer, depth),
 				      .depth = depth,

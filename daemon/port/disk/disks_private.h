@@ -70,7 +70,7 @@ struct disk {
 	int error;	       /* of opening */
 	bool has_unstable_zeroes;
 	struct idle_latency latency;
-	unsigned copy_depth; /* for the next copy that has it as the target */
+	struct copy_depth copy_depth; /* of the copies that have it as the target */
 	/* Descriptors of the crew. */
 	int lock_fd, read_fd;
 	atomic_int write_fd;	 /* -1: nothing was written yet */
