@@ -67,6 +67,8 @@ ROWS = {
     "degraded_sequential_write": Row("degraded: sequential write", ratio=0.9),
     "two_of_three_write_32": Row("2 of 3 legs: random write, depth 32", ratio=0.85),
     "one_leg_write_32": Row("created with 1 leg: write, depth 32", ratio=0.85),
+    "source_death": Row("longest write when the source dies", "ms", less_is_better=True, value=150),
+    "leg_death": Row("longest write when the other leg dies", "ms", less_is_better=True, value=150),
     "sparse_re_add": Row("re-add after a sparse writer", "MiB", less_is_better=True, ratio=0.1),
     "busy_re_add": Row("re-add after a busy writer", "MiB", less_is_better=True, ratio=1),
     "rebuild": Row("rebuild under 500 writes/s", "MiB/s", ratio=0.95),
