@@ -112,6 +112,8 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 
 /* --- polls and retries, by what an attempt costs. A pause that grows (backoff.h) may end at a multiple of these --- */
 
+/* A leader has voted, and all writes wait for the other votes. The pause doubles, and these polls end when it reaches POLL_DISK_NS. */
+#define POLL_VOTE_NS (2 * NS_PER_MS)
 /* A write and a resync wait for each other. */
 #define POLL_LOCK_NS (5 * NS_PER_MS)
 /* Something waits for a few disk requests of another node or process. */

@@ -44,6 +44,22 @@ static uint64_t next_poll_ns(struct follow *follow)
 	return now_ns + (next_ns - now_ns) * leg_set_count(context->superblock.listed) / LEGS_MIN;
 }
 
+/* All nodes take about the same time to vote. So the leader adds a few reads of the headers once its own vote is stored. */
+static void poll_votes(struct follow *follow)
+{
+	const struct context *context = follow->context;
+	uint64_t generation = context->superblock.generation;
+
+	if (generation_node(generation) != context->node || slot_header(context->slot)->vote != generation ||
+	    slot_legs_with_vote(context->slot) == 0 || follow->vote_pause_ns == POLL_DISK_NS ||
+	    rules_missing_node(context) == NODE_NONE || !context_is_due(context, follow->vote_poll_ns))
+		return;
+	(void)peers_ask(context->peers);
+	follow->vote_pause_ns = backoff_double(follow->vote_pause_ns, POLL_VOTE_NS, POLL_DISK_NS);
+	follow->vote_poll_ns = context->host->now_ns + follow->vote_pause_ns;
+	context_wake(context, follow->vote_poll_ns);
+}
+
 void follow_poll(struct follow *follow)
 {
 	const struct context *context = follow->context;
@@ -57,7 +73,8 @@ void follow_poll(struct follow *follow)
 	/* It falls when a node leaves, which puts nothing new on the disks. */
 	if (announced > follow->announced) {
 		follow->polling_since_ns = 0;
-		if (follow->poll_ns > context->host->now_ns + POLL_DISK_NS)
+		if (announced > context->superblock.generation ||
+		    follow->poll_ns > context->host->now_ns + POLL_DISK_NS)
 			follow->poll_ns = context->host->now_ns;
 	}
 	follow->announced = announced;
@@ -69,6 +86,8 @@ void follow_poll(struct follow *follow)
 		follow->poll_ns = next_poll_ns(follow);
 	}
 	context_wake(context, follow->poll_ns);
+	if (context->superblock.proposal.wanted)
+		poll_votes(follow);
 }
 
 /* End this node's request when the epoch ends. `late` had not acknowledged. */
@@ -157,8 +176,9 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	if (next->proposal.wanted)
 		(void)peers_ask(context->peers);
 	follow->poll_ns = context->host->now_ns + POLL_DISK_NS;
-	follow->polling_since_ns = 0;
-	slot_retry_soon(context->slot, context->host);
+	follow->polling_since_ns = follow->vote_poll_ns = follow->vote_pause_ns = 0;
+	slot_retry_now(context->slot);
+	peers_retry_now(context->peers);
 	search_hurry(context);
 	INVARIANT(superblock_newer(context) == NULL && change_proposal_ns(context) == context->host->now_ns);
 	INVARIANT(IMPLIES(ends, !change_request(context)->wanted && !change_has_command(context)));

@@ -8,6 +8,7 @@
 struct follow {
 	struct context *context;
 	uint64_t poll_ns, polling_since_ns;
+	uint64_t vote_poll_ns, vote_pause_ns;
 	uint64_t announced; /* the newest generation of the cluster at the last poll */
 };
 

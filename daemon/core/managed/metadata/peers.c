@@ -97,6 +97,11 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 	peers->failing_since_ns = 0;
 }
 
+void peers_retry_now(struct peers *peers)
+{
+	peers->retry_ns = 0;
+}
+
 bool peers_is_salvaged(const struct peers *peers, node_id_t node)
 {
 	return salvage_is_marker(peers->sectors[node - 1]);

@@ -51,6 +51,9 @@ static inline uint64_t peers_retry_ns(const struct peers *peers)
 	return peers->retry_ns;
 }
 
+/* The next read may go to another leg, so it need not wait. */
+void peers_retry_now(struct peers *peers);
+
 /* 0 unless the last one has failed. */
 static inline uint64_t peers_failing_since_ns(const struct peers *peers)
 {

@@ -7,7 +7,6 @@
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/peers.h"
-#include "daemon/core/timers.h"
 
 /* Rewriting this many unchanged blocks costs less than a further request. */
 #define GAP_BLOCKS_MAX 16
@@ -72,7 +71,9 @@ uint64_t slot_begin_incarnation(struct slot *slot, struct host *host)
 uint64_t slot_vote(struct slot *slot, uint64_t generation)
 {
 	slot->header.vote = generation;
-	return slot_rewrite_header(slot);
+	slot->vote_version = slot_rewrite_header(slot);
+	slot->retry_ns = 0;
+	return slot->vote_version;
 }
 
 uint64_t slot_record_recovery(struct slot *slot, node_id_t node, uint64_t incarnation)
@@ -388,6 +389,11 @@ leg_set_t slot_legs_with_header(const struct slot *slot, uint64_t version)
 	return legs;
 }
 
+leg_set_t slot_legs_with_vote(const struct slot *slot)
+{
+	return slot_legs_with_header(slot, slot->vote_version);
+}
+
 uint64_t slot_stored_incarnation(const struct slot *slot, unsigned leg)
 {
 	return slot->life_stored[leg];
@@ -567,16 +573,15 @@ void slot_end_round(struct slot *slot, const struct host *host, const struct sup
 	} else {
 		blocks_return(&slot->writing, reached ? &slot->missed : &slot->changed);
 		slot->urgent = true;
-		slot->retry_ns = backoff_retry_ns(&slot->failing_since_ns, host->now_ns);
+		if (slot->header_version >= slot->vote_version)
+			slot->retry_ns = backoff_retry_ns(&slot->failing_since_ns, host->now_ns);
 	}
 	blocks_fini(&slot->writing);
 }
 
-void slot_retry_soon(struct slot *slot, const struct host *host)
+void slot_retry_now(struct slot *slot)
 {
-	slot->failing_since_ns = 0;
-	if (slot->retry_ns > host->now_ns + MOMENT_NS)
-		slot->retry_ns = host->now_ns;
+	slot->retry_ns = slot->failing_since_ns = 0;
 }
 
 /* --- invariants --- */
@@ -586,6 +591,8 @@ void slot_check_invariants(const struct slot *slot, bool is_writing)
 	INVARIANT(slot->durable <= slot->reached && slot->reached <= slot->version);
 	INVARIANT(is_writing == !blocks_are_empty(&slot->writing));
 	INVARIANT(region_set_is_subset(&slot->rebuild_only, &slot->resync_bits));
+	INVARIANT(IMPLIES(slot->header_version < slot->vote_version,
+			  slot->changed.header && slot->retry_ns == 0));
 	if (slot->urgent)
 		return;
 	/* Each change has scheduled its write. */

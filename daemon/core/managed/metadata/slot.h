@@ -33,6 +33,7 @@ struct slot {
 	uint64_t resync_version;  /* of the last addition to the resync bits */
 	uint64_t awaited_version; /* of the last change of the header, or slot_new_version() */
 	uint64_t growth_version;  /* of the last addition of regions that a grow brings in */
+	uint64_t vote_version;	  /* of the last vote, or its withdrawal */
 	leg_set_t lagging;	  /* they have missed a round, and have not got its blocks since */
 	bool dirty_again;	  /* resync bits were added in the locked window */
 	bool wants_headers; /* a write waits for the next round, and then for the headers of all nodes */
@@ -92,7 +93,7 @@ uint64_t slot_begin_incarnation(struct slot *slot, struct host *host);
 /* The loaded header was unreadable. Give it this node's machine and boot again. */
 uint64_t slot_reclaim(struct slot *slot, const struct host *host);
 
-/* Generation 0 withdraws the vote. */
+/* Generation 0 withdraws the vote. Its first write does not wait for a back-off, because only the kept legs need it. */
 uint64_t slot_vote(struct slot *slot, uint64_t generation);
 uint64_t slot_record_recovery(struct slot *slot, node_id_t node, uint64_t incarnation);
 uint64_t slot_record_reconnect(struct slot *slot, bool is_open);
@@ -194,6 +195,7 @@ bool slot_resync_is_durable(const struct slot *slot);
 
 /* The legs that have the header of that version, or a later one. */
 leg_set_t slot_legs_with_header(const struct slot *slot, uint64_t version);
+leg_set_t slot_legs_with_vote(const struct slot *slot);
 
 /* The incarnation in the header on that leg. */
 uint64_t slot_stored_incarnation(const struct slot *slot, unsigned leg);
@@ -230,7 +232,7 @@ void slot_end_round(struct slot *slot, const struct host *host, const struct sup
 		    leg_set_t written, uint64_t begun_ns);
 
 /* The legs may have changed, so end the back-off. */
-void slot_retry_soon(struct slot *slot, const struct host *host);
+void slot_retry_now(struct slot *slot);
 
 void slot_check_invariants(const struct slot *slot, bool is_writing);
 
