@@ -404,6 +404,9 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	case EFFECT_FLUSH:
 	case EFFECT_COPY: disks_perform(loop->disks, effect); break;
 	case EFFECT_TABLES:
+		health_plan_begins(loop->health, effect);
+		tables_perform(loop->tables, effect);
+		break;
 	case EFFECT_ROUTE: tables_perform(loop->tables, effect); break;
 	case EFFECT_HEALTH: health_perform(loop->health, effect); break;
 	case EFFECT_FAIL_QUEUED: queueing_perform(loop->queueing, effect); break;
@@ -457,6 +460,8 @@ static void event_post(void *context, const struct event *event)
 		external_post(loop, event);
 		return;
 	}
+	if (event->type == EVENT_TABLES)
+		health_plan_ended(loop->health, event->token);
 	if (has_real_devices(loop))
 		core_inspect_devices(loop->core, event, inspect_devices);
 	pin_if_held(loop, event, FENCE_LOCK_MANAGED);

@@ -33,6 +33,9 @@ foreach name : ['health', 'launcher', 'tables', 'writeback']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+test('health_events', executable('test_port_health_events', 'test_health_events.c', dependencies: port_test_dep,
+  link_args: '-Wl,--wrap=open64,--wrap=ioctl,--wrap=qb_loop_poll_add,--wrap=qb_loop_timer_add'),
+  suite: 'unit', protocol: 'exitcode')
 test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state_files.c',
   dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
 test('kept_identity', executable('test_port_kept_identity', 'test_kept_identity.c', '../../daemon/kept_identity.c',

@@ -30,7 +30,9 @@ struct watch {
 	uint32_t events; /* of device-mapper for this mirror, when it was last asked about */
 	bool asking;	 /* because of an event */
 	struct mirror_health letters;
-	uint64_t serial; /* of the question that they answer */
+	uint64_t serial;     /* of the question that they answer */
+	uint64_t plan_token; /* of the plan that is being carried out; 0: none */
+	bool is_deferring;   /* see health_plan_begins() */
 };
 
 /* A question to the table helper, until it is answered. */
@@ -335,8 +337,10 @@ static bool watch_answer(struct health *health, const struct question *question,
 		watch->serial = question->serial;
 	changed = memcmp(&watch->letters, letters, sizeof(*letters)) != 0;
 	watch->letters = *letters;
-	if (question->token == 0)
+	if (question->token == 0) {
 		watch->asking = false;
+		watch->is_deferring = !changed && watch->plan_token != 0;
+	}
 	if (!has_legs(letters))
 		watch_free(watch);
 	/* Without events the question was asked for no reason. */
@@ -406,7 +410,7 @@ static void watch_look(struct health *health, struct watch *watch)
 {
 	uint32_t events;
 
-	if (watch->asking)
+	if (watch->asking || watch->is_deferring)
 		return;
 	events = events_count(health, watch->name);
 	if (health->control_fd >= 0 && events == watch->events)
@@ -429,15 +433,26 @@ static size_t watches_look(struct health *health)
 	return count;
 }
 
+static void watch_catch_up(struct health *health, struct watch *watch)
+{
+	if (!watch->is_deferring)
+		return;
+	watch->is_deferring = false;
+	watch_look(health, watch);
+}
+
 static void tick(void *context)
 {
 	struct health *health = context;
 	struct question *question;
+	struct watch *watch;
 
 	LIST_FOREACH (question, &health->questions, entry) {
 		if (question->helper == NULL)
 			question_run(question);
 	}
+	LIST_FOREACH (watch, &health->watches, entry)
+		watch_catch_up(health, watch);
 	if (health->control_fd < 0)
 		watches_look(health);
 	if (qb_loop_timer_add(health->config.loop, QB_LOOP_LOW, TICK_NS, health, tick, &health->timer) != 0)
@@ -471,6 +486,26 @@ void health_perform(struct health *health, const struct effect *effect)
 		LIST_INSERT_HEAD(&health->watches, watch, entry);
 	}
 	question_ask(health, effect->health, effect->token);
+}
+
+void health_plan_begins(struct health *health, const struct effect *effect)
+{
+	struct watch *watch = watch_find(health, effect->tables->name);
+
+	if (watch != NULL)
+		watch->plan_token = effect->token;
+}
+
+void health_plan_ended(struct health *health, uint64_t token)
+{
+	struct watch *watch;
+
+	LIST_FOREACH (watch, &health->watches, entry) {
+		if (watch->plan_token != token)
+			continue;
+		watch->plan_token = 0;
+		watch_catch_up(health, watch);
+	}
 }
 
 void health_free(struct health *health)
