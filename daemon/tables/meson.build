@@ -9,6 +9,7 @@ table_helper_sources = files(
   'shortcut.c',
   'spec.c',
   'stack.c',
+  'suspend_thread.c',
   'suspend_timeout.c',
   'table_helper.c',
   'table_lines.c',

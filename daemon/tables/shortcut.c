@@ -62,18 +62,27 @@ static int load_fallback(const struct table_plan *plan, struct layer *direct)
 	return error;
 }
 
-int shortcut_suspend(const struct table_plan *plan)
+int shortcut_suspend_begin(const struct table_plan *plan, struct shortcut_suspend *ret_suspend)
 {
-	struct layer direct;
-	int error = layer_read(plan, DEVICE_DIRECT, &direct);
+	struct layer *direct = &ret_suspend->direct;
+	int error = layer_read(plan, DEVICE_DIRECT, direct);
 
-	if (error != 0 || !leads_to_legs(&direct))
+	ret_suspend->thread = (struct suspend_thread){.spec = NULL};
+	if (error != 0 || !leads_to_legs(direct))
 		return error;
-	error = load_fallback(plan, &direct);
-	if (error == 0 && !direct.device.suspended)
-		error = device_switch(DEVICE_SUSPEND, direct.spec.name, plan->fail_held, true);
+	error = load_fallback(plan, direct);
+	if (error != 0 || direct->device.suspended)
+		return error;
+	direct->spec.flush = plan->fail_held;
+	return suspend_thread_start(&ret_suspend->thread, &direct->spec);
+}
+
+int shortcut_suspend_end(struct shortcut_suspend *suspend)
+{
+	int error = suspend_thread_join(&suspend->thread);
+
 	if (error == 0)
-		read_status(&direct);
+		read_status(&suspend->direct);
 	return error;
 }
 

@@ -54,6 +54,19 @@ static int suspend(struct layer *layer)
 	return error;
 }
 
+/* No I/O passes through both NAME:direct and NAME:read, so neither suspend waits for the other. */
+static int suspend_direct_and_reader(const struct table_plan *plan, struct layer *reader)
+{
+	struct shortcut_suspend direct;
+	int reader_error, error = shortcut_suspend_begin(plan, &direct);
+
+	if (error != 0)
+		return error;
+	reader_error = suspend(reader);
+	error = shortcut_suspend_end(&direct);
+	return error != 0 ? error : reader_error;
+}
+
 static enum stack_state state_of(const struct stack *stack)
 {
 	if ((stack->top.device.live || stack->reader.device.live) && is_running(writer_of(stack)))
@@ -116,9 +129,7 @@ int stack_suspend(const struct table_plan *plan, leg_set_t legs)
 		return error;
 	if (is_unconverted(&stack))
 		return suspend(&stack.top);
-	error = shortcut_suspend(plan);
-	if (error == 0)
-		error = suspend(&stack.reader);
+	error = suspend_direct_and_reader(plan, &stack.reader);
 	return error != 0 ? error : suspend(&stack.logged);
 }
 
@@ -144,9 +155,7 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	table_line_reader(plan, legs, logged->device.number, &reader->spec.line);
 	error = spec_load(&reader->spec, &reader->device);
 	if (error == 0)
-		error = shortcut_suspend(plan);
-	if (error == 0)
-		error = suspend(reader);
+		error = suspend_direct_and_reader(plan, reader);
 	if (error != 0)
 		return error;
 	error = spec_resume(&logged->spec, &logged->device);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/suspend_thread.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/dm-ioctl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "daemon/port/port.h"
+#include "daemon/tables/failure.h"
+
+/* As device_switch(), but libdevmapper is not thread-safe. The thread blocks all signals, and allocates nothing (hazards K4 and K15). */
+static void *run(void *argument)
+{
+	struct suspend_thread *suspend = argument;
+	struct dm_ioctl request = {.version = {DM_VERSION_MAJOR, 0, 0},
+				   .data_size = sizeof(request),
+				   .flags = DM_SUSPEND_FLAG | DM_SKIP_LOCKFS_FLAG};
+
+	if (!suspend->spec->flush)
+		request.flags |= DM_NOFLUSH_FLAG;
+	(void)snprintf(request.uuid, sizeof(request.uuid), "%s", suspend->spec->uuid);
+	suspend->error = ioctl(suspend->control_fd, DM_DEV_SUSPEND, &request) == 0 ? 0 : -errno;
+	return NULL;
+}
+
+int suspend_thread_start(struct suspend_thread *suspend, const struct device_spec *spec)
+{
+	*suspend = (struct suspend_thread){.spec = spec,
+					   .control_fd = open("/dev/mapper/control", O_RDWR | O_CLOEXEC)};
+	if (suspend->control_fd >= 0) {
+		if (port_thread_start(run, suspend, &suspend->thread) == 0)
+			return 0;
+		close(suspend->control_fd);
+	}
+	suspend->spec = NULL;
+	return device_switch(DEVICE_SUSPEND, spec->name, spec->flush, spec->internal);
+}
+
+int suspend_thread_join(struct suspend_thread *suspend)
+{
+	if (suspend->spec == NULL)
+		return 0;
+	(void)pthread_join(suspend->thread, NULL);
+	close(suspend->control_fd);
+	if (suspend->error == 0)
+		return 0;
+	return failure_set(suspend->error,
+			   "the suspend of %s failed: %s. If a mirror hangs now, reboot this node",
+			   suspend->spec->name, strerror(-suspend->error));
+}
