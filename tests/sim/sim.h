@@ -425,7 +425,10 @@ struct sim_device {
 	uint64_t health[SIM_QUESTIONS];
 	unsigned health_count;
 	bool watched, asking;
-	struct mirror_health letters; /* of the status command that runs */
+	uint64_t deferring_until_ns; /* see health_plan_begins(); 0: events do not wait */
+	bool has_deferred_event;
+	struct mirror_health answered; /* last */
+	struct mirror_health letters;  /* of the status command that runs */
 	uint64_t health_channel_ns; /* no answer is older than the one before; see daemon/port/dm/health.c */
 	struct writer writer;
 	struct healer_run healer;
@@ -443,7 +446,8 @@ struct helper {
 	struct table_plan plan;
 	struct route_plan *route; /* in the same memory; NULL: it has only `plan` */
 	struct route_result result;
-	bool arms; /* it creates NAME:direct */
+	bool arms;		 /* it creates NAME:direct */
+	uint64_t thread_command; /* the suspend that its second thread waits for; 0: none */
 	unsigned step;
 	bool reloads; /* decided before the first device above the legs is changed */
 };

@@ -372,6 +372,25 @@ static enum result suspend(const struct work *work, unsigned layer)
 		   : STEP_SKIPPED;
 }
 
+/* A thread suspends NAME:direct while NAME:read is being suspended. In some runs it gets the CPU only afterwards. */
+static enum result start_thread(const struct work *work, unsigned is_hold)
+{
+	enum result result = work->sim->options.seed % 3 == 2 ? STEP_SKIPPED
+							      : shortcut_suspend(work, is_hold);
+
+	if (result != STEP_STARTED)
+		return result;
+	work->helper->thread_command = work->device->command;
+	work->device->command = 0;
+	return STEP_SKIPPED;
+}
+
+static enum result join_thread(const struct work *work, unsigned is_hold)
+{
+	work->device->command = work->helper->thread_command;
+	return work->device->command != 0 ? STEP_STARTED : shortcut_suspend(work, is_hold);
+}
+
 static enum result resume(const struct work *work, unsigned layer)
 {
 	struct kernel_device info = layer_info(work, layer);
@@ -419,8 +438,9 @@ static const struct step make_steps[] = {
     {leg_resume, 3},
     EACH_LEG(leg_drain),
     {shortcut_load_fallback, true},
-    {shortcut_suspend, true},
+    {start_thread, true},
     {hold, READER},
+    {join_thread, true},
     {hold, LOGGED},
     {decide, 0},
     {clear, LOGGED},
@@ -430,9 +450,10 @@ static const struct step make_steps[] = {
     {clear, READER},
     {load_reader, READER},
     {shortcut_load_fallback, false},
-    {shortcut_suspend, false},
-    {shortcut_read_status, 0},
+    {start_thread, false},
     {suspend, READER},
+    {join_thread, false},
+    {shortcut_read_status, 0},
     {resume, LOGGED},
     {resume, READER},
     {shortcut_withdraw, 0},
@@ -477,6 +498,8 @@ static int reported_error(const struct helper *helper, int error)
 	return helper->route != NULL && error != 0 && error != -ESTALE ? -EAGAIN : error;
 }
 
+static void health_catch_up(struct sim *sim, struct sim_node *node, unsigned mirror);
+
 static void helper_end(const struct work *work, int error)
 {
 	struct sim_device *device = work->device;
@@ -494,6 +517,7 @@ static void helper_end(const struct work *work, int error)
 							      sizeof(helper->result));
 		input->event.tables.text = error ? "the helper says no" : "";
 		host_post(work->sim, work->node->id, input, NULL, sim_latency(work->sim, 100 * US));
+		health_catch_up(work->sim, work->node, work->mirror);
 	}
 	free(helper);
 	if (device->helpers)
@@ -524,7 +548,7 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 	device->is_held = false;
 	if (helper->reloads || helper->plan.suspended)
 		device->suspend_ns = sim->now_ns;
-	if (is_killed(&work)) {
+	if (helper->thread_command == 0 && is_killed(&work)) {
 		sim_trace(sim, node->id, "the table helper is killed");
 		node->table_error_ns = sim->now_ns;
 		helper_end(&work, -EOWNERDEAD);
@@ -717,6 +741,39 @@ void tables_health(struct sim *sim, unsigned number, const char *name, uint64_t 
 		health_add(sim, node, mirror, token);
 }
 
+static void health_event(struct sim *sim, struct sim_node *node, unsigned mirror)
+{
+	struct sim_device *device = &node->devices[mirror];
+
+	device->has_deferred_event = device->deferring_until_ns != 0;
+	if (device->has_deferred_event)
+		return;
+	for (unsigned i = device->asking; i < device->health_count; i++)
+		if (!device->health[i])
+			return;
+	health_add(sim, node, mirror, 0);
+}
+
+/* An event has brought no news. */
+static void health_defer(struct sim *sim, struct sim_node *node, unsigned mirror)
+{
+	struct sim_device *device = &node->devices[mirror];
+	uint64_t until_tick_ns = SECOND - sim->now_ns % SECOND;
+
+	for (const struct helper *helper = device->helpers; helper != NULL; helper = helper->next)
+		if (helper->daemon == node->daemon && helper->route == NULL) {
+			device->deferring_until_ns = sim->now_ns + until_tick_ns;
+			sim_plan(sim, SIM_HELPER, node->id, until_tick_ns)->a = mirror;
+		}
+}
+
+static void health_catch_up(struct sim *sim, struct sim_node *node, unsigned mirror)
+{
+	node->devices[mirror].deferring_until_ns = 0;
+	if (node->devices[mirror].has_deferred_event)
+		health_event(sim, node, mirror);
+}
+
 void tables_table_event(struct sim *sim, unsigned number, unsigned kernel_device)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -725,12 +782,8 @@ void tables_table_event(struct sim *sim, unsigned number, unsigned kernel_device
 	if (mirror >= 0 && node->devices[mirror].direct == (int)kernel_device && !sim->settling &&
 	    sim->options.faults >> FAULT_TABLE & 1 && sim_chance(sim, 10))
 		sim_plan(sim, SIM_CYCLE, number, sim_below(sim, MS))->a = (unsigned)mirror;
-	if (!node->core || mirror < 0 || !node->devices[mirror].watched)
-		return;
-	for (unsigned i = node->devices[mirror].asking; i < node->devices[mirror].health_count; i++)
-		if (!node->devices[mirror].health[i])
-			return;
-	health_add(sim, node, (unsigned)mirror, 0);
+	if (node->core && mirror >= 0 && node->devices[mirror].watched)
+		health_event(sim, node, (unsigned)mirror);
 }
 
 static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
@@ -748,6 +801,9 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 		if (device->reader >= 0 && !kernel_device_info(node->kernel, (unsigned)device->reader, &info))
 			memcpy(letters.reader, info.leg_status, sizeof(letters.reader));
 	}
+	if (device->health[0] == 0 && memcmp(&letters, &device->answered, sizeof(letters)) == 0)
+		health_defer(sim, node, mirror);
+	device->answered = letters;
 	health_answer(sim, node, mirror, device->health[0], letters);
 	memmove(device->health, device->health + 1, --device->health_count * sizeof(device->health[0]));
 	health_ask(sim, node, mirror);
@@ -828,6 +884,8 @@ void tables_command_done(struct sim *sim, unsigned number, const struct kernel_o
 		health_done(sim, node, (unsigned)mirror);
 		return;
 	}
+	if (device->helpers != NULL && out->command.id == device->helpers->thread_command)
+		device->helpers->thread_command = 0;
 	if (out->command.id != device->command)
 		return;
 	device->command = 0;
@@ -852,6 +910,8 @@ void tables_event(struct sim *sim, const struct sim_event *event)
 		kernel_interrupt(sim->nodes[event->node].kernel, (unsigned)event->c);
 		host_kernel_soon(sim, event->node);
 	}
+	if (sim->now_ns >= device->deferring_until_ns)
+		health_catch_up(sim, &sim->nodes[event->node], (unsigned)event->a);
 	helper_run(sim, &sim->nodes[event->node], (unsigned)event->a);
 	health_ask(sim, &sim->nodes[event->node], (unsigned)event->a);
 }
@@ -954,7 +1014,8 @@ void tables_daemon_dies(struct sim *sim, unsigned number)
 	for (struct sim_device *device = node->devices; device < node->devices + sim->mirror_count;
 	     device++) {
 		device->health_count = 0;
-		device->watched = false;
+		device->watched = device->has_deferred_event = false;
+		device->deferring_until_ns = 0;
 		/* The next daemon has helpers of its own, which do not wait for a question of this one. */
 		if (device->asking && writer_of(node, device) >= 0)
 			device->asking = !kernel_abandon_status(node->kernel,
