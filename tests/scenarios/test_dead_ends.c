@@ -179,10 +179,13 @@ static void an_activation_that_lacks_a_disk_steps_back_for_the_command(void **st
 	headers_come(cluster);
 	pass_ms(cluster, 100);
 	labels_wait(cluster, 2);
+	headers_wait(cluster, 1); /* so it does not see the votes */
 	writes_wait(cluster, false);
 	pass_ms(cluster, 100);
 	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label_on_disk(cluster, 0).generation);
 	leg_fails(cluster, 0, 1, true);
+	headers_wait(cluster, NODE_NONE);
+	reads_end_in_errors(cluster);
 	pass_ms(cluster, 3000);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);

@@ -77,6 +77,22 @@ static void a_write_that_fails_after_the_vote_does_not_delay_it(void **state)
 	cluster_free(cluster);
 }
 
+static void a_failed_read_of_the_headers_does_not_delay_the_count(void **state)
+{
+	struct small_cluster *cluster = active_cluster(2);
+
+	(void)state;
+	headers_wait(cluster, 1);
+	pass_ms(cluster, POLL_HEADER_NS / NS_PER_MS);
+	headers_wait(cluster, NODE_NONE);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	reads_end_in_errors(cluster);
+	leg_dies_under_a_write(cluster, 0, 1);
+	pass_ms(cluster, POLL_VOTE_NS / NS_PER_MS);
+	all_write_without(cluster, 0, 2);
+	cluster_free(cluster);
+}
+
 static uint64_t requests_in(struct small_cluster *cluster, uint64_t ms)
 {
 	struct work before = work_of(cluster), after;
@@ -112,6 +128,7 @@ int main(void)
 	    cmocka_unit_test(one_node_waits_for_no_timer),
 	    cmocka_unit_test(three_nodes_wait_for_one_short_poll),
 	    cmocka_unit_test(a_write_that_fails_after_the_vote_does_not_delay_it),
+	    cmocka_unit_test(a_failed_read_of_the_headers_does_not_delay_the_count),
 	    cmocka_unit_test(a_missing_vote_causes_no_flood),
 	};
 

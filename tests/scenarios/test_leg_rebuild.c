@@ -332,7 +332,7 @@ static void a_leg_is_built_anew_though_the_source_has_failed(void **state)
 	node_kill_daemon(cluster, 1);
 	flush_fails(cluster, 1, 0);
 	node_start(cluster, 1, false);
-	pass_ms(cluster, 100);
+	pass_ms(cluster, 50);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
 	pass_ms(cluster, 60000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);

@@ -333,6 +333,7 @@ static void lone_heartbeat_exposes_a_rollback(void **state)
 	snapshot_take(cluster, 0);
 	activate(cluster, 3);
 	node_crashes(cluster, 2);
+	tables_of_node_wait(cluster, 3); /* so it cannot fail the leg */
 	restore_between_read_and_write(cluster, 0);
 	node_crashes(cluster, 3);
 	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[2].stored, 1);
