@@ -410,6 +410,9 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 	} else if (!strcmp(verb, "legs-lost")) {
 		sim->options.lasting = lasting_find(verb);
 		lasting_begin(sim);
+	} else if (!strcmp(verb, "hold")) {
+		sim->hold_from_ns = sim->now_ns;
+		sim->hold_until_ns = sim->now_ns + first * SECOND;
 	} else if (!strcmp(verb, "settle")) {
 		fault_end(sim);
 	} else {
@@ -523,6 +526,8 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		sim->nodes[node].removal_fails = true;
 	else if (!strcmp(verb, "load-fails"))
 		sim->nodes[node].failing_load = argument;
+	else if (!strcmp(verb, "kill-helpers"))
+		sim->nodes[node].doomed_helpers = argument;
 	else if (!strcmp(verb, "pause-helpers"))
 		sim->nodes[node].helpers_paused_until_ns = sim->now_ns + argument * SECOND;
 	else if (!strcmp(verb, "pause-searches"))

@@ -495,6 +495,7 @@ struct sim_node {
 	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
 	uint64_t slow_metadata_ns;   /* the same for any metadata */
 	unsigned failing_load;	     /* by a script: counts down to the table load that fails */
+	unsigned doomed_helpers;     /* so many of the next table helpers are killed */
 	uint64_t table_error_ns;     /* when a step of its table helper last failed by a fault */
 	uint64_t helpers_paused_until_ns, searches_paused_until_ns;
 	uint64_t slow_tool_ns; /* its mirrorlogctl takes this much longer for each step */
@@ -629,6 +630,7 @@ struct incident {
 	uint64_t elapsed_ns[SIM_NODES + 1], counted_ns; /* of each node's detection window, up to that time */
 	bool snapshot_inactive; /* the snapshot is taken while no node has the mirror active */
 	bool steady, written, outside_window;
+	bool stays_hidden; /* the unreadable block that hid it is being rewritten, or was */
 	node_mask_t
 	    old_nodes;	     /* have had the mirror in use since the snapshot, later since the fault struck */
 	node_mask_t writers; /* have written data since the snapshot */
@@ -992,6 +994,7 @@ void wrong_disk_io_delayed(struct sim *sim, unsigned node, uint64_t delay_ns);
 void wrong_disk_count_time(struct sim *sim);
 bool wrong_disk_is_in_window(const struct sim *sim);
 void wrong_disk_track_numbers(struct sim *sim);
+void wrong_disk_write_begins(struct sim *sim, const struct disk_io *io, const struct sim_disk *disk);
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how);
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);

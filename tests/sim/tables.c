@@ -531,6 +531,10 @@ static bool is_killed(const struct work *work)
 	bool has_resumed_top = work->helper->step > 0 && next[-1].run == resume && next[-1].which == TOP;
 	struct sim *sim = work->sim;
 
+	if (work->node->doomed_helpers > 0) {
+		work->node->doomed_helpers--;
+		return true;
+	}
 	return sim->options.faults >> FAULT_HELPER & 1 && !sim->settling && !sim->is_trial &&
 	       sim_chance(sim, has_resumed_top ? 20 : 1);
 }
