@@ -148,11 +148,27 @@ static bool is_out_or_leaving(const struct superblock *superblock, unsigned leg)
 	       leg_set_has(leg_change_failing(&superblock->proposal), leg);
 }
 
+/* Legs change without a node that does not participate. Outside the group, only the disks that have stayed show that. */
+static bool may_have_left(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycles = context->heartbeat->legs;
+
+	for (unsigned other = 0; other < LEGS && !context_participates(context); other++) {
+		uint64_t seen = cycles[other].generation_seen;
+
+		if (cycles[other].open && generation_has_epoch(seen) &&
+		    seen > context->superblock.generation && seen > cycles[leg].generation_seen)
+			return true;
+	}
+	return false;
+}
+
 /* A disk that has left the mirror, perhaps by a superblock that this node has yet to read, may be prepared for other use. */
 static bool takes_heartbeats(const struct context *context, unsigned leg)
 {
 	return context->heartbeat->legs[leg].open && disks_works(context, leg) &&
-	       !is_out_or_leaving(&context->superblock, leg) && !context_superblock_is_old(context);
+	       !is_out_or_leaving(&context->superblock, leg) && !context_superblock_is_old(context) &&
+	       !may_have_left(context, leg);
 }
 
 static bool awaits_round(const struct context *context, unsigned leg, uint64_t round)
@@ -209,19 +225,12 @@ bool heartbeat_is_settled(const struct context *context)
 	return !disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS) && context->heartbeat->rounds_owed == 0;
 }
 
-/* By the kernel, or with the slot of a node that is activating. */
-static bool may_be_written(const struct context *context, unsigned leg)
-{
-	return context_is_active(context) ||
-	       (disks_works(context, leg) && !context_superblock_is_old(context));
-}
-
-/* A leg that takes no heartbeats because it is failing or about to join is written all the same, so its check continues. */
+/* A disk that takes no heartbeats can get data or the slot at any moment, so its check continues. */
 static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (may_be_written(context, leg) && context->heartbeat->legs[leg].open &&
+		if (!context_needs_upgrade(context) && context->heartbeat->legs[leg].open &&
 		    !takes_heartbeats(context, leg))
 			heartbeat_verify(context, leg);
 }

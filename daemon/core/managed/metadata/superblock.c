@@ -249,9 +249,13 @@ void superblock_read_ended(const struct context *context, const struct disk_requ
 
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
 {
+	bool is_waiting = (context_phase(context) == PHASE_SETTLING ||
+			   context_phase(context) == PHASE_STOPPED) &&
+			  !context_superblock_is_old(context);
 	struct superblock found;
 
-	if (!context_is_active(context) || context->host->now_ns < late_from_ns(context, leg))
+	if (!is_waiting &&
+	    (!context_is_active(context) || context->host->now_ns < late_from_ns(context, leg)))
 		return;
 	for (size_t at = 0; at + BLOCK_BYTES <= size; at += BLOCK_BYTES)
 		if (superblock_decode_block(bytes + at, &found) == SUPERBLOCK_GOOD &&

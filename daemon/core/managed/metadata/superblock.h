@@ -67,7 +67,10 @@ bool superblock_is_spread(const struct context *context);
 void superblock_read_ended(const struct context *context, const struct disk_request *request,
 			   const uint8_t *bytes, size_t size);
 
-/* One request can be stuck while the disk answers others. Then learn a new epoch from these blocks, which a heartbeat has read. */
+/*
+ * Learn a new epoch from these blocks, which a heartbeat has read, if no other read may bring it: one request can be stuck while the
+ * disk answers others, and nobody tells a node that waits outside the group.
+ */
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
 
 /* A search has opened the leg's disk, which has this superblock area. */
