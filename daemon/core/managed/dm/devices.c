@@ -7,6 +7,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/timers.h"
 
@@ -402,6 +403,24 @@ static bool may_route(const struct devices *devices)
 	       !devices->reload && !top_is_stale(&devices->top) && !holds_failed_writes(devices);
 }
 
+/*
+ * Only a suspend keeps reads from a rejected disk (hazard S5). So it does not wait for the pause after an earlier failure. And after a
+ * failed plan all legs are stopped, like inherited ones, unless another plan can be made.
+ */
+static void track_rejections(struct devices *devices)
+{
+	leg_set_t rejected = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		rejected |= disks_is_rejected(devices->context, leg) ? leg_bit(leg) : 0;
+	if ((rejected & ~devices->rejected) != 0)
+		devices->retry_ns = devices->pause_ns = 0;
+	devices->rejected = rejected;
+	if (rejected != 0 && devices->error != 0 && devices->stop == STOP_DONE &&
+	    context_is_active(devices->context))
+		devices->stop = STOP_PENDING;
+}
+
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
@@ -414,6 +433,7 @@ bool devices_advance(struct devices *devices)
 	if (context_devices_exist(context) && devices->health_requests == 0 &&
 	    phase_has(context, TRAIT_JOINED))
 		(void)devices_request_health(devices);
+	track_rejections(devices);
 	has_plan = make_plan(devices, &plan);
 	if (must_freeze(devices, has_plan ? &plan : NULL)) {
 		devices_freeze(devices);
@@ -468,7 +488,10 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (strcmp(text, devices->error_text) != 0)
 		log_mirror(context, LOG_ERR, "%s", text);
 	(void)snprintf(devices->error_text, sizeof(devices->error_text), "%s", text);
-	devices->retry_ns = context->host->now_ns + RETRY_LATER_NS;
+	devices->pause_ns = devices->rejected == 0
+				? RETRY_LATER_NS
+				: backoff_double(devices->pause_ns, POLL_DISK_NS, RETRY_LATER_NS);
+	devices->retry_ns = context->host->now_ns + devices->pause_ns;
 	move_process(devices, PROCESS_BACKING_OFF);
 	if (devices->plan.remove)
 		return;
