@@ -256,6 +256,30 @@ static void twin_with_the_same_node_id_is_refused(void **state)
 	cluster_free(cluster);
 }
 
+static void twin_ends_an_inherited_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct core_status *status;
+
+	(void)state;
+	labels_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, MOMENT_MS);
+	node_kill_daemon(cluster, 2);
+	labels_wait(cluster, NODE_NONE);
+	twin_writes_heartbeat(cluster, 0, 2);
+	twin_writes_heartbeat(cluster, 1, 2);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 10 * INTERVAL_MS);
+	assert_contains(warnings_of(cluster, 2), disk_fault_text(DISK_CONTENDED));
+	status = status_of(cluster, 2);
+	assert_int_equal(status->mirror_count, 0);
+	core_status_free(status);
+	activate(cluster, 2);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 static void host_without_a_cluster_watches_all_node_ids(void **state)
 {
 	const struct cluster_shape shape = {.nodes = 1,
@@ -385,6 +409,7 @@ int main(void)
 	    cmocka_unit_test(restarted_daemon_neither_challenges_nor_watches),
 	    cmocka_unit_test(receipt_for_a_failed_disk_does_not_admit_it),
 	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),
+	    cmocka_unit_test(twin_ends_an_inherited_activation),
 	    cmocka_unit_test(host_without_a_cluster_watches_all_node_ids),
 	    cmocka_unit_test(activation_after_a_crash_proceeds_after_the_watch),
 	    cmocka_unit_test(no_watch_after_a_deactivation),

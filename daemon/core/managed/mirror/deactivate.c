@@ -199,7 +199,8 @@ bool deactivate_if_contended(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	const char *why;
 
-	if (!context_is_in_use(context) || !activation_can_be_cancelled(mirror) ||
+	/* Admission refuses a new activation. An inherited one could never read its slot. */
+	if (!(context_is_in_use(context) || context->inherited) || context_devices_exist(context) ||
 	    !data_is_contended(context))
 		return false;
 	why = effect_text(&context->host->effects,
@@ -207,6 +208,8 @@ bool deactivate_if_contended(struct mirror *mirror)
 			  disk_fault_text(DISK_CONTENDED), context->name);
 	log_mirror(context, LOG_WARNING, "not activated: %s", why);
 	lifecycle_answer(mirror, -EIO, why);
+	if (!context_is_in_use(context))
+		return lifecycle_move(mirror, PHASE_LEAVING);
 	lifecycle_begin_removal(mirror);
 	return true;
 }
