@@ -54,9 +54,13 @@ static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mir
 {
 	const struct sim_device *device = &sim->nodes[node].devices[mirror];
 	const struct superblock *label = truth_label(sim, mirror);
+	leg_set_t kept = superblock_kept(label, &label->proposal);
 
+	/* Any other kept leg that the node lacks can be failed too. */
+	if (leg_set_has(kept, label->source) && check_reconnect_is_open(sim, mirror))
+		kept = leg_bit(label->source);
 	return device->is_reconnecting && device->helpers != NULL &&
-	       (superblock_kept(label, &label->proposal) & reached_legs(sim, node, mirror)) == 0;
+	       (kept & reached_legs(sim, node, mirror)) == 0;
 }
 
 /* Nodes whose daemon can neither vote nor report, although the others need that. */
