@@ -532,6 +532,14 @@ static bool pair_differs(const struct truth *truth, const struct sim_disk *a, co
 	return false;
 }
 
+/* An incarnation writes no data before every member has its header, and begins with the bits of its predecessor. */
+static bool is_recovered_on_source(const struct truth *truth, node_id_t node)
+{
+	const struct slot_header *header = disk_header(truth->disks[truth->label->source], node);
+
+	return header->state != SLOT_EMPTY && is_adopted(truth, node, header->life);
+}
+
 static const char *mirror_trouble(const struct truth *truth)
 {
 	if (truth->label->proposal.wanted || superblock_in_sync(truth->label) != truth->label->listed)
@@ -549,7 +557,8 @@ static const char *mirror_trouble(const struct truth *truth)
 
 			/* The slot of a retired node outlasts the header that has recorded its recovery. */
 			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life) ||
-			    header->life == truth->mirror->taken_on[node])
+			    header->life == truth->mirror->taken_on[node] ||
+			    is_recovered_on_source(truth, node))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
 			    has_resync_bits(truth, truth->disks[leg], node))
