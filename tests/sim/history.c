@@ -78,6 +78,13 @@ static bool may_have_own_writes(const struct decision *own, const struct decisio
 	return false;
 }
 
+/* By check 3, the disk of `b` then has every write that was acknowledged under `a`. */
+static bool lists_in_sync(const struct superblock *a, const struct superblock *b)
+{
+	return a->legs[b->self].state == LEG_GOOD &&
+	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk);
+}
+
 enum kinship history_compare(struct sim *sim, unsigned mirror, const struct superblock *a,
 			     const struct superblock *b)
 {
@@ -89,6 +96,8 @@ enum kinship history_compare(struct sim *sim, unsigned mirror, const struct supe
 		return KIN_OPEN;
 	if (descends(first, second) || descends(second, first))
 		return KIN_ONE_LINE;
+	if (lists_in_sync(a, b) || lists_in_sync(b, a))
+		return KIN_OPEN;
 	return may_have_own_writes(first, second) && may_have_own_writes(second, first) ? KIN_SPLIT
 											: KIN_OPEN;
 }
