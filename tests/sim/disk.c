@@ -784,7 +784,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		memcpy(io->bytes, effect->io.data, io->size);
 		for (unsigned i = 0; i < LEGS; i++)
 			if (io->disks[i])
-				wrong_disk_used(sim, node, io->disks[i], "writes metadata to");
+				wrong_disk_write_begins(sim, io, io->disks[i]);
 		io->after = effect->io.after;
 		io->after_disk = effect->io.after_disk;
 	}

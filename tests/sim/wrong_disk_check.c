@@ -194,7 +194,8 @@ static bool cannot_know(struct sim *sim, unsigned node, const struct sim_disk *d
 
 	return incident->stage == INCIDENT_STRUCK && disk == incident->disk &&
 	       (incident->informed >> node & 1) == 0 &&
-	       ((incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) && wrong_disk_is_hidden(sim);
+	       ((incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) &&
+	       (incident->stays_hidden || wrong_disk_is_hidden(sim));
 }
 
 /* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */
@@ -217,6 +218,16 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 	} else if (sim->now_ns > sim->mirrors[0].wronged_ns + DETECTION_NS) {
 		excuse_count(sim, EXCUSE_LATE_DETECTION);
 	}
+}
+
+void wrong_disk_write_begins(struct sim *sim, const struct disk_io *io, const struct sim_disk *disk)
+{
+	struct incident *incident = &sim->incident;
+
+	wrong_disk_used(sim, io->node, disk, "writes metadata to");
+	if (incident->stage == INCIDENT_STRUCK && incident->kind == FAULT_ROLLBACK &&
+	    disk == incident->disk && io->extents[0].offset_bytes == disk->bad_bytes)
+		incident->stays_hidden |= wrong_disk_is_hidden(sim);
 }
 
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source)
