@@ -152,6 +152,19 @@ static void unreadable_disks_do_not_clear_a_known_writer(void **state)
 	ends_only_by_confirmation(cluster);
 }
 
+static void a_refused_confirmation_changes_nothing(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	pass_ms(cluster, 100);
+	node_start(cluster, 3, true);
+	assert_int_equal(command(cluster, 1, &FORCED, NULL), -EBUSY);
+	lost_writer_runs(cluster, 4);
+	assert_false(is_recovered(cluster));
+	cluster_free(cluster);
+}
+
 static void a_confirmation_without_readable_disks_warns(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
@@ -434,6 +447,7 @@ int main(void)
 	    cmocka_unit_test(a_writer_is_not_confirmed_dead),
 	    cmocka_unit_test(an_interrupted_confirmation_does_nothing),
 	    cmocka_unit_test(unreadable_disks_do_not_clear_a_known_writer),
+	    cmocka_unit_test(a_refused_confirmation_changes_nothing),
 	    cmocka_unit_test(a_confirmation_without_readable_disks_warns),
 	    cmocka_unit_test(another_machine_with_the_id_proves_nothing_and_is_not_fenced),
 	    cmocka_unit_test(a_restarted_daemon_does_not_fence_the_new_owner),

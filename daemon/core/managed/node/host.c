@@ -122,10 +122,11 @@ bool host_confirm_dead(struct host *host, node_id_t node)
 
 		if (watch->node != node || host_has_member(host, node, watch->boot))
 			continue;
-		/* A member may be alive although a former boot of it is dead. */
-		found |= (watch->state != WATCH_DEAD &&
-			  !host_hears_dead(host, node, watch->machine, watch->boot)) ||
-			 !replica_is_member(&host->replica, node);
+		/* The command then names a live member, and is refused. The proof for its former boot still needs the check of life. */
+		if (replica_is_member(&host->replica, node) &&
+		    (watch->state == WATCH_DEAD || host_hears_dead(host, node, watch->machine, watch->boot)))
+			continue;
+		found = true;
 		declare_dead(host, watch);
 	}
 	return found;
