@@ -256,6 +256,40 @@ static void twin_with_the_same_node_id_is_refused(void **state)
 	cluster_free(cluster);
 }
 
+static void answer_does_not_vouch_for_a_twin_without_header(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	deactivate(cluster, 1);
+	twin_writes_heartbeat(cluster, 0, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, INTERVAL_MS);
+	twin_writes_heartbeat(cluster, 0, 1);
+	assert_int_not_equal(command_ends(cluster, 1, NULL), 0);
+	assert_contains(last_answer_of(cluster, 1), "another host with this machine ID");
+	cluster_free(cluster);
+}
+
+static void header_of_a_member_does_not_hide_its_twin(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 2);
+	twin_writes_heartbeat(cluster, 0, 2);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	deactivate(cluster, 2);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
+	command_begins(cluster, 1, &ACTIVATION);
+	for (unsigned i = 0; i < 3; i++) {
+		twin_writes_heartbeat(cluster, 0, 2);
+		pass_ms(cluster, INTERVAL_MS);
+	}
+	assert_contains(last_answer_of(cluster, 1), "writes to the disks as node 2");
+	cluster_free(cluster);
+}
+
 static void twin_ends_an_inherited_activation(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -409,6 +443,8 @@ int main(void)
 	    cmocka_unit_test(restarted_daemon_neither_challenges_nor_watches),
 	    cmocka_unit_test(receipt_for_a_failed_disk_does_not_admit_it),
 	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),
+	    cmocka_unit_test(answer_does_not_vouch_for_a_twin_without_header),
+	    cmocka_unit_test(header_of_a_member_does_not_hide_its_twin),
 	    cmocka_unit_test(twin_ends_an_inherited_activation),
 	    cmocka_unit_test(host_without_a_cluster_watches_all_node_ids),
 	    cmocka_unit_test(activation_after_a_crash_proceeds_after_the_watch),

@@ -183,6 +183,15 @@ node_id_t admission_diverged_node(const struct context *context)
 /* An active node recovers a slot only after the check of life, and keeps watching it. */
 static bool is_vouched_for(const struct context *context)
 {
+	/* It knows only the boot in the header. */
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+		const struct heartbeat *last = disk != NULL ? &disk->nodes[context->node - 1].newest : NULL;
+
+		if (last != NULL && last->active &&
+		    last->boot != peers_header(context->peers, context->node)->boot)
+			return false;
+	}
 	return context->admission->vouched &&
 	       (!peers_bar(context->peers, context->node) ||
 		peers_header(context->peers, context->node)->boot == context->host->config.boot);

@@ -275,7 +275,7 @@ static struct life_question before_activation(const struct context *context, nod
 	bool trusts_last = slot->proof_ns != 0 || peers_unreadable(context->peers, node);
 
 	return (struct life_question){.node = node,
-				      .since_ns = slot->outside_ns,
+				      .since_ns = MAX(slot->outside_ns, slot->found_ns),
 				      .until_ns = trusts_last ? 0 : slot->found_ns + HEARTBEAT_MISSED_NS,
 				      .trusts_last = trusts_last};
 }
@@ -323,6 +323,13 @@ void liveness_advance(const struct context *context)
 		(void)pulse_watch(context, after_confirmation(context, node));
 }
 
+/* A member may have overwritten the header of its twin. */
+static bool may_have_twin(const struct context *context, node_id_t node)
+{
+	return host_has_member(context->host, node, peers_header(context->peers, node)->boot) &&
+	       pulse_shows_outsider(context, node);
+}
+
 enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node)
 {
 	enum life worst = LIFE_SILENT;
@@ -330,7 +337,7 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 	*ret_node = NODE_NONE;
 	NODE_FOREACH (node,
 		      (peers_in_use(context->peers) | context->liveness->doubted) & nodes_others(context)) {
-		enum life life = slot_of(context, node)->outside_ns == 0
+		enum life life = slot_of(context, node)->outside_ns == 0 && !may_have_twin(context, node)
 				     ? LIFE_SILENT
 				     : pulse_watch(context, before_activation(context, node));
 

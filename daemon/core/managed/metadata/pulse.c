@@ -94,7 +94,7 @@ static bool is_of_peer(const struct context *context, node_id_t node, uint64_t b
 	return node != context->node && host_has_member(context->host, node, boot);
 }
 
-static bool shows_outsider(const struct context *context, node_id_t node)
+bool pulse_shows_outsider(const struct context *context, node_id_t node)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = pulse_disk(context, leg);
@@ -114,7 +114,7 @@ static uint64_t silent_at_ns(const struct context *context, struct life_question
 
 	if (context->superblock.legs[leg].state != LEG_GOOD || pulse_disk(context, leg) == NULL)
 		return NEVER_NS;
-	if (question.trusts_last && !shows_outsider(context, question.node))
+	if (question.trusts_last && !pulse_shows_outsider(context, question.node))
 		return question.until_ns;
 	return MAX(MAX(context->pulses->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS,
 		   question.until_ns);

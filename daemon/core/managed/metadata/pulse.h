@@ -52,6 +52,9 @@ enum life pulse_watch(const struct context *context, struct life_question questi
 enum life pulse_check(const struct context *context, struct life_question question);
 bool pulse_has_written(const struct context *context, struct life_question question);
 
+/* On some disk, the last heartbeat under that ID is an active one, and not that of another member. */
+bool pulse_shows_outsider(const struct context *context, node_id_t node);
+
 /* Takes in the reads since the last step. */
 void pulse_observe(const struct context *context);
 
