@@ -290,6 +290,23 @@ static void header_of_a_member_does_not_hide_its_twin(void **state)
 	cluster_free(cluster);
 }
 
+static void header_of_a_twin_is_overwritten(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct slot_header own = header_on_disk(cluster, 0, 2), foreign = own;
+
+	(void)state;
+	foreign.boot++;
+	foreign.life++;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		slot_header_encode(&foreign, 2, metadata_on_disk(cluster, leg) + superblock_header_offset(2));
+	writes(cluster, 2, 5);
+	pass_ms(cluster, MOMENT_MS);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		assert_int_equal(header_on_disk(cluster, leg, 2).life, own.life);
+	cluster_free(cluster);
+}
+
 static void twin_ends_an_inherited_activation(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -445,6 +462,7 @@ int main(void)
 	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),
 	    cmocka_unit_test(answer_does_not_vouch_for_a_twin_without_header),
 	    cmocka_unit_test(header_of_a_member_does_not_hide_its_twin),
+	    cmocka_unit_test(header_of_a_twin_is_overwritten),
 	    cmocka_unit_test(twin_ends_an_inherited_activation),
 	    cmocka_unit_test(host_without_a_cluster_watches_all_node_ids),
 	    cmocka_unit_test(activation_after_a_crash_proceeds_after_the_watch),

@@ -145,6 +145,20 @@ static void watch_headers(const struct context *context)
 	context_wake(context, context->unreadable->reread_ns);
 }
 
+/* A twin can write the slot once before it finds its disks contended. Its death would then pass for that of this node. */
+static void restore_own_slot(const struct context *context)
+{
+	const struct slot_header *header = peers_header(context->peers, context->node);
+
+	if (!context_is_active(context) || header->state != SLOT_IN_USE ||
+	    header->boot == context->host->config.boot || peers_unreadable(context->peers, context->node) ||
+	    !context_is_due(context, context->unreadable->reread_ns))
+		return;
+	context->unreadable->reread_ns = context->host->now_ns + RETRY_LATER_NS;
+	(void)slot_rewrite(context->slot, context_regions(context));
+	nodes_poll_headers(context);
+}
+
 /* --- bitmaps --- */
 
 static void plan_bitmap_check(const struct context *context)
@@ -189,6 +203,7 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 void unreadable_advance(const struct context *context)
 {
 	read_own_header(context);
+	restore_own_slot(context);
 	watch_headers(context);
 	check_bitmaps(context);
 }
