@@ -85,7 +85,10 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 	case DEVICE_MIRROR:
 		return mirrors_legs(plan, devices, device) ||
 		       (maps(own, devices[DEVICE_READER].number) && maps(own, devices[DEVICE_LOGGED].number));
-	case DEVICE_READER: return mapped_legs(devices, device) != 0;
+	case DEVICE_READER:
+		return mapped_legs(devices, device) != 0 || maps(own, devices[DEVICE_SPREAD].number);
+	case DEVICE_SPREAD:
+		return mapped_legs(devices, device) != 0 || !maps(&devices[DEVICE_READER], own->number);
 	case DEVICE_LOGGED: return mirrors_legs(plan, devices, device);
 	case DEVICE_DIRECT: /* it has no table while a helper creates it, and may lack a leg (hazard W6) */
 		return own->count == 0 || mapped_legs(devices, device) != 0 ||

@@ -81,6 +81,18 @@ static struct json_object *setting_json(enum setting_kind kind, uint32_t value)
 	return nodes;
 }
 
+static void reads_add(struct json_object *object, const struct status_mirror *mirror)
+{
+	struct json_object *legs = json_object_new_array();
+
+	for (leg_set_t left = mirror->read_legs; left != 0; left &= left - 1)
+		json_object_array_add(legs, json_object_new_int64(leg_set_first(left)));
+	number_add(object, "read_leg", mirror->read_leg);
+	json_object_object_add(object, "read_legs", legs);
+	text_add(object, "read_reason", read_reason_name(mirror->read_reason));
+	text_add(object, "spread_failure", mirror->spread_failure);
+}
+
 static void upkeep_add(struct json_object *object, const struct upkeep *upkeep, unsigned leg_count)
 {
 	struct json_object *verify = json_object_new_object();
@@ -160,8 +172,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_counters_add(object, mirror);
 	text_add(object, "site", site_state_name(mirror->site));
-	number_add(object, "read_leg", mirror->read_leg);
-	text_add(object, "read_reason", read_reason_name(mirror->read_reason));
+	reads_add(object, mirror);
 	number_add(object, "generation", mirror->generation);
 	number_add(object, "format_version",
 		   mirror->generation == 0 ? 0 : generation_version(mirror->generation));

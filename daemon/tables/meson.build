@@ -8,6 +8,7 @@ table_helper_sources = files(
   'query.c',
   'shortcut.c',
   'spec.c',
+  'spread.c',
   'stack.c',
   'suspend_thread.c',
   'suspend_timeout.c',

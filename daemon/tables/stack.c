@@ -2,6 +2,7 @@
 #include "daemon/tables/stack.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/sysmacros.h>
 
@@ -9,6 +10,7 @@
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
 #include "daemon/tables/shortcut.h"
+#include "daemon/tables/spread.h"
 
 struct stack {
 	struct layer top, reader, logged;
@@ -142,8 +144,10 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 			  struct stack *stack)
 {
 	struct layer *logged = &stack->logged, *reader = &stack->reader;
+	struct device_number read_legs[LEGS];
 	int error;
 
+	spread_prepare(plan, legs, read_legs);
 	table_line_logged(plan, legs, &logged->spec.line);
 	logged->spec.replace = reader->spec.replace = true;
 	logged->spec.flush = plan->fail_held;
@@ -152,7 +156,7 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 		error = spec_resume(&logged->spec, &logged->device);
 	if (error != 0)
 		return error;
-	table_line_reader(plan, legs, logged->device.number, &reader->spec.line);
+	table_line_reader(plan, read_legs, logged->device.number, &reader->spec.line);
 	error = spec_load(&reader->spec, &reader->device);
 	if (error == 0)
 		error = suspend_direct_and_reader(plan, reader);
@@ -197,6 +201,17 @@ static int reload_with_anchor(const struct table_plan *plan, const struct device
 	error = reload_mirrors(plan, legs, stack);
 	cache_anchor_hide(&anchor);
 	return error;
+}
+
+/* An unused NAME:spread does no harm, and the next reload removes it. */
+static int reload(const struct table_plan *plan, const struct device_number legs[LEGS], struct stack *stack)
+{
+	char message[FAILURE_BYTES];
+	int error = reload_with_anchor(plan, legs, stack);
+
+	(void)snprintf(message, sizeof(message), "%s", failure_text());
+	(void)spread_release(plan);
+	return failure_set(error, "%s", message);
 }
 
 /*
@@ -261,7 +276,7 @@ int stack_update(const struct table_plan *plan, leg_set_t legs, const struct dev
 	} else {
 		error = runs ? check_legs_running(plan, legs) : 0;
 		if (error == 0)
-			error = reload_with_anchor(plan, numbers, &stack);
+			error = reload(plan, numbers, &stack);
 	}
 	return error != 0 || stack.is_displaced ? error : update_top(plan, &stack);
 }
@@ -273,9 +288,13 @@ int stack_remove(const struct table_plan *plan)
 
 	if (error != 0)
 		return error;
+	/* The kernel would remove it in the background, and the disks might still be busy on return. */
+	(void)spread_hold(plan);
 	error = shortcut_remove(plan);
 	if (error == 0)
 		error = spec_remove(plan, DEVICE_READER, false);
+	if (error == 0)
+		error = spread_release(plan);
 	if (error == 0)
 		error = spec_remove(plan, DEVICE_LOGGED, false);
 	return error == -EBUSY ? -ETXTBSY : error;

@@ -21,6 +21,7 @@
 #include "daemon/tables/multipath.h"
 #include "daemon/tables/query.h"
 #include "daemon/tables/shortcut.h"
+#include "daemon/tables/spread.h"
 #include "daemon/tables/table_listing.h"
 
 static void write_file(const char *path, const char *text)
@@ -74,6 +75,7 @@ static int apply_plan_from_stdin(bool is_route)
 {
 	static char text[ROUTE_TEXT_BYTES];
 	static struct route_plan plan;
+	static struct route_result result;
 	int error;
 
 	protect_process();
@@ -86,7 +88,9 @@ static int apply_plan_from_stdin(bool is_route)
 	error = is_route ? shortcut_apply(&plan) : apply_plan(&plan.tables);
 	if (error != 0)
 		return error;
-	route_result_format(shortcut_result(), text);
+	result = *shortcut_result();
+	(void)snprintf(result.spread_failure, sizeof(result.spread_failure), "%s", spread_failure());
+	route_result_format(&result, text);
 	(void)fputs(text, stdout);
 	return 0;
 }

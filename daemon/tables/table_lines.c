@@ -13,6 +13,13 @@
 
 #define CHUNK_SECTORS_MAX 2048 /* of a striped target */
 
+/*
+ * The legs of NAME:spread take turns in chunks of 1 MiB, which splits few requests. dm-switch stores one or two bits for each chunk,
+ * and sets them in a loop that does not yield the CPU. So the chunks grow beyond 16 TiB, which keeps that table within 4 MiB.
+ */
+#define SPREAD_CHUNK_SECTORS 2048
+#define SPREAD_CHUNKS_MAX    (UINT64_C(1) << 24)
+
 #define INTERNAL_UUID_PREFIX "LVM-"
 #define MIRROR_UUID_PREFIX   "mirrorlogd-"
 
@@ -28,6 +35,7 @@ static const char *device_suffix(unsigned device)
 	    [DEVICE_ZERO] = "-zero",
 	    [DEVICE_ANCHOR] = ":anchor",
 	    [DEVICE_LOGGED] = LOGGED_SUFFIX,
+	    [DEVICE_SPREAD] = ":spread",
 	    [DEVICE_READER] = READER_SUFFIX,
 	    [DEVICE_DIRECT] = DIRECT_SUFFIX,
 	    [DEVICE_ROUTE] = ":route",
@@ -225,6 +233,25 @@ void table_line_reader(const struct table_plan *plan, const struct device_number
 		core_mirror(plan, sides, ret_line);
 	else
 		table_line_linear(legs[plan->source], 0, plan->size_bytes / SECTOR_BYTES, ret_line);
+}
+
+void table_line_spread(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct table_line *ret_line)
+{
+	leg_set_t spread = table_plan_spread_legs(plan);
+	size_t room = sizeof(ret_line->parameters), length;
+	uint64_t chunk = SPREAD_CHUNK_SECTORS;
+
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "switch"};
+	while (ret_line->sectors > chunk * SPREAD_CHUNKS_MAX)
+		chunk *= 2;
+	length = (size_t)snprintf(ret_line->parameters, room, "%u %" PRIu64 " 0", leg_set_count(spread),
+				  chunk);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(spread, leg))
+			length += (size_t)snprintf(ret_line->parameters + length, room - length,
+						   " %" PRIu32 ":%" PRIu32 " 0", legs[leg].major,
+						   legs[leg].minor);
 }
 
 /* The kernel warns about the alignment of a segment of NAME:route unless a chunk divides a region (hazard W7). */

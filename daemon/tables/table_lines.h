@@ -9,6 +9,7 @@
  *   NAME:direct           a mirror of all legs that needs no daemon; once it is withdrawn, linear to NAME:logged
  *   NAME:read             with two or more good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
  *                         otherwise linear to the source's leg
+ *   NAME:spread           switch LEGS: with spread reads, NAME:read lists it instead of a leg; see spread.h
  *   NAME:logged           the mirror of all legs with the daemon's log: the source, then the others by rank
  *   NAME-leg0 to -leg3    the leg with that index: what it is, its table says
  *       good              linear DISK: read and written there
@@ -29,6 +30,7 @@ enum {
 	DEVICE_ZERO = LEGS,
 	DEVICE_ANCHOR,
 	DEVICE_LOGGED,
+	DEVICE_SPREAD,
 	DEVICE_READER,
 	DEVICE_DIRECT,
 	DEVICE_ROUTE,
@@ -76,6 +78,8 @@ void table_line_logged(const struct table_plan *plan, const struct device_number
 		       struct table_line *ret_line);
 void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct device_number logged, struct table_line *ret_line);
+void table_line_spread(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct table_line *ret_line);
 void table_line_direct(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct table_line *ret_line);
 void table_line_linear(struct device_number device, uint64_t offset_sectors, uint64_t sectors,

@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CLEAN_LINE "ok clean\n"
+#define CLEAN_LINE    "ok clean\n"
+#define UNSPREAD_WORD "unspread "
 
 static uint64_t runs_end(const struct route_runs *runs)
 {
@@ -80,12 +81,20 @@ int route_plan_parse(const char *text, struct route_plan *ret_plan)
 void route_result_format(const struct route_result *result, char ret_text[ROUTE_TEXT_BYTES])
 {
 	int length = snprintf(ret_text, ROUTE_TEXT_BYTES, "%s", result->is_clean ? CLEAN_LINE : "ok\n");
+	size_t used = runs_format(&result->written, ret_text, (size_t)length);
 
-	(void)runs_format(&result->written, ret_text, (size_t)length);
+	if (result->spread_failure[0] != '\0')
+		(void)snprintf(ret_text + used, ROUTE_TEXT_BYTES - used, UNSPREAD_WORD "%s\n",
+			       result->spread_failure);
 }
 
 void route_result_parse(const char *text, struct route_result *ret_result)
 {
+	const char *line = strstr(text, "\n" UNSPREAD_WORD);
+	const char *failure = line == NULL ? "" : line + strlen("\n" UNSPREAD_WORD);
+
+	(void)snprintf(ret_result->spread_failure, SPREAD_FAILURE_BYTES, "%.*s", (int)strcspn(failure, "\n"),
+		       failure);
 	ret_result->is_clean = strncmp(text, CLEAN_LINE, strlen(CLEAN_LINE)) == 0;
 	(void)runs_parse(ret_result->is_clean ? text + strlen(CLEAN_LINE) : "", &ret_result->written);
 }

@@ -26,10 +26,14 @@ struct route_plan {
 	unsigned patience_ms;
 };
 
+#define SPREAD_FAILURE_BYTES 160
+
 struct route_result {
 	/* NAME:direct led to the legs and showed no error after the writes that have left the route had ended (hazard W3). */
 	bool is_clean;
 	struct route_runs written; /* since the last such report. It may include other regions nearby */
+	/* Why NAME:read got the source instead of NAME:spread; otherwise empty. */
+	char spread_failure[SPREAD_FAILURE_BYTES];
 };
 
 #define ROUTE_TEXT_BYTES (TABLE_PLAN_BYTES + 24 * ROUTE_RUNS_MAX)

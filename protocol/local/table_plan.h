@@ -31,8 +31,8 @@ struct table_plan {
 	 */
 	leg_set_t listed;
 	unsigned source; /* listed first in the table of the mirror */
-	leg_set_t
-	    preferred;	/* a leg in sync that a new table of NAME:read lists instead of the source; 0: none */
+	/* The legs in sync from which a new table of NAME:read reads; 0: the source. Several are read through NAME:spread. */
+	leg_set_t preferred;
 	bool replace;	/* load a new table for the mirror, also if a good one stands */
 	bool fail_held; /* suspend the former table without noflush: writes that it holds fail (hazard K7) */
 	bool suspended; /* leave the mirror suspended (noflush), its table as it is */
@@ -51,9 +51,18 @@ struct table_plan {
 	} legs[LEGS];
 };
 
+/* The legs of NAME:spread; 0 if there is to be none. A plan without `replace` repeats the preference of the last reload. */
+static inline leg_set_t table_plan_spread_legs(const struct table_plan *plan)
+{
+	leg_set_t legs = plan->preferred & plan->listed;
+
+	return leg_set_count(legs) > 1 ? legs : 0;
+}
+
+/* The leg that NAME:read lists first, unless NAME:spread takes its place. */
 static inline unsigned table_plan_read_leg(const struct table_plan *plan)
 {
-	return plan->preferred != 0 ? leg_set_first(plan->preferred) : plan->source;
+	return leg_set_count(plan->preferred) == 1 ? leg_set_first(plan->preferred) : plan->source;
 }
 
 /* The listed legs that are not out. */

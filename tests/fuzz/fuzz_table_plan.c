@@ -12,6 +12,8 @@ static void check_route(const char *text)
 
 	route_result_parse(text, &result);
 	FUZZ_CHECK(result.written.count <= ROUTE_RUNS_MAX);
+	FUZZ_CHECK(strlen(result.spread_failure) < SPREAD_FAILURE_BYTES &&
+		   strchr(result.spread_failure, '\n') == NULL);
 	if (route_plan_parse(text, &plan) != 0)
 		return;
 	route_plan_format(&plan, again);

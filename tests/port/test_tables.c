@@ -213,6 +213,23 @@ static void test_reader_of_three_legs_lists_those_in_sync(void **state)
 		    "core 2 131072 nosync 4 254:13 0 254:3 0 254:1 0 254:2 0 1 handle_errors");
 }
 
+static void test_spread_has_the_listed_legs_and_a_bounded_table(void **state)
+{
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	plan.listed = leg_set_except(2);
+	plan.preferred = leg_set_except(0);
+	assert_int_equal(table_plan_read_leg(&plan), plan.source);
+	table_line_spread(&plan, leg_devices, &line);
+	assert_line(&line, "switch", "2 2048 0 254:2 0 254:13 0");
+	plan.listed = plan.preferred = ALL_LEGS;
+	plan.size_bytes = UINT64_C(100) << 40;
+	table_line_spread(&plan, leg_devices, &line);
+	assert_string_equal(line.parameters, "4 16384 0 254:1 0 254:2 0 254:12 0 254:13 0");
+}
+
 static void test_both_mirrors_fall_back_by_rank(void **state)
 {
 	struct table_plan plan = plan_of("data");
@@ -537,6 +554,7 @@ int main(void)
 	    cmocka_unit_test(test_mirrors_have_the_listed_legs),
 	    cmocka_unit_test(test_reader_of_three_legs_lists_those_in_sync),
 	    cmocka_unit_test(test_both_mirrors_fall_back_by_rank),
+	    cmocka_unit_test(test_spread_has_the_listed_legs_and_a_bounded_table),
 	    cmocka_unit_test(test_longest_table_is_complete),
 	    cmocka_unit_test(test_letters_belong_to_devices),
 	    cmocka_unit_test(test_other_texts_are_no_status),

@@ -189,6 +189,8 @@ void loaded_table_resumes(struct small_cluster *cluster, node_id_t node); /* as 
 void helper_gets_stuck(struct small_cluster *cluster);
 void restack_is_stuck(struct small_cluster *cluster, bool stuck); /* each that reloads the top device */
 void only_stop_plans_work(struct small_cluster *cluster, node_id_t node); /* there; NODE_NONE ends that */
+
+void node_lacks_dm_switch(struct small_cluster *cluster, node_id_t node); /* NODE_NONE: none does */
 void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error);
 struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node);
 
@@ -239,6 +241,7 @@ void snapshot_replaces_leg(struct small_cluster *cluster, unsigned leg, node_id_
 
 /* What programs on that node read: it comes from the leg that its table lists first. */
 const uint8_t *data_read_by(struct small_cluster *cluster, node_id_t node, region_t region);
+leg_set_t legs_read_by(struct small_cluster *cluster, node_id_t node);
 
 /* A block of block_is_bad() becomes readable when a merge rewrites it. */
 void bad_blocks_are_repairable(struct small_cluster *cluster);

@@ -459,6 +459,24 @@ static void sites_follow_the_reason(void **state)
 	json_object_put(status);
 }
 
+static void spread_reads_name_their_legs_or_their_failure(void **state)
+{
+	struct json_object *status = parse(
+	    "{" NODE ", 'mirrors': [{'name': 'a', 'spread_reads': true, 'read_leg': 0, 'read_legs': [0, 1], "
+	    "'read_reason': 'spread', " LEGS_GOOD "}, {'name': 'b', 'spread_reads': true, 'read_leg': 1, "
+	    "'read_legs': [1], 'read_reason': 'source', 'spread_failure': 'why', " LEGS_GOOD "}]}");
+	FILE *out = print_begin();
+	const char *text;
+
+	(void)state;
+	status_text_print(out, status, NOON);
+	text = print_end(out);
+	assert_non_null(strstr(text, "  this node reads legs 0,1 (spread)\n"));
+	assert_non_null(strstr(text,
+			       "  this node reads leg 1 (source)\n  warning: reads are not spread: why\n"));
+	json_object_put(status);
+}
+
 static void assert_site(const char *first, const char *second, const char *expected)
 {
 	struct json_object *status;
@@ -508,6 +526,7 @@ int main(void)
 	    cmocka_unit_test(events_begin_with_the_state),
 	    cmocka_unit_test(events_go_on_with_the_next_daemon),
 	    cmocka_unit_test(sites_follow_the_reason),
+	    cmocka_unit_test(spread_reads_name_their_legs_or_their_failure),
 	    cmocka_unit_test(data_outweighs_the_tie_in_check_site),
 	};
 

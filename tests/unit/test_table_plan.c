@@ -212,13 +212,16 @@ static void test_longest_route_result(void **state)
 	(void)state;
 	for (uint32_t i = 0; i <= ROUTE_RUNS_MAX; i++)
 		route_runs_append(&result.written, (struct window){1000000000 + 2000000 * i, 1000000});
+	memset(result.spread_failure, 'x', SPREAD_FAILURE_BYTES - 1);
 	route_result_format(&result, text);
 	route_result_parse(text, &parsed);
+	assert_string_equal(parsed.spread_failure, result.spread_failure);
 	assert_true(parsed.is_clean);
 	assert_int_equal(parsed.written.count, ROUTE_RUNS_MAX);
 	assert_int_equal(parsed.written.items[ROUTE_RUNS_MAX - 1].count, 3000000);
 	route_result_parse("ok\n", &parsed);
 	assert_false(parsed.is_clean);
+	assert_string_equal(parsed.spread_failure, "");
 }
 
 int main(void)

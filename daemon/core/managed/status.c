@@ -163,15 +163,25 @@ static void fill_flaws(const struct known_flaws *known, struct status_mirror *st
 
 static void fill_site(const struct mirror *mirror, struct status_mirror *status)
 {
-	const struct context *context = mirror_context(mirror);
-	leg_set_t preferred = devices_preferred(mirror_devices(mirror)), hung = 0;
+	leg_set_t hung = 0;
 
 	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++)
 		hung |= leg->fault == LEG_FAULT_HUNG ? leg_bit(leg->index) : 0;
 	status->site = mirror_site_state(mirror, hung);
-	status->read_leg = context_number(context, preferred != 0 ? leg_set_first(preferred)
-								  : context->superblock.source);
-	status->read_reason = preferred != 0 ? READ_LOCAL : mirror_read_reason(mirror);
+}
+
+static void fill_reads(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	leg_set_t preferred = devices_preferred(mirror_devices(mirror));
+	leg_set_t legs = preferred != 0 ? preferred : leg_bit(context->superblock.source);
+
+	for (; legs != 0; legs &= legs - 1)
+		status->read_legs |= leg_bit(context_number(context, leg_set_first(legs)));
+	status->read_leg = leg_set_first(status->read_legs);
+	status->read_reason = preferred != 0 ? read_reason_of(preferred) : mirror_read_reason(mirror);
+	(void)snprintf(status->spread_failure, STATUS_TEXT_BYTES, "%s",
+		       devices_spread_failure(mirror_devices(mirror)));
 }
 
 /* A routine wait that lasts as long as an outage is not routine any more. */
@@ -246,6 +256,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	count_regions(mirror, status);
 	fill_io(mirror, now_ns, status);
 	fill_site(mirror, status);
+	fill_reads(mirror, status);
 	if (status->active)
 		start_forecast(context, &status->safe_start);
 	diagnose_mirror(mirror, now_ns, status);

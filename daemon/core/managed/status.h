@@ -70,8 +70,9 @@ enum site_state {
 
 /* Why this node reads from the leg that it does. The words (read_reason_name()) never change. */
 enum read_reason {
-	READ_SOURCE, /* local reads are off, the source is local, or no leg is */
+	READ_SOURCE, /* the settings ask for no other leg, or there is none */
 	READ_LOCAL,
+	READ_SPREAD,
 	/* From the source, because of this or for a while after it. */
 	READ_INACTIVE,
 	READ_MEMBERSHIP,
@@ -79,6 +80,12 @@ enum read_reason {
 	READ_ERROR,
 	READ_RESYNC,
 };
+
+/* Of a node that reads from these legs instead of the source. */
+static inline enum read_reason read_reason_of(leg_set_t legs)
+{
+	return leg_set_count(legs) > 1 ? READ_SPREAD : READ_LOCAL;
+}
 
 struct status_leg {
 	unsigned index;	      /* in the superblock, and in the name of its device */
@@ -157,7 +164,9 @@ struct status_mirror {
 	struct status_leg legs[LEGS]; /* by number */
 	unsigned leg_count;
 	enum site_state site;
-	unsigned read_leg; /* its number */
+	unsigned read_leg;   /* its number; the lowest, if there are several */
+	leg_set_t read_legs; /* by number */
+	char spread_failure[STATUS_TEXT_BYTES];
 	enum read_reason read_reason;
 	node_id_t active_nodes[SLOTS_MAX];
 	unsigned active_count;

@@ -461,9 +461,24 @@ static void site_notes(struct table *table, struct json_object *mirror, const st
 	}
 	if (*text != '\0')
 		table_note(table, "sites: %s", text);
-	if (member_flag(mirror, "local_reads"))
-		table_note(table, "this node reads leg %" PRIu64 " (%s)", member_number(mirror, "read_leg"),
-			   member_text(mirror, "read_reason"));
+}
+
+/* Release 0.5 reports only `read_leg`, which is the first of `read_legs`. */
+static void read_notes(struct table *table, struct json_object *mirror)
+{
+	struct json_object *legs = member(mirror, "read_legs");
+	char further[CELL_BYTES] = "";
+
+	if (!member_flag(mirror, "local_reads") && !member_flag(mirror, "spread_reads"))
+		return;
+	for (size_t i = 1; i < array_count(legs); i++) {
+		text_append(further, ",");
+		text_append(further, json_object_to_json_string(json_object_array_get_idx(legs, i)));
+	}
+	table_note(table, "this node reads leg%s %" PRIu64 "%s (%s)", *further == '\0' ? "" : "s",
+		   member_number(mirror, "read_leg"), further, member_text(mirror, "read_reason"));
+	if (*member_text(mirror, "spread_failure") != '\0')
+		table_note(table, "warning: reads are not spread: %s", member_text(mirror, "spread_failure"));
 }
 
 static void wwid_note(struct table *table, struct json_object *mirror)
@@ -514,6 +529,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	crash_note(table, mirror);
 	format_note(table, mirror);
 	site_notes(table, mirror, names);
+	read_notes(table, mirror);
 	if (is_narrow)
 		table_note(table, "legs: %s", legs_text(mirror, true, text));
 	wwid_note(table, mirror);

@@ -13,14 +13,19 @@
 
 static void report_module(struct report *report, const char *name, const char *cause, const char *help)
 {
-	report_add(report, (struct finding){
-			       .code = "kernel-module",
-			       .severity = HEALTH_CRITICAL,
-			       .subject = name,
-			       .text = report_format(report, "the kernel module %s %s", name, cause),
-			       .consequence = "a mirror cannot be activated here, or stops when a disk fails",
-			       .help = help,
-			   });
+	bool is_optional = strcmp(name, kernel_module_name(MODULE_SWITCH)) == 0;
+
+	report_add(report,
+		   (struct finding){
+		       .code = "kernel-module",
+		       .severity = is_optional ? HEALTH_WARNING : HEALTH_CRITICAL,
+		       .subject = name,
+		       .text = report_format(report, "the kernel module %s %s", name, cause),
+		       .consequence = is_optional
+					  ? "--spread-reads has no effect on this node"
+					  : "a mirror cannot be activated here, or stops when a disk fails",
+		       .help = help,
+		   });
 }
 
 /* For a module that is not loaded. "install NAME /bin/false" is the usual way to forbid one. */
@@ -97,12 +102,21 @@ static bool has_large_sectors(const struct found_disks *found)
 	return false;
 }
 
+static bool spreads_reads(const struct setup *setup)
+{
+	FOR_FOUND_MIRRORS (mirror, &setup->found)
+		if (mirror->current->label.upkeep.settings.values[SETTING_SPREAD_READS] != 0)
+			return true;
+	return false;
+}
+
 void check_kernel(struct setup *setup)
 {
 	struct report *report = setup->report;
 
 	for (unsigned module = 0; module < KERNEL_MODULES; module++)
-		check_module(report, (enum kernel_module)module);
+		if (module != MODULE_SWITCH || spreads_reads(setup))
+			check_module(report, (enum kernel_module)module);
 	if (setup->has_options && !setup->is_alone && setup->fencing == FENCING_DLM &&
 	    access("/sys/kernel/dlm", F_OK) != 0)
 		check_loadable(report, "dlm");

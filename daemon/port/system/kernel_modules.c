@@ -16,6 +16,7 @@ static const struct {
     [MODULE_LOG_USERSPACE] = {"dm-log-userspace", "sys/module/dm_log_userspace", "mirror"},
     [MODULE_DELAY] = {"dm-delay", "sys/module/dm_delay", "delay"},
     [MODULE_ZERO] = {"dm-zero", "sys/module/dm_zero", "zero"},
+    [MODULE_SWITCH] = {"dm-switch", "sys/module/dm_switch", "switch"},
 };
 
 const char *kernel_module_name(enum kernel_module module)

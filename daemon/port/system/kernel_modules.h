@@ -3,7 +3,14 @@
 #ifndef DAEMON_PORT_KERNEL_MODULES_H
 #define DAEMON_PORT_KERNEL_MODULES_H
 
-enum kernel_module { MODULE_MIRROR, MODULE_LOG_USERSPACE, MODULE_DELAY, MODULE_ZERO, KERNEL_MODULES };
+enum kernel_module {
+	MODULE_MIRROR,
+	MODULE_LOG_USERSPACE,
+	MODULE_DELAY,
+	MODULE_ZERO,
+	MODULE_SWITCH, /* only for spread reads */
+	KERNEL_MODULES
+};
 
 enum module_state {
 	MODULE_PRESENT, /* loaded or built in */

@@ -190,14 +190,29 @@ uint64_t devices_reloaded_ns(const struct devices *devices)
 	return devices->reloaded_ns;
 }
 
-void devices_prefer(struct devices *devices, leg_set_t leg)
+void devices_prefer(struct devices *devices, leg_set_t legs)
 {
-	devices->preferred = leg;
+	devices->preferred = legs;
 }
 
 leg_set_t devices_preferred(const struct devices *devices)
 {
 	return devices->applied.preferred;
+}
+
+const char *devices_spread_failure(const struct devices *devices)
+{
+	return devices->spread_failure;
+}
+
+uint64_t devices_spread_failed_ns(const struct devices *devices)
+{
+	return devices->spread_failed_ns;
+}
+
+void devices_forget_spread_failure(struct devices *devices)
+{
+	devices->spread_failure[0] = '\0';
 }
 
 void devices_stop_inherited(struct devices *devices)
@@ -499,6 +514,18 @@ static void plan_failed(struct devices *devices, const char *text)
 	forget_tables(devices, are_new ? DEVICES_PARTIAL : DEVICES_UNVERIFIED);
 }
 
+static void note_spread_result(struct devices *devices, const struct route_result *result)
+{
+	memcpy(devices->spread_failure, result->spread_failure, sizeof(devices->spread_failure));
+	if (result->spread_failure[0] == '\0')
+		return;
+	log_mirror(devices->context, LOG_WARNING, "reads are not spread: %s", result->spread_failure);
+	devices->spread_failed_ns = devices->context->host->now_ns;
+	devices->applied.preferred = 0;
+	if (leg_set_count(devices->preferred) > 1)
+		devices->preferred = 0;
+}
+
 static void plan_succeeded(struct devices *devices, const struct route_result *result)
 {
 	const struct table_plan *plan = &devices->plan;
@@ -512,6 +539,8 @@ static void plan_succeeded(struct devices *devices, const struct route_result *r
 		return;
 	}
 	devices->applied = *plan;
+	if (plan->replace && table_plan_spread_legs(plan) != 0)
+		note_spread_result(devices, result);
 	if (!context_devices_exist(devices->context))
 		top_adopt_legs(&devices->top);
 	if (plan->remove)

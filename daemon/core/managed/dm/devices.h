@@ -25,6 +25,8 @@ struct devices {
 	struct top top;
 	bool reload, fail_queued;
 	leg_set_t preferred;
+	char spread_failure[SPREAD_FAILURE_BYTES];
+	uint64_t spread_failed_ns;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_FREEZING, STOP_DONE } stop;
 	unsigned failures; /* of plans, in a row */
 	uint64_t begun_ns, retry_ns, reloaded_ns;
@@ -88,9 +90,14 @@ bool devices_reconnect_is_interrupted(const struct devices *devices);
 bool devices_may_write_unmarked(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
 
-/* Read from that leg, or from the source if the set is empty. The second function returns what the last reload has set up. */
-void devices_prefer(struct devices *devices, leg_set_t leg);
+/* Read from these legs, or from the source if the set is empty. The second function returns what the last reload has set up. */
+void devices_prefer(struct devices *devices, leg_set_t legs);
 leg_set_t devices_preferred(const struct devices *devices);
+
+/* Why and when the last reload for several legs has set up the source instead. The text is empty if it has not. */
+const char *devices_spread_failure(const struct devices *devices);
+uint64_t devices_spread_failed_ns(const struct devices *devices);
+void devices_forget_spread_failure(struct devices *devices);
 
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
 void devices_stop_inherited(struct devices *devices);

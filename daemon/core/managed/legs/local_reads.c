@@ -12,26 +12,45 @@
 #include "protocol/disk/ranking.h"
 #include "daemon/core/timers.h"
 
-/* The leg to read from, if it is in sync; 0 if that is the source anyway. */
-static leg_set_t wanted_leg(const struct context *context)
-{
-	const struct superblock *superblock = &context->superblock;
-	leg_set_t local;
+/* --- the choice of legs --- */
 
-	if (superblock->upkeep.settings.values[SETTING_LOCAL_READS] == 0)
-		return 0;
-	local = sites_local_legs(context, context->node);
+static bool is_set(const struct context *context, unsigned setting)
+{
+	return context->superblock.upkeep.settings.values[setting] != 0;
+}
+
+/* Each attempt costs a table reload. */
+static bool may_spread(const struct local_reads *reads)
+{
+	return is_set(reads->context, SETTING_SPREAD_READS) &&
+	       (*devices_spread_failure(reads->devices) == '\0' ||
+		context_is_due(reads->context, devices_spread_failed_ns(reads->devices) + FLAPPING_NS));
+}
+
+/* The legs to read from, if they are in sync; 0 if that is the source anyway. */
+static leg_set_t wanted_legs(const struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t local = is_set(context, SETTING_LOCAL_READS) ? sites_local_legs(context, context->node) : 0;
+	leg_set_t candidates = superblock_in_sync(superblock);
+
+	if ((local & candidates) != 0)
+		local = candidates = local & candidates;
+	if (may_spread(reads)) {
+		candidates &= ~flaws_legs(&superblock->flaws, ALL_BYTES);
+		if (leg_set_count(candidates) > 1)
+			return candidates;
+	}
 	if (local == 0 || leg_set_has(local, superblock->source))
 		return 0;
-	if ((local & superblock_in_sync(superblock)) != 0)
-		local &= superblock_in_sync(superblock);
 	return leg_bit(ranking_best(superblock, local, RANKING_ANY_SITE));
 }
 
 /* A further leg may be out. */
-static bool members_are_in_sync(const struct context *context, leg_set_t leg)
+static bool members_are_in_sync(const struct context *context, leg_set_t legs)
 {
-	return (leg & ~superblock_in_sync(&context->superblock)) == 0 &&
+	return (legs & ~superblock_in_sync(&context->superblock)) == 0 &&
 	       superblock_rebuilding(&context->superblock) == 0;
 }
 
@@ -60,22 +79,22 @@ static bool group_is_silent(struct local_reads *reads)
 	return false;
 }
 
-static bool legs_are_changing(struct local_reads *reads, leg_set_t leg)
+static bool legs_are_changing(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
 	bool has_changed = reads->generation != context->superblock.generation;
 
 	reads->generation = context->superblock.generation;
-	return has_changed || !members_are_in_sync(context, leg) || context->superblock.proposal.wanted ||
+	return has_changed || !members_are_in_sync(context, legs) || context->superblock.proposal.wanted ||
 	       nodes_requesting(context) != 0 || !disks_all_work(context);
 }
 
 /* READ_LOCAL if there is none. */
-static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t leg)
+static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
 	const struct flaws *flaws = &context->superblock.flaws;
-	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads, leg);
+	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads, legs);
 
 	if (!context_is_active(context) || context->host->is_stopping)
 		return READ_INACTIVE;
@@ -85,7 +104,7 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t leg)
 	if (is_changing)
 		return READ_LEGS;
 	/* Where the source is odd, nodes would not read the same data. */
-	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & leg) != 0 ||
+	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & legs) != 0 ||
 	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
 	return rules_resync_is_pending(context) ? READ_RESYNC : READ_LOCAL;
@@ -114,7 +133,8 @@ static bool repair_after_read_error(struct local_reads *reads)
 	if (!context_is_active(context) || !context_is_redundant(context))
 		return true;
 	log_mirror(context, LOG_WARNING,
-		   "a read from the local leg has failed, so this node reads from the source for a while");
+		   "a read from %s has failed, so this node reads from the source for a while",
+		   is_set(context, SETTING_SPREAD_READS) ? "a leg" : "the local leg");
 	read_repair_schedule(reads->read_repair);
 	return true;
 }
@@ -123,26 +143,51 @@ static bool repair_after_read_error(struct local_reads *reads)
 
 static void read_from_source(struct local_reads *reads, enum read_reason reason)
 {
-	if (reads->reason == READ_LOCAL)
-		log_mirror(reads->context, LOG_INFO, "ending local reads: %s", read_reason_name(reason));
+	if (reads->legs != 0)
+		log_mirror(reads->context, LOG_INFO, "ending %s reads: %s", read_reason_name(reads->reason),
+			   read_reason_name(reason));
+	reads->legs = 0;
 	reads->reason = reason;
 	reads->calm_from_ns = reads->context->host->now_ns + reads->context->host->config.calm_ns;
 	devices_prefer(reads->devices, 0);
+	/* Otherwise the leader is using it. */
+	if (superblock_rebuilding(&reads->context->superblock) == 0)
+		rebuild_check_restart(reads->check);
+}
+
+/* The check holds for all legs in sync, so the set can change without another. Returns true if it has. */
+static bool read_from(struct local_reads *reads, leg_set_t legs)
+{
+	const struct context *context = reads->context;
+
+	if (legs == reads->legs)
+		return false;
+	reads->legs = legs;
+	reads->reason = read_reason_of(legs);
+	if (reads->reason == READ_SPREAD)
+		log_mirror(context, LOG_INFO, "spreading reads over %u legs", leg_set_count(legs));
+	else
+		log_mirror(context, LOG_INFO, "reading from the local leg %u",
+			   context_number(context, leg_set_first(legs)));
+	devices_prefer(reads->devices, legs);
+	return true;
 }
 
 /*
- * A reload would send the reads to a source that is dead or has wrong data, or delay the suspend of a rejected local leg. The
- * failure of that leg will end local reads.
+ * A reload would send the reads to a source that is dead or has wrong data, or delay the suspend of a rejected leg. The
+ * failure of that leg will return the node to the source. Until then no reload is possible, so no third leg may be read.
  */
-static bool keeps_table(const struct context *context, leg_set_t leg)
+static bool keeps_table(const struct context *context, leg_set_t legs)
 {
-	return leg != 0 && members_are_in_sync(context, leg) &&
+	leg_set_t others = legs & leg_set_except(context->superblock.source);
+
+	return legs != 0 && members_are_in_sync(context, legs) &&
 	       (!disks_works(context, context->superblock.source) ||
-		disks_is_rejected(context, leg_set_first(leg)));
+		(leg_set_count(others) == 1 && disks_is_rejected(context, leg_set_first(others))));
 }
 
 /* The broadcasts do not show the slot of a dead node, and lag behind its recovery. So the disks decide. */
-static bool check_legs(struct local_reads *reads, leg_set_t leg)
+static bool check_legs(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
 	enum rebuild_result result;
@@ -157,34 +202,29 @@ static bool check_legs(struct local_reads *reads, leg_set_t leg)
 	if (superblock_failed(&context->superblock) != 0 &&
 	    nodes_may_owe_resync(context, (struct window){.count = (uint32_t)context_regions(context)}))
 		return false;
-	log_mirror(context, LOG_INFO, "reading from the local leg %u",
-		   context_number(context, leg_set_first(leg)));
-	reads->reason = READ_LOCAL;
-	devices_prefer(reads->devices, leg);
-	return true;
+	return read_from(reads, legs);
 }
 
 bool local_reads_advance(struct local_reads *reads)
 {
 	const struct context *context = reads->context;
-	leg_set_t leg = wanted_leg(context);
+	leg_set_t legs = wanted_legs(reads);
 	enum read_reason obstacle;
 
 	if (repair_after_read_error(reads))
 		return true;
-	if (leg == 0) {
+	if (!is_set(context, SETTING_SPREAD_READS))
+		devices_forget_spread_failure(reads->devices);
+	if (legs == 0) {
 		read_from_source(reads, READ_SOURCE);
 		return false;
 	}
-	obstacle = find_obstacle(reads, leg);
+	obstacle = find_obstacle(reads, legs);
 	if (obstacle == READ_LOCAL)
-		return reads->reason != READ_LOCAL && check_legs(reads, leg);
+		return reads->legs != 0 ? read_from(reads, legs) : check_legs(reads, legs);
 	read_from_source(reads, obstacle);
 	if (keeps_table(context, devices_preferred(reads->devices)))
 		devices_prefer(reads->devices, devices_preferred(reads->devices));
-	/* Otherwise the leader is using it. */
-	if (superblock_rebuilding(&context->superblock) == 0)
-		rebuild_check_restart(reads->check);
 	return false;
 }
 
@@ -198,7 +238,7 @@ const char *read_reason_name(enum read_reason reason)
 	static const char *const NAMES[] = {
 	    [READ_SOURCE] = "source",	      [READ_LOCAL] = "local",	  [READ_INACTIVE] = "inactive",
 	    [READ_MEMBERSHIP] = "membership", [READ_LEGS] = "leg-change", [READ_ERROR] = "read-error",
-	    [READ_RESYNC] = "resync",
+	    [READ_RESYNC] = "resync",	      [READ_SPREAD] = "spread",
 	};
 
 	return NAMES[reason];
@@ -211,9 +251,11 @@ void local_reads_check_waits(const struct local_reads *reads)
 	const struct context *context = reads->context;
 	const struct host *host = context->host;
 
-	if (reads->reason != READ_LOCAL)
+	if (reads->legs == 0)
 		return;
-	INVARIANT(context->superblock.upkeep.settings.values[SETTING_LOCAL_READS] != 0);
+	INVARIANT(is_set(context,
+			 leg_set_count(reads->legs) > 1 ? SETTING_SPREAD_READS : SETTING_LOCAL_READS));
+	INVARIANT((reads->legs & ~superblock_in_sync(&context->superblock)) == 0);
 	INVARIANT(context_is_active(context) && !host->is_stopping && !reads->has_read_error);
 	INVARIANT(host->quorate && replica_is_complete(&host->replica));
 	INVARIANT(!context->superblock.proposal.wanted && nodes_requesting(context) == 0);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lets this node read from the leg at its site while the legs are known to be equal, and returns it to the source before anybody
- * can rely on a block in which they differ (protocol/DATA-PATH, "Local reads").
+ * Lets this node read from the leg at its site, or from several legs, while the legs are known to be equal. It returns to the source
+ * before anybody can rely on a block in which they differ (protocol/DATA-PATH, "Local and spread reads").
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
 #define DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
@@ -17,6 +17,7 @@ struct local_reads {
 	struct read_repair *read_repair;
 
 	enum read_reason reason;
+	leg_set_t legs;	       /* that are read instead of the source; otherwise 0 */
 	uint64_t calm_from_ns; /* the legs are not checked before then */
 	uint64_t generation;
 	node_set_t users; /* of the mirror at the last step */

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Over which legs a node spreads its reads. test_sites.c has the other causes of a return to the source. */
+#include "protocol/node_set.h"
+#include "tests/scenarios/more_legs.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define CALM_MS 12000
+#define HOUR_MS 3600000
+
+enum { L0 = 1, L1 = 2, L2 = 4, L3 = 8 };
+
+static void set(struct small_cluster *cluster, unsigned setting, uint32_t value)
+{
+	struct control_request request = command_for(CONTROL_SET, MIRROR);
+
+	settings_change_set(&request.settings, setting, value);
+	succeeds(cluster, 1, request);
+	pass_ms(cluster, CALM_MS);
+}
+
+/* Both by the tables and by the status of node 2. */
+static void assert_reads(struct small_cluster *cluster, leg_set_t legs, enum read_reason reason)
+{
+	struct core_status *status = status_of(cluster, 2);
+
+	assert_int_equal(legs_read_by(cluster, 2), legs);
+	assert_int_equal(status->mirrors[0].read_legs, legs);
+	assert_int_equal(status->mirrors[0].read_reason, reason);
+	core_status_free(status);
+}
+
+static void assert_failure(struct small_cluster *cluster, const char *text)
+{
+	struct core_status *status = status_of(cluster, 2);
+
+	assert_string_equal(status->mirrors[0].spread_failure, text);
+	core_status_free(status);
+}
+
+static struct small_cluster *spread_over(unsigned legs)
+{
+	struct small_cluster *cluster = cluster_with_legs(legs);
+
+	set(cluster, SETTING_SPREAD_READS, 1);
+	assert_reads(cluster, leg_bit(legs) - 1, READ_SPREAD);
+	return cluster;
+}
+
+static void reads_are_spread_only_while_that_is_set(void **state)
+{
+	(void)state;
+	for (unsigned legs = LEGS_MIN; legs <= LEGS; legs++) {
+		struct small_cluster *cluster = spread_over(legs);
+
+		set(cluster, SETTING_SPREAD_READS, 0);
+		assert_reads(cluster, L0, READ_SOURCE);
+		cluster_free(cluster);
+	}
+}
+
+static void reads_stay_on_the_source_until_a_dead_node_is_recovered(void **state)
+{
+	struct small_cluster *cluster = spread_over(2);
+
+	(void)state;
+	writes(cluster, 1, 5);
+	node_kill_daemon(cluster, 1);
+	members_are(cluster, 6);
+	assert_reads(cluster, L0, READ_MEMBERSHIP);
+	pass_ms(cluster, 2 * CALM_MS);
+	assert_reads(cluster, L0, READ_MEMBERSHIP);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 3 * CALM_MS);
+	assert_reads(cluster, L0 | L1, READ_SPREAD);
+	cluster_free(cluster);
+}
+
+static void failed_legs_are_left_out(void **state)
+{
+	struct small_cluster *cluster = spread_over(3);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	pass_ms(cluster, CALM_MS);
+	assert_reads(cluster, L0 | L2, READ_SPREAD);
+	succeeds(cluster, 1, change_of(cluster, 0, LEG_OUT));
+	pass_ms(cluster, CALM_MS);
+	assert_reads(cluster, L2, READ_SOURCE);
+	cluster_free(cluster);
+}
+
+static void odd_leg_is_left_out_and_an_odd_source_is_read_alone(void **state)
+{
+	(void)state;
+	for (unsigned odd = 0; odd <= 1; odd++) {
+		struct small_cluster *cluster = spread_over(3);
+
+		*data_on_disk(cluster, odd, 20) = 0xdd;
+		succeeds(cluster, 1, command_for(CONTROL_VERIFY, MIRROR));
+		pass_ms(cluster, 2 * CALM_MS);
+		assert_reads(cluster, odd == 0 ? L0 : L0 | L2, odd == 0 ? READ_ERROR : READ_SPREAD);
+		cluster_free(cluster);
+	}
+}
+
+static void local_reads_limit_the_legs_to_the_site(void **state)
+{
+	struct small_cluster *cluster = spread_over(4);
+
+	(void)state;
+	set(cluster, SETTING_LEG0_NODES, node_bit(1));
+	set(cluster, SETTING_LEG2_NODES, node_bit(2));
+	assert_reads(cluster, ALL_LEGS, READ_SPREAD);
+	set(cluster, SETTING_LOCAL_READS, 1);
+	assert_reads(cluster, L2, READ_LOCAL);
+	set(cluster, SETTING_LEG3_NODES, node_bit(2));
+	assert_reads(cluster, L2 | L3, READ_SPREAD);
+	assert_int_equal(legs_read_by(cluster, 1), L0);
+	assert_int_equal(legs_read_by(cluster, 3), ALL_LEGS);
+	cluster_free(cluster);
+}
+
+/* The kernel does not say which leg has failed the read. */
+static void bad_block_is_repaired_on_any_leg(void **state)
+{
+	(void)state;
+	for (unsigned bad = 0; bad < 3; bad++) {
+		struct small_cluster *cluster = spread_over(3);
+		uint8_t byte = (*data_on_disk(cluster, bad, 50))++;
+
+		block_is_bad(cluster, bad, label_on_disk(cluster, bad).data_offset_bytes + 50 * REGION_BYTES);
+		bad_blocks_are_repairable(cluster);
+		(void)ask(cluster, 2, ULOG_IN_SYNC, 50);
+		reader_health_is(cluster, 2, "RA");
+		pass_ms(cluster, 1000);
+		assert_int_equal(legs_read_by(cluster, 2), L0);
+		assert_byte_on(cluster, L0 | L1 | L2, 50, byte);
+		pass_ms(cluster, CALM_MS);
+		assert_reads(cluster, L0 | L1 | L2, READ_SPREAD);
+		cluster_free(cluster);
+	}
+}
+
+/* No reload is possible beside a suspended leg, and node 1 may have left a write on the third one. */
+static void table_with_a_rejected_leg_is_kept_only_without_a_third(void **state)
+{
+	(void)state;
+	for (unsigned legs = 2; legs <= 3; legs++) {
+		struct small_cluster *cluster = spread_over(legs);
+
+		snapshot_take(cluster, 1);
+		pass_ms(cluster, 2 * INTERVAL_MS);
+		node_hangs(cluster, 1);
+		snapshot_restore(cluster, 1);
+		pass_ms(cluster, 2 * INTERVAL_MS);
+		assert_true(leg_is_suspended(cluster, 2, 1));
+		assert_int_equal(legs_read_by(cluster, 2), legs == 2 ? L0 | L1 : L0);
+		cluster_free(cluster);
+	}
+}
+
+static void node_without_the_module_says_so_and_seldom_retries(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_lacks_dm_switch(cluster, 2);
+	set(cluster, SETTING_SPREAD_READS, 1);
+	assert_int_equal(legs_read_by(cluster, 1), L0 | L1);
+	deactivate(cluster, 1);
+	node_lacks_dm_switch(cluster, NODE_NONE);
+	pass_ms(cluster, HOUR_MS - CALM_MS);
+	assert_reads(cluster, L0, READ_SOURCE);
+	assert_failure(cluster, "no module");
+	pass_ms(cluster, 2 * CALM_MS);
+	assert_reads(cluster, L0 | L1, READ_SPREAD);
+	assert_failure(cluster, "");
+	cluster_free(cluster);
+}
+
+static void node_without_the_module_still_reads_locally(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	node_lacks_dm_switch(cluster, 2);
+	set(cluster, SETTING_LEG1_NODES, node_bit(2));
+	set(cluster, SETTING_LEG2_NODES, node_bit(2));
+	set(cluster, SETTING_LOCAL_READS, 1);
+	set(cluster, SETTING_SPREAD_READS, 1);
+	assert_reads(cluster, L1, READ_LOCAL);
+	assert_failure(cluster, "no module");
+	node_lacks_dm_switch(cluster, NODE_NONE);
+	set(cluster, SETTING_SPREAD_READS, 0);
+	assert_failure(cluster, "");
+	set(cluster, SETTING_SPREAD_READS, 1);
+	assert_reads(cluster, L1 | L2, READ_SPREAD);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(reads_are_spread_only_while_that_is_set),
+	    cmocka_unit_test(reads_stay_on_the_source_until_a_dead_node_is_recovered),
+	    cmocka_unit_test(failed_legs_are_left_out),
+	    cmocka_unit_test(odd_leg_is_left_out_and_an_odd_source_is_read_alone),
+	    cmocka_unit_test(local_reads_limit_the_legs_to_the_site),
+	    cmocka_unit_test(bad_block_is_repaired_on_any_leg),
+	    cmocka_unit_test(table_with_a_rejected_leg_is_kept_only_without_a_third),
+	    cmocka_unit_test(node_without_the_module_says_so_and_seldom_retries),
+	    cmocka_unit_test(node_without_the_module_still_reads_locally),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
