@@ -77,14 +77,18 @@ struct kernel_runs {
  *   `delay READS 0 0 WRITES 0 0 FLUSHES 0 0`, or `linear READS`, if `retries` is false;
  *   `mirror core nosync READS WRITES [FALLBACKS] handle_errors`, which is never written, if it is true;
  *   `linear` segments, which lead to DIRECT for `runs` and else to WRITES. A flush is modelled only for DIRECT then.
- * READS may be a leg device.
+ * READS may be a leg device. With `spread_count`, it is a dm-switch of those leg devices instead, whose chunks are single blocks.
  */
 struct kernel_route {
 	unsigned reads, writes, flushes, direct;
 	bool retries;
 	unsigned fallback_count, fallbacks[KERNEL_FALLBACKS_MAX];
+	unsigned spread_count, spread[KERNEL_LEGS_MAX];
 	struct kernel_runs runs;
 };
+
+/* The device to which the route first sends a read of that block. */
+unsigned kernel_route_reads(const struct kernel_route *route, region_t region, uint32_t block);
 
 /*
  * One mirror table: `0 LENGTH mirror userspace N UUID [integrated_flush] LOG_ARGS LEGS ... [FEATURES]`.
@@ -331,9 +335,10 @@ struct kernel_device {
 	uint64_t in_sync_hint;
 	uint64_t region_count;
 	bool in_sync;			/* ms->in_sync */
-	unsigned legs[KERNEL_LEGS_MAX]; /* devices of the live table's legs; of a route, where it reads */
+	unsigned legs[KERNEL_LEGS_MAX]; /* devices of the live table's legs */
 	struct kernel_linear linear;	/* the live table, if it is no mirror's */
 	bool is_route;
+	const struct kernel_route *route;     /* its live table; borrowed */
 	char leg_status[KERNEL_LEGS_MAX + 1]; /* A D S F R of the live table */
 };
 

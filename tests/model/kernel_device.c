@@ -774,7 +774,7 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 	ret_device->has_inactive |= device->route.has_inactive;
 	ret_device->live |= device->route.has_live;
 	ret_device->is_route = device->route.has_live;
-	ret_device->legs[0] = device->route.live.reads;
+	ret_device->route = &device->route.live;
 	if (device->route.has_live && device->route.live.retries) {
 		const bool *failed = device->route.failed;
 

@@ -18,6 +18,13 @@ static unsigned target_of_write(const struct kernel_route *line, const struct ke
 	return line->writes;
 }
 
+/* switch_map(). dm-switch has no end_io(), so an error goes straight to the mirror above it. */
+unsigned kernel_route_reads(const struct kernel_route *route, region_t region, uint32_t block)
+{
+	return route->spread_count == 0 ? route->reads
+					: route->spread[(region + block) % route->spread_count];
+}
+
 /* get_valid_mirror(). Returns false if each device has failed a read. */
 static bool choose_side(const struct route *route, unsigned *ret_side)
 {
@@ -41,7 +48,7 @@ static void pass_on(struct kernel *kernel, struct bio *bio)
 	if (hop->side >= 2)
 		target = route->live.fallbacks[hop->side - 2];
 	else if (hop->side == 0 && bio->user.type == KERNEL_READ)
-		target = route->live.reads;
+		target = kernel_route_reads(&route->live, bio->user.region, bio->user.block);
 	else
 		target = target_of_write(&route->live, &bio->user);
 	if (kernel->devices[target].linear.used)
@@ -107,6 +114,9 @@ static bool uses(const struct kernel_route *line, unsigned number)
 {
 	for (unsigned i = 0; i < line->fallback_count; i++)
 		if (line->fallbacks[i] == number)
+			return true;
+	for (unsigned i = 0; i < line->spread_count; i++)
+		if (line->spread[i] == number)
 			return true;
 	return line->reads == number || line->writes == number || line->flushes == number ||
 	       (line->runs.count > 0 && line->direct == number);

@@ -607,7 +607,7 @@ void check_look(struct sim *sim)
 	}
 	alarm_look(sim);
 	advice_look(sim);
-	if (sim->options.sites)
+	if (sim->options.sites || sim->options.spread)
 		sites_look(sim);
 	if (sim->settling && sim->lasting.stage != LASTING_NOW && sim->changes.remaining == 0)
 		check_well(sim);

@@ -373,7 +373,7 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 	case KERNEL_LEG_READ:
 		sim->mirrors[io->mirror].expected[io->watched][io->leg.block].misread |= disk->wrong ||
 											 block->lost;
-		if (sim->options.sites)
+		if (sim->options.sites || sim->options.spread)
 			sites_read_lands(sim, node, disk, (unsigned)io->watched, io->leg.block);
 		*ret_value = block->value;
 		break;

@@ -54,4 +54,5 @@ void mix_draw(struct sim_options *options)
 		   random_chance(&random, 20)) {
 		options->changes = ALL_CHANGES;
 	}
+	options->spread = random_chance(&random, 20);
 }

@@ -416,7 +416,7 @@ static void choose_limits(struct sim *sim)
 	sim->limits.frame_bytes = sim_chance(sim, 30) ? (uint32_t)sim_between(sim, 256, 1024) : 0;
 	sim->limits.round_blocks = sim_chance(sim, 30) ? 1 : 0;
 	sim->limits.waiting_max = sim_chance(sim, 20) ? (uint32_t)sim_between(sim, 1, 4) : 0;
-	if (sim->options.sites && sim_chance(sim, 85))
+	if ((sim->options.sites || sim->options.spread) && sim_chance(sim, 85))
 		sim->limits.calm_ns = sim_between(sim, 1, sim_chance(sim, 50) ? 10 * MS : SECOND);
 }
 

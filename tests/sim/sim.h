@@ -395,8 +395,9 @@ struct writer {
 struct sim_device {
 	int number, reader, logged, route, direct, legs[LEGS]; /* devices of the kernel model, -1: none */
 	uint64_t old_daemon; /* whose helpers build the single device of release 0.2; 0: none */
-	uint64_t local_by; /* the daemon whose helper has last loaded a table for local reads; 0: none has */
-	uint64_t built_by; /* the last daemon to see a table helper of its own end */
+	uint64_t
+	    local_by; /* the daemon whose helper has last loaded a table for local or spread reads; 0: none has */
+	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	uint64_t suspend_ns;	 /* when it was last seen suspended, or on the way there */
 	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
@@ -677,6 +678,7 @@ struct sim_options {
 	bool no_loop;		     /* the nodes have no loop driver, so mirrors have no cache anchor */
 	bool reserve;		     /* mirrors are created on half of their disks */
 	bool sites;		     /* the legs get sites, and the nodes read locally */
+	bool spread;		     /* the nodes spread their reads */
 	bool hold;		     /* the faults that are in force at the end last for a while */
 	uint64_t limit;		     /* give up after so many events, 0: never */
 	const struct script *script; /* NULL: a random run */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* With --sites: the administrator's settings, and guarantee 4 for local reads. */
+/* With --sites or --spread: the administrator's settings, and guarantee 4 for reads from other legs than the source. */
 #include "tests/sim/sim.h"
 
 /* The time that a node has to return to the source: the silence of the group, and a table reload. */
@@ -10,6 +10,10 @@ bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const stru
 	uint32_t all = node_set_up_to(sim->node_count), first;
 	struct control_request set = {.type = CONTROL_SET};
 
+	if (sim->options.spread && known->upkeep.settings.values[SETTING_SPREAD_READS] == 0) {
+		settings_change_set(&set.settings, SETTING_SPREAD_READS, 1);
+		return admin_command(sim, node, mirror, set) != 0;
+	}
 	if (!sim->options.sites || (known->upkeep.settings.values[SETTING_LOCAL_READS] != 0 &&
 				    (sim->settling || !sim_chance(sim, 1))))
 		return false;
@@ -24,16 +28,19 @@ bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const stru
 	return admin_command(sim, node, mirror, set) != 0;
 }
 
-/* The table of NAME:read lists the leg of this disk first, and has had no error. */
-static bool is_preferred(const struct sim *sim, unsigned number, const struct sim_disk *disk)
+/* The table of NAME:read first sends a read of that block to this disk, and has had no error. */
+static bool is_preferred(const struct sim *sim, unsigned number, const struct sim_disk *disk,
+			 unsigned watched, unsigned block)
 {
 	const struct sim_node *node = &sim->nodes[number];
 	const struct sim_device *device = &node->devices[disk->mirror];
+	region_t region = sim->mirrors[disk->mirror].watched[watched];
 	struct kernel_device reader, leg;
 
 	return device->local_by != 0 && device->reader >= 0 &&
 	       kernel_device_info(node->kernel, (unsigned)device->reader, &reader) == 0 &&
-	       reader.leg_status[0] != 'R' && kernel_device_info(node->kernel, reader.legs[0], &leg) == 0 &&
+	       reader.leg_status[0] != 'R' &&
+	       kernel_device_info(node->kernel, kernel_route_reads(reader.route, region, block), &leg) == 0 &&
 	       leg.linear.reads == disk->number;
 }
 
@@ -78,7 +85,7 @@ static bool judge_read(struct sim *sim, unsigned node, const struct sim_disk *di
 		return false;
 	if (sim->now_ns >= expected->ended_ns + RETURN_NS && !cannot_return(sim, node, disk->mirror))
 		sim_fail(sim, 4,
-			 "node %u reads %llu from its local leg in %s region %u, where the source has %llu",
+			 "node %u reads %llu from another leg in %s region %u, where the source has %llu",
 			 node, (unsigned long long)own->value, mirror->name, mirror->watched[watched],
 			 (unsigned long long)source->blocks[watched][block].value);
 	excuse_count(sim, EXCUSE_READ_LOCAL);
@@ -88,7 +95,7 @@ static bool judge_read(struct sim *sim, unsigned node, const struct sim_disk *di
 void sites_read_lands(struct sim *sim, unsigned node, const struct sim_disk *disk, unsigned watched,
 		      unsigned block)
 {
-	if (!is_preferred(sim, node, disk) || !judge_read(sim, node, disk, watched, block))
+	if (!is_preferred(sim, node, disk, watched, block) || !judge_read(sim, node, disk, watched, block))
 		return;
 	for (struct user_bio *bio = sim->nodes[node].bios; bio < sim->nodes[node].bios + SIM_BIOS; bio++)
 		if (bio->id != 0 && bio->mirror == disk->mirror && bio->watched == watched &&
@@ -112,12 +119,14 @@ void sites_look(struct sim *sim)
 			const struct sim_device *device = &sim->nodes[node].devices[disk->mirror];
 
 			if (!sim->nodes[node].up || device->closed || disk_is_broken(disk, node) ||
-			    !is_preferred(sim, node, disk) ||
+			    device->local_by == 0 ||
+			    disk == truth_disk(sim, disk->mirror, truth_label(sim, disk->mirror)->source) ||
 			    is_suspended(&sim->nodes[node], device->reader) ||
 			    is_suspended(&sim->nodes[node], device->legs[disk->label.self]))
 				continue;
 			for (unsigned i = 0; i < sim->mirrors[disk->mirror].watched_count * SIM_BLOCKS; i++)
-				if (tables_have_region(sim, node, disk->mirror,
+				if (is_preferred(sim, node, disk, i / SIM_BLOCKS, i % SIM_BLOCKS) &&
+				    tables_have_region(sim, node, disk->mirror,
 						       sim->mirrors[disk->mirror].watched[i / SIM_BLOCKS]))
 					(void)judge_read(sim, node, disk, i / SIM_BLOCKS, i % SIM_BLOCKS);
 		}

@@ -325,6 +325,19 @@ static enum result load_logged(const struct work *work, unsigned layer)
 	return load(work, layer, &table);
 }
 
+/* NAME:spread is part of the table of NAME:read here. One node in eight lacks its module. */
+static void spread_reads(const struct work *work, struct kernel_route *route)
+{
+	leg_set_t legs = changes(work, READER) ? table_plan_spread_legs(work->plan) : 0;
+
+	if (legs != 0 && (work->sim->options.seed + work->node->id) % 8 == 0) {
+		strcpy(work->helper->result.spread_failure, "the module is missing");
+		return;
+	}
+	for (; legs != 0; legs &= legs - 1)
+		route->spread[route->spread_count++] = (unsigned)work->device->legs[leg_set_first(legs)];
+}
+
 static enum result load_reader(const struct work *work, unsigned layer)
 {
 	const struct table_plan *plan = work->plan;
@@ -342,6 +355,7 @@ static enum result load_reader(const struct work *work, unsigned layer)
 	if (route.retries) {
 		route.reads = (unsigned)work->device->legs[first];
 		route.writes = (unsigned)work->device->logged;
+		spread_reads(work, &route);
 	}
 	if (changes(work, layer) && plan->preferred != 0)
 		work->device->local_by = work->helper->daemon;
@@ -660,7 +674,7 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 	check_plan(sim, number, plan);
 	trace_plan(sim, number, plan);
 	if (plan->preferred != 0)
-		sim_trace(sim, number, "%s reads leg %u", plan->name, table_plan_read_leg(plan));
+		sim_trace(sim, number, "%s reads legs %#x", plan->name, plan->preferred);
 	story_tables(sim, number, plan);
 	/* In some runs the next daemon has to convert the mirror: on all nodes, or on every other one. */
 	if ((sim->options.seed % 8 == 1 || (sim->options.seed % 4 == 3 && number % 2 == 0)) &&
