@@ -22,7 +22,7 @@ HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "
 LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
 LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
 MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-flakey", "loop", "raid1",
-           "md-cluster", "gfs2", "ext4", "xfs", "sd_mod", "scsi_debug"]
+           "md-cluster", "dm-switch", "gfs2", "ext4", "xfs", "sd_mod", "scsi_debug"]
 DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib/corosync var/log".split()
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
