@@ -36,6 +36,19 @@ def check_pvcreate_refuses(busy: QemuBusy, node) -> None:
         raise CheckError(f"pvcreate did not ask before it overwrites a leg: {command.stderr()}")
 
 
+def check_spread_is_ignored(busy: QemuBusy, node: QemuNode) -> None:
+    """dm-switch is loaded on demand. multipathd and udev leave NAME:spread alone, and its link goes with it."""
+    name = busy.mirror.name
+    busy.mirror.tell(node, "set", name, "--spread-reads", "on")
+    state_wait("reads are spread", lambda: busy.daemons[node].mirror_status(name)["read_reason"], lambda reason: reason == "spread")
+    node.udev_settle()
+    expect_equal("multipathd has taken the device", "spread" in node.run("multipathd", "show", "maps"), False)
+    properties = node.run("udevadm", "info", "--query=property", f"/dev/mapper/{name}:spread").split()
+    expect_equal("udev does not probe the device", "DM_UDEV_DISABLE_DISK_RULES_FLAG=1" in properties, True)
+    busy.mirror.tell(node, "set", name, "--spread-reads", "off")
+    state_wait("the link is removed", lambda: node.run("ls", "/dev/mapper"), lambda names: "spread" not in names)
+
+
 @test
 def path_and_leg_fail(lab):
     """Both nodes write; a path fails; a leg fails and is replaced; the data is compared. Other tools recognize the members."""
@@ -62,6 +75,7 @@ def path_and_leg_fail(lab):
     # Another node has written the superblock of the surviving leg, which causes no event here.
     busy.nodes[-1].run("udevadm", "trigger", *map(busy.mirror.disk_device, busy.mirror.leg_disks()))
     check_members(busy, busy.nodes[-1])
+    check_spread_is_ignored(busy, first)
     busy.end()
     check_pvcreate_refuses(busy, first)
 
