@@ -42,6 +42,9 @@ struct features {
 /* That setting came with the REMEMBERED records. */
 #define FEATURE_NODE_RECORDS FEATURE_SETTING(SETTING_START_AFTER)
 
+/* That one came with the LATENCY records, and the ballot that moves the source. */
+#define FEATURE_LATENCY FEATURE_SETTING(SETTING_KEEP_SOURCE)
+
 /* Incompatible, and only in sector 0 of a superblock of version 2: the mirror has `adopted_bytes`. */
 #define FEATURE_DISPLACED_HEAD (UINT64_C(1) << 0)
 

@@ -22,3 +22,10 @@ const char *leg_change_name(enum leg_state next)
 
 	return next < LEG_STATES_END ? names[next] : "changes";
 }
+
+const char *leg_change_text(const struct leg_change *change)
+{
+	if (change->moves_source)
+		return "becomes the source";
+	return change->removes ? "is removed" : leg_change_name(change->state);
+}

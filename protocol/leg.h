@@ -63,6 +63,8 @@ struct leg_change {
 	struct uuid disk; /* the disk that the leg has after the change, or that it gives up for good */
 	leg_set_t others; /* LEG_OUT: further legs that fail with it */
 	bool removes;	  /* LEG_OUT: the leg, which may be out already, leaves the mirror */
+	bool
+	    moves_source; /* LEG_GOOD: the leg is in sync already, and becomes the source. Only in a proposal */
 	leg_set_t
 	    replaces; /* LEG_BUILDING, for a new leg: the one that is removed when this one is in sync */
 };
@@ -70,7 +72,7 @@ struct leg_change {
 /* The legs whose state it sets. */
 static inline leg_set_t leg_change_legs(const struct leg_change *change)
 {
-	return change->wanted ? leg_bit(change->leg) | change->others : 0;
+	return change->wanted && !change->moves_source ? leg_bit(change->leg) | change->others : 0;
 }
 
 /* Older releases can express it. */
@@ -90,7 +92,8 @@ static inline leg_set_t leg_change_failing(const struct leg_change *change)
 	return leg_change_is_failure(change) ? leg_change_legs(change) : 0;
 }
 
-const char *leg_state_name(enum leg_state state); /* "good", "building", "out" */
-const char *leg_change_name(enum leg_state next); /* "becomes good", "joins", "goes out" */
+const char *leg_state_name(enum leg_state state);	      /* "good", "building", "out" */
+const char *leg_change_name(enum leg_state next);	      /* "becomes good", "joins", "goes out" */
+const char *leg_change_text(const struct leg_change *change); /* also "is removed", "becomes the source" */
 
 #endif

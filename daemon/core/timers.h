@@ -99,6 +99,18 @@ static_assert(LEG_CHANGE_NS < FENCE_TIMEOUT_DEFAULT_S * NS_PER_S &&
 static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 	      "a command outlasts a search that meets a hanging disk");
 
+/* --- a slow leg (LEG-CHANGES 8) --- */
+
+/* A smaller difference between the heartbeats of two legs is ignored. Each takes about three requests. */
+#define LAG_MIN_NS (3 * NS_PER_MS)
+
+/* A source with longer heartbeats stays, because all I/O would wait for a ballot that is likely to time out. */
+#define MOVE_HEARTBEAT_MAX_NS DISK_SLOW_NS
+
+/* The source has moved, or was only busy. The pause before the next attempt doubles from the first value to the second. */
+#define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)
+#define MOVE_PAUSE_MAX_NS (24 * FLAPPING_NS)
+
 /* --- the kernel --- */
 
 /* A call to device-mapper or DLM has taken effect, unless it is blocked. */

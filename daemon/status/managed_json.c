@@ -35,6 +35,8 @@ static struct json_object *leg_json(const struct status_mirror *mirror, unsigned
 	number_add(object, "since_s", leg->since_s);
 	flag_add(object, "source", leg->source);
 	text_add(object, "fault", leg_fault_name(leg->fault));
+	if (leg->is_slow)
+		flag_add(object, "slow", true);
 	if (leg->odd_bytes != 0)
 		number_add(object, "odd_bytes", leg->odd_bytes);
 	if (leg->unreadable_bytes != 0)
@@ -54,9 +56,13 @@ static struct json_object *leg_json(const struct status_mirror *mirror, unsigned
 static void leg_counters_add(struct json_object *object, const struct status_mirror *mirror)
 {
 	struct json_object *waits = array_add(object, "leg_wait_ms"), *odd;
+	struct json_object *heartbeats = array_add(object, "leg_heartbeat_ms");
 
-	for (unsigned i = 0; i < mirror->leg_count; i++)
+	for (unsigned i = 0; i < mirror->leg_count; i++) {
 		json_object_array_add(waits, json_object_new_uint64(mirror->legs[i].wait_ns / NS_PER_MS));
+		json_object_array_add(heartbeats,
+				      json_object_new_uint64(mirror->legs[i].heartbeat_ns / NS_PER_MS));
+	}
 	if (mirror->leg_count <= LEGS_MIN)
 		return;
 	odd = array_add(object, "odd_regions");

@@ -78,7 +78,7 @@ void line_add_legs(struct line *line, const struct outline *mirror, leg_set_t le
 void line_add_change(struct line *line, const struct outline *mirror, const struct leg_change *change)
 {
 	line_add_legs(line, mirror, leg_bit(change->leg));
-	line_add(line, " %s", change->removes ? "is removed" : leg_change_name(change->state));
+	line_add(line, " %s", leg_change_text(change));
 	if (change->others != 0) {
 		line_add(line, " with ");
 		line_add_legs(line, mirror, change->others);

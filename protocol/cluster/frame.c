@@ -328,6 +328,26 @@ static void read_drained(struct bytes_reader *reader, struct record *record)
 	record->drained.state = state < DRAIN_STATES_END ? (enum drain_state)state : DRAIN_UNKNOWN;
 }
 
+static void write_latency(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->latency.mirror);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		bytes_write_u8(writer, (uint8_t)record->latency.behind[leg]);
+	bytes_write_u8(writer, (uint8_t)record->latency.loaded);
+	bytes_write_u8(writer, (uint8_t)record->latency.successors);
+	bytes_write_u64(writer, record->latency.generation);
+}
+
+static void read_latency(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->latency.mirror);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		record->latency.behind[leg] = bytes_read_u8(reader) & ALL_LEGS;
+	record->latency.loaded = bytes_read_u8(reader) & ALL_LEGS;
+	record->latency.successors = bytes_read_u8(reader) & ALL_LEGS;
+	record->latency.generation = bytes_read_u64(reader);
+}
+
 static void write_progress(struct bytes_writer *writer, const struct record *record)
 {
 	write_uuid(writer, &record->draining.mirror);
@@ -439,6 +459,7 @@ static const struct extension_type {
     [RECORD_FROZEN] = {"FROZEN", 14, 0, write_frozen, read_frozen},
     [RECORD_OPTIONS] = {"OPTIONS", 15, 0, write_options, read_options},
     [RECORD_OUTAGE] = {"OUTAGE", 16, 0, write_outage, read_outage},
+    [RECORD_LATENCY] = {"LATENCY", 17, 0, write_latency, read_latency},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)
@@ -561,6 +582,7 @@ const struct uuid *record_mirror(const struct record *record)
 	case RECORD_PROGRESS: return &record->draining.mirror;
 	case RECORD_REMEMBERED: return &record->remembered.record.mirror;
 	case RECORD_FROZEN: return &record->frozen.mirror;
+	case RECORD_LATENCY: return &record->latency.mirror;
 	case RECORD_OUTAGE: return &record->outage.mirror;
 	default: return NULL;
 	}

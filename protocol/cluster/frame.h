@@ -48,6 +48,7 @@ enum record_type {
 	RECORD_FROZEN,	    /* an incarnation of the sender has ended, but its leg devices may hold writes */
 	RECORD_OPTIONS,	    /* those of the sender's daemon that concern other nodes; follows FEATURES */
 	RECORD_OUTAGE,	    /* why legs are out, and why healing fails, as far as the sender has seen it */
+	RECORD_LATENCY, /* the legs that lag behind others for the sender, and where the source may move */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -206,6 +207,15 @@ struct record_outage {
 	char re_add_failure[OUTAGE_HEALING_BYTES], spare_failure[OUTAGE_HEALING_BYTES];
 };
 
+/* Replaces the sender's previous record for this mirror. */
+struct record_latency {
+	struct uuid mirror;
+	leg_set_t behind[LEGS]; /* the legs that are several times faster than this one */
+	leg_set_t loaded;	/* by the sender's own I/O; empty unless a leg lags */
+	leg_set_t successors;	/* that it would accept as the source */
+	uint64_t generation; /* of their epoch, or of the proposal once its trial has passed; 0 without any */
+};
+
 struct record_frozen {
 	uint64_t incarnation;
 	struct uuid mirror;
@@ -232,6 +242,7 @@ struct record {
 		struct record_drained drained;
 		struct record_progress draining;
 		struct record_outage outage;
+		struct record_latency latency;
 		struct record_remembered remembered;
 		struct record_frozen frozen;
 		struct record_options options;

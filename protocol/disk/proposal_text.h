@@ -15,8 +15,7 @@ static inline const char *proposal_text(const struct superblock *superblock,
 {
 	const struct leg_change *proposal = &superblock->proposal;
 	int used = snprintf(ret_text, PROPOSAL_TEXT_BYTES, "leg %u %s",
-			    superblock_number_of(superblock, proposal->leg),
-			    proposal->removes ? "is removed" : leg_change_name(proposal->state));
+			    superblock_number_of(superblock, proposal->leg), leg_change_text(proposal));
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(proposal->others, leg))

@@ -315,6 +315,16 @@ static void read_common_fields(struct bytes_reader *reader, struct superblock *s
 	read_leg_change(reader, &superblock->proposal);
 }
 
+/* No other ballot keeps the leg that it names. So a move needs no field of its own, which older releases would refuse. */
+static bool moves_source(const struct accept_record *record)
+{
+	const struct leg_change *proposal = &record->next.proposal;
+	uint64_t ballot = record->ballot != 0 ? record->ballot : record->next.generation;
+
+	return proposal->wanted && proposal->state == LEG_GOOD &&
+	       leg_set_has(generation_kept(ballot) & superblock_in_sync(&record->next), proposal->leg);
+}
+
 /* The skipped fields are constant or follow from others, and decode_sector() compares them. */
 static void read_v2_fields(struct bytes_reader *reader, const uint8_t *sector, struct accept_record *record)
 {
@@ -340,6 +350,7 @@ static void read_v2_fields(struct bytes_reader *reader, const uint8_t *sector, s
 		resolve_failed_by_error(superblock);
 	bytes_reader_init(&last, sector + ADOPTED_OFFSET, sizeof(uint64_t));
 	superblock->adopted_bytes = bytes_read_u64(&last);
+	superblock->proposal.moves_source = moves_source(record);
 }
 
 /* Returns the version; 0 unless this release would have written the same sector, including the title and the unused bytes. */

@@ -197,6 +197,8 @@ void superblock_apply(struct superblock *superblock, const struct leg_change *ch
 		superblock->legs[leg].is_given_up = is_forced && change->state == LEG_OUT &&
 						    !superblock_is_plain(&before);
 	}
+	if (change->moves_source)
+		superblock->source = change->leg;
 	if (change->removes)
 		remove_leg(superblock, change->leg);
 	superblock->upkeep.failed_by_error &= superblock_failed(superblock);

@@ -7,6 +7,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/metadata/latency.h"
 #include "daemon/core/managed/node/commands.h"
 #include "daemon/core/managed/node/confirmation.h"
 #include "daemon/core/managed/node/internal.h"
@@ -46,6 +47,7 @@ struct core *core_new(const struct core_config *config)
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);
 	own->calm_ns = DEFAULT(config->calm_ns, DISRUPTION_NS);
+	own->lag_rounds = DEFAULT(config->lag_rounds, LAG_ROUNDS);
 	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, HANG_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, FENCE_TIMEOUT_DEFAULT_S * CORE_NS_PER_S);
 	core->host.configured = config->alone ? node_bit(config->node) : ALL_NODES;

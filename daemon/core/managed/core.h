@@ -32,6 +32,7 @@ struct core_config {
 	uint64_t hang_timeout_ns;  /* until the queued I/O of a disk is failed; UINT64_MAX: never */
 	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
 	uint64_t calm_ns;	   /* without any trouble, until a node reads locally */
+	uint32_t lag_rounds;	   /* heartbeats over which the legs are compared */
 	uint32_t waiting_max;	   /* requests of the kernel that may wait, for each mirror */
 
 	/* Options of the ports, which the core only reports. */

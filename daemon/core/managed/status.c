@@ -9,6 +9,7 @@
 #include "daemon/core/managed/diagnosis/diagnosis.h"
 #include "daemon/core/managed/diagnosis/start_forecast.h"
 #include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/metadata/latency.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -132,6 +133,8 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 		ret->state = superblock->legs[leg].state;
 		ret->since_s = superblock->legs[leg].since_s;
 		ret->source = superblock->source == leg;
+		ret->is_slow = leg_set_has(latency_slow_legs(context), leg);
+		ret->heartbeat_ns = ret->state == LEG_OUT ? 0 : latency_lasting_ns(context, leg);
 		ret->failed_by_error = leg_set_has(superblock->upkeep.failed_by_error, leg) &&
 				       (ret->state == LEG_OUT ||
 					leg_set_has(leg_change_failing(&superblock->proposal), leg));
@@ -394,6 +397,7 @@ const char *status_reason_name(enum status_reason reason)
 	    [REASON_STALLED] = "stalled",
 	    [REASON_LISTENER] = "listener",
 	    [REASON_DEVICES] = "devices",
+	    [REASON_SLOW_LEG] = "slow-leg",
 	};
 
 	return NAMES[reason];

@@ -38,6 +38,7 @@ enum status_reason {
 	REASON_STALLED,	   /* I/O waits, and no other reason explains it */
 	REASON_LISTENER,   /* another program subscribes to the kernel's log requests, or some have failed */
 	REASON_DEVICES,	   /* another program has removed, renamed or changed a device of the mirror */
+	REASON_SLOW_LEG,   /* a leg is several times slower than another */
 	REASONS_END
 };
 
@@ -103,6 +104,8 @@ struct status_leg {
 	uint64_t since_s; /* 0: since the mirror was made */
 	bool source;
 	enum leg_fault fault;
+	bool is_slow;
+	uint64_t heartbeat_ns;		  /* how long its recent heartbeats took */
 	uint64_t wait_ns;		  /* for how long its disk has not answered */
 	char out_text[STATUS_TEXT_BYTES]; /* that it is out, and why, even if a worse trouble hides that */
 };

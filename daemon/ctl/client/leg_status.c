@@ -25,6 +25,7 @@ static struct leg decode_leg(struct json_object *mirror, unsigned number)
 	while (leg.state < LEG_OUT && strcmp(member_text(object, "state"), leg_state_name(leg.state)) != 0)
 		leg.state++;
 	leg.is_source = member_flag(object, "source");
+	leg.is_slow = member_flag(object, "slow");
 	/* With two legs, only the mirror has this member. */
 	leg.failed_by_error = member_flag(member(object, "failed_by_error") != NULL ? object : mirror,
 					  "failed_by_error");

@@ -16,7 +16,7 @@ struct leg {
 	struct uuid disk;     /* zero: it has none */
 	struct leg_word word; /* for advice */
 	enum leg_state state;
-	bool is_source, failed_by_error;
+	bool is_source, is_slow, failed_by_error;
 	leg_set_t replaces;
 	uint64_t odd_regions, odd_bytes, unreadable_bytes;
 	char device[LEG_TEXT_BYTES]; /* empty if it is gone, or the daemon was started after the leg failed */

@@ -21,6 +21,7 @@ enum conversion {
 	IS_COMPLETE,
 	IS_VERIFYING,
 	LEG_IS_UP,
+	LEG_IS_SLOW,
 };
 
 struct metric {
@@ -50,6 +51,10 @@ static const struct metric metrics[] = {
     {MANAGED, "leg_up", "gauge", "/legs", LEG_IS_UP, "leg", "The leg is good, and its disk works."},
     {MANAGED, "leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
      "How long the leg's disk has not answered this node."},
+    {MANAGED, "leg_slow", "gauge", "/legs", LEG_IS_SLOW, "leg",
+     "The leg is several times slower than another, on all nodes."},
+    {MANAGED, "leg_heartbeat_seconds", "gauge", "/leg_heartbeat_ms", MILLISECONDS, "leg",
+     "How long a heartbeat of this node takes on the leg's disk."},
     {MANAGED, "failed", "gauge", "/state", IS_FAILED, NULL,
      "I/O on this node fails, or has waited for 10 seconds."},
     {MANAGED, "lost_writes_timestamp_seconds", "gauge", "/lost_writes_s", NUMBER, NULL,
@@ -176,6 +181,13 @@ static bool leg_is_up(struct json_object *mirror, size_t number)
 	       *legs.items[number].fault == '\0';
 }
 
+static bool leg_is_slow(struct json_object *mirror, size_t number)
+{
+	const struct legs legs = legs_decode(mirror);
+
+	return number < legs.count && legs.items[number].is_slow;
+}
+
 /* `leg` is the place of `value` in its array, if the metric has a series for each leg. */
 static uint64_t convert(enum conversion conversion, struct json_object *object, struct json_object *value,
 			size_t leg)
@@ -193,6 +205,7 @@ static uint64_t convert(enum conversion conversion, struct json_object *object, 
 	case IS_COMPLETE: return is_word(value, "complete") || is_word(value, "repaired");
 	case IS_VERIFYING: return number != 0 || member(object, "verifying_node") != NULL;
 	case LEG_IS_UP: return leg_is_up(object, leg);
+	case LEG_IS_SLOW: return leg_is_slow(object, leg);
 	}
 	return number;
 }

@@ -243,6 +243,8 @@ static const char *legs_text(struct json_object *mirror, bool with_disks, char r
 		if (*leg->fault != '\0') {
 			(void)snprintf(name, sizeof(name), " (%s)", leg->fault);
 			text_append(ret_text, name);
+		} else if (leg->is_slow) {
+			text_append(ret_text, " (slow)");
 		}
 	}
 	return ret_text;

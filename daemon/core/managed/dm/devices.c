@@ -103,8 +103,18 @@ bool devices_are_quiesced(const struct devices *devices)
 	       (!context_devices_exist(devices->context) || context_devices_are_halted(devices->context));
 }
 
+/* Each write has reached all legs or none. */
+static bool have_drained_cleanly(const struct devices *devices)
+{
+	return devices->context->devices.now == DEVICES_SUSPENDED && !is_applying(devices) &&
+	       devices_health_is_known(devices, devices->health_requests) &&
+	       devices_have_no_errors(devices) && !devices_may_write_unmarked(devices);
+}
+
 bool devices_allow_vote(const struct devices *devices)
 {
+	if (devices->context->superblock.proposal.moves_source && context_devices_exist(devices->context))
+		return have_drained_cleanly(devices);
 	if (devices_are_quiesced(devices))
 		return true;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -374,6 +384,15 @@ static bool drain_may_hang(const struct devices *devices)
 	       !disks_all_work(context);
 }
 
+/* The previous daemon may have voted to move the source, which a later round can adopt. Any plan would resume the mirror. */
+static bool inherits_vote_to_move(const struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	return context->was_paused && devices->reloaded_ns == 0 && context->superblock.proposal.wanted &&
+	       plan_has_voted(context);
+}
+
 /* Other nodes wait for a stop or a vote, and the plan for that cannot be made or keeps failing. `plan` is NULL if there is none. */
 static bool must_freeze(const struct devices *devices, const struct table_plan *plan)
 {
@@ -387,6 +406,8 @@ static bool must_freeze(const struct devices *devices, const struct table_plan *
 	if (context_phase(context) == PHASE_HOLDING)
 		return plan == NULL || !plan->suspended || drain_may_hang(devices) ||
 		       (keeps_failing && devices->plan.suspended);
+	if (plan != NULL && inherits_vote_to_move(devices))
+		return true;
 	return leg_change_is_failure(&context->superblock.proposal) && keeps_failing &&
 	       suspends_a_leg(&devices->plan);
 }

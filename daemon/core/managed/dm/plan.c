@@ -82,7 +82,8 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 	if (leg_set_has(superblock_in_sync(superblock) & ~pledge_legs(context), leg) &&
 	    context_is_redundant(context))
 		return true;
-	if (leg_set_has(superblock_kept(superblock, proposal), leg))
+	if (leg_set_has(superblock_kept(superblock, proposal), leg) ||
+	    (proposal->moves_source && !plan_has_voted(context)))
 		return false;
 	/* It may have voted to add it. Or it has just been removed, and its next table would read from a disk that is failing. */
 	if (!leg_set_has(plan_legs_to_suspend(context), leg))
@@ -268,6 +269,13 @@ static void rank_legs(const struct superblock *superblock, struct table_plan *pl
 	}
 }
 
+/* A drain needs all legs to run. The mirror then stays suspended until the epoch ends; see waits_for_superblock(). */
+static bool drains_for_move(const struct context *context)
+{
+	return context->superblock.proposal.moves_source && context->devices.now == DEVICES_LIVE &&
+	       has_given_up_nothing(context) && disks_all_work(context);
+}
+
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan)
 {
@@ -293,7 +301,8 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 		return false;
 	ret_plan->listed = superblock->listed | leg_change_legs(&superblock->proposal);
 	ret_plan->source = superblock->source;
-	ret_plan->suspended = phase == PHASE_HOLDING && (!rejected || has_intact_data(context));
+	ret_plan->suspended = phase == PHASE_HOLDING ? !rejected || has_intact_data(context)
+						     : drains_for_move(context);
 	ret_plan->shortcut = plan_has_shortcut(context);
 	ret_plan->size_bytes = usable_bytes(context);
 	ret_plan->region_bytes = superblock->region_bytes;
@@ -374,7 +383,9 @@ void plan_check(const struct context *context, const struct table_plan *applied,
 	bool is_idle = !context_devices_exist(context) || context_devices_are_halted(context);
 
 	INVARIANT(context_is_active(context) || context_phase(context) == PHASE_HOLDING);
-	INVARIANT(IMPLIES(plan->suspended, context_phase(context) == PHASE_HOLDING && !plan->replace));
+	INVARIANT(IMPLIES(plan->suspended, (context_phase(context) == PHASE_HOLDING ||
+					    context->superblock.proposal.moves_source) &&
+					       !plan->replace));
 	INVARIANT(IMPLIES(plan->shortcut, context_is_converted(context)));
 	INVARIANT(plan->size_bytes <= context->superblock.size_bytes &&
 		  leg_set_has(plan->listed, plan->source));

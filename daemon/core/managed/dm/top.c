@@ -39,7 +39,8 @@ bool top_delays_proposal(const struct top *top)
 {
 	const struct leg_change *proposal = &top->context->superblock.proposal;
 
-	return proposal->wanted && proposal->state == LEG_GOOD && top_is_stale(top);
+	return proposal->wanted && proposal->state == LEG_GOOD && !proposal->moves_source &&
+	       top_is_stale(top);
 }
 
 /* The suspend of NAME waits for all writes, like that of a mirror. Failing a leg is more urgent. */

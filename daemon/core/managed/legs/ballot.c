@@ -520,6 +520,11 @@ bool ballot_is_idle(const struct ballot *ballot)
 	return ballot->state.now == BALLOT_IDLE;
 }
 
+bool ballot_is_own(const struct ballot *ballot, uint64_t generation)
+{
+	return generation == ballot->generation;
+}
+
 bool ballot_has_accepted(const struct ballot *ballot)
 {
 	return ballot->state.now >= BALLOT_ACCEPTING;

@@ -38,7 +38,8 @@ bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept);
 bool ballot_begin(struct ballot *ballot, const struct superblock *wanted);
 
 bool ballot_is_idle(const struct ballot *ballot);
-bool ballot_has_accepted(const struct ballot *ballot); /* its accept record may be on a disk */
+bool ballot_has_accepted(const struct ballot *ballot);		      /* its accept record may be on a disk */
+bool ballot_is_own(const struct ballot *ballot, uint64_t generation); /* the last that it has proposed */
 
 /* The `wanted` of the ballot in progress; NULL if there is none. */
 const struct superblock *ballot_wanted(const struct ballot *ballot);

@@ -12,6 +12,7 @@
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/legs/source_move.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -40,15 +41,24 @@ static unsigned outbids(const struct leader *leader)
 	return context_shares_epoch(leader->context, leader->outbid) ? leader->outbids : 0;
 }
 
-/* Of two nodes that have voted for opposite failures, the one with the lower ballot stops, unless it objects. */
-static bool is_behind(const struct leader *leader)
+/* On a slow disk, the others can find this node's proposal before it has finished storing it. */
+static bool rival_is_ahead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 
 	return nodes_are_ahead(context) &&
 	       (context_superblock_is_old(context) ||
-		!participant_objection(context, leader->ballot).wanted ||
-		(outbids(leader) >= OUTBIDS_MAX && ballot_is_idle(leader->ballot)));
+		!ballot_is_own(leader->ballot, nodes_highest_ballot(context, nodes_able_to_lead(context))));
+}
+
+/* Of two nodes that have voted for opposite failures, the one with the lower ballot stops, unless it objects. */
+static bool is_behind(const struct leader *leader)
+{
+	const struct context *context = leader->context;
+
+	return rival_is_ahead(leader) && (context_superblock_is_old(context) ||
+					  !participant_objection(context, leader->ballot).wanted ||
+					  (outbids(leader) >= OUTBIDS_MAX && ballot_is_idle(leader->ballot)));
 }
 
 /* A node that has reported a stop, or whose slot was released or recovered, has no say. */
@@ -157,14 +167,14 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	}
 	if (!ballot_begin(leader->ballot, &wanted))
 		return false;
-	if (nodes_are_ahead(context)) {
+	if (rival_is_ahead(leader)) {
 		INVARIANT(disks_without_cache(context) != 0 && context_participates(context));
 		leader->outbids = outbids(leader) + 1;
 		leader->outbid = context->superblock.generation;
 		leader->outbid_ns = context->host->now_ns + REACTION_NS;
 	}
 	log_mirror(context, LOG_DEBUG, "proposing a leg change: leg %u %s",
-		   context_number(context, change->leg), leg_change_name(change->state));
+		   context_number(context, change->leg), leg_change_text(change));
 	return true;
 }
 
@@ -189,11 +199,11 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 		return false;
 	if (missing != NODE_NONE)
 		log_mirror(context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
-			   missing, context_number(context, open->leg), leg_change_name(open->state));
+			   missing, context_number(context, open->leg), leg_change_text(open));
 	return true;
 }
 
-/* The proposal of another ballot is open. It is run again if this node can; otherwise it is aborted or replaced. */
+/* The proposal of another ballot is open. It is run again if this node can; otherwise, or if it is a move, it is aborted or replaced. */
 static bool take_over(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -203,7 +213,10 @@ static bool take_over(struct leader *leader)
 
 	if (objection.wanted)
 		return context_is_due(context, leader->outbid_ns) && propose(leader, &objection);
-	if (ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
+	if (open->moves_source && !context_participates(context))
+		return false;
+	if (!open->moves_source &&
+	    ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
 		return (context_participates(context) || leg_change_is_failure(open)) &&
 		       propose(leader, open);
 	if (ballot_is_possible(leader->ballot, in_sync))
@@ -279,7 +292,7 @@ static bool start_work(struct leader *leader)
 {
 	const struct context *context = leader->context;
 	struct superblock next = superblock_converted(&context->superblock);
-	struct leg_change removal = due_removal(context);
+	struct leg_change removal = due_removal(context), move = source_move_due(context);
 	node_id_t requester = node_set_last(rules_requesting(context));
 
 	INVARIANT(context_participates(context) && ballot_is_idle(leader->ballot) &&
@@ -295,7 +308,7 @@ static bool start_work(struct leader *leader)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state == LEG_BUILDING)
 			return check_rebuild(leader, leg);
-	return false;
+	return move.wanted && propose(leader, &move);
 }
 
 /* --- deciding --- */
@@ -468,6 +481,19 @@ static bool collect_failure(struct leader *leader)
 	       abort_proposal(leader, NODE_NONE);
 }
 
+/* All I/O waits for a move, and nothing needs it. So any doubt ends it. */
+static bool collect_move(struct leader *leader)
+{
+	const struct context *context = leader->context;
+
+	if (!source_move_is_wanted(context))
+		return abort_proposal(leader, NODE_NONE);
+	if (rules_missing_node(context) == NODE_NONE && source_move_is_confirmed(context))
+		return decide(leader);
+	return context_is_due(context, change_proposal_ns(context) + VOTE_NS) &&
+	       abort_proposal(leader, rules_missing_node(context));
+}
+
 static bool collect(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -478,6 +504,8 @@ static bool collect(struct leader *leader)
 		return decide(leader);
 	if (leg_change_is_failure(change))
 		return collect_failure(leader);
+	if (change->moves_source)
+		return collect_move(leader);
 	/* That node has left without a vote, and may have taken the last work with it. */
 	if (change->state == LEG_GOOD && rules_slot_awaits_recovery(context))
 		return abort_proposal(leader, NODE_NONE);

@@ -177,7 +177,7 @@ static bool prepare_slot(struct participant *participant)
 	if (proposed == LEG_BUILDING && !rebuild_work_schedule(participant->work, context))
 		return false;
 	/* The leg's copy of this slot may date from before it failed (hazard M11). */
-	if (proposed == LEG_GOOD)
+	if (proposed == LEG_GOOD && !context->superblock.proposal.moves_source)
 		(void)slot_rewrite(context->slot, context_regions(context));
 	participant->slot_version = proposed == LEG_OUT ? 0 : slot_hurry(context->slot);
 	move(participant, PARTICIPANT_PERSISTING);
@@ -215,7 +215,7 @@ static void acknowledge(struct participant *participant)
 
 	check_vote(participant);
 	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s",
-		   context_number(context, proposal->leg), leg_change_name(proposal->state));
+		   context_number(context, proposal->leg), leg_change_text(proposal));
 	pledge_vote(context, kept_legs(context));
 	(void)slot_vote(context->slot, context->superblock.generation);
 	move(participant, PARTICIPANT_ACKNOWLEDGED);

@@ -60,14 +60,6 @@ void rebuild_check_restart(struct rebuild_check *check)
 	check->generation = 0;
 }
 
-/* Every slot is empty, recovered, or that of a member that still writes. A joining one could not store its vote on this leg. */
-static bool all_slots_are_accounted_for(const struct context *context)
-{
-	if (peers_in_use(context->peers) != standing_nodes(context, STANDING_VOTING))
-		return false;
-	return peers_released(context->peers) == 0 && !peers_reconnect_open(context->peers);
-}
-
 static enum rebuild_result begin(struct rebuild_check *check)
 {
 	const struct context *context = check->context;
@@ -89,7 +81,7 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	INVARIANT(check->generation == context->superblock.generation &&
 		  peers_answered(context->peers, check->ticket));
 	INVARIANT(!check->bitmaps.reading && node_set_has(nodes_with_slot(context), node));
-	if (!all_slots_are_accounted_for(context))
+	if (!rules_slots_are_accounted_for(context))
 		return move(check, CHECK_IDLE);
 	/* Bits stay on the disk for a leg that is out. Then only the broadcasts and the votes show that no work is left. */
 	if (peers_bar(context->peers, node) && superblock_failed(&context->superblock) == 0) {

@@ -96,6 +96,13 @@ bool rules_slot_awaits_recovery(const struct context *context)
 	return false;
 }
 
+bool rules_slots_are_accounted_for(const struct context *context)
+{
+	if (peers_in_use(context->peers) != standing_nodes(context, STANDING_VOTING))
+		return false;
+	return peers_released(context->peers) == 0 && !peers_reconnect_open(context->peers);
+}
+
 bool rules_source_is_needed(const struct context *context)
 {
 	return disks_works(context, context->superblock.source) &&

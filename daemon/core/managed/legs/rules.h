@@ -28,6 +28,9 @@ struct leg_change rules_widen(const struct context *context, struct leg_change f
 /* A node has deactivated the mirror with regions left to resync. */
 bool rules_slot_awaits_recovery(const struct context *context);
 
+/* Every slot is empty, recovered, or that of a member that still writes. A joining one could not store its vote on a new leg. */
+bool rules_slots_are_accounted_for(const struct context *context);
+
 /* The source works, and may have data that the other legs in sync lack. So only an error makes it leave. */
 bool rules_source_is_needed(const struct context *context);
 

@@ -64,6 +64,17 @@ unsigned sites_favoured_leg(const struct context *context, node_set_t without_da
 	return ranking_best(&context->superblock, favoured, RANKING_ANY_SITE);
 }
 
+leg_set_t sites_possible_sources(const struct context *context)
+{
+	leg_set_t near = 0;
+
+	if (leg_set_has(tie_legs(context), context->superblock.source))
+		return tie_legs(context);
+	NODE_FOREACH (node, nodes_running(context))
+		near |= sites_local_legs(context, node);
+	return leg_set_has(near, context->superblock.source) ? near : ALL_LEGS;
+}
+
 void sites_note_reports(struct sites *sites, const struct context *context)
 {
 	node_set_t reported = nodes_members(context) & ~replica_incomplete(&context->host->replica);

@@ -24,6 +24,9 @@ node_set_t sites_nodes_without_data(const struct context *context);
  */
 unsigned sites_favoured_leg(const struct context *context, node_set_t without_data);
 
+/* The source does not leave the site that wins a tie, nor one with active nodes for one without. */
+leg_set_t sites_possible_sources(const struct context *context);
+
 /* What this node's site could do alone. The disks of the `hung` legs do not answer. */
 enum site_state sites_state(const struct sites *sites, const struct context *context, leg_set_t hung);
 

@@ -32,6 +32,7 @@ struct context {
 	bool inherited;	    /* from a previous daemon */
 	leg_set_t legs_ran; /* under that daemon; see struct standing_mirror */
 	bool was_suspended; /* likewise, and not just for a reload */
+	bool was_paused;    /* suspended, but for a reload or a move of the source */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */
@@ -64,6 +65,7 @@ struct context {
 	struct disk_io *disk_io;
 	struct change *change;
 	struct progress *progress;
+	struct latency *latency;
 	struct pledge *pledge;
 	struct service_note *service;
 	struct own_blocks *own_blocks; /* by leg */

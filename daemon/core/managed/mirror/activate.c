@@ -207,7 +207,7 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 	if (late != NODE_NONE && late != context->node && disks_can_serve(context))
 		return lifecycle_wait(mirror,
 				      CONDITION(WAIT_ACKNOWLEDGEMENT, .node = late, .leg = proposal->leg,
-						.detail = leg_change_name(proposal->state)));
+						.detail = leg_change_text(proposal)));
 	if (recording_is_awaited(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
 	if (disks_is_rejected(context, leg))

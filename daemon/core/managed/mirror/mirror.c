@@ -45,6 +45,7 @@ static void create_metadata(struct mirror *mirror)
 	context->disk_io = &mirror->disk_io;
 	context->change = &mirror->change;
 	context->progress = &mirror->progress;
+	context->latency = &mirror->latency;
 	context->pledge = &mirror->pledge;
 	pledge_reset(context);
 	context->service = &mirror->service;
@@ -160,6 +161,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->context.inherited = true;
 	mirror->service = standing->service;
 	mirror->context.was_suspended = standing->is_suspended && standing->service.state != SERVICE_RUNNING;
+	mirror->context.was_paused = standing->is_suspended && !mirror->context.was_suspended;
 	for (unsigned leg = 0; leg < LEGS && !mirror->context.was_suspended; leg++)
 		mirror->context.legs_ran |= standing->leg_runs[leg] ? leg_bit(leg) : 0;
 	mirror->lifecycle.handed_over = standing->handed_over;
@@ -345,6 +347,7 @@ static bool step_legs(struct mirror *mirror)
 	if (change_pending_failures(context) != 0)
 		cleared_invalidate(context, change_pending_failures(context));
 	leg_request_check(context);
+	source_move_advance(&mirror->source_move, context);
 	failed_disk_advance(&mirror->failed_disk, context);
 	failure_request_change(&mirror->failure);
 	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
@@ -479,6 +482,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	bool is_flushed = false;
 
 	lost_writes_io_ended(&mirror->lost_writes, &request, event);
+	latency_io_ended(context, &request, errors[0]);
 	if (request.type == EFFECT_FLUSH)
 		is_flushed = disk_io_flush_ended(context, &request, errors);
 	switch (purpose) {
@@ -679,6 +683,7 @@ void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct i
 	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample);
 
 	progress_sample(&mirror->context, now_ns, &sample->mirror.queues[IO_WRITES], is_flowing);
+	latency_sample(&mirror->context, sample, leg_set_count(devices_preferred(&mirror->devices)) > 1);
 }
 
 /* --- for the status and the broadcasts --- */
@@ -791,4 +796,9 @@ bool mirror_is_recording_recovery(const struct mirror *mirror)
 struct record_visibility mirror_visibility_record(const struct mirror *mirror)
 {
 	return visibility_record(&mirror->visibility);
+}
+
+struct record_latency mirror_latency_record(const struct mirror *mirror)
+{
+	return source_move_record(&mirror->source_move, &mirror->context);
 }

@@ -130,5 +130,6 @@ struct request_summary mirror_requests(const struct mirror *mirror);
 bool mirror_is_recording_recovery(const struct mirror *mirror);
 
 struct record_visibility mirror_visibility_record(const struct mirror *mirror);
+struct record_latency mirror_latency_record(const struct mirror *mirror);
 
 #endif

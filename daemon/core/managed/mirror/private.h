@@ -27,6 +27,7 @@
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/sites.h"
+#include "daemon/core/managed/legs/source_move.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/legs/visibility.h"
 #include "daemon/core/managed/metadata/bitmaps.h"
@@ -102,6 +103,7 @@ struct mirror {
 	struct disk_io disk_io;
 	struct change change;
 	struct progress progress;
+	struct latency latency;
 	struct pledge pledge;
 	struct service_note service;
 	struct own_blocks own_blocks[LEGS];
@@ -144,6 +146,7 @@ struct mirror {
 	struct leader leader;
 	struct survivor survivor;
 	struct sites sites;
+	struct source_move source_move;
 	struct blocker blocker;
 	struct hang hang;
 	struct visibility visibility;

@@ -252,6 +252,14 @@ static void apply_ended(struct replica *replica, node_id_t sender, const struct 
 		mirror->ended = *report;
 }
 
+static void apply_latency(struct replica *replica, node_id_t sender, const struct record_latency *report)
+{
+	struct report *mirror = report_of(replica, sender, &report->mirror);
+
+	if (mirror != NULL)
+		mirror->latency = *report;
+}
+
 static void apply_progress(struct replica *replica, node_id_t sender, const struct record_progress *report)
 {
 	struct report *mirror = report_of(replica, sender, &report->mirror);
@@ -439,6 +447,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_RESERVATION: apply_reservation(replica, sender, &record->reservation); break;
 	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
 	case RECORD_OUTAGE: apply_outage(replica, sender, &record->outage); break;
+	case RECORD_LATENCY: apply_latency(replica, sender, &record->latency); break;
 	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
 	case RECORD_REMEMBERED: apply_remembered(node, &record->remembered); break;
 	case RECORD_FROZEN: apply_frozen(replica, sender, &record->frozen); break;

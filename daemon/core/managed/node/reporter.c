@@ -187,6 +187,19 @@ static bool progress_matches(const struct record *record, const struct report *r
 	return record->draining.count == report->draining.count;
 }
 
+static void build_latency(const struct mirror *mirror, struct record *record)
+{
+	record->latency = mirror_latency_record(mirror);
+}
+
+static bool latency_matches(const struct record *record, const struct report *report)
+{
+	const struct record_latency *a = &record->latency, *b = &report->latency;
+
+	return memcmp(a->behind, b->behind, sizeof(a->behind)) == 0 && a->loaded == b->loaded &&
+	       a->successors == b->successors && a->generation == b->generation;
+}
+
 enum section {
 	BEFORE_BITMAPS, /* these records of a mirror are never split between frames */
 	AFTER_BITMAPS,
@@ -208,6 +221,7 @@ static const struct record_kind {
     {RECORD_RESERVATION, AFTER_BITMAPS, build_reservation, reservation_matches, true},
     {RECORD_SURVIVOR, AFTER_BITMAPS, build_survivor, survivor_matches, false},
     {RECORD_PROGRESS, AFTER_BITMAPS, build_progress, progress_matches, false},
+    {RECORD_LATENCY, AFTER_BITMAPS, build_latency, latency_matches, false},
 };
 #define RECORDS_END (RECORDS + sizeof(RECORDS) / sizeof(RECORDS[0]))
 

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/latency.h"
+
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
+
+#define LAG_FACTOR	   4
+#define LOADED_SAMPLES_MIN (64 / LAG_FACTOR)
+
+bool latency_is_much_longer(uint64_t time_ns, uint64_t other_ns)
+{
+	return time_ns >= LAG_FACTOR * other_ns && time_ns >= other_ns + LAG_MIN_NS;
+}
+
+static leg_set_t compared_legs(const struct context *context)
+{
+	return context_is_active(context) ? superblock_in_sync(&context->superblock) : 0;
+}
+
+/* --- what all nodes report --- */
+
+static node_set_t measuring_nodes(const struct context *context)
+{
+	return nodes_running(context) & replica_supporting(&context->host->replica, FEATURE_LATENCY);
+}
+
+leg_set_t latency_faster_legs(const struct context *context, unsigned leg)
+{
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t faster = context->latency->legs[leg].behind & compared_legs(context);
+	node_set_t site = superblock_site(superblock, leg);
+
+	if (faster == 0 || !replica_is_complete(&context->host->replica) ||
+	    standing_nodes(context, STANDING_ABSENT) != 0)
+		return 0;
+	NODE_FOREACH (node, measuring_nodes(context))
+		faster &= context_report(context, node)->latency.behind[leg];
+	/* Only a node at the leg's own site can tell its speed from its distance. */
+	for (unsigned other = 0; other < LEGS && (site & measuring_nodes(context)) == 0; other++)
+		if (superblock_site(superblock, other) != site)
+			faster &= ~leg_bit(other);
+	return faster;
+}
+
+/* An older daemon does not report its load. */
+leg_set_t latency_loaded_legs(const struct context *context)
+{
+	leg_set_t legs = context->latency->loaded;
+
+	if (measuring_nodes(context) != nodes_running(context))
+		return ALL_LEGS;
+	NODE_FOREACH (node, nodes_running(context))
+		legs |= context_report(context, node)->latency.loaded;
+	return legs;
+}
+
+struct record_latency latency_record(const struct context *context)
+{
+	struct record_latency record = {.mirror = context->id};
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		record.behind[leg] = context->latency->legs[leg].behind;
+		if (record.behind[leg] != 0)
+			record.loaded = context->latency->loaded;
+	}
+	return record;
+}
+
+/* --- load --- */
+
+/* Writes queue on the slowest leg, however small the difference. But then they keep the others busy, too. */
+void latency_sample(const struct context *context, const struct io_sample *sample, bool reads_are_spread)
+{
+	leg_set_t written = 0;
+	bool all_are_loaded;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		written |= sample->legs[leg].queues[IO_WRITES].in_flight > 0 ? leg_bit(leg) : 0;
+	all_are_loaded = context_is_active(context) && ((compared_legs(context) & ~written) == 0 ||
+							slot_header(context->slot)->lock.count > 0);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t *history = &context->latency->legs[leg].load_history;
+		bool is_read = !reads_are_spread && sample->legs[leg].queues[IO_READS].in_flight > 0;
+
+		*history = *history << 1 | (is_read || all_are_loaded);
+	}
+}
+
+/* --- rounds --- */
+
+/* The reads that have moved to the other leg must not make a slow one look well. */
+static bool lags_now(const struct context *context, unsigned leg, unsigned other)
+{
+	const struct leg_latency *own = &context->latency->legs[leg];
+
+	return latency_is_much_longer(own->last.total_ns, latency_of(context, other).total_ns) ||
+	       (leg_set_has(context->latency->slow, leg) &&
+		leg_set_has(own->behind & latency_loaded_legs(context), other) &&
+		latency_is_much_longer(own->last.total_ns, own->normal_ns));
+}
+
+/* A lag begins with seven eighths of the last rounds, and ends with half of them. */
+static void compare(const struct context *context, unsigned leg, unsigned other)
+{
+	struct leg_latency *own = &context->latency->legs[leg];
+	uint32_t *history = &own->lag_history[other];
+	unsigned rounds = context->host->config.lag_rounds, lagged;
+	bool lags = lags_now(context, leg, other);
+
+	*history = (*history << 1 | lags) & ((UINT32_C(1) << rounds) - 1);
+	if (((leg_bit(leg) | leg_bit(other)) & ~compared_legs(context)) != 0)
+		*history = 0;
+	lagged = (unsigned)__builtin_popcount(*history);
+	if (lagged <= rounds / 2)
+		own->behind &= ~leg_bit(other);
+	if (!lags || lagged < rounds - rounds / 8)
+		return;
+	own->behind |= leg_bit(other);
+	if (leg_set_has(latency_faster_legs(context, leg), other) &&
+	    !leg_set_has(context->latency->slow | latency_loaded_legs(context), leg))
+		latency_note_slow(context, leg, latency_of(context, other).total_ns);
+}
+
+static void end_round(const struct context *context)
+{
+	struct latency *latency = context->latency;
+
+	latency->round_ns = context->host->now_ns;
+	latency->rounds++;
+	latency->loaded = 0;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (__builtin_popcountll(latency->legs[leg].load_history) >= LOADED_SAMPLES_MIN)
+			latency->loaded |= leg_bit(leg);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		latency->legs[leg].recent_ns[latency->rounds % RECENT_ROUNDS] = latency->legs[leg]
+										    .last.total_ns;
+		for (unsigned other = 0; other < LEGS; other++)
+			compare(context, leg, other);
+		if (latency->legs[leg].behind == 0)
+			latency->slow &= ~leg_bit(leg);
+	}
+}
+
+/* The write of a heartbeat begins when its read ends. */
+void latency_io_ended(const struct context *context, const struct disk_request *request, int error)
+{
+	struct latency *latency = context->latency;
+	struct leg_latency *own = &latency->legs[TOKEN_LEG(request->token)];
+	uint64_t now_ns = context->host->now_ns;
+
+	if (request->legs != 0 && TOKEN_PURPOSE(request->token) == FOR_HEARTBEATS)
+		own->read_begun_ns = request->begun_ns;
+	if (request->legs == 0 || TOKEN_PURPOSE(request->token) != FOR_HEARTBEAT || error != 0)
+		return;
+	own->last = (struct heartbeat_time){.begun_ns = own->read_begun_ns,
+					    .read_ns = request->begun_ns - own->read_begun_ns,
+					    .total_ns = now_ns - own->read_begun_ns};
+	latency->timed |= request->legs;
+	if ((compared_legs(context) & ~latency->timed) != 0)
+		return;
+	latency->timed = 0;
+	/* A burst of extra heartbeats must not make a spike look lasting. */
+	if (now_ns >= latency->round_ns + HEARTBEAT_NS * 3 / 4)
+		end_round(context);
+}
+
+/* --- results --- */
+
+void latency_note_slow(const struct context *context, unsigned leg, uint64_t normal_ns)
+{
+	context->latency->slow |= leg_bit(leg);
+	context->latency->legs[leg].normal_ns = normal_ns;
+}
+
+leg_set_t latency_slow_legs(const struct context *context)
+{
+	return context->latency->slow & compared_legs(context);
+}
+
+struct heartbeat_time latency_of(const struct context *context, unsigned leg)
+{
+	return context->latency->legs[leg].last;
+}
+
+uint64_t latency_lasting_ns(const struct context *context, unsigned leg)
+{
+	const uint64_t *times = context->latency->legs[leg].recent_ns;
+	uint64_t median_ns = 0;
+
+	for (unsigned i = 0; i < RECENT_ROUNDS; i++) {
+		unsigned reached = 0;
+
+		for (unsigned other = 0; other < RECENT_ROUNDS; other++)
+			reached += times[other] >= times[i];
+		if (reached > RECENT_ROUNDS / 2 && times[i] > median_ns)
+			median_ns = times[i];
+	}
+	return median_ns;
+}
