@@ -145,6 +145,9 @@ void disk_is_attached(struct small_cluster *cluster, unsigned leg);
 /* Disks fail for one node, or (NODE_NONE) for all. */
 void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t node, bool fails);
 
+/* The daemon's reads and writes of that disk take so long, likewise. */
+void leg_takes_ms(struct small_cluster *cluster, unsigned leg, node_id_t node, unsigned ms);
+
 /* A SCSI reservation rejects the node's writes to that disk. Its reads still work. */
 void key_is_revoked(struct small_cluster *cluster, unsigned leg, node_id_t node);
 

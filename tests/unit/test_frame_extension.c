@@ -566,6 +566,26 @@ static void longest_outage_record_fits_and_stays_text(void **state)
 	expect_end(&reader);
 }
 
+static void latency_record_keeps_only_known_legs(void **state)
+{
+	const struct record sent = {.type = RECORD_LATENCY,
+				    .latency = {MIRROR, {2, 4, 8, 1}, 0xf5, 0x16, GENERATION_FIRST_EPOCH}};
+
+	(void)state;
+	frame_put(&frame, &sent);
+	/* Type 17, optional, 30 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x11\0\0\0\x1e\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	const struct record received = expect_record(&reader, RECORD_LATENCY);
+
+	assert_true(uuid_equal(record_mirror(&received), &sent.latency.mirror));
+	assert_memory_equal(received.latency.behind, sent.latency.behind, sizeof(sent.latency.behind));
+	assert_int_equal(received.latency.loaded, 5);
+	assert_int_equal(received.latency.successors, 6);
+	assert_int_equal(received.latency.generation, GENERATION_FIRST_EPOCH);
+	expect_end(&reader);
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -593,6 +613,7 @@ int main(void)
 	    TEST(more_legs_record_elsewhere_is_skipped),
 	    TEST(invalid_wide_request_is_malformed),
 	    TEST(longest_outage_record_fits_and_stays_text),
+	    TEST(latency_record_keeps_only_known_legs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

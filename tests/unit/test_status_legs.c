@@ -55,6 +55,22 @@ static void third_leg_has_a_site_and_metrics(void **state)
 	assert_null(strstr(node_member(node, "/mirrors/0"), "leg3_nodes"));
 }
 
+static void slow_leg_is_named_and_stays_up(void **state)
+{
+	struct monitored_node *node = with_legs(state, 2);
+
+	mirror.legs[1].is_slow = true;
+	mirror.legs[1].heartbeat_ns = 31000000;
+	assert_contains(node_text(node), "/dev/a good, /dev/b good (slow)");
+	assert_contains(node_metrics(node), "mirrorlogd_leg_slow{mirror=\"data\",leg=\"0\"} 0\n");
+	assert_contains(node->printed, "mirrorlogd_leg_slow{mirror=\"data\",leg=\"1\"} 1\n");
+	assert_contains(node->printed, "mirrorlogd_leg_up{mirror=\"data\",leg=\"1\"} 1\n");
+	assert_contains(node->printed, "leg_heartbeat_seconds{mirror=\"data\",leg=\"1\"} 0.031\n");
+	(void)node_events(node);
+	mirror.legs[1].heartbeat_ns *= 2;
+	assert_string_equal(node_events(node), "");
+}
+
 static void replacement_and_index_are_told(void **state)
 {
 	struct monitored_node *node = with_legs(state, 3);
@@ -137,6 +153,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    WITH_NODE(two_legs_get_no_new_members),
 	    WITH_NODE(third_leg_has_a_site_and_metrics),
+	    WITH_NODE(slow_leg_is_named_and_stays_up),
 	    WITH_NODE(replacement_and_index_are_told),
 	    WITH_NODE(advice_follows_the_flaws),
 	    WITH_NODE(verify_is_advised_only_with_two_legs_in_sync),

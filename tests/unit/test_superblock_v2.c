@@ -67,6 +67,36 @@ static struct superblock with_all_fields(void)
 	return superblock;
 }
 
+/* An older leader repeats the proposal without keeping that leg, and it then moves nothing. */
+static void test_kept_legs_tell_a_move_of_the_source(void **state)
+{
+	(void)state;
+	for (leg_set_t kept = leg_bit(0); kept <= FIRST_LEGS; kept += leg_bit(1)) {
+		struct superblock proposed = sample_superblock(generation_of_ballot(epoch(7), 1, kept, 1)),
+				  read;
+		struct accept_record accepted = {.ballot = proposed.generation};
+		uint8_t block[BLOCK_BYTES];
+
+		proposed.source = 0;
+		proposed.legs[0].state = proposed.legs[1].state = LEG_GOOD;
+		proposed.proposal = (struct leg_change){.wanted = true,
+							.leg = 1,
+							.state = LEG_GOOD,
+							.disk = proposed.legs[1].disk};
+		superblock_encode(&proposed, block);
+		assert_int_equal(superblock_decode_block(block, &read), SUPERBLOCK_GOOD);
+		assert_true(superblock_is_plain(&read));
+		assert_int_equal(superblock_kept(&read, &read.proposal), kept);
+		accepted.next = read;
+		accepted.next.generation = epoch(8);
+		superblock_apply(&accepted.next, &read.proposal, 1, false);
+		accept_encode(&accepted, block);
+		assert_true(accept_decode(block, &accepted));
+		assert_int_equal(accepted.next.proposal.moves_source, kept == FIRST_LEGS);
+		assert_int_equal(accepted.next.source, kept == FIRST_LEGS);
+	}
+}
+
 /* The offsets are those of protocol/FORMATS. */
 static void test_layout(void **state)
 {
@@ -233,6 +263,7 @@ int main(void)
 	    cmocka_unit_test(test_generations_order_by_epoch_and_then_by_round),
 	    cmocka_unit_test(test_first_ballot_after_version_1_is_in_epoch_1),
 	    cmocka_unit_test(test_layout),
+	    cmocka_unit_test(test_kept_legs_tell_a_move_of_the_source),
 	    cmocka_unit_test(test_sector_0_holds_everything),
 	    cmocka_unit_test(test_unknown_values_need_a_newer_release),
 	    cmocka_unit_test(test_accept_record_has_a_sector_of_its_own),

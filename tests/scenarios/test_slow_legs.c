@@ -1,0 +1,505 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a leg counts as slow, when the source moves, and what ends such a ballot. */
+#include "protocol/node_set.h"
+#include "tests/scenarios/more_legs.h"
+
+#define SAMPLE_MS 400
+#define DEPTH	  32
+
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+static void set(struct small_cluster *cluster, unsigned setting, uint32_t value)
+{
+	struct control_request request = {.type = CONTROL_SET, .name = MIRROR};
+
+	settings_change_set(&request.settings, setting, value);
+	succeeds(cluster, 1, request);
+}
+
+static void legs_take(struct small_cluster *cluster, node_id_t node, unsigned first_ms, unsigned second_ms)
+{
+	leg_takes_ms(cluster, 0, node, first_ms);
+	leg_takes_ms(cluster, 1, node, second_ms);
+}
+
+static struct small_cluster *with_slow_source(node_id_t nodes)
+{
+	struct small_cluster *cluster = cluster_active_on(nodes);
+
+	legs_take(cluster, NODE_NONE, 10, 1);
+	return cluster;
+}
+
+static uint64_t epoch(struct small_cluster *cluster)
+{
+	return generation_epoch(newest_label(cluster).generation);
+}
+
+static void assert_reads(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	assert_int_equal(newest_label(cluster).source, leg);
+	assert_false(newest_label(cluster).proposal.wanted);
+	assert_false(last_plan_of(cluster, node).suspended);
+	assert_ptr_equal(data_read_by(cluster, node, 0), data_on_disk(cluster, leg, 0));
+}
+
+static void assert_slow(struct small_cluster *cluster, node_id_t node, leg_set_t legs)
+{
+	const struct status_mirror status = mirror_status(cluster, node);
+
+	for (unsigned leg = 0; leg < status.leg_count; leg++)
+		assert_int_equal(status.legs[leg].is_slow, leg_set_has(legs, leg));
+	assert_int_equal(status.trouble.reason, legs != 0 ? REASON_SLOW_LEG : REASON_NONE);
+	assert_int_equal(status.state, MIRROR_GOOD);
+}
+
+static void assert_no_ballot_for(struct small_cluster *cluster, uint64_t seconds)
+{
+	uint64_t before = newest_label(cluster).generation;
+
+	pass_ms(cluster, seconds * 1000);
+	assert_int_equal(newest_label(cluster).generation, before);
+}
+
+/* Node 2 keeps reading that leg, which takes `loaded_ms` for all nodes unless node 2 has suspended the mirror. */
+static void node_2_reads(struct small_cluster *cluster, unsigned leg, unsigned idle_ms, unsigned loaded_ms,
+			 unsigned seconds)
+{
+	const struct uuid id = newest_label(cluster).mirror;
+
+	for (unsigned ms = 0; ms < seconds * 1000; ms += 10) {
+		bool runs = !last_plan_of(cluster, 2).suspended && last_plan_of(cluster, 2).source == leg;
+		uint32_t done = (uint32_t)(cluster_now_ns(cluster) / 1000000) * DEPTH;
+		struct io_sample sample = {.mirror.queues[IO_READS] = {runs ? DEPTH : 0, done, done}};
+
+		sample.legs[leg] = sample.mirror;
+		if (ms % SAMPLE_MS == 0)
+			core_take_sample(core_of(cluster, 2), cluster_now_ns(cluster), &id, &sample);
+		leg_takes_ms(cluster, leg, NODE_NONE, runs ? loaded_ms : idle_ms);
+		pass_ms(cluster, 10);
+	}
+}
+
+/* --- the source moves --- */
+
+static void slow_source_is_replaced_within_a_minute(void **state)
+{
+	(void)state;
+	for (unsigned ms = 10; ms <= 100; ms *= 10) {
+		struct small_cluster *cluster = cluster_active_on(3);
+
+		writes(cluster, 2, 5);
+		legs_take(cluster, NODE_NONE, ms, 1);
+		pass_ms(cluster, 45000);
+		for (node_id_t node = 1; node <= 3; node++) {
+			assert_reads(cluster, node, 1);
+			assert_slow(cluster, node, leg_bit(0));
+		}
+		assert_contains(mirror_status(cluster, 1).trouble.text, "leg, and writes wait");
+		assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+		legs_take(cluster, NODE_NONE, 1, 1);
+		assert_no_ballot_for(cluster, 30);
+		assert_slow(cluster, 1, 0);
+		cluster_free(cluster);
+	}
+}
+
+static void busy_slow_source_is_replaced_and_stays_named(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	node_2_reads(cluster, 0, 10, 10, 36);
+	assert_reads(cluster, 2, 1);
+	node_2_reads(cluster, 1, 1, 5, 60);
+	assert_slow(cluster, 1, leg_bit(0));
+	cluster_free(cluster);
+}
+
+static void fastest_leg_is_chosen_beside_a_failed_one(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 3, LEG_OUT));
+	legs_take(cluster, NODE_NONE, 20, 3);
+	leg_takes_ms(cluster, 2, NODE_NONE, 1);
+	pass_ms(cluster, 45000);
+	assert_reads(cluster, 3, 2);
+	assert_legs(cluster, "gggo");
+	cluster_free(cluster);
+}
+
+static void source_does_not_flap(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(1);
+
+	(void)state;
+	pass_ms(cluster, 45000);
+	legs_take(cluster, NODE_NONE, 1, 10);
+	assert_no_ballot_for(cluster, 570);
+	pass_ms(cluster, 30000);
+	assert_reads(cluster, 1, 0);
+	legs_take(cluster, NODE_NONE, 10, 1);
+	assert_no_ballot_for(cluster, 1100);
+	cluster_free(cluster);
+}
+
+/* --- it stays --- */
+
+static void setting_keeps_a_slow_source(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	set(cluster, SETTING_KEEP_SOURCE, 1);
+	assert_no_ballot_for(cluster, 60);
+	assert_slow(cluster, 2, leg_bit(0));
+	assert_contains(mirror_status(cluster, 2).trouble.text, "reads and writes wait");
+	set(cluster, SETTING_KEEP_SOURCE, 0);
+	pass_ms(cluster, 5000);
+	assert_reads(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+static void other_slow_leg_is_named_without_further_messages(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	uint64_t sent;
+
+	(void)state;
+	legs_take(cluster, NODE_NONE, 1, 10);
+	assert_no_ballot_for(cluster, 45);
+	assert_slow(cluster, 1, leg_bit(1));
+	sent = work_of(cluster).effects[EFFECT_SEND];
+	pass_ms(cluster, 60000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_SEND], sent);
+	cluster_free(cluster);
+}
+
+static void spikes_and_small_differences_are_ignored(void **state)
+{
+	static const unsigned PHASES[][3] = {{100, 1, 20},
+					     {1, 1, 10},
+					     {100, 1, 20},
+					     {1, 0, 60},
+					     {30, 10, 60}};
+	struct small_cluster *cluster = cluster_active_on(2);
+	uint64_t sent = work_of(cluster).effects[EFFECT_SEND];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(PHASES) / sizeof(PHASES[0]); i++) {
+		legs_take(cluster, NODE_NONE, PHASES[i][0], PHASES[i][1]);
+		assert_no_ballot_for(cluster, PHASES[i][2]);
+		assert_slow(cluster, 1, 0);
+	}
+	assert_int_equal(work_of(cluster).effects[EFFECT_SEND], sent);
+	cluster_free(cluster);
+}
+
+static void load_of_another_node_costs_one_trial(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+	uint64_t before = epoch(cluster);
+
+	(void)state;
+	for (unsigned i = 0; i < 20; i++) {
+		node_2_reads(cluster, 0, 1, 20, 20);
+		assert_reads(cluster, 2, 0);
+		assert_slow(cluster, 1, 0);
+		assert_slow(cluster, 2, 0);
+	}
+	assert_int_equal(epoch(cluster), before + 1);
+	/* The pause does not protect a source that has become slow since. */
+	node_2_reads(cluster, 0, 10, 200, 30);
+	assert_reads(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+static void writes_that_saturate_all_legs_blame_none(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const struct uuid id = newest_label(cluster).mirror;
+
+	(void)state;
+	legs_take(cluster, NODE_NONE, 2, 20);
+	for (uint32_t ms = 0; ms < 60000; ms += SAMPLE_MS) {
+		struct io_sample sample = {.mirror.queues[IO_WRITES] = {DEPTH, ms, ms * DEPTH}};
+
+		sample.legs[0] = sample.legs[1] = sample.mirror;
+		core_take_sample(core_of(cluster, 2), cluster_now_ns(cluster), &id, &sample);
+		pass_ms(cluster, SAMPLE_MS);
+	}
+	assert_slow(cluster, 1, 0);
+	cluster_free(cluster);
+}
+
+static void distance_is_no_slowness(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	legs_take(cluster, 2, 1, 10);
+	assert_no_ballot_for(cluster, 60);
+	assert_slow(cluster, 1, 0);
+	assert_slow(cluster, 2, 0);
+	set(cluster, SETTING_LEG0_NODES, node_bit(2));
+	set(cluster, SETTING_LEG1_NODES, node_bit(1));
+	deactivate(cluster, 2);
+	assert_no_ballot_for(cluster, 60);
+	assert_slow(cluster, 1, 0);
+	cluster_free(cluster);
+}
+
+static void source_stays_at_the_chosen_site(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(1);
+
+	(void)state;
+	set(cluster, SETTING_LEG0_NODES, node_bit(1));
+	set(cluster, SETTING_LEG1_NODES, node_bit(2));
+	assert_no_ballot_for(cluster, 60);
+	assert_slow(cluster, 1, leg_bit(0));
+	set(cluster, SETTING_TIE_LEG, 0 + 1);
+	activate(cluster, 2);
+	assert_no_ballot_for(cluster, 60);
+	set(cluster, SETTING_TIE_LEG, 0);
+	pass_ms(cluster, 5000);
+	assert_reads(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+static void source_does_not_move_to_flawed_or_different_data(void **state)
+{
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
+
+	(void)state;
+	for (unsigned has_bad_block = 0; has_bad_block <= 1; has_bad_block++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+
+		bad_blocks_are_repairable(cluster);
+		if (has_bad_block)
+			block_is_bad(cluster, 1, newest_label(cluster).data_offset_bytes);
+		else
+			*data_on_disk(cluster, 1, 3) = 7;
+		(void)command(cluster, 1, &verify, NULL);
+		pass_ms(cluster, 15000);
+		legs_take(cluster, NODE_NONE, 10, 1);
+		assert_no_ballot_for(cluster, 60);
+		assert_slow(cluster, 1, leg_bit(0));
+		cluster_free(cluster);
+	}
+}
+
+static void failed_leg_can_still_be_re_added(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	await_legs(cluster, "ggo");
+	legs_take(cluster, NODE_NONE, 10, 1);
+	assert_no_ballot_for(cluster, 60);
+	assert_true(mirror_status(cluster, 1).legs[0].is_slow);
+	cluster_free(cluster);
+}
+
+static void older_daemon_prevents_the_move(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_LATENCY);
+	assert_no_ballot_for(cluster, 60);
+	node_announces(cluster, 3, FEATURES_COMPATIBLE);
+	pass_ms(cluster, 5000);
+	assert_reads(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+static void move_waits_for_fencing_and_resync(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	writes(cluster, 3, 5);
+	node_kill_daemon(cluster, 3);
+	legs_take(cluster, NODE_NONE, 10, 1);
+	assert_no_ballot_for(cluster, 60);
+	copies_wait(cluster, true);
+	node_is_dead(cluster, 3);
+	assert_no_ballot_for(cluster, 20);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_reads(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+/* --- faults during the ballot --- */
+
+/* Nodes 1 and 2 have voted, and node 3 has not finished its suspend. */
+static struct small_cluster *move_awaits_node_3(void)
+{
+	struct small_cluster *cluster = with_slow_source(3);
+
+	tables_of_node_wait(cluster, 3);
+	for (unsigned i = 0; i < 600 && !last_plan_of(cluster, 3).suspended; i++)
+		pass_ms(cluster, 100);
+	pass_ms(cluster, 500);
+	assert_true(newest_label(cluster).proposal.moves_source);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, newest_label(cluster).generation);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	assert_contains(mirror_status(cluster, 1).trouble.text, "leg 1 becomes the source");
+	return cluster;
+}
+
+static void late_vote_ends_the_attempt_and_the_next_one_waits(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+
+	(void)state;
+	pass_ms(cluster, 11000);
+	tables_wait(cluster, false);
+	assert_no_ballot_for(cluster, 25);
+	assert_reads(cluster, 3, 0);
+	pass_ms(cluster, 10000);
+	assert_reads(cluster, 3, 1);
+	cluster_free(cluster);
+}
+
+static void lost_node_ends_the_attempt_at_once(void **state)
+{
+	(void)state;
+	for (node_id_t lost = 1; lost <= 3; lost += 2) {
+		struct small_cluster *cluster = move_awaits_node_3();
+
+		node_kill_daemon(cluster, lost);
+		pass_ms(cluster, 1000);
+		assert_reads(cluster, 2, 0);
+		cluster_free(cluster);
+	}
+}
+
+static void either_leg_can_fail_after_a_vote(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		struct small_cluster *cluster = move_awaits_node_3();
+
+		leg_fails(cluster, leg, NODE_NONE, true);
+		tables_wait(cluster, false);
+		pass_ms(cluster, 3000);
+		assert_legs(cluster, leg == 0 ? "og" : "go");
+		for (node_id_t node = 1; node <= 3; node++)
+			assert_reads(cluster, node, 1 - leg);
+		cluster_free(cluster);
+	}
+}
+
+static void failed_log_requests_keep_the_source(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+
+	(void)state;
+	requests_fail(cluster, 3);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 20000);
+	assert_reads(cluster, 3, 0);
+	assert_int_equal(regions_copied_to(cluster, 0), 0);
+	assert_true(regions_copied_to(cluster, 1) >= CLUSTER_REGIONS);
+	cluster_free(cluster);
+}
+
+/* The failure could still adopt the move. */
+static void restarted_voter_does_not_resume_under_a_failure(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+	luid_t table = table_of(cluster, 2);
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	node_kill_daemon(cluster, 2);
+	pass_ms(cluster, 6000);
+	assert_failure_proposed(cluster, leg_bit(1));
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 2000);
+	assert_true(last_plan_of(cluster, 2).stop);
+	assert_int_equal(table_of(cluster, 2), table);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_legs(cluster, "go");
+	assert_reads(cluster, 2, 0);
+	assert_false(leg_is_suspended(cluster, 2, 0));
+	cluster_free(cluster);
+}
+
+static void activation_ends_a_move_that_a_power_cut_has_left(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		node_hangs(cluster, node);
+	for (node_id_t node = 1; node <= 3; node++)
+		node_crashes(cluster, node);
+	tables_wait(cluster, false);
+	assert_true(newest_label(cluster).proposal.moves_source);
+	activate(cluster, 2);
+	assert_reads(cluster, 2, 0);
+	cluster_free(cluster);
+}
+
+/* The others poll, and find a proposal while its leader still writes the second block. */
+static void leader_is_not_outbid_by_its_own_proposal(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+	uint64_t round = generation_round(newest_label(cluster).generation);
+
+	(void)state;
+	leg_takes_ms(cluster, 0, 1, 200);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 9000);
+	assert_failure_proposed(cluster, leg_bit(1));
+	assert_int_equal(newest_label(cluster).generation,
+			 generation_of_ballot(newest_label(cluster).generation, round + 2, leg_bit(0), 1));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(slow_source_is_replaced_within_a_minute),
+	    cmocka_unit_test(busy_slow_source_is_replaced_and_stays_named),
+	    cmocka_unit_test(fastest_leg_is_chosen_beside_a_failed_one),
+	    cmocka_unit_test(source_does_not_flap),
+	    cmocka_unit_test(setting_keeps_a_slow_source),
+	    cmocka_unit_test(other_slow_leg_is_named_without_further_messages),
+	    cmocka_unit_test(spikes_and_small_differences_are_ignored),
+	    cmocka_unit_test(load_of_another_node_costs_one_trial),
+	    cmocka_unit_test(writes_that_saturate_all_legs_blame_none),
+	    cmocka_unit_test(distance_is_no_slowness),
+	    cmocka_unit_test(source_stays_at_the_chosen_site),
+	    cmocka_unit_test(source_does_not_move_to_flawed_or_different_data),
+	    cmocka_unit_test(failed_leg_can_still_be_re_added),
+	    cmocka_unit_test(older_daemon_prevents_the_move),
+	    cmocka_unit_test(move_waits_for_fencing_and_resync),
+	    cmocka_unit_test(late_vote_ends_the_attempt_and_the_next_one_waits),
+	    cmocka_unit_test(lost_node_ends_the_attempt_at_once),
+	    cmocka_unit_test(either_leg_can_fail_after_a_vote),
+	    cmocka_unit_test(failed_log_requests_keep_the_source),
+	    cmocka_unit_test(restarted_voter_does_not_resume_under_a_failure),
+	    cmocka_unit_test(activation_ends_a_move_that_a_power_cut_has_left),
+	    cmocka_unit_test(leader_is_not_outbid_by_its_own_proposal),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
