@@ -609,6 +609,7 @@ void check_look(struct sim *sim)
 	advice_look(sim);
 	if (sim->options.sites || sim->options.spread)
 		sites_look(sim);
+	slow_legs_look(sim);
 	if (sim->settling && sim->lasting.stage != LASTING_NOW && sim->changes.remaining == 0)
 		check_well(sim);
 }

@@ -332,7 +332,7 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 	io->mirror = (unsigned)mirror;
 	io->watched = out->type == KERNEL_LEG_FLUSH ? -1
 						    : disk_watched(&sim->mirrors[mirror], out->leg.region);
-	sim_plan(sim, SIM_LEG, node, sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US))->data = io;
+	sim_plan(sim, SIM_LEG, node, sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US) + slow_legs_delay_ns(&sim->disks[out->leg.disk], node))->data = io;
 	/* Judged when it is issued: nobody can call back a read that a slow disk holds. */
 	if (out->type == KERNEL_LEG_READ && out->leg.disk &&
 	    !disk_is_broken(&sim->disks[out->leg.disk], node))
@@ -795,6 +795,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 
 		if (!io->disks[i] || (i && io->type == EFFECT_READ))
 			continue;
+		delay_ns += slow_legs_delay_ns(io->disks[i], node);
 		if (io->type == EFFECT_WRITE)
 			delay_ns = write_begin(sim, io, i, delay_ns);
 		io->waiting++;

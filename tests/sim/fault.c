@@ -9,7 +9,7 @@
 static const char *const names[FAULT_KINDS] = {"kill",	   "pause",  "node",	 "partition", "corosync",
 					       "power",	   "disk",   "sector",	 "metadata",  "hang",
 					       "slow",	   "clock",  "cache",	 "ballot",    "table",
-					       "helper",   "socket", "life",	 "record",    "mistake",
+					       "helper",   "socket", "life",	 "record", "lag",    "mistake",
 					       "rollback", "clone",  "overwrite"};
 
 #define PATHS_LOST_NS (240 * SECOND)
@@ -484,6 +484,15 @@ static uint64_t take_ns(uint64_t *pending_ns)
 }
 
 /* Superblocks and accept records are the steps of a ballot, and the other writes during a proposal are mostly votes. */
+static bool is_target(struct sim *sim, const struct sim_disk *disk, bool is_superblock)
+{
+	/* A move of the source needs a calm mirror, so it is rare in the runs that aim often. */
+	if (is_enabled(sim, FAULT_BALLOT) && is_enabled(sim, FAULT_LAG) && truth_label(sim, disk->mirror)->proposal.moves_source)
+		return sim_chance(sim, is_superblock ? 15 : 4);
+	return sim->aim_percent != 0 && !sim_is_in_lull(sim) && sim_chance(sim, sim->aim_percent) &&
+	    (is_superblock || (truth_label(sim, disk->mirror)->proposal.wanted && sim_chance(sim, 20)));
+}
+
 uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk, bool is_superblock,
 		   uint64_t delay_ns)
 {
@@ -494,8 +503,7 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 		return delay_ns;
 	delay_ns += take_ns(&node->slow_metadata_ns) +
 		    (is_superblock ? take_ns(&node->slow_superblock_ns) : 0);
-	if (sim->aim_percent == 0 || sim_is_in_lull(sim) || !sim_chance(sim, sim->aim_percent) ||
-	    !(is_superblock || (truth_label(sim, disk->mirror)->proposal.wanted && sim_chance(sim, 20))))
+	if (!is_target(sim, disk, is_superblock))
 		return delay_ns;
 	kind = choose_kind(sim, aimed_kinds(sim));
 	/* A write that is late matters most if its node is replaced meanwhile. */

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #define SEEDS_JOBS_MAX	     64
-#define SEEDS_SITUATIONS_MAX 4
+#define SEEDS_SITUATIONS_MAX 6
 #define SEEDS_EXCUSES_MAX    64
 
 /* A case in which a check declines to judge. */

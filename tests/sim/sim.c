@@ -447,6 +447,7 @@ static void setup(struct sim *sim)
 		machines_setup(sim, sim->options.changes != 0 ? CHANGE_SPARES : 0);
 	disk_setup(sim);
 	fault_start(sim);
+	slow_legs_start(sim);
 	if (sim->options.changes != 0)
 		changes_start(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++) {

@@ -176,6 +176,9 @@ struct sim_disk {
 	uint64_t hung_until_ns;			/* ... until then */
 	node_mask_t unqueued;			/* nodes whose multipath map fails what would wait */
 	node_mask_t flush_fails_once;
+	node_mask_t slow_for; /* nodes whose I/O takes longer ... */
+	uint64_t slow_ns; /* ... by this much */
+	bool was_slow;
 	node_mask_t failed_writers; /* nodes for which a write, flush or discard has failed */
 	uint64_t behind_ns;	    /* when it was last not in sync, or only the source was reliable */
 	uint64_t salvaged_ns;	    /* when a read of a daemon last met an unreadable metadata block */
@@ -306,6 +309,7 @@ struct sim_mirror {
 	    [SIM_NODES +
 	     1]; /* writers.c: by node ID, the last released incarnation whose resync another node has taken on */
 	struct alarm_record alarm;
+	struct superblock last_epoch; /* slow_legs.c */
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
 	const struct superblock *truth; /* the last results of truth_label() and truth_disk() */
@@ -607,6 +611,7 @@ enum fault_kind {
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
 	FAULT_RECORD,	 /* no event: see node_records.c */
+	FAULT_LAG, /* no event: see slow_legs.c */
 	FAULT_MISTAKE,	 /* a node that lives is confirmed dead */
 	/* wrong_disk.c */
 	FAULT_ROLLBACK,
@@ -737,6 +742,7 @@ struct sim {
 	uint64_t writes, routed_writes, degraded_routed_writes; /* of users, that have succeeded */
 	bool ends_with_alarm, ends_with_needless_alarm;
 	uint64_t local_reads;
+	uint64_t move_proposals, moves; /* of the source: writes of the former, and decisions */
 	uint64_t excuses[EXCUSES]; /* how often each was used */
 };
 
@@ -920,6 +926,12 @@ bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const stru
 void sites_look(struct sim *sim);
 void sites_read_lands(struct sim *sim, unsigned node, const struct sim_disk *disk, unsigned watched,
 		      unsigned block);
+
+/* slow_legs.c */
+void slow_legs_start(struct sim *sim);
+void slow_legs_look(struct sim *sim);
+uint64_t slow_legs_delay_ns(const struct sim_disk *disk, unsigned node);
+void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superblock *written);
 
 /* tool.c */
 /* Returns false if another one runs for that mirror on the node. */

@@ -379,6 +379,7 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
 
 	history_write_lands(sim, mirror, &written);
+	slow_legs_write_lands(sim, mirror, &written);
 	written = superblock_decided(&written);
 	written.self = leg_set_first(written.listed);
 	written.upkeep.failed_by_error = 0; /* a proposal has its own */

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The fault `lag`: disks that are slow for a long time. And the checks of each epoch in which the source moves. */
+#include "tests/sim/sim.h"
+
+static bool is_enabled(const struct sim *sim)
+{
+	return (sim->options.faults >> FAULT_LAG & 1) != 0;
+}
+
+/* --- the fault --- */
+
+/* Most often the source, and for all nodes. */
+static void slow_down(struct sim *sim, unsigned mirror)
+{
+	unsigned leg = sim_chance(sim, 85) ? truth_label(sim, mirror)->source : truth_random_leg(sim, mirror);
+	struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		sim->disks[i].slow_for = 0;
+	if (disk == NULL)
+		return;
+	disk->slow_for = sim_chance(sim, 90) ? EVERY_NODE : sim_random(sim);
+	disk->slow_ns = sim_between(sim, 2 * MS, sim_chance(sim, 80) ? 20 * MS : 100 * MS);
+	disk->was_slow = true;
+	sim_trace(sim, 0, "only disk %u is slow, by %.3f s (nodes %x)", disk->number,
+		  (double)disk->slow_ns / 1e9, (unsigned)(disk->slow_for >> 1));
+}
+
+/* By default, most runs would be past their other faults before the daemons act. */
+void slow_legs_start(struct sim *sim)
+{
+	if (!is_enabled(sim))
+		return;
+	sim->limits.lag_rounds = sim_chance(sim, 90) ? (uint32_t)sim_between(sim, 1, 3) : 0;
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		slow_down(sim, mirror);
+}
+
+/* The last slow disk stays so, because the mirror must come to rest with it. */
+void slow_legs_look(struct sim *sim)
+{
+	if (is_enabled(sim) && !sim->settling && !sim->is_trial && !sim_is_holding(sim) && sim_chance(sim, 5))
+		slow_down(sim, (unsigned)sim_below(sim, sim->mirror_count));
+}
+
+uint64_t slow_legs_delay_ns(const struct sim_disk *disk, unsigned node)
+{
+	return (disk->slow_for & mask_of(node)) != 0 ? disk->slow_ns : 0;
+}
+
+/* --- a move --- */
+
+static void check_choice(struct sim *sim, const struct superblock *before, const struct sim_disk *from,
+			 unsigned to)
+{
+	uint32_t tie = before->upkeep.settings.values[SETTING_TIE_LEG];
+
+	if (!from->was_slow)
+		sim_fail(sim, 0, "%s: the source leaves disk %u, which was never slow", before->name,
+			 from->number);
+	if (leg_set_has(flaws_legs(&before->flaws, ALL_BYTES), to))
+		sim_fail(sim, 0, "%s: the source moves to leg %u, which has a flaw", before->name, to);
+	if (tie == before->legs[before->source].number + 1 &&
+	    superblock_site(before, to) != superblock_site(before, before->source))
+		sim_fail(sim, 0, "%s: the source leaves the site that wins a tie", before->name);
+}
+
+/* Nodes switch at different times, so none may still read the former source. */
+static void check_readers(struct sim *sim, unsigned mirror)
+{
+	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++) {
+		int reader = node->devices[mirror].reader;
+		struct kernel_device info;
+
+		if (node->up && reader >= 0 &&
+		    kernel_device_info(node->kernel, (unsigned)reader, &info) == 0 && info.live &&
+		    !info.suspended && node->devices[mirror].number >= 0 && !excuse_mistake(sim))
+			sim_fail(sim, 4, "%s: the source moves while node %u can read",
+				 sim->mirrors[mirror].name, node->id);
+	}
+}
+
+/* Unlike a failure of the source, a move excuses nothing: what was read from one disk is expected from the other. */
+static void hand_over_reads(struct sim *sim, const struct sim_disk *from, const struct sim_disk *to)
+{
+	struct sim_mirror *mirror = &sim->mirrors[from->mirror];
+
+	for (unsigned i = 0; i < mirror->watched_count * SIM_BLOCKS; i++) {
+		struct expected *expected = &mirror->expected[i / SIM_BLOCKS][i % SIM_BLOCKS];
+		const struct block *old = &from->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
+		const struct block *new = &to->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
+
+		if (expected->seen_on == from->number)
+			expected->seen_on = to->number;
+		if (new->value < old->value && !expected->discarded && !new->lost && !from->wrong &&
+		    !to->wrong && mirror->watched[i / SIM_BLOCKS] < superblock_regions(&mirror->last_epoch) &&
+		    !excuse_mistake(sim))
+			sim_fail(sim, 4, "%s: the source moves to a leg with older data in region %u",
+				 mirror->name, mirror->watched[i / SIM_BLOCKS]);
+	}
+}
+
+void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superblock *written)
+{
+	struct superblock *before = &sim->mirrors[mirror].last_epoch;
+
+	sim->move_proposals += written->proposal.moves_source;
+	if (generation_epoch(written->generation) <= generation_epoch(before->generation))
+		return;
+	if (before->generation != 0 && written->source != before->source &&
+	    superblock_in_sync(written) == superblock_in_sync(before)) {
+		const struct sim_disk *from = truth_disk(sim, mirror, before->source);
+		const struct sim_disk *to = truth_disk(sim, mirror, written->source);
+
+		sim_trace(sim, 0, "the source of %s moves to leg %u", written->name, written->source);
+		sim->moves++;
+		check_readers(sim, mirror);
+		if (from != NULL && to != NULL) {
+			check_choice(sim, before, from, written->source);
+			hand_over_reads(sim, from, to);
+		}
+	}
+	*before = *written;
+}
