@@ -124,6 +124,11 @@ class Mirror:
         size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
         self._disk_replace(node, disk, f"0 {size} delay {number} 0 0 {number} 0 {write_ms} {number} 0 0")
 
+    def disk_lag(self, node: Node, disk: str, delay_ms: int) -> None:
+        """All requests take that long, until disk_mend()."""
+        _, size, _, number, *_ = self._disk_table(disk).split()
+        self._disk_replace(node, disk, f"0 {size} delay {number} 0 {delay_ms}")
+
     def disk_hang(self, node, disk):
         """Requests to that disk do not end, until disk_mend()."""
         node.run("dmsetup", "suspend", "--noflush", "--nolockfs", f"disk-{disk}")
