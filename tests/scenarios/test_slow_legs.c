@@ -123,6 +123,19 @@ static void busy_slow_source_is_replaced_and_stays_named(void **state)
 	cluster_free(cluster);
 }
 
+static void long_heartbeats_are_tried_only_behind_a_queue(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	legs_take(cluster, NODE_NONE, 1200, 1);
+	assert_no_ballot_for(cluster, 60);
+	assert_slow(cluster, 1, leg_bit(0));
+	node_2_reads(cluster, 0, 100, 1200, 30);
+	assert_reads(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
 static void fastest_leg_is_chosen_beside_a_failed_one(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
@@ -479,6 +492,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(slow_source_is_replaced_within_a_minute),
 	    cmocka_unit_test(busy_slow_source_is_replaced_and_stays_named),
+	    cmocka_unit_test(long_heartbeats_are_tried_only_behind_a_queue),
 	    cmocka_unit_test(fastest_leg_is_chosen_beside_a_failed_one),
 	    cmocka_unit_test(source_does_not_flap),
 	    cmocka_unit_test(setting_keeps_a_slow_source),

@@ -161,9 +161,11 @@ static bool is_pausing(const struct source_move *move, const struct context *con
 static bool is_worth_trying(const struct source_move *move, const struct context *context)
 {
 	unsigned source = context->superblock.source;
+	/* A queue delays only the drain, and not the rest of the ballot. */
+	uint64_t max_ns = leg_set_has(latency_loaded_legs(context), source) ? VOTE_NS : MOVE_HEARTBEAT_MAX_NS;
 
 	return leg_set_has(latency_slow_legs(context) | latency_loaded_legs(context), source) &&
-	       latency_lasting_ns(context, source) < MOVE_HEARTBEAT_MAX_NS && !is_pausing(move, context);
+	       latency_lasting_ns(context, source) < max_ns && !is_pausing(move, context);
 }
 
 static leg_set_t successors(const struct source_move *move, const struct context *context)
