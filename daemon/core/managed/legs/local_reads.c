@@ -8,6 +8,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/latency.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 #include "daemon/core/timers.h"
@@ -39,6 +40,8 @@ static leg_set_t wanted_legs(const struct local_reads *reads)
 		local = candidates = local & candidates;
 	if (may_spread(reads)) {
 		candidates &= ~flaws_legs(&superblock->flaws, ALL_BYTES);
+		/* Each leg gets an equal share, so a slow one would hold up all readers. A slow source first loses its role. */
+		candidates &= ~(latency_slow_legs(context) & leg_set_except(superblock->source));
 		if (leg_set_count(candidates) > 1)
 			return candidates;
 	}
