@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
+/* A sequential writer gets up to this many regions marked ahead. */
 #define AHEAD_MAX 16
 
 static const struct machine_state STAGES[] = {
