@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The windows, yield requests and timers of protocol/DATA-PATH 3, 3.1 and 4. */
+/* The windows, yield requests and timers of protocol/DATA-PATH 3 and 3.1. */
 #include "daemon/core/managed/resync/resync.h"
 #include "tests/unit/bare_mirror.h"
 
