@@ -128,7 +128,9 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	bool blocked = counters->suspended && counters->open;
 	bool was_busy = wait->queues[IO_READS].checkpoint_count + wait->queues[IO_WRITES].checkpoint_count >
 			0;
-	uint64_t since_ns = was_busy ? wait->sampled_ns - io_wait_ns(wait) : now_ns;
+	/* In a long gap between two samples, all that a suspend had held up may have completed. */
+	bool is_continuous = blocked || now_ns - wait->sampled_ns <= 2 * POLL_WATCH_NS;
+	uint64_t since_ns = was_busy && is_continuous ? wait->sampled_ns - io_wait_ns(wait) : now_ns;
 
 	for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++) {
 		const struct io_queue_counters *now = &counters->queues[direction];
