@@ -159,6 +159,16 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	check_invariants(wait);
 }
 
+void io_wait_backdate(struct io_wait *wait, uint64_t blocked_ns)
+{
+	if (wait->sampled_ns - blocked_ns < io_wait_ns(wait))
+		return;
+	for (struct io_queue_wait *queue = wait->queues; queue < wait->queues + IO_DIRECTIONS; queue++)
+		carry_over(queue, blocked_ns, wait->sampled_ns, &queue->last);
+	wait->blocked = true;
+	check_invariants(wait);
+}
+
 void io_wait_limit(struct io_wait *wait, uint64_t drained_ns)
 {
 	uint64_t limit_ns = wait->sampled_ns > drained_ns ? wait->sampled_ns - drained_ns : 0;

@@ -59,6 +59,9 @@ struct io_wait {
 
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters);
 
+/* The caller has learned that the device was open and being suspended in all samples since the one at that time. */
+void io_wait_backdate(struct io_wait *wait, uint64_t blocked_ns);
+
 /* The caller knows that no request from before that time is left. */
 void io_wait_limit(struct io_wait *wait, uint64_t drained_ns);
 
