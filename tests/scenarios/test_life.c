@@ -437,6 +437,21 @@ static void an_old_heartbeat_on_a_returning_disk_raises_no_alarm(void **state)
 	cluster_free(cluster);
 }
 
+static void a_confirmation_is_checked_when_the_disks_return(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		leg_fails(cluster, leg, 1, true);
+	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
+	lost_writer_runs(cluster, 2);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		leg_fails(cluster, leg, 1, false);
+	lost_writer_runs(cluster, 15);
+	ends_only_by_confirmation(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -462,6 +477,7 @@ int main(void)
 	    cmocka_unit_test(nobody_activates_beside_a_revived_writer),
 	    cmocka_unit_test(old_heartbeats_of_a_dead_node_raise_no_alarm),
 	    cmocka_unit_test(sixteen_nodes_start_after_a_power_cut),
+	    cmocka_unit_test(a_confirmation_is_checked_when_the_disks_return),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -441,14 +441,15 @@ void liveness_check_waits(const struct context *context)
 	if (context_needs_upgrade(context) || context_phase(context) == PHASE_ABANDONING)
 		return;
 	NODE_FOREACH (node, liveness->unreachable) {
-		enum watch_state state = host_watch_state(host, node,
-							  peers_header(context->peers, node)->boot);
+		uint64_t boot = peers_header(context->peers, node)->boot;
+		enum watch_state state = host_watch_state(host, node, boot);
 		enum fencing proof = host_proof_for(host, node);
 
 		INVARIANT(IMPLIES(state == WATCH_SUSPECTED && needs_fencing(context, node),
 				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
 				  proof != FENCING_NONE && pulse_is_polling(context)));
-		INVARIANT(IMPLIES(state == WATCH_DEAD, context_awaits(context, host->now_ns + 1)));
+		INVARIANT(IMPLIES(host_knows_dead(host, node, boot),
+				  context_awaits(context, host->now_ns + 1)));
 	}
 }

@@ -12,8 +12,7 @@ bool standing_has_proof(const struct context *context, node_id_t node)
 	const struct slot_header *header = peers_header(context->peers, node);
 
 	return !peers_awaits_rewrite(context->peers, node) &&
-	       (host_knows_dead(context->host, node, header->boot) ||
-		host_hears_dead(context->host, node, header->machine, header->boot) ||
+	       (host_hears_dead(context->host, node, header->machine, header->boot) ||
 		(header->life != 0 && context->standings->ended[node - 1] == header->life));
 }
 

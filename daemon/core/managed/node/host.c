@@ -36,7 +36,10 @@ bool host_has_member(const struct host *host, node_id_t node, uint64_t boot)
 
 bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot)
 {
-	return !host_has_member(host, node, boot) && host_watch_state(host, node, boot) == WATCH_DEAD;
+	const struct fence_watch *watch = watch_find(host, node, boot);
+
+	return !host_has_member(host, node, boot) && watch != NULL && watch->state == WATCH_DEAD &&
+	       !watch->is_unchecked;
 }
 
 bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
@@ -46,6 +49,8 @@ bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, 
 
 	if (host_has_member(host, node, boot))
 		return false;
+	if (watch != NULL && watch->state == WATCH_DEAD)
+		return true;
 	if (report->boot != 0 && report->machine == machine &&
 	    (watch == NULL || watch->void_boot != report->boot))
 		return true;
@@ -90,12 +95,13 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 	return watch;
 }
 
-static void declare_dead(struct host *host, struct fence_watch *watch)
+static void declare_dead(struct host *host, struct fence_watch *watch, bool is_unchecked)
 {
 	assert(!host_has_member(host, watch->node, watch->boot));
 	host_unwatch(host, watch);
 	host->has_new_death |= watch->state != WATCH_DEAD;
 	host->deaths_version++;
+	watch->is_unchecked = is_unchecked && !host_knows_dead(host, watch->node, watch->boot);
 	watch->state = WATCH_DEAD;
 }
 
@@ -103,7 +109,7 @@ void host_set_dead(struct host *host, node_id_t node, uint64_t boot)
 {
 	if (host_has_member(host, node, boot))
 		return;
-	declare_dead(host, host_suspect(host, node, 0, boot));
+	declare_dead(host, host_suspect(host, node, 0, boot), false);
 }
 
 struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
@@ -113,7 +119,7 @@ struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t mac
 	return watch != NULL ? watch : watch_add(host, node, machine, boot);
 }
 
-bool host_confirm_dead(struct host *host, node_id_t node)
+bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked)
 {
 	bool found = false;
 
@@ -124,10 +130,10 @@ bool host_confirm_dead(struct host *host, node_id_t node)
 			continue;
 		/* The command then names a live member, and is refused. The proof for its former boot still needs the check of life. */
 		if (replica_is_member(&host->replica, node) &&
-		    (watch->state == WATCH_DEAD || host_hears_dead(host, node, watch->machine, watch->boot)))
+		    host_hears_dead(host, node, watch->machine, watch->boot))
 			continue;
 		found = true;
-		declare_dead(host, watch);
+		declare_dead(host, watch, is_unchecked);
 	}
 	return found;
 }

@@ -27,6 +27,8 @@ struct fence_watch {
 	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
 	uint64_t void_boot;  /* a later boot of that machine, beside which this one has written */
 	bool void_records;   /* it has written although a member had sent a DEAD record */
+	bool
+	    is_unchecked; /* it was confirmed dead while no disk could be read, which counts like a DEAD record */
 };
 #define FENCE_WATCHES_MAX 256
 
@@ -96,10 +98,10 @@ uint64_t host_random(struct host *host);
 /* A member of the group has reported that boot. */
 bool host_has_member(const struct host *host, node_id_t node, uint64_t boot);
 
-/* That boot can write nothing any more: this node has had it fenced, or has accepted `confirm-dead`. A silent node is not dead. */
+/* That boot can write nothing any more: this node has had it fenced, or has checked `confirm-dead`. A silent node is not dead. */
 bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot);
 
-/* The group says so, by a new boot of the same machine or a DEAD record. That has yet to pass the check of life. */
+/* Any proof says so, also a new boot of the same machine or a DEAD record. It may have yet to pass the check of life. */
 bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
 
 /* The boot has written after a proof of its death, so all that exist now are void. */
@@ -127,7 +129,7 @@ fencing_set_t host_modes_of(const struct host *host, node_id_t node);
 enum fencing host_proof_for(const struct host *host, node_id_t node);
 
 /* An administrator says that the node is dead: each of its boots that is in the way and does not report. False: none is. */
-bool host_confirm_dead(struct host *host, node_id_t node);
+bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked);
 
 /* The node reports: its boot is not dead, whoever believed so. Returns true when this node did. */
 bool host_node_reports(struct host *host, node_id_t node);
