@@ -452,6 +452,43 @@ static void a_confirmation_is_checked_when_the_disks_return(void **state)
 	ends_only_by_confirmation(cluster);
 }
 
+/* Node 1 keeps its only leg, although blocks of node 3 are unreadable there in turn. */
+static void a_block_that_is_readable_again_raises_no_alarm(void **state)
+{
+	static const char MARKER[SECTOR_BYTES] = "mirrorlogd lost ";
+	enum { HIDES_OLDER, HIDES_UNSEEN, HIDES_ONLY, CASES };
+
+	(void)state;
+	for (unsigned i = 0; i < CASES; i++) {
+		struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
+		uint64_t count = heartbeats_on_disk(cluster, 0).nodes[2].newest.count;
+		uint8_t *last = metadata_on_disk(cluster, 0) + heartbeat_block_offset(3, count);
+
+		assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), 0);
+		pass_ms(cluster, 500);
+		fail_leg(cluster, 1);
+		block_becomes_unreadable(cluster, 0, heartbeat_block_offset(3, count + 1));
+		if (i == HIDES_ONLY) {
+			/* The superblock keeps these blocks in the periodic read. */
+			memcpy(last, metadata_on_disk(cluster, 0), SECTOR_BYTES);
+			memcpy(last + HEARTBEAT_OFFSET, MARKER, SECTOR_BYTES);
+		}
+		if (i == HIDES_UNSEEN) {
+			node_3_beats(cluster, 0, false);
+		} else {
+			node_kill_daemon(cluster, 1);
+			node_start(cluster, 1, false);
+		}
+		pass_ms(cluster, 5 * INTERVAL_MS);
+		block_becomes_unreadable(cluster, 0, heartbeat_block_offset(3, count));
+		pass_ms(cluster, 5 * INTERVAL_MS);
+		assert_true(status_on(cluster, 1).active);
+		assert_null(strstr(warnings_of(cluster, 1), "still writes"));
+		assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -478,6 +515,7 @@ int main(void)
 	    cmocka_unit_test(old_heartbeats_of_a_dead_node_raise_no_alarm),
 	    cmocka_unit_test(sixteen_nodes_start_after_a_power_cut),
 	    cmocka_unit_test(a_confirmation_is_checked_when_the_disks_return),
+	    cmocka_unit_test(a_block_that_is_readable_again_raises_no_alarm),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,6 +14,14 @@ const struct heartbeats *pulse_disk(const struct context *context, unsigned leg)
 
 /* --- evidence --- */
 
+/* A block that was unreadable may be read after all, with a heartbeat of any age. */
+static bool may_have_been_hidden(const struct observed_disk *seen, node_id_t node, uint32_t count)
+{
+	uint32_t known = seen->counts[node - 1];
+
+	return node_set_has(seen->hidden, node) && (known == 0 || count == known + 1);
+}
+
 static void note_heartbeat(const struct context *context, const struct observed_disk *seen, node_id_t node,
 			   const struct heartbeat *heartbeat)
 {
@@ -30,7 +38,8 @@ static void note_heartbeat(const struct context *context, const struct observed_
 	if (pulse->boot != heartbeat->boot)
 		pulse->after_ns = 0;
 	pulse->boot = heartbeat->boot;
-	pulse->after_ns = MAX(pulse->after_ns, MAX(seen->reading.begun_ns, seen->since_ns));
+	if (!may_have_been_hidden(seen, node, (uint32_t)heartbeat->count))
+		pulse->after_ns = MAX(pulse->after_ns, MAX(seen->reading.begun_ns, seen->since_ns));
 	pulse->seen_ns = context->host->now_ns;
 }
 
@@ -51,12 +60,11 @@ static void observe(const struct context *context, unsigned leg)
 		uint32_t *count = &seen->counts[node - 1];
 
 		/* An unreadable block uncovers the previous heartbeat. */
-		if (newest->count == 0 || *count - (uint32_t)newest->count < BLOCKS_PER_NODE)
-			continue;
-		/* One that is hidden at first may be read after all. */
-		*count = (uint32_t)newest->count +
-			 (seen->reading.number == 0 && disk->nodes[node - 1].hidden);
-		note_heartbeat(context, seen, node, newest);
+		if (newest->count != 0 && *count - (uint32_t)newest->count >= BLOCKS_PER_NODE) {
+			note_heartbeat(context, seen, node, newest);
+			*count = (uint32_t)newest->count;
+		}
+		node_set_put(&seen->hidden, node, disk->nodes[node - 1].hidden);
 	}
 	seen->reading = heartbeat_last_reading(context, leg);
 }
@@ -124,7 +132,7 @@ bool pulse_has_written(const struct context *context, struct life_question quest
 {
 	const struct pulse *pulse = pulse_of(context, question.node);
 
-	return pulse->seen_ns != 0 && pulse->after_ns >= question.since_ns &&
+	return pulse->after_ns != 0 && pulse->after_ns >= question.since_ns &&
 	       !is_of_peer(context, question.node, pulse->boot);
 }
 

@@ -15,12 +15,13 @@ struct observed_disk {
 	uint64_t since_ns;
 	struct heartbeat_reading reading;
 	uint32_t counts[SLOTS_MAX]; /* the low bits, by node ID - 1 */
+	node_set_t hidden;	    /* that reading lacked the block of their next heartbeat */
 };
 
 /* What is known of the heartbeats under one node ID. A time of 0 means never. */
 struct pulse {
 	uint64_t boot;		    /* of the last new heartbeat */
-	uint64_t after_ns, seen_ns; /* it was written between these */
+	uint64_t after_ns, seen_ns; /* it was written between these; the first is 0 if its age is unknown */
 };
 
 struct pulses {
