@@ -277,7 +277,8 @@ void tables_of_node_wait(struct small_cluster *cluster, node_id_t node);
 
 /* Searches for disks take long: each reads all disks of the host. */
 void searches_wait(struct small_cluster *cluster, bool wait);
-void searches_end(struct small_cluster *cluster); /* those that have begun */
+void searches_hang(struct small_cluster *cluster); /* those that wait go on waiting, and no others */
+void searches_end(struct small_cluster *cluster);  /* those that have begun */
 
 /* Reads from that leg get no answer until reads_wait(..., false). */
 void reads_wait(struct small_cluster *cluster, unsigned leg, bool wait);

@@ -186,6 +186,36 @@ static void a_node_that_stops_after_its_vote_records_its_last_writes(void **stat
 	cluster_free(cluster);
 }
 
+/* Node 2 has stopped, and its search for the old disk outlasts the replacement. */
+static void search_from_before_a_join_does_not_fail_the_new_disk(void **state)
+{
+	const struct control_request death = {.type = CONTROL_CONFIRM_DEAD_FORCED, .node = 2};
+	struct small_cluster *cluster = cluster_new(true);
+	struct uuid disk;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	members_are(cluster, 5);
+	assert_int_equal(command(cluster, 1, &death, NULL), 0);
+	pass_ms(cluster, 40000);
+	searches_wait(cluster, true);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 5000);
+	searches_hang(cluster);
+	leg_fails(cluster, 1, 2, false);
+	assert_int_equal(command(cluster, 1, &death, NULL), 0);
+	disk = prepare_replacement(cluster);
+	leg_changes(cluster, 1, LEG_BUILDING, &disk);
+	members_are(cluster, 7);
+	pass_ms(cluster, 3000);
+	searches_end(cluster);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +223,7 @@ int main(void)
 	    cmocka_unit_test(new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered),
 	    cmocka_unit_test(slot_is_written_to_a_disk_that_joined_during_activation),
 	    cmocka_unit_test(a_node_that_stops_after_its_vote_records_its_last_writes),
+	    cmocka_unit_test(search_from_before_a_join_does_not_fail_the_new_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -77,6 +77,8 @@ void search_close_unneeded(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct uuid *id = &disks_get(context, leg)->id;
 
+		if (!is_needed(context, leg, &context->search->sought[leg]))
+			context->search->sought[leg] = (struct uuid){0};
 		if (is_needed(context, leg, id))
 			continue;
 		close_leg(context, leg);
@@ -143,8 +145,10 @@ bool search_start(const struct context *context, const char *name)
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SEARCH));
 	effect->find.mirror = context->id;
 	effect->find.name = name;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS; leg++) {
 		effect->find.mapped[leg] = disks_get(context, leg)->inherited;
+		(void)needed_disk(context, leg, &search->sought[leg]);
+	}
 	return true;
 }
 
@@ -337,6 +341,15 @@ static void reopen_leg(const struct context *context, const struct screened_disk
 		open_leg(context, disk, fit, forgives);
 }
 
+/* A search may have read a device before it was prepared. Other changes repeat no search at once, because leg failures wait for it. */
+static void repeat_for_new_disks(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (search_disk_is_missing(context, leg) &&
+		    !is_needed(context, leg, &context->search->sought[leg]))
+			search_hurry(context);
+}
+
 void search_ended(const struct context *context, const struct found_disk *found, size_t found_count)
 {
 	struct screened_disk disks[FOUND_MAX];
@@ -374,6 +387,7 @@ void search_ended(const struct context *context, const struct found_disk *found,
 				context->search->pause_ns = 0;
 		}
 	}
+	repeat_for_new_disks(context);
 	close_unused(context, found, found_count);
 }
 

@@ -11,6 +11,7 @@ struct search {
 	bool running, rescan;
 	bool was_confirmed; /* selection_is_confirmed(), before the disks were chosen */
 	leg_set_t found;    /* the members for which search_choose() had a disk, perhaps a rejected one */
+	struct uuid sought[LEGS]; /* the disks that have been needed since the last search began */
 	uint64_t next_ns, pause_ns;
 };
 
