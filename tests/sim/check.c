@@ -533,11 +533,21 @@ static bool pair_differs(const struct truth *truth, const struct sim_disk *a, co
 }
 
 /* An incarnation writes no data before every member has its header, and begins with the bits of its predecessor. */
-static bool is_recovered_on_source(const struct truth *truth, node_id_t node)
+static bool is_recovered_on_source(const struct truth *truth, unsigned leg, node_id_t node)
 {
-	const struct slot_header *header = disk_header(truth->disks[truth->label->source], node);
+	struct sim_disk *source = truth->disks[truth->label->source], *disk = truth->disks[leg];
+	const struct slot_header *recovered = disk_header(source, node), *header = disk_header(disk, node);
+	uint64_t marks = superblock_marks_offset(truth->label, node),
+		 resync = superblock_resync_offset(truth->label, node);
 
-	return header->state != SLOT_EMPTY && is_adopted(truth, node, header->life);
+	if (recovered->state == SLOT_EMPTY || !is_adopted(truth, node, recovered->life) ||
+	    header->lock.count != 0 || (header->reconnect_open && !recovered->reconnect_open))
+		return false;
+	for (uint64_t i = 0; i < (truth->mirror->regions + 7) / 8; i++)
+		if ((disk->metadata[resync + i] &
+		     ~(source->metadata[marks + i] | source->metadata[resync + i])) != 0)
+			return false;
+	return true;
 }
 
 static const char *mirror_trouble(const struct truth *truth)
@@ -558,7 +568,7 @@ static const char *mirror_trouble(const struct truth *truth)
 			/* The slot of a retired node outlasts the header that has recorded its recovery. */
 			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life) ||
 			    header->life == truth->mirror->taken_on[node] ||
-			    is_recovered_on_source(truth, node))
+			    is_recovered_on_source(truth, leg, node))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
 			    has_resync_bits(truth, truth->disks[leg], node))

@@ -78,10 +78,10 @@ static bool may_have_own_writes(const struct decision *own, const struct decisio
 	return false;
 }
 
-/* By check 3, the disk of `b` then has every write that was acknowledged under `a`. */
+/* By check 3, the disk of `b` then has every write that was acknowledged under `a`. That helps only if `b` is selected. */
 static bool lists_in_sync(const struct superblock *a, const struct superblock *b)
 {
-	return a->legs[b->self].state == LEG_GOOD &&
+	return a->generation < b->generation && a->legs[b->self].state == LEG_GOOD &&
 	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk);
 }
 

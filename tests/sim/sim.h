@@ -177,7 +177,7 @@ struct sim_disk {
 	node_mask_t unqueued;			/* nodes whose multipath map fails what would wait */
 	node_mask_t flush_fails_once;
 	node_mask_t slow_for; /* nodes whose I/O takes longer ... */
-	uint64_t slow_ns; /* ... by this much */
+	uint64_t slow_ns;     /* ... by this much */
 	bool was_slow;
 	node_mask_t failed_writers; /* nodes for which a write, flush or discard has failed */
 	uint64_t behind_ns;	    /* when it was last not in sync, or only the source was reliable */
@@ -549,7 +549,7 @@ struct sim_node {
 	fencing_set_t heard[SIM_NODES + 1]; /* the modes that others have announced to this daemon */
 	uint64_t program_ns[SIM_NODES + 1]; /* until then its fence program runs for that node */
 	uint64_t met[SIM_NODES + 1];	    /* the machine ID that this daemon has last heard, by node ID */
-	struct id_owner owners[SLOTS_MAX]; /* in its run directory */
+	struct id_owner owners[SLOTS_MAX];  /* in its run directory */
 	bool lock_wanted;
 	uint64_t lock_boot;    /* the boot that holds the node's lock, 0: none */
 	uint64_t quorate_boot; /* the last one that was in a ring with quorum */
@@ -611,7 +611,7 @@ enum fault_kind {
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
 	FAULT_RECORD,	 /* no event: see node_records.c */
-	FAULT_LAG, /* no event: see slow_legs.c */
+	FAULT_LAG,	 /* no event: see slow_legs.c */
 	FAULT_MISTAKE,	 /* a node that lives is confirmed dead */
 	/* wrong_disk.c */
 	FAULT_ROLLBACK,
@@ -636,7 +636,7 @@ struct incident {
 	uint64_t elapsed_ns[SIM_NODES + 1], counted_ns; /* of each node's detection window, up to that time */
 	bool snapshot_inactive; /* the snapshot is taken while no node has the mirror active */
 	bool steady, written, outside_window;
-	bool stays_hidden; /* the unreadable block that hid it is being rewritten, or was */
+	node_id_t rewriter; /* has begun to rewrite the unreadable block that hid it */
 	node_mask_t
 	    old_nodes;	     /* have had the mirror in use since the snapshot, later since the fault struck */
 	node_mask_t writers; /* have written data since the snapshot */
@@ -743,7 +743,7 @@ struct sim {
 	bool ends_with_alarm, ends_with_needless_alarm;
 	uint64_t local_reads;
 	uint64_t move_proposals, moves; /* of the source: writes of the former, and decisions */
-	uint64_t excuses[EXCUSES]; /* how often each was used */
+	uint64_t excuses[EXCUSES];	/* how often each was used */
 };
 
 static inline unsigned sim_first_disk(const struct sim *sim, unsigned mirror)

@@ -154,12 +154,14 @@ static bool has_receipt(struct sim *sim, const struct sim_disk *disk, unsigned w
 bool wrong_disk_is_hidden(struct sim *sim)
 {
 	const struct sim_disk *disk = sim->incident.disk;
+	node_id_t hidden = sim->incident.rewriter;
 
-	if (!disk->has_bad_block || disk->bad_bytes >= disk->owned_bytes)
+	if (disk->has_bad_block && disk->bad_bytes < disk->owned_bytes)
+		hidden = (node_id_t)(disk->bad_bytes / HEARTBEAT_NODE_BYTES) + 1;
+	if (hidden == NODE_NONE)
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (is_complete_other_leg(sim, leg) &&
-		    has_receipt(sim, disk, leg, (node_id_t)(disk->bad_bytes / HEARTBEAT_NODE_BYTES) + 1))
+		if (is_complete_other_leg(sim, leg) && has_receipt(sim, disk, leg, hidden))
 			return false;
 	return true;
 }

@@ -194,8 +194,7 @@ static bool cannot_know(struct sim *sim, unsigned node, const struct sim_disk *d
 
 	return incident->stage == INCIDENT_STRUCK && disk == incident->disk &&
 	       (incident->informed >> node & 1) == 0 &&
-	       ((incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) &&
-	       (incident->stays_hidden || wrong_disk_is_hidden(sim));
+	       ((incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) && wrong_disk_is_hidden(sim);
 }
 
 /* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */
@@ -226,8 +225,9 @@ void wrong_disk_write_begins(struct sim *sim, const struct disk_io *io, const st
 
 	wrong_disk_used(sim, io->node, disk, "writes metadata to");
 	if (incident->stage == INCIDENT_STRUCK && incident->kind == FAULT_ROLLBACK &&
-	    disk == incident->disk && io->extents[0].offset_bytes == disk->bad_bytes)
-		incident->stays_hidden |= wrong_disk_is_hidden(sim);
+	    disk == incident->disk && io->extents[0].offset_bytes == disk->bad_bytes &&
+	    disk->bad_bytes < disk->owned_bytes && wrong_disk_is_hidden(sim))
+		incident->rewriter = sim->nodes[io->node].node_id;
 }
 
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source)
