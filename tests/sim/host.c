@@ -573,7 +573,6 @@ void host_boot(struct sim *sim, unsigned number)
 	node->up = true;
 	node->life++;
 	node->boot = (uint64_t)number * BOOTS_MAX + node->life;
-	node->booted_ns = sim->now_ns;
 	node->cut_off_ns = 0;
 	node->kernel = kernel_new(&config);
 	if (!node->kernel)

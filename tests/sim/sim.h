@@ -392,6 +392,7 @@ struct writer {
 	uint64_t begun_ns;			 /* its first write since it has opened the disks */
 	uint64_t active_ns;			 /* since when it has the devices */
 	uint64_t heartbeat_ns[SIM_SNAPSHOT + 1]; /* by disk */
+	bool has_twin; /* another machine has written a heartbeat under its node ID during this boot */
 	node_mask_t outsiders; /* have written outside its group ever since its activation began */
 };
 
@@ -488,7 +489,6 @@ struct sim_node {
 	bool stays_off, stays_inactive; /* until a change has got further */
 	bool up;
 	uint64_t boot, life; /* `life` changes when it boots and when it dies */
-	uint64_t booted_ns;
 	struct kernel *kernel;
 	uint64_t kernel_soon_ns, kernel_later_ns; /* when it is planned to run; NEVER: not */
 	struct requests requests;

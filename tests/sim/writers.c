@@ -14,10 +14,16 @@
 void writers_block_landed(struct sim *sim, unsigned number, const struct sim_disk *disk, const uint8_t *block,
 			  uint64_t offset_bytes)
 {
-	if (sim->has_spares && offset_bytes < SUPERBLOCK_AREA_BYTES &&
+	struct sim_node *self = &sim->nodes[number];
+
+	if (!sim->has_spares || offset_bytes >= SUPERBLOCK_AREA_BYTES ||
 	    memcmp(block + HEARTBEAT_OFFSET, disk->metadata + offset_bytes + HEARTBEAT_OFFSET,
-		   SECTOR_BYTES) == 0)
-		sim->nodes[number].devices[disk->mirror].writer.heartbeat_ns[disk->number] = sim->now_ns;
+		   SECTOR_BYTES) != 0)
+		return;
+	self->devices[disk->mirror].writer.heartbeat_ns[disk->number] = sim->now_ns;
+	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		if (node != self && node->node_id == self->node_id)
+			node->devices[disk->mirror].writer.has_twin = true;
 }
 
 /* Since when some leg in sync has had no heartbeat of the machine; 0: one never has. */
@@ -70,13 +76,9 @@ bool writers_has_stranger(const struct sim *sim, unsigned asker, node_id_t id)
 
 bool writers_has_twin(const struct sim *sim, unsigned asker)
 {
-	const struct sim_node *self = &sim->nodes[asker];
-
-	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		for (unsigned i = 1; i <= sim_disk_count(sim); i++)
-			if (node != self && node->node_id == self->node_id &&
-			    node->devices[sim->disks[i].mirror].writer.heartbeat_ns[i] > self->booted_ns)
-				return true;
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (sim->nodes[asker].devices[mirror].writer.has_twin)
+			return true;
 	return false;
 }
 
