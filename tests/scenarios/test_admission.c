@@ -290,12 +290,12 @@ static void header_of_a_member_does_not_hide_its_twin(void **state)
 	cluster_free(cluster);
 }
 
-static void header_of_a_twin_is_overwritten(void **state)
+static void twin_writes_header(enum slot_state state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
 	struct slot_header own = header_on_disk(cluster, 0, 2), foreign = own;
 
-	(void)state;
+	foreign.state = state;
 	foreign.boot++;
 	foreign.life++;
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
@@ -305,6 +305,13 @@ static void header_of_a_twin_is_overwritten(void **state)
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		assert_int_equal(header_on_disk(cluster, leg, 2).life, own.life);
 	cluster_free(cluster);
+}
+
+static void header_of_a_twin_is_overwritten(void **state)
+{
+	(void)state;
+	twin_writes_header(SLOT_IN_USE);
+	twin_writes_header(SLOT_EMPTY);
 }
 
 static void twin_ends_an_inherited_activation(void **state)

@@ -145,13 +145,13 @@ static void watch_headers(const struct context *context)
 	context_wake(context, context->unreadable->reread_ns);
 }
 
-/* A twin can write the slot once before it finds its disks contended. Its death would then pass for that of this node. */
+/* A twin can write the slot before it finds its disks contended. Its release or its death would then void this node's marks. */
 static void restore_own_slot(const struct context *context)
 {
 	const struct slot_header *header = peers_header(context->peers, context->node);
 
-	if (!context_is_active(context) || header->state != SLOT_IN_USE ||
-	    header->boot == context->host->config.boot || peers_unreadable(context->peers, context->node) ||
+	if (!context_is_active(context) || header->boot == 0 || header->boot == context->host->config.boot ||
+	    peers_unreadable(context->peers, context->node) ||
 	    !context_is_due(context, context->unreadable->reread_ns))
 		return;
 	context->unreadable->reread_ns = context->host->now_ns + RETRY_LATER_NS;
