@@ -5,7 +5,7 @@
  * from that one, only the hosts of one cluster may serve.
  *
  * One read stands for the watch of a slot's heartbeats. The check and the write of a heartbeat are one step, except for the first.
- * So are the last check and the release of the slot. LIMITS has the cases that this leaves out.
+ * So are the last check and the release of the slot. That leaves out writes that hang.
  *
  * rule LOOKS_AGAIN a host repeats the check of life after it has written its slot header
  * rule DOUBTS_HEADER a slot with the header of a member is watched if its last heartbeat is not that member's
