@@ -105,7 +105,7 @@ groups:
           description: "It could not replace a leg that fails. Next: mirrorlogctl status {{ $labels.mirror }}"
 
       - alert: MirrorlogLegSlow
-        expr: mirrorlogd_leg_wait_seconds >= 2 or mirrorlogd_leg_slow == 1
+        expr: mirrorlogd_leg_wait_seconds >= 2
         for: 5m
         labels:
           severity: warning

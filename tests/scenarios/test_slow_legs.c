@@ -56,7 +56,8 @@ static void assert_slow(struct small_cluster *cluster, node_id_t node, leg_set_t
 
 	for (unsigned leg = 0; leg < status.leg_count; leg++)
 		assert_int_equal(status.legs[leg].is_slow, leg_set_has(legs, leg));
-	assert_int_equal(status.trouble.reason, legs != 0 ? REASON_SLOW_LEG : REASON_NONE);
+	/* Disks may differ by design, so `check` and the resource agent must not warn. */
+	assert_int_equal(status.trouble.reason, REASON_NONE);
 	assert_int_equal(status.state, MIRROR_GOOD);
 }
 
@@ -102,7 +103,6 @@ static void slow_source_is_replaced_within_a_minute(void **state)
 			assert_reads(cluster, node, 1);
 			assert_slow(cluster, node, leg_bit(0));
 		}
-		assert_contains(mirror_status(cluster, 1).trouble.text, "leg, and writes wait");
 		assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
 		legs_take(cluster, NODE_NONE, 1, 1);
 		assert_no_ballot_for(cluster, 30);
@@ -175,7 +175,6 @@ static void setting_keeps_a_slow_source(void **state)
 	set(cluster, SETTING_KEEP_SOURCE, 1);
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 2, leg_bit(0));
-	assert_contains(mirror_status(cluster, 2).trouble.text, "reads and writes wait");
 	set(cluster, SETTING_KEEP_SOURCE, 0);
 	pass_ms(cluster, 5000);
 	assert_reads(cluster, 2, 1);

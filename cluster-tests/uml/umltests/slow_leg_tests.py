@@ -5,7 +5,6 @@ import signal
 import time
 
 from umlcluster import checks
-from umlcluster.alerts import expect_alerts
 from umlcluster.busy import Busy
 from umlcluster.lab import Lab, test
 from umlcluster.load import PROGRESS_SECONDS
@@ -29,14 +28,13 @@ def slow_source(lab: Lab) -> None:
     for node in busy.nodes:
         status = mirror.status_wait(busy.daemons[node], "the source has moved", lambda now: now["read_leg"] == 1, MOVE_SECONDS)
         checks.expect("the legs", [(leg["state"], "slow" in leg) for leg in status["legs"]], [("good", True), ("good", False)])
-        checks.expect("the reason", status["reason"], "slow-leg")
+        checks.expect("the reason", status["reason"], "none")
     lab.note(f"the source moved after {time.time() - began:.0f} s")
     reader.signal(signal.SIGKILL)
     checks.expect("the reader had no error", reader.wait(PROGRESS_SECONDS) <= 0, True)
     busy.in_time("the move", began, PAUSE_SECONDS)
-    expect_alerts(busy.nodes[0], "LegSlow:0")
     for node in busy.nodes:
         expect_disk(busy, node, mirror.free_block(3), "leg1")
         mirror.disk_mend(node, "leg0")
-    mirror.status_wait(busy.daemons[busy.nodes[0]], "the leg has recovered", lambda now: now["reason"] == "none", MOVE_SECONDS)
+    mirror.status_wait(busy.daemons[busy.nodes[0]], "the leg has recovered", lambda now: "slow" not in now["legs"][0], MOVE_SECONDS)
     busy.end()

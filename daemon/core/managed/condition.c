@@ -174,9 +174,6 @@ static const struct {
 	{MIRROR_GOOD, REASON_DISK,
 	 "the mirror has grown, but this node still sees {leg} as too small, so it does not resync",
 	 "echo 1 >/sys/block/DISK/device/rescan, or: multipathd resize map MAP"},
-    [CONDITION_SLOW_LEG] = {MIRROR_GOOD, REASON_SLOW_LEG,
-			    "{leg} is several times slower than another leg, and {detail} wait for it",
-			    "iostat -x 2, and check that disk and its paths"},
     [CONDITION_LOST_SOURCE] =
 	{MIRROR_GOOD, REASON_DISK,
 	 "this node cannot reach {leg}. {detail} was in sync until its rebuild began, and lacks at most the "

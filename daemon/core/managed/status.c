@@ -397,7 +397,6 @@ const char *status_reason_name(enum status_reason reason)
 	    [REASON_STALLED] = "stalled",
 	    [REASON_LISTENER] = "listener",
 	    [REASON_DEVICES] = "devices",
-	    [REASON_SLOW_LEG] = "slow-leg",
 	};
 
 	return NAMES[reason];

@@ -38,7 +38,6 @@ enum status_reason {
 	REASON_STALLED,	   /* I/O waits, and no other reason explains it */
 	REASON_LISTENER,   /* another program subscribes to the kernel's log requests, or some have failed */
 	REASON_DEVICES,	   /* another program has removed, renamed or changed a device of the mirror */
-	REASON_SLOW_LEG,   /* a leg is several times slower than another */
 	REASONS_END
 };
 

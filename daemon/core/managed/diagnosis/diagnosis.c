@@ -110,8 +110,6 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 		return;
 	(void)(explain_copying(mirror, status) || explain_building(mirror, status));
 	explain_replacement(mirror, status);
-	if (status->trouble.reason == REASON_NONE)
-		explain_slow_leg(mirror, status);
 }
 
 void diagnose_node(const struct host *host, struct core_status *status)

@@ -192,16 +192,3 @@ void explain_replacement(const struct mirror *mirror, struct status_mirror *stat
 					.count = leg_set_first(old)));
 	}
 }
-
-void explain_slow_leg(const struct mirror *mirror, struct status_mirror *status)
-{
-	const struct status_leg *slow = NULL;
-
-	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++)
-		if (leg->is_slow && (slow == NULL || leg->source))
-			slow = leg;
-	if (slow != NULL)
-		(void)explain(mirror, status,
-			      CONDITION(CONDITION_SLOW_LEG, .leg = slow->index,
-					.detail = slow->source ? "reads and writes" : "writes"));
-}

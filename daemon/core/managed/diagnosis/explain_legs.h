@@ -12,6 +12,5 @@ void explain_replacement(const struct mirror *mirror, struct status_mirror *stat
 
 /* Sets `out_text` of the legs. */
 void explain_each_leg_out(const struct mirror *mirror, struct status_mirror *status);
-void explain_slow_leg(const struct mirror *mirror, struct status_mirror *status);
 
 #endif
