@@ -486,6 +486,60 @@ static void leader_is_not_outbid_by_its_own_proposal(void **state)
 	cluster_free(cluster);
 }
 
+/* --- other ballots on slow disks --- */
+
+static void legs_change_on_slow_disks(void **state)
+{
+	static const unsigned DISK_MS[] = {13, 50, 200, 500};
+
+	(void)state;
+	for (node_id_t nodes = 1; nodes <= 3; nodes += 2)
+		for (size_t i = 0; i < sizeof(DISK_MS) / sizeof(DISK_MS[0]); i++) {
+			struct small_cluster *cluster = cluster_active_on(nodes);
+
+			for (unsigned leg = 0; leg < LEGS; leg++)
+				leg_takes_ms(cluster, leg, NODE_NONE, DISK_MS[i]);
+			succeeds(cluster, nodes, change_of(cluster, 1, LEG_OUT));
+			succeeds(cluster, nodes, change_of(cluster, 1, LEG_BUILDING));
+			await_legs(cluster, "gg");
+			pass_ms(cluster, 5000);
+			succeeds(cluster, nodes, replacement_of(cluster, 1, 2));
+			cluster_free(cluster);
+		}
+}
+
+static void fail_succeeds_at_each_step_of_another_ballot(void **state)
+{
+	struct control_request setting = command_for(CONTROL_SET, MIRROR);
+
+	(void)state;
+	settings_change_set(&setting.settings, SETTING_KEEP_SOURCE, 1);
+	for (unsigned ms = 0; ms < 200; ms += 13) {
+		struct small_cluster *cluster = cluster_active_on(2);
+
+		legs_take(cluster, NODE_NONE, 13, 13);
+		command_begins(cluster, 2, &setting);
+		pass_ms(cluster, ms);
+		succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+		cluster_free(cluster);
+	}
+}
+
+/* The first activation converts the superblock by a ballot. */
+static void fail_succeeds_right_after_the_first_activation(void **state)
+{
+	(void)state;
+	for (unsigned ms = 0; ms < 300; ms += 13) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		legs_take(cluster, NODE_NONE, 13, 13);
+		activate(cluster, 1);
+		pass_ms(cluster, ms);
+		succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -512,6 +566,9 @@ int main(void)
 	    cmocka_unit_test(restarted_voter_does_not_resume_under_a_failure),
 	    cmocka_unit_test(activation_ends_a_move_that_a_power_cut_has_left),
 	    cmocka_unit_test(leader_is_not_outbid_by_its_own_proposal),
+	    cmocka_unit_test(legs_change_on_slow_disks),
+	    cmocka_unit_test(fail_succeeds_at_each_step_of_another_ballot),
+	    cmocka_unit_test(fail_succeeds_right_after_the_first_activation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -567,6 +567,19 @@ static struct leg_change narrowed_if_impossible(const struct leader *leader, str
 	return rules_failure_of(context, urgent);
 }
 
+/* The ballot for `fail` would adopt the accepted value, and so end without failing the leg. */
+static bool commands_wait_for_ballot(const struct leader *leader)
+{
+	const struct context *context = leader->context;
+
+	if (!ballot_has_accepted(leader->ballot) || !disks_all_work(context))
+		return false;
+	NODE_FOREACH (node, rules_requesting(context))
+		if (!rules_is_command(context, node))
+			return false;
+	return disk_io_stuck_legs(context, superblock_members(&context->superblock), DISK_SLOW_NS) == 0;
+}
+
 /* A failure replaces any other ballot, which may be waiting for that very disk. */
 static struct leg_change urgent_failure(const struct leader *leader)
 {
@@ -581,6 +594,8 @@ static struct leg_change urgent_failure(const struct leader *leader)
 		return widened(leader, &wanted->proposal);
 	if (leg_change_is_failure(&context->superblock.proposal))
 		return widened(leader, &context->superblock.proposal);
+	if (commands_wait_for_ballot(leader))
+		return (struct leg_change){.wanted = false};
 	failure = narrowed_if_impossible(leader, survivor_choose_failure(leader->survivor));
 	kept = superblock_kept(&context->superblock, &failure);
 	/* This node would object to its own ballot. */
