@@ -165,6 +165,21 @@ static void source_does_not_flap(void **state)
 	cluster_free(cluster);
 }
 
+static void pause_outlasts_the_restart_of_the_leader(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	pass_ms(cluster, 45000);
+	node_crashes(cluster, 1);
+	activate(cluster, 1);
+	legs_take(cluster, NODE_NONE, 1, 10);
+	assert_no_ballot_for(cluster, 500);
+	pass_ms(cluster, 100000);
+	assert_reads(cluster, 1, 0);
+	cluster_free(cluster);
+}
+
 /* --- it stays --- */
 
 static void setting_keeps_a_slow_source(void **state)
@@ -401,6 +416,33 @@ static void lost_node_ends_the_attempt_at_once(void **state)
 	}
 }
 
+static void voter_outside_the_group_learns_of_the_abort(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+
+	(void)state;
+	members_are(cluster, node_bit(1) | node_bit(3));
+	pass_ms(cluster, 2000);
+	assert_reads(cluster, 2, 0);
+	cluster_free(cluster);
+}
+
+/* The others might be deciding the move. */
+static void voter_waits_for_quorum_but_not_for_fencing(void **state)
+{
+	struct small_cluster *cluster = move_awaits_node_3();
+
+	(void)state;
+	members_are(cluster, node_bit(2));
+	node_kill_daemon(cluster, 1);
+	pass_ms(cluster, 30000);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	members_are(cluster, node_bit(2) | node_bit(3));
+	pass_ms(cluster, 2000);
+	assert_reads(cluster, 2, 0);
+	cluster_free(cluster);
+}
+
 static void either_leg_can_fail_after_a_vote(void **state)
 {
 	(void)state;
@@ -548,6 +590,7 @@ int main(void)
 	    cmocka_unit_test(long_heartbeats_are_tried_only_behind_a_queue),
 	    cmocka_unit_test(fastest_leg_is_chosen_beside_a_failed_one),
 	    cmocka_unit_test(source_does_not_flap),
+	    cmocka_unit_test(pause_outlasts_the_restart_of_the_leader),
 	    cmocka_unit_test(setting_keeps_a_slow_source),
 	    cmocka_unit_test(other_slow_leg_is_named_without_further_messages),
 	    cmocka_unit_test(spikes_and_small_differences_are_ignored),
@@ -561,6 +604,8 @@ int main(void)
 	    cmocka_unit_test(move_waits_for_fencing_and_resync),
 	    cmocka_unit_test(late_vote_ends_the_attempt_and_the_next_one_waits),
 	    cmocka_unit_test(lost_node_ends_the_attempt_at_once),
+	    cmocka_unit_test(voter_outside_the_group_learns_of_the_abort),
+	    cmocka_unit_test(voter_waits_for_quorum_but_not_for_fencing),
 	    cmocka_unit_test(either_leg_can_fail_after_a_vote),
 	    cmocka_unit_test(failed_log_requests_keep_the_source),
 	    cmocka_unit_test(restarted_voter_does_not_resume_under_a_failure),
