@@ -107,7 +107,7 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 /* A source with longer heartbeats stays, because all I/O would wait for a ballot that is likely to time out. */
 #define MOVE_HEARTBEAT_MAX_NS DISK_SLOW_NS
 
-/* The source has moved, or was only busy. The pause before the next attempt doubles from the first value to the second. */
+/* The source has moved, or a leg was only busy. The pause before the next attempt doubles from the first value to the second. */
 #define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)
 #define MOVE_PAUSE_MAX_NS (24 * FLAPPING_NS)
 

@@ -308,7 +308,10 @@ static bool start_work(struct leader *leader)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state == LEG_BUILDING)
 			return check_rebuild(leader, leg);
-	return move.wanted && propose(leader, &move);
+	if (!move.wanted || !propose(leader, &move))
+		return false;
+	source_move_take_turn(context);
+	return true;
 }
 
 /* --- deciding --- */

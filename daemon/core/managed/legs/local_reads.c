@@ -39,11 +39,14 @@ static leg_set_t wanted_legs(const struct local_reads *reads)
 	if ((local & candidates) != 0)
 		local = candidates = local & candidates;
 	if (may_spread(reads)) {
-		candidates &= ~flaws_legs(&superblock->flaws, ALL_BYTES);
 		/* Each leg gets an equal share, so a slow one would hold up all readers. A slow source first loses its role. */
-		candidates &= ~(latency_slow_legs(context) & leg_set_except(superblock->source));
+		leg_set_t slow = latency_avoided_legs(context) & leg_set_except(superblock->source);
+
+		candidates &= ~(flaws_legs(&superblock->flaws, ALL_BYTES) | slow);
 		if (leg_set_count(candidates) > 1)
 			return candidates;
+		if (candidates != 0)
+			local &= ~slow;
 	}
 	if (local == 0 || leg_set_has(local, superblock->source))
 		return 0;

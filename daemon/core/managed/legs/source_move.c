@@ -102,6 +102,12 @@ static bool trial_has_failed(const struct move_attempt *attempt)
 
 /* --- attempts, and the pause between them --- */
 
+/* Mirrors may share an array. If they moved together, they would take their queue along. */
+void source_move_take_turn(const struct context *context)
+{
+	context->host->move_ns = context->host->now_ns + LEG_CHANGE_NS;
+}
+
 static void attempt_begins(struct source_move *move, const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -115,6 +121,7 @@ static void attempt_begins(struct source_move *move, const struct context *conte
 					      .was_loaded = is_loaded,
 					      .source = unknown,
 					      .target = unknown};
+	source_move_take_turn(context);
 	if (context->host->now_ns >= move->ended_ns + 2 * MOVE_PAUSE_MAX_NS)
 		move->pause_ns = move->tried_ns = 0;
 	if (is_loaded && latency_lasting_ns(context, superblock->source) > move->tried_ns)
@@ -129,6 +136,7 @@ static void attempt_ends(struct source_move *move, const struct context *context
 	attempt->has_moved = context->superblock.source == attempt->to &&
 			     context->superblock.legs[attempt->from].state == LEG_GOOD;
 	move->ended_ns = context->host->now_ns;
+	context->host->move_ns = move->ended_ns + REACTION_NS;
 	move->pause_ns = backoff_double(move->pause_ns, LEG_CHANGE_NS, MOVE_PAUSE_MAX_NS);
 	if ((attempt->has_moved || attempt->was_loaded || trial_has_failed(attempt)) &&
 	    move->pause_ns < MOVE_PAUSE_NS)
@@ -235,7 +243,8 @@ struct leg_change source_move_due(const struct context *context)
 	leg_set_t legs = common_successors(context);
 	unsigned best;
 
-	if (legs == 0 || !disks_all_work(context) || !superblock_is_spread(context))
+	if (legs == 0 || context->host->now_ns < context->host->move_ns || !disks_all_work(context) ||
+	    !superblock_is_spread(context))
 		return (struct leg_change){.wanted = false};
 	best = leg_set_first(legs);
 	for (unsigned leg = 0; leg < LEGS; leg++)

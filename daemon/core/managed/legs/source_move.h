@@ -36,6 +36,9 @@ struct record_latency source_move_record(const struct source_move *move, const s
 /* The move that all nodes want; or no change. */
 struct leg_change source_move_due(const struct context *context);
 
+/* It has been proposed. */
+void source_move_take_turn(const struct context *context);
+
 /* For the open proposal: they still want it, and all their trials support it. */
 bool source_move_is_wanted(const struct context *context);
 bool source_move_is_confirmed(const struct context *context);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/latency.h"
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
@@ -54,6 +55,32 @@ leg_set_t latency_loaded_legs(const struct context *context)
 	return legs;
 }
 
+static bool lags_under_load(const struct mirror_reports *mirror, unsigned leg)
+{
+	bool is_loaded = false;
+
+	NODE_FOREACH (node, replica_running(mirror)) {
+		const struct record_latency *report = &mirror->nodes[node - 1]->latency;
+
+		if (report->behind[leg] == 0)
+			return false;
+		is_loaded |= leg_set_has(report->loaded, leg);
+	}
+	return is_loaded;
+}
+
+/* Nothing tells which disks share an array or a path. */
+static bool another_mirror_has_queue(const struct context *context)
+{
+	const struct mirror_reports *mirror;
+
+	LIST_FOREACH (mirror, &context->host->replica.mirrors, entry)
+		for (unsigned leg = 0; leg < LEGS && mirror != context->reports; leg++)
+			if (lags_under_load(mirror, leg))
+				return true;
+	return false;
+}
+
 struct record_latency latency_record(const struct context *context)
 {
 	struct record_latency record = {.mirror = context->id};
@@ -69,7 +96,7 @@ struct record_latency latency_record(const struct context *context)
 /* --- load --- */
 
 /* Writes queue on the slowest leg, however small the difference. But then they keep the others busy, too. */
-void latency_sample(const struct context *context, const struct io_sample *sample, bool reads_are_spread)
+void latency_sample(const struct context *context, const struct io_sample *sample)
 {
 	leg_set_t written = 0;
 	bool all_are_loaded;
@@ -80,7 +107,7 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 							slot_header(context->slot)->lock.count > 0);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint64_t *history = &context->latency->legs[leg].load_history;
-		bool is_read = !reads_are_spread && sample->legs[leg].queues[IO_READS].in_flight > 0;
+		bool is_read = sample->legs[leg].queues[IO_READS].in_flight > 0;
 
 		*history = *history << 1 | (is_read || all_are_loaded);
 	}
@@ -94,9 +121,45 @@ static bool lags_now(const struct context *context, unsigned leg, unsigned other
 	const struct leg_latency *own = &context->latency->legs[leg];
 
 	return latency_is_much_longer(own->last.total_ns, latency_of(context, other).total_ns) ||
-	       (leg_set_has(context->latency->slow, leg) &&
+	       (leg_set_has(latency_avoided_legs(context), leg) &&
 		leg_set_has(own->behind & latency_loaded_legs(context), other) &&
 		latency_is_much_longer(own->last.total_ns, own->normal_ns));
+}
+
+/*
+ * Spread reads queue on a slow leg, but also on one that has the chunks in demand. So the leg is relieved of them, which ends either
+ * its lag or the doubt. The source has a trial instead.
+ */
+static void judge(const struct context *context, unsigned leg, uint64_t other_ns)
+{
+	struct latency *latency = context->latency;
+	struct leg_latency *own = &latency->legs[leg];
+
+	if (!leg_set_has(latency->relieved, leg))
+		own->normal_ns = other_ns;
+	if (!leg_set_has(latency_loaded_legs(context), leg)) {
+		latency_note_slow(context, leg, own->normal_ns);
+	} else if (context->superblock.upkeep.settings.values[SETTING_SPREAD_READS] != 0 &&
+		   leg != context->superblock.source &&
+		   (context->host->now_ns >= own->next_relief_ns ||
+		    latency_is_much_longer(latency_lasting_ns(context, leg), own->queued_ns))) {
+		latency->relieved |= leg_bit(leg);
+		own->queued_ns = latency_lasting_ns(context, leg);
+	}
+}
+
+static void check_relief(const struct context *context, unsigned leg)
+{
+	struct leg_latency *own = &context->latency->legs[leg];
+
+	if (!leg_set_has(context->latency->relieved, leg) ||
+	    (own->behind != 0 && latency_is_much_longer(latency_lasting_ns(context, leg), own->normal_ns)))
+		return;
+	context->latency->relieved &= ~leg_bit(leg);
+	if (context->host->now_ns >= own->next_relief_ns + MOVE_PAUSE_MAX_NS)
+		own->relief_pause_ns = 0;
+	own->relief_pause_ns = backoff_double(own->relief_pause_ns, MOVE_PAUSE_NS, MOVE_PAUSE_MAX_NS);
+	own->next_relief_ns = context->host->now_ns + own->relief_pause_ns;
 }
 
 /* A lag begins with seven eighths of the last rounds, and ends with half of them. */
@@ -115,10 +178,14 @@ static void compare(const struct context *context, unsigned leg, unsigned other)
 		own->behind &= ~leg_bit(other);
 	if (!lags || lagged < rounds - rounds / 8)
 		return;
+	if (own->behind == 0)
+		own->behind_round = context->latency->rounds;
 	own->behind |= leg_bit(other);
-	if (leg_set_has(latency_faster_legs(context, leg), other) &&
-	    !leg_set_has(context->latency->slow | latency_loaded_legs(context), leg))
-		latency_note_slow(context, leg, latency_of(context, other).total_ns);
+	/* By then, other mirrors have reported a lag that has the same cause. */
+	if (context->latency->rounds >= own->behind_round + rounds / 8 &&
+	    leg_set_has(latency_faster_legs(context, leg), other) &&
+	    !leg_set_has(context->latency->slow, leg))
+		judge(context, leg, latency_of(context, other).total_ns);
 }
 
 static void end_round(const struct context *context)
@@ -138,6 +205,7 @@ static void end_round(const struct context *context)
 			compare(context, leg, other);
 		if (latency->legs[leg].behind == 0)
 			latency->slow &= ~leg_bit(leg);
+		check_relief(context, leg);
 	}
 }
 
@@ -168,6 +236,8 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 
 void latency_note_slow(const struct context *context, unsigned leg, uint64_t normal_ns)
 {
+	if (another_mirror_has_queue(context))
+		return;
 	context->latency->slow |= leg_bit(leg);
 	context->latency->legs[leg].normal_ns = normal_ns;
 }
@@ -175,6 +245,11 @@ void latency_note_slow(const struct context *context, unsigned leg, uint64_t nor
 leg_set_t latency_slow_legs(const struct context *context)
 {
 	return context->latency->slow & compared_legs(context);
+}
+
+leg_set_t latency_avoided_legs(const struct context *context)
+{
+	return context->latency->slow | context->latency->relieved;
 }
 
 struct heartbeat_time latency_of(const struct context *context, unsigned leg)

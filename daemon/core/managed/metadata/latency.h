@@ -28,24 +28,30 @@ struct latency {
 		uint32_t lag_history[LEGS]; /* by the other leg; a bit for each round */
 		uint64_t load_history;	    /* a bit for each sample of the kernel's statistics */
 		leg_set_t behind;
+		uint64_t behind_round; /* in which that began */
+		uint64_t next_relief_ns, relief_pause_ns;
+		uint64_t
+		    queued_ns; /* what it took before the last relief; a much longer time ends the pause */
 		uint64_t normal_ns; /* what a faster leg took when this one was found slow */
 	} legs[LEGS];
 	leg_set_t timed; /* in this round */
-	leg_set_t loaded, slow;
+	leg_set_t loaded, relieved, slow;
 	uint64_t round_ns, rounds;
 };
 
 /* Call for each completion of metadata I/O. */
 void latency_io_ended(const struct context *context, const struct disk_request *request, int error);
 
-/* `reads_are_spread`: all legs get their share, so reads explain no difference. */
-void latency_sample(const struct context *context, const struct io_sample *sample, bool reads_are_spread);
+void latency_sample(const struct context *context, const struct io_sample *sample);
 
-/* A measurement without load has shown that the leg is slow, where another took `normal_ns`. */
+/* The leg lags without this mirror's load, where another took `normal_ns`. It is slow, unless another mirror may be the cause. */
 void latency_note_slow(const struct context *context, unsigned leg, uint64_t normal_ns);
 
 /* The legs in sync that this node has found slow. */
 leg_set_t latency_slow_legs(const struct context *context);
+
+/* Those, and the ones that must get no spread reads so that they can be timed without load. */
+leg_set_t latency_avoided_legs(const struct context *context);
 
 /* The legs behind which this one lags on all nodes that measure it, and not just by distance. Load may be the cause. */
 leg_set_t latency_faster_legs(const struct context *context, unsigned leg);

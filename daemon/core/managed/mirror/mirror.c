@@ -683,7 +683,7 @@ void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct i
 	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample);
 
 	progress_sample(&mirror->context, now_ns, &sample->mirror.queues[IO_WRITES], is_flowing);
-	latency_sample(&mirror->context, sample, leg_set_count(devices_preferred(&mirror->devices)) > 1);
+	latency_sample(&mirror->context, sample);
 }
 
 /* --- for the status and the broadcasts --- */

@@ -76,6 +76,7 @@ struct host {
 	bool fence_held;	   /* others can learn of this node's death (hazard A9) */
 	unsigned heartbeat_writes; /* in flight. One to a former disk can outlive its mirror */
 	uint64_t expel_ns;	   /* no further node is expelled before then */
+	uint64_t move_ns;	   /* no further mirror tries to move its source before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
 	uint64_t deaths_version;	      /* grows when a watch becomes dead, or is refuted or removed */
