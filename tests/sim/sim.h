@@ -252,7 +252,7 @@ TAILQ_HEAD(disk_ios, disk_io);
 struct expected {
 	uint64_t acknowledged; /* no leg that is good has an older one */
 	uint64_t seen;	       /* by a read; the next one may not be older ... */
-	uint32_t seen_on;      /* ... as long as this disk is the source */
+	uint32_t seen_on;      /* ... until this source fails. A move passes that on */
 	uint64_t flushed;      /* after a loss of power no good leg has an older one */
 	uint64_t last;	       /* that was ever written */
 	unsigned writer;       /* node that wrote `acknowledged` ... */

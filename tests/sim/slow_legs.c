@@ -100,6 +100,21 @@ static void hand_over_reads(struct sim *sim, const struct sim_disk *from, const 
 	}
 }
 
+/* A write that was never acknowledged may be lost with its disk, even if that is rebuilt and becomes the source again. */
+static void forget_reads(struct sim *sim, unsigned mirror, const struct superblock *epoch)
+{
+	for (unsigned i = 0; i < sim->mirrors[mirror].watched_count * SIM_BLOCKS; i++) {
+		struct expected *expected = &sim->mirrors[mirror].expected[i / SIM_BLOCKS][i % SIM_BLOCKS];
+		bool is_in_sync = false;
+
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			is_in_sync |= leg_set_has(superblock_in_sync(epoch), leg) &&
+				      uuid_equal(&epoch->legs[leg].disk, &sim->disks[expected->seen_on].uuid);
+		if (!is_in_sync)
+			expected->seen_on = 0;
+	}
+}
+
 void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superblock *written)
 {
 	struct superblock *before = &sim->mirrors[mirror].last_epoch;
@@ -120,5 +135,6 @@ void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superb
 			hand_over_reads(sim, from, to);
 		}
 	}
+	forget_reads(sim, mirror, written);
 	*before = *written;
 }
