@@ -394,7 +394,9 @@ static void late_vote_ends_the_attempt_and_the_next_one_waits(void **state)
 	struct small_cluster *cluster = move_awaits_node_3();
 
 	(void)state;
-	pass_ms(cluster, 11000);
+	pass_ms(cluster, 5000);
+	assert_string_equal(mirror_status(cluster, 1).trouble.help, "");
+	pass_ms(cluster, 6000);
 	tables_wait(cluster, false);
 	assert_no_ballot_for(cluster, 25);
 	assert_reads(cluster, 3, 0);

@@ -8,6 +8,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/timers.h"
 
 /* confirm-dead of a member concerns only the unreadable header: the boot that the member has reported stays alive. */
 static enum advice advice_for_header(const struct context *context, node_id_t node)
@@ -81,7 +82,10 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	if (!proposal->wanted ||
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
-	late = rules_late_node(context);
+	/* A healthy node may need seconds to drain for a move, which ends by itself. Advice would count as a warning. */
+	late = proposal->moves_source && context->host->now_ns < change_proposal_ns(context) + VOTE_NS
+		   ? NODE_NONE
+		   : rules_late_node(context);
 	if (late == NODE_NONE && recording_is_awaited(context))
 		return explain(mirror, status, CONDITION(CONDITION_UNRECORDED));
 	return explain(mirror, status,
