@@ -4,6 +4,7 @@ table_helper_sources = files(
   'cache_anchor.c',
   'device.c',
   'failure.c',
+  'in_flight.c',
   'multipath.c',
   'query.c',
   'shortcut.c',

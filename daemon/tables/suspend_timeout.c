@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/tables/suspend_timeout.h"
 
-#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdio.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include "daemon/port/port.h"
 #include "daemon/port/system/clock.h"
+#include "daemon/tables/in_flight.h"
 
 #define POLLS_PER_TIMEOUT 4
 
@@ -38,17 +37,6 @@ static void set_alarm(unsigned ms)
 	(void)pthread_sigmask(ms > 0 ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
 }
 
-/* UINT_MAX if it is unknown. Unlike sysfs_read(), this allocates no memory while writes wait (hazard K15). */
-static unsigned count_in_flight(int fd)
-{
-	char text[64] = "";
-	unsigned reads, writes;
-
-	return pread(fd, text, sizeof(text) - 1, 0) > 0 && sscanf(text, "%u %u", &reads, &writes) == 2
-		   ? reads + writes
-		   : UINT_MAX;
-}
-
 static void *watch_drain(void *argument)
 {
 	struct suspend_timeout *timeout = argument;
@@ -61,7 +49,7 @@ static void *watch_drain(void *argument)
 
 		if (sem_clockwait(&timeout->stopped, CLOCK_MONOTONIC, &deadline) == 0)
 			return NULL;
-		in_flight = count_in_flight(timeout->inflight_fd);
+		in_flight = in_flight_count(timeout->inflight_fd);
 		if (in_flight >= fewest)
 			continue;
 		if (fewest != UINT_MAX)
@@ -79,10 +67,7 @@ static void end_watch(struct suspend_timeout *timeout)
 
 static void begin_watch(struct suspend_timeout *timeout, const struct device_number *device)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/inflight", device->major, device->minor);
-	timeout->inflight_fd = open(path, O_RDONLY | O_CLOEXEC);
+	timeout->inflight_fd = in_flight_open(*device);
 	if (timeout->inflight_fd < 0)
 		return;
 	(void)sem_init(&timeout->stopped, 0, 0);
