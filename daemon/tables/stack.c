@@ -56,16 +56,37 @@ static int suspend(struct layer *layer)
 	return error;
 }
 
-/* No I/O passes through both NAME:direct and NAME:read, so neither suspend waits for the other. */
+static bool reads_from_source(const struct table_plan *plan, const struct layer *reader)
+{
+	struct mirror_status status;
+	struct table_line line;
+	struct layer source;
+
+	if (!table_line_is_mirror(&reader->device.line))
+		return true;
+	return layer_read(plan, plan->source, &source) == 0 &&
+	       device_read_status(reader->spec.name, &line) == 0 &&
+	       mirror_status_parse(line.parameters, &status) &&
+	       status.devices[0].major == source.device.number.major &&
+	       status.devices[0].minor == source.device.number.minor;
+}
+
+/*
+ * No I/O passes through both NAME:direct and NAME:read, so their suspends can overlap. But routed writes can take long to drain
+ * (hazard K24). Reads of the source continue meanwhile. Those of other legs stop at once, because their data may be stale.
+ */
 static int suspend_direct_and_reader(const struct table_plan *plan, struct layer *reader)
 {
-	struct shortcut_suspend direct;
-	int reader_error, error = shortcut_suspend_begin(plan, &direct);
+	bool reads_continue = reads_from_source(plan, reader);
+	struct shortcut_suspend shortcut;
+	int reader_error, error = shortcut_suspend_begin(plan, &shortcut);
 
 	if (error != 0)
 		return error;
+	if (reads_continue)
+		suspend_thread_await_drain(&shortcut.thread, shortcut.direct.device.number);
 	reader_error = suspend(reader);
-	error = shortcut_suspend_end(&direct);
+	error = shortcut_suspend_end(&shortcut);
 	return error != 0 ? error : reader_error;
 }
 

@@ -129,6 +129,14 @@ class Mirror:
         _, size, _, number, *_ = self._disk_table(disk).split()
         self._disk_replace(node, disk, f"0 {size} delay {number} 0 {delay_ms}")
 
+    def disk_gate(self, node: Node, disk: str) -> None:
+        """Writes outside of its metadata pass through a new device `gate`, which a test can suspend."""
+        size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
+        data = self.label.data_offset_bytes // SECTOR_BYTES
+        node.run("dmsetup", "create", "gate", "--table", f"0 {size - data} linear {number} {data}")
+        self._disk_replace(node, disk, f"0 {data} linear {number} 0\n"
+                           f"{data} {size - data} delay {number} {data} 0 /dev/mapper/gate 0 0 {number} {data} 0")
+
     def disk_hang(self, node, disk):
         """Requests to that disk do not end, until disk_mend()."""
         node.run("dmsetup", "suspend", "--noflush", "--nolockfs", f"disk-{disk}")

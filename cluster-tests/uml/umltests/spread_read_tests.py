@@ -2,6 +2,7 @@
 """Nodes spread their reads over the legs, while that is safe."""
 
 import contextlib
+import pathlib
 import shutil
 import signal
 import time
@@ -9,14 +10,17 @@ from collections.abc import Iterator
 
 from umlcluster import reader
 from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.daemon import Daemon
 from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD, MODULE_ROOT, SHARE
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mixed import OLD, RELEASE_0_5, Mixed, release_dir
 from umlcluster.node import Node
+from umlcluster.single_node import single_node_mirror
 from umlcluster.torn import block_differs
 
+from .adoption_tests import MIB, Move, contents_check, shell
 from .leg_tests import disk_fails, disk_returns
 from .local_read_tests import READ_SECONDS, block_get, block_put
 
@@ -29,9 +33,9 @@ def last_block(busy: Busy, chunk: int) -> int:
     return int(busy.mirror.free_block((chunk + 1) * CHUNK_REGIONS - 1))
 
 
-def reads_of_legs(node: Node, legs: int) -> list[int]:
+def reads_of_legs(node: Node, legs: int, name: str = "data") -> list[int]:
     """The daemon's own I/O bypasses the leg devices."""
-    return [int(sysfs(node, f"data-leg{leg}", "cat stat").split()[0]) for leg in range(legs)]
+    return [int(sysfs(node, f"{name}-leg{leg}", "cat stat").split()[0]) for leg in range(legs)]
 
 
 def sysfs(node: Node, device: str, command: str) -> str:
@@ -162,6 +166,90 @@ def spread_device(lab: Lab) -> None:
     expect_equal("the legs of the site", node.run("dmsetup", "table", "data:spread").split()[2:4], ["switch", "2"])
     busy.end()
     mirror.check_only_intact_disks(node)
+
+
+def spread_alone(daemon: Daemon, name: str) -> None:
+    daemon.node.run("modprobe", "-d", MODULE_ROOT, "dm-switch")
+    daemon.node.run(f"{BUILD}/mirrorlogctl", "set", name, "--spread-reads", "on")
+    wait_until("reads are spread", lambda: daemon.mirror_status(name)["read_legs"] == [0, 1])
+
+
+@test
+def spread_adopted(lab: Lab) -> None:
+    """An adopted mirror with the longest name returns its data from both legs, also after it has grown."""
+    move = Move(lab, 1, leg_mib=32, disk_share=0.25 + 1 / 256)
+    node, mirror, name = move.first, move.mirror, "n" * 63
+    data = lab.chance.randbytes(12 * MIB)
+    adopted = data[: int(32 * MIB * mirror.disk_share)]
+
+    def check(expected: bytes) -> None:
+        spread_alone(move.daemons[node], name)
+        before = reads_of_legs(node, 2, name)
+        contents_check(node, f"/dev/mapper/{name}", expected)
+        expect_equal("the legs that serve reads", [new > old for new, old in zip(reads_of_legs(node, 2, name), before)], [True] * 2)
+
+    with open(move.cluster.disk_path("leg0"), "r+b") as disk:
+        disk.write(adopted)
+    adopt = move.adoption_line()
+    mirror.disks_grow([node])
+    shell(node, adopt)
+    move.activate()
+    move.second_leg_add()
+    mirror.deactivate(node)
+    mirror.tell(node, "rename", "data", name)
+    mirror.tell(node, "activate", name)
+    check(adopted)
+    mirror.tell(node, "grow", name, "--size", "12M")
+    wait_until("the mirror has grown", lambda: int(sysfs(node, name, "cat size")) * 512 == len(data))
+    pathlib.Path(node.share, "data").write_bytes(data)
+    node.shell(f"dd if={SHARE}/data of=/dev/mapper/{name} bs=1M skip=8 seek=8 oflag=direct")
+    check(data)
+    mirror.tell(node, "check")
+    mirror.tell(node, "deactivate", name)
+    mirror.check_only_intact_disks(node)
+
+
+def reader_state(node: Node) -> str:
+    return str(node.run("dmsetup", "info", "data:read"))
+
+
+@contextlib.contextmanager
+def reload_behind_write(daemon: Daemon) -> Iterator[None]:
+    """A new daemon reloads the tables, while a routed write waits at the gate."""
+    node, write = daemon.node, "dd if=/dev/zero of=/dev/mapper/data bs=4k oflag=direct"
+
+    def is_routed() -> bool:
+        node.shell(f"{write} count=32")
+        return bool(daemon.mirror_status("data")["own_routed_regions"]) and ":direct" in node.shell("dmsetup deps -o devname")
+
+    wait_until("writes are routed", is_routed)
+    node.run("dmsetup", "suspend", "--noflush", "--nolockfs", "gate")
+    writer = node.start(*write.split(), "count=1")
+    wait_until("the write waits", lambda: sysfs(node, "data:direct", "cat inflight").split() == ["0", "1"])
+    daemon.kill()
+    daemon.start()
+    wait_until("the reload has begun", lambda: "INACTIVE" in reader_state(node))
+    yield
+    node.run("dmsetup", "resume", "gate")
+    writer.check(PROGRESS_SECONDS)
+    wait_until("the reload has ended", lambda: "INACTIVE" not in reader_state(node))
+
+
+@test
+def reads_during_drain(lab: Lab) -> None:
+    """While a reload waits for routed writes, reads of the source continue, and spread reads stop."""
+    node, daemon, mirror = single_node_mirror(lab)
+    mirror.disk_gate(node, "leg1")
+    mirror.activate(node)
+    with reload_behind_write(daemon):
+        for _ in range(10):
+            time.sleep(0.1)
+            expect_equal("reads have stopped", "SUSPENDED" in reader_state(node), False)
+            node.run("dd", f"if={mirror.device}", "of=/dev/null", "bs=1M", "count=2", "iflag=direct")
+    spread_alone(daemon, "data")
+    with reload_behind_write(daemon):
+        wait_until("reads stop", lambda: "SUSPENDED" in reader_state(node))
+    mirror.good_wait(daemon)
 
 
 @test
