@@ -386,13 +386,13 @@ static enum result suspend(const struct work *work, unsigned layer)
 		   : STEP_SKIPPED;
 }
 
-/* A thread suspends NAME:direct while NAME:read is being suspended. In some runs it gets the CPU only afterwards. */
+/* A thread suspends NAME:direct while NAME:read is being suspended. In some runs one of the two ends before the other begins. */
 static enum result start_thread(const struct work *work, unsigned is_hold)
 {
 	enum result result = work->sim->options.seed % 3 == 2 ? STEP_SKIPPED
 							      : shortcut_suspend(work, is_hold);
 
-	if (result != STEP_STARTED)
+	if (result != STEP_STARTED || work->sim->options.seed % 3 == 0)
 		return result;
 	work->helper->thread_command = work->device->command;
 	work->device->command = 0;
