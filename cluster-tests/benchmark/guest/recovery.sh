@@ -73,13 +73,21 @@ legs_are() {
 	[ "$(mirrorlogctl status --json | grep -o "\"state\": *\"$1\"" | wc -l)" = "$2" ]
 }
 
+# Each heartbeat briefly adds threads, so the samples span two of its periods.
+mean_threads() {
+	pid=$(cat /run/mirrorlogd.pid)
+	for _ in $(seq 100); do
+		grep ^Threads "/proc/$pid/status"
+		sleep 0.04
+	done | awk '{ sum += $2 } END { print sum / NR }'
+}
+
 # Each write goes to a region that is not marked, so it needs the daemon and the disks.
 recovery() {
 	make_mirrors "$1"
 	together "$1" write_block 0
 	sleep 10
-	# shellcheck disable=SC2016 # awk expands it
-	figure "idle_threads_$1" mirrorlogd awk '/^Threads/ { print $2 }' "/proc/$(cat /run/mirrorlogd.pid)/status"
+	figure "idle_threads_$1" mirrorlogd mean_threads
 	kill_daemon
 	figure "killed_daemon_$1" mirrorlogd seconds_until_written "$1" 1000 sh /tmp/daemon
 	await mirrorlogctl check
