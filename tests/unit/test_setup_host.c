@@ -20,7 +20,7 @@
 static const struct host {
 	const char *findings, *release;
 	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
-	bool panics, has_large_sectors, is_nvme, has_external;
+	bool panics, has_large_sectors, is_nvme, has_external, lacks_switch, spreads_reads;
 } HOSTS[] = {
     {"", .release = "6.8.0"},
     {"kernel-defect:hung-task ", "6.8.0", .panics = true},
@@ -31,6 +31,9 @@ static const struct host {
     {"kernel-defect:failed-flush ", "5.17.15", .has_external = true},
     {"", .release = "5.17.15"},
     {"", "5.18.0", .has_external = true},
+    {"", "6.1", .lacks_switch = true},
+    {"", "6.1", .spreads_reads = true},
+    {"kernel-module:module ", "6.1", .lacks_switch = true, .spreads_reads = true},
     {"nvme-multipath:disk ", "6.1", .is_nvme = true},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map2/5 chk; echo map/on"},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map/-"},
@@ -59,8 +62,8 @@ const char *kernel_module_name(enum kernel_module module)
 
 enum module_state kernel_module_state(const char *root, enum kernel_module module)
 {
-	(void)root, (void)module;
-	return MODULE_PRESENT;
+	(void)root;
+	return module == MODULE_SWITCH && host->lacks_switch ? MODULE_MISSING : MODULE_PRESENT;
 }
 
 bool sysfs_any_reads(const char *pattern, const char *text)
@@ -155,13 +158,14 @@ static void each_host_has_its_findings(void **state)
 {
 	static struct labelled_disk disk = {.major = 1, .path = "disk"};
 	const struct labelled_disk *disks[] = {&disk, NULL};
-	struct found_mirror mirror = {.disks = {disks, 1}};
+	struct found_mirror mirror = {.disks = {disks, 1}, .current = &disk};
 	struct setup setup = {.found = {.mirrors = &mirror, .mirror_count = 1}};
 
 	(void)state;
 	for (host = HOSTS; host < HOSTS + sizeof(HOSTS) / sizeof(HOSTS[0]); host++) {
 		findings[0] = '\0';
 		disk.traits.sector_bytes = host->has_large_sectors ? 4096 : 512;
+		disk.label.upkeep.settings.values[SETTING_SPREAD_READS] = host->spreads_reads;
 		assert_int_equal(setenv("ANSWER", host->multipathd != NULL ? host->multipathd : "", 1), 0);
 		setup.status = host->has_external ? json_tokener_parse("{\"logs\": [{}]}") : NULL;
 		check_kernel(&setup);
