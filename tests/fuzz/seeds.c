@@ -138,7 +138,8 @@ static void write_frames(void)
 	    {.type = RECORD_COPYING, .copying = {.paused = true}},
 	    {.type = RECORD_COMPLETE, .complete = {.members = {1, 2, 3}, .count = 3}},
 	    {.type = RECORD_OPTIONS, .options = {60, 30, 10000, true, "/sbin/fence", 7}},
-	    {.type = RECORD_LATENCY, .latency = {.behind = {2}, .loaded = 1, .successors = 2, .generation = 3}},
+	    {.type = RECORD_LATENCY,
+	     .latency = {.behind = {2}, .loaded = 1, .successors = 2, .generation = 3}},
 	    {.type = RECORD_REMEMBERED,
 	     .remembered.record = {.disk_count = 2, .boot = 5, .horizon = {4, {7, 5}}}},
 	};

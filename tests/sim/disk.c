@@ -332,7 +332,10 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 	io->mirror = (unsigned)mirror;
 	io->watched = out->type == KERNEL_LEG_FLUSH ? -1
 						    : disk_watched(&sim->mirrors[mirror], out->leg.region);
-	sim_plan(sim, SIM_LEG, node, sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US) + slow_legs_delay_ns(&sim->disks[out->leg.disk], node))->data = io;
+	sim_plan(sim, SIM_LEG, node,
+		 sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US) +
+		     slow_legs_delay_ns(&sim->disks[out->leg.disk], node))
+	    ->data = io;
 	/* Judged when it is issued: nobody can call back a read that a slow disk holds. */
 	if (out->type == KERNEL_LEG_READ && out->leg.disk &&
 	    !disk_is_broken(&sim->disks[out->leg.disk], node))

@@ -6,11 +6,11 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static const char *const names[FAULT_KINDS] = {"kill",	   "pause",  "node",	 "partition", "corosync",
-					       "power",	   "disk",   "sector",	 "metadata",  "hang",
-					       "slow",	   "clock",  "cache",	 "ballot",    "table",
-					       "helper",   "socket", "life",	 "record", "lag",    "mistake",
-					       "rollback", "clone",  "overwrite"};
+static const char *const names[FAULT_KINDS] = {"kill",	  "pause",    "node",	"partition", "corosync",
+					       "power",	  "disk",     "sector", "metadata",  "hang",
+					       "slow",	  "clock",    "cache",	"ballot",    "table",
+					       "helper",  "socket",   "life",	"record",    "lag",
+					       "mistake", "rollback", "clone",	"overwrite"};
 
 #define PATHS_LOST_NS (240 * SECOND)
 #define HOUR_S	      3600
@@ -487,10 +487,11 @@ static uint64_t take_ns(uint64_t *pending_ns)
 static bool is_target(struct sim *sim, const struct sim_disk *disk, bool is_superblock)
 {
 	/* A move of the source needs a calm mirror, so it is rare in the runs that aim often. */
-	if (is_enabled(sim, FAULT_BALLOT) && is_enabled(sim, FAULT_LAG) && truth_label(sim, disk->mirror)->proposal.moves_source)
+	if (is_enabled(sim, FAULT_BALLOT) && is_enabled(sim, FAULT_LAG) &&
+	    truth_label(sim, disk->mirror)->proposal.moves_source)
 		return sim_chance(sim, is_superblock ? 15 : 4);
 	return sim->aim_percent != 0 && !sim_is_in_lull(sim) && sim_chance(sim, sim->aim_percent) &&
-	    (is_superblock || (truth_label(sim, disk->mirror)->proposal.wanted && sim_chance(sim, 20)));
+	       (is_superblock || (truth_label(sim, disk->mirror)->proposal.wanted && sim_chance(sim, 20)));
 }
 
 uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk, bool is_superblock,
