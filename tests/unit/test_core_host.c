@@ -94,7 +94,7 @@ static void a_boot_that_reports_is_never_declared_dead(void **state)
 	(void)state;
 	(void)host_suspect(host, MEMBER, 0, BOOT);
 	host_set_dead(host, MEMBER, BOOT);
-	assert_false(host_confirm_dead(host, MEMBER));
+	assert_false(host_confirm_dead(host, MEMBER, false));
 	assert_int_equal(host_watch_state(host, MEMBER, BOOT), WATCH_SUSPECTED);
 }
 
