@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/port/disk/copy_depth.h"
 
+#include "common/duration.h"
+
 #define SMALL_READ_BYTES ((size_t)256 * 1024)
 #define GROUP_READS	 4 /* few, so that a new disk completes a group before a copy loads it */
 
@@ -9,6 +11,9 @@
  * case without the transfer, so a factor of 2 leaves the benchmark's slow disks at a depth of about 5.
  */
 #define LATENCY_FACTOR 3
+
+/* Up to this idle latency, the basic depth allows 1,000 pieces a second. More would only come in bursts that delay the writers. */
+#define FAST_NS (COPY_DEPTH_BASIC * NS_PER_MS)
 
 /* Even that queue is in vain if the throughput is the limit. So a deeper copy must take at most this part of the time. */
 #define GAINFUL_PERCENT 80
@@ -40,6 +45,8 @@ void idle_latency_add_read(struct idle_latency *latency, size_t size_bytes, uint
 /* By Little's law, depth / piece_ns is the throughput. So this is a multiple of the bandwidth-delay product, rounded up. */
 static unsigned depth_for_latency(struct copy_timing last)
 {
+	if (last.idle_ns <= FAST_NS)
+		return COPY_DEPTH_BASIC;
 	return clamp(LATENCY_FACTOR * last.idle_ns * last.depth / (last.piece_ns + 1) + 1, COPY_DEPTH_BASIC,
 		     COPY_DEPTH_MAX);
 }
