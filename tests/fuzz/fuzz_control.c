@@ -29,7 +29,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	}
 	FUZZ_CHECK(request.type < CONTROL_REQUEST_END);
-	FUZZ_CHECK((request.node != NODE_NONE) == (request.type == CONTROL_CONFIRM_DEAD));
+	FUZZ_CHECK((request.node != NODE_NONE) ==
+		   (request.type == CONTROL_CONFIRM_DEAD || request.type == CONTROL_CONFIRM_DEAD_FORCED));
 	FUZZ_CHECK(request.name[0] == 0 || mirror_name_is_valid(request.name));
 	FUZZ_CHECK(!request.change.wanted || (request.change.leg < LEGS && request.change.state != LEG_GOOD &&
 					      !uuid_is_zero(&request.change.disk)));
