@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -30,6 +31,17 @@ static bool heartbeats_will_repair(const struct context *context, const struct e
 	return true;
 }
 
+/* A disk that hangs cannot take over. Its I/O is made to fail only while another leg counts as working (faults/hang.c). */
+static bool can_give_up(const struct context *context, unsigned leg)
+{
+	leg_set_t others = disks_serving(context) & ~disks_suspects(context) & ~leg_bit(leg);
+
+	for (unsigned other = 0; other < LEGS; other++)
+		if (leg_set_has(others, other) && disk_io_silence_ns(context, other) < DISK_SILENT_NS)
+			return disks_is_dispensable(context, leg);
+	return false;
+}
+
 /*
  * An active node fails the leg if another one can serve, so that `re-add` rewrites all its metadata. A node that is not active may
  * be unable to fail a leg. It reads the slots from another one, and takes the superblock area as it is.
@@ -47,7 +59,7 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 	if (event->io.errors[0] == 0 && !context_is_active(context))
 		return is_slot && disks_avoid_slots(context, leg) ? NULL : event->io.bytes;
 	if (event->io.errors[0] == 0 &&
-	    (!disks_is_dispensable(context, leg) || (!is_slot && heartbeats_will_repair(context, event))))
+	    (!can_give_up(context, leg) || (!is_slot && heartbeats_will_repair(context, event))))
 		return event->io.bytes;
 	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
 								"its metadata could not be read");
