@@ -39,7 +39,9 @@ static void follow_loss(struct sim *sim, struct sim_disk *disk)
 		alarm->was_interrupted = true;
 	else if (loss->was_copied && !is_in_sync)
 		alarm->was_copied = true;
-	else if (loss->calm_s >= (leg_set_count(in_sync) == 1 ? LAST_LEG_S : ANY_LEG_S))
+	else if (loss->is_masked && loss->has_failed_flush)
+		alarm->was_masked = true;
+	else if (!loss->is_masked && loss->calm_s >= (leg_set_count(in_sync) == 1 ? LAST_LEG_S : ANY_LEG_S))
 		alarm->is_due = true;
 	else
 		return;
@@ -150,6 +152,7 @@ void alarm_run_ends(struct sim *sim)
 		if (count_reporting_nodes(sim, mirror) == 0) {
 			(void)excuse_if(sim, EXCUSE_SILENT_INTERRUPTED, alarm->was_interrupted);
 			(void)excuse_if(sim, EXCUSE_SILENT_COPIED, alarm->was_copied);
+			(void)excuse_if(sim, EXCUSE_SILENT_MASKED, alarm->was_masked);
 		} else if (!(alarm->has_cause && alarm->is_allowed) && excuse_mistake(sim)) {
 			sim->ends_with_alarm = true;
 		} else if (!alarm->has_cause) {

@@ -20,6 +20,8 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_SILENT_UNREADABLE] = {"silent-unreadable",
 				  "no alarm: its headers are unreadable or torn, and node records fail"},
     [EXCUSE_SILENT_COPIED] = {"silent-copied", "no alarm: a resync spread the loss before the leg failed"},
+    [EXCUSE_SILENT_MASKED] = {"silent-masked",
+			      "no alarm, but a failed flush: the table had an earlier error"},
     [EXCUSE_READ_UNDEFINED] = {"read-undefined", "a discarded or forfeited block is read"},
     [EXCUSE_READ_BAD_DISK] = {"read-bad-disk", "a read meets a wrong disk or a lost cache"},
     [EXCUSE_READ_OTHER_LEG] = {"read-other-leg", "another leg lacks an unacknowledged write"},

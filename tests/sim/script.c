@@ -508,6 +508,8 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		host_boot(sim, node);
 	else if (!strcmp(verb, "write") || !strcmp(verb, "read"))
 		(void)users_io(sim, node, 0, argument, verb[0] == 'w' ? KERNEL_WRITE : KERNEL_READ);
+	else if (!strcmp(verb, "flush"))
+		(void)users_io(sim, node, 0, 0, KERNEL_FLUSH);
 	else if (!strcmp(verb, "write-and-die"))
 		sim->nodes[node].die_at_write = users_io(sim, node, 0, argument, KERNEL_WRITE);
 	else if (!strcmp(verb, "die"))

@@ -122,11 +122,13 @@ struct cache_loss {
 	uint64_t at_ns;
 	uint64_t told_ns; /* when that daemon first got an error since; 0: not yet */
 	bool while_rebuilding;
-	bool is_final;	     /* an acknowledged write is gone from all legs in sync */
-	bool is_interrupted; /* the witness has died or lost the disk since */
-	unsigned calm_s;     /* for how long the witness has been able to raise the alarm */
-	leg_set_t backers;   /* the other legs that are expected to keep the writes */
-	const char *excuse;  /* why the writes may be gone from all legs; NULL: they must not */
+	bool is_final;	       /* an acknowledged write is gone from all legs in sync */
+	bool is_interrupted;   /* the witness has died or lost the disk since */
+	bool is_masked;	       /* the error went to a table that already showed one for this leg */
+	bool has_failed_flush; /* an application of the witness has got such an error since */
+	unsigned calm_s;       /* for how long the witness has been able to raise the alarm */
+	leg_set_t backers;     /* the other legs that are expected to keep the writes */
+	const char *excuse;    /* why the writes may be gone from all legs; NULL: they must not */
 };
 
 /* causes.c; a time of 0 means never */
@@ -285,9 +287,9 @@ struct decision {
 struct alarm_record {
 	bool was_unreadable; /* in the only place that had it */
 	bool is_due, is_allowed;
-	bool was_interrupted, was_copied; /* why a loss may have stayed silent */
-	bool has_cause;			  /* a node has seen what a lost cache looks like */
-	bool has_loss;			  /* an acknowledged write is gone from all legs in sync */
+	bool was_interrupted, was_copied, was_masked; /* why a loss may have stayed silent */
+	bool has_cause;				      /* a node has seen what a lost cache looks like */
+	bool has_loss; /* an acknowledged write is gone from all legs in sync */
 };
 
 struct sim_mirror {
@@ -1027,6 +1029,7 @@ bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness,
 		uint64_t daemon); /* before its blocks are marked */
 void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned node);
+void cache_note_failed_flush(struct sim *sim, unsigned node, unsigned mirror);
 void cache_note_input(struct sim *sim, unsigned node, const struct event *event);
 void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, const struct disk_io *copy);
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);

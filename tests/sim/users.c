@@ -335,6 +335,8 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	monitoring_bio_done(sim, node, &ended, out);
 	lasting_bio_done(sim, number, &ended, out->bio.error);
 	if (out->bio.error) {
+		if (ended.type == KERNEL_FLUSH)
+			cache_note_failed_flush(sim, number, ended.mirror);
 		check_error(sim, number, &ended);
 		return;
 	}
