@@ -913,7 +913,7 @@ static void track_witnesses(const struct sim *sim, const struct disk_io *io, str
 	const struct extent *extent = &io->extents[0];
 
 	for (unsigned i = 0; i < BLOCKS_PER_NODE && is_heartbeat_io(disk, extent); i++) {
-		uint64_t offset_bytes = heartbeat_block_offset(io->node, i);
+		uint64_t offset_bytes = heartbeat_block_offset(sim->nodes[io->node].node_id, i);
 		uint64_t bit = UINT64_C(1) << (offset_bytes / BLOCK_BYTES);
 		bool is_bad = disk->has_bad_block && disk->bad_bytes == offset_bytes;
 		bool is_covered = offset_bytes - extent->offset_bytes < extent->size_bytes;

@@ -62,7 +62,7 @@ static bool is_about_former_disk(struct sim *sim, unsigned number, const char *t
 	return false;
 }
 
-static bool has_lost_witness(const struct sim_disk *disk, unsigned node)
+static bool has_lost_witness(const struct sim_disk *disk, node_id_t node)
 {
 	return disk->has_bad_block && disk->bad_bytes / HEARTBEAT_NODE_BYTES == node - 1 &&
 	       (disk->witnesses >> (disk->bad_bytes / BLOCK_BYTES) & 1) != 0;
@@ -74,7 +74,7 @@ static bool is_about_unproven_disk(struct sim *sim, unsigned number, const char 
 	const struct sim_node *node = &sim->nodes[number];
 
 	for (const struct open_disk *open = node->open; open < node->open + SIM_HANDLES; open++)
-		if (names_disk(sim, text, open) && has_lost_witness(open->disk, number) &&
+		if (names_disk(sim, text, open) && has_lost_witness(open->disk, node->node_id) &&
 		    (superblock_in_sync(truth_label(sim, open->disk->mirror)) & ~leg_bit(open->leg)) != 0)
 			return strstr(text, disk_fault_text(DISK_STALE)) != NULL;
 	return false;
