@@ -18,6 +18,7 @@
  * rule WITHDRAWS     a leader does without the record only after that disk has its heartbeat without a stamp
  * rule KNOWN_STARTER only a node that has written to the missing disk gives it up
  * rule LEARNS_END    the end of a mirror is passed on to the other members
+ * rule LEARNS_READ   a node remembers an epoch that it has read, even if its activation fails
  * rule NEEDS_BOOT    a record covers only the heartbeats of its own machine
  * rule MARKS_FOREIGN a heartbeat repeats a stamp only if the record covers it
  * rule LAST_USER     no node outside the cluster has written since a member's last stamp
@@ -115,7 +116,10 @@ end:	do
 	:: d_step { n == 0 -> saved_stamp = stamp[n]; saved_against = against[n] }
 	:: d_step { n == 0 && !runs[n] &&
 		    (failed == NONE || saved_stamp < shown[AT(failed, n)] || (traced[AT(failed, 1)] && (against[1] & LEAVING))) ->
-		stamp[n] = saved_stamp; against[n] = saved_against }
+		stamp[n] = saved_stamp; against[n] = saved_against; heard[n] = 0 }
+	/* Any snapshot is harmless once an activation has read the disk that was kept. */
+	:: d_step { n == 0 && !runs[n] && !old[n] && failed != NONE ->
+		stamp[n] = saved_stamp; against[n] = saved_against; heard[n] = (LEARNS_READ -> LEAVING : 0) }
 #elif WORLD == REMOVALS
 	:: d_step { !runs[n] && !removed[n] && !(untold[n] && destroyed) ->
 		removed[n] = true;

@@ -158,6 +158,20 @@ static bool epoch_is_due(const struct context *context)
 	return (superblock_in_sync(superblock) & ~disks_present(context)) == 0;
 }
 
+void recording_note_found(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	const struct node_record *record = records_of(context->host, context->node, &context->id);
+	struct horizon found = {.generation = generation_decided(superblock->generation)};
+
+	if (record == NULL || !context_is_converted(context) ||
+	    found.generation <= record->horizon.generation || found.generation <= record->generation)
+		return;
+	for (leg_set_t legs = superblock_in_sync(superblock); legs != 0; legs &= legs - 1)
+		horizon_add(&found, &superblock->legs[leg_set_first(legs)].disk);
+	records_change(context->host, records_open(context->host, &context->id))->horizon = found;
+}
+
 /* --- disks that are about to be left behind --- */
 
 static void record_leaving(const struct context *context)

@@ -15,6 +15,9 @@ struct recording {
 	leg_set_t leaving;
 };
 
+/* After the search of an activation, which may yet fail: a later epoch on the disks becomes the record's horizon. */
+void recording_note_found(const struct context *context);
+
 /* While the mirror is in use, before the leader takes a step. */
 void recording_advance(const struct context *context);
 

@@ -5,6 +5,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/recording.h"
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/mirror/lifecycle.h"
@@ -81,6 +82,7 @@ bool finding_search_ended(struct mirror *mirror, const struct found_disk *disks,
 	refusal = search_choose(context, disks, count);
 	if (screening_is_pending(context))
 		return true;
+	recording_note_found(context);
 	if (!context->inherited && context_is_identified(context))
 		clash = rival_has_name(mirror);
 	if (clash != NULL || refusal != NULL) {
