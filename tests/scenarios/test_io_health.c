@@ -121,6 +121,22 @@ static void leg_that_holds_a_write_is_named(void **state)
 	cluster_free(cluster);
 }
 
+static void inherited_leg_is_named_before_the_slot_is_loaded(void **state)
+{
+	const struct io_sample stuck = {.mirror.queues[IO_WRITES].in_flight = 1,
+					.legs[1].queues[IO_WRITES].in_flight = 1};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	headers_wait(cluster, 1);
+	node_start(cluster, 1, false);
+	sample_for(cluster, &stuck, 11000);
+	assert_false(mirror_status(cluster, 1).active);
+	assert_int_equal(mirror_status(cluster, 1).legs[1].fault, LEG_FAULT_HUNG);
+	cluster_free(cluster);
+}
+
 static void rebuilding_leg_is_not_blamed_for_reads_from_the_source(void **state)
 {
 	const struct io_sample stuck = {.mirror.queues[IO_READS].in_flight = 1,
@@ -529,6 +545,7 @@ int main(void)
 	    cmocka_unit_test(wait_continues_across_a_reconnect_during_a_suspend),
 	    cmocka_unit_test(wait_continues_until_presuspend_arrives),
 	    cmocka_unit_test(leg_that_holds_a_write_is_named),
+	    cmocka_unit_test(inherited_leg_is_named_before_the_slot_is_loaded),
 	    cmocka_unit_test(rebuilding_leg_is_not_blamed_for_reads_from_the_source),
 	    cmocka_unit_test(drained_leg_is_not_blamed_for_reads_from_the_other_disk),
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),

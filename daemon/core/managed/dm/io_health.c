@@ -122,6 +122,15 @@ uint64_t io_health_backlog_ns(const struct io_health *health)
 	return io_backlog_ns(&health->mirror);
 }
 
+/* A restarted daemon may find only a former disk, which the inherited leg device does not use. */
+static bool has_unused_disk(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	return context_has_superblock(context) && !phase_has(context, TRAIT_LOADED) &&
+	       disk->traits.mapped_bytes == 0 && uuid_equal(&disk->id, &context->superblock.legs[leg].disk);
+}
+
 uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns)
 {
 	const struct context *context = health->context;
@@ -129,7 +138,7 @@ uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uin
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return 0;
 	/* The heartbeat also finds a disk that hangs while no application uses it. */
-	return longer(io_wait_ns(&health->legs[leg]),
+	return longer(has_unused_disk(context, leg) ? 0 : io_wait_ns(&health->legs[leg]),
 		      unexplained_age_ns(&health->legs[leg], disk_io_stuck_since_ns(context, leg), now_ns));
 }
 
