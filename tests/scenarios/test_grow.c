@@ -162,6 +162,61 @@ static void an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows(v
 	cluster_free(cluster);
 }
 
+/* The leg has missed the first block of a decision by node 1, and that node's resync bits. */
+static void undo_decision(struct small_cluster *cluster, unsigned leg)
+{
+	const struct superblock decided = label_on_disk(cluster, leg);
+	uint8_t *metadata = metadata_on_disk(cluster, leg);
+	const struct region_set none = REGION_SET_EMPTY;
+	struct superblock first;
+
+	assert_int_equal(superblock_decode_block(metadata, &first), SUPERBLOCK_GOOD);
+	if (first.generation == decided.generation)
+		memcpy(metadata, metadata + BLOCK_BYTES, SECTOR_BYTES);
+	else
+		memcpy(metadata + BLOCK_BYTES, metadata, SECTOR_BYTES);
+	slot_bits_encode(&none, 0, metadata + superblock_resync_offset(&decided, 1));
+}
+
+/* A ballot to fail leg 0 can complete a grow on leg 1 alone. Its leader dies, and the slots are then read from leg 0. */
+static void activate_after_grow_on_one_disk(node_id_t node)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
+	disks_grow(cluster);
+	data_on_disk(cluster, 0, CLUSTER_REGIONS)[0] = 0xab;
+	writes_wait_from_decision(cluster, 1);
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_GROW, .name = MIRROR});
+	pass_ms(cluster, 100);
+	node_kill_daemon(cluster, 1);
+	writes_wait(cluster, false);
+	undo_decision(cluster, 0);
+	assert_int_equal(label_on_disk(cluster, 0).size_bytes, CLUSTER_REGIONS * REGION_BYTES);
+	assert_true(label_on_disk(cluster, 1).size_bytes > CLUSTER_REGIONS * REGION_BYTES);
+
+	node_start(cluster, 1, true);
+	activate(cluster, node);
+	assert_int_equal(command(cluster, node, &(struct control_request){.type = CONTROL_COPY_RESUME}, NULL),
+			 0);
+	pass_ms(cluster, 20000);
+	assert_int_equal(data_on_disk(cluster, 1, CLUSTER_REGIONS)[0], 0xab);
+	cluster_free(cluster);
+}
+
+static void a_grow_on_one_disk_is_resynced_by_its_restarted_leader(void **state)
+{
+	(void)state;
+	activate_after_grow_on_one_disk(1);
+}
+
+static void a_grow_on_one_disk_is_resynced_by_another_node(void **state)
+{
+	(void)state;
+	activate_after_grow_on_one_disk(2);
+}
+
 /* Leg 0 fails just when the label shall say that the mirror has grown. */
 static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 {
@@ -192,6 +247,8 @@ int main(void)
 	    cmocka_unit_test(a_slot_is_recovered_with_the_regions_that_its_node_has_added),
 	    cmocka_unit_test(a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part),
 	    cmocka_unit_test(an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows),
+	    cmocka_unit_test(a_grow_on_one_disk_is_resynced_by_its_restarted_leader),
+	    cmocka_unit_test(a_grow_on_one_disk_is_resynced_by_another_node),
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
 	};
 

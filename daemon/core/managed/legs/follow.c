@@ -133,6 +133,18 @@ static bool must_schedule_growth(const struct context *context, const struct sup
 	       (!phase_has(context, TRAIT_JOINED) || context->superblock.proposal.wanted);
 }
 
+/* That leg may have missed the leader's resync bits too, and slots are read from one leg only. */
+void follow_earlier_growth(struct follow *follow)
+{
+	const struct context *context = follow->context;
+	uint64_t bytes = superblock_smallest_bytes(context);
+
+	if (bytes >= follow->base_bytes)
+		return;
+	slot_add_growth(context->slot, bytes / context->superblock.region_bytes, context_regions(context));
+	follow->base_bytes = bytes;
+}
+
 /*
  * Rule 5 of LEG-CHANGES applies when a node takes up a proposal. A restarted daemon may do that before it has learned its pledge, and
  * then votes regardless (MAY_VOTE in leg_sets.pml).

@@ -10,7 +10,12 @@ struct follow {
 	uint64_t poll_ns, polling_since_ns;
 	uint64_t vote_poll_ns, vote_pause_ns;
 	uint64_t announced; /* the newest generation of the cluster at the last poll */
+	uint64_t
+	    base_bytes; /* this node has dealt with each grow from this size on; at first that of its loaded slot */
 };
+
+/* Schedule the regions of a grow that was decided before the slot was loaded, if a leg in sync has missed it. */
+void follow_earlier_growth(struct follow *follow);
 
 /* Read the superblocks and slot headers repeatedly while a proposal is open or this node's superblock is outdated. */
 void follow_poll(struct follow *follow);

@@ -61,6 +61,17 @@ bool superblock_has_grown(const struct context *context)
 	return newer != NULL && newer->size_bytes > context->superblock.size_bytes;
 }
 
+uint64_t superblock_smallest_bytes(const struct context *context)
+{
+	leg_set_t legs = superblock_in_sync(&context->superblock) & disks_present(context);
+	uint64_t bytes = context->superblock.size_bytes;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg) && context->reader->reads[leg].size_bytes < bytes)
+			bytes = context->reader->reads[leg].size_bytes;
+	return bytes;
+}
+
 struct ballots superblock_ballots(const struct context *context, leg_set_t legs)
 {
 	struct ballots all = {.kept = ALL_LEGS};
@@ -239,6 +250,7 @@ void superblock_read_ended(const struct context *context, const struct disk_requ
 	if (read->failed)
 		return;
 	read->ballots = ballots;
+	read->size_bytes = found.size_bytes;
 	read->misnamed = strcmp(found.name, context->superblock.name) != 0 &&
 				 found.generation == context->superblock.generation
 			     ? found.generation
@@ -273,8 +285,10 @@ void superblock_disk_opened(const struct context *context, unsigned leg, const u
 	/* A search may have read the disk before an earlier read of this module did. */
 	if (superblock_decode_ballots(bytes, &found, &ballots) == SUPERBLOCK_GOOD &&
 	    (ballots.highest > read->ballots.highest || ballots.stored > read->ballots.stored ||
-	     !uuid_equal(&found.legs[leg].disk, &read->disk)))
+	     !uuid_equal(&found.legs[leg].disk, &read->disk))) {
 		read->ballots = ballots;
+		read->size_bytes = found.size_bytes;
+	}
 	read->disk = disks_get(context, leg)->id;
 }
 

@@ -19,6 +19,7 @@ struct leg_read {
 	bool failed;
 	struct uuid disk;
 	struct ballots ballots; /* by the last read that has not */
+	uint64_t size_bytes;	/* of the mirror, likewise */
 	uint64_t
 	    misnamed; /* the generation that it found, if that has another name than this node's; otherwise 0 */
 };
@@ -90,6 +91,9 @@ void superblock_followed(const struct context *context);
 
 /* A superblock that was read has a larger size than the one in the context. */
 bool superblock_has_grown(const struct context *context);
+
+/* The smallest size that an open leg in sync records for the mirror; at most that in the context. */
+uint64_t superblock_smallest_bytes(const struct context *context);
 
 /*
  * `bytes` were read from the superblock area of that disk. Returns true if a superblock of this mirror among them needs a newer

@@ -336,6 +336,7 @@ static bool step_legs(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (context_is_in_use(context) || context_phase(context) == PHASE_SETTLING) {
+		follow_earlier_growth(&mirror->follow);
 		follow_poll(&mirror->follow);
 		superblock_advance(context);
 	}
