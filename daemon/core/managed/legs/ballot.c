@@ -171,8 +171,6 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	if (!may_keep(context, kept))
 		return fail(ballot);
 	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
-	if (ballot->is_forced)
-		pledge_reset(context);
 	ballot->slot_version = conversion_withdraw_vote(context);
 	ballot->headers_ticket = 0;
 	return ballot->slot_version != 0 ? move(ballot, BALLOT_WITHDRAWING)

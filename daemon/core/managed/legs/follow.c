@@ -5,6 +5,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -157,6 +158,14 @@ static bool breaks_pledge(const struct context *context, const struct superblock
 	       kept != superblock_in_sync(next) && voted != 0 && (kept & voted) == 0;
 }
 
+/* A forced ballot voids this node's earlier votes, but only once its proposal is stored. It may be abandoned before that. */
+static bool voids_pledge(const struct context *context, const struct superblock *next)
+{
+	return degraded_forces(context) && next->generation != context->superblock.generation &&
+	       generation_round_is_forced(generation_round(next->generation)) &&
+	       generation_node(next->generation) == context->node;
+}
+
 static void switch_to(struct follow *follow, const struct superblock *next)
 {
 	struct context *context = follow->context;
@@ -178,6 +187,8 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))
 			disks_note_requester(context, leg, requesting_node(context, leg));
+	if (voids_pledge(context, next))
+		pledge_reset(context);
 	pledge_follow(context, next);
 	INVARIANT(!breaks_pledge(context, next));
 	context->superblock = *next;
