@@ -21,6 +21,7 @@
 static bool reaches(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
 	return disk && !disk->wrong && !disk_is_broken(disk, node) && !(disk->unflushable >> node & 1) &&
+	       !fault_hides_disk(disk, node) &&
 	       !(disk->hung >> node & 1 && disk->hung_until_ns > sim->now_ns);
 }
 

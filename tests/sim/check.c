@@ -416,6 +416,19 @@ static bool has_met_bad_block(const struct truth *truth, uint64_t since_ns)
 	return false;
 }
 
+/* Such a disk counts as missing ("Unreadable metadata" in protocol/LIMITS), also between the searches that get its error. */
+static bool misses_unreadable_disk(const struct truth *truth, const struct sim_node *node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = truth->disks[leg];
+
+		if (disk != NULL && truth->label->legs[leg].state == LEG_GOOD &&
+		    fault_hides_disk(disk, node->id))
+			return true;
+	}
+	return false;
+}
+
 /* Since the node's last write that succeeded before this one. */
 static bool leg_change_may_be_due(const struct truth *truth, const struct sim_node *node,
 				  const struct user_bio *bio)
@@ -441,7 +454,8 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 	return excuse_wait(sim, bio, EXCUSE_WAIT_DAEMON, disturbance_of_daemon(node, lately_ns)) ||
 	       excuse_wait(sim, bio, EXCUSE_WAIT_LEG_CHANGE, truth->mirror->fault_ns >= lately_ns) ||
 	       excuse_wait(sim, bio, EXCUSE_WAIT_DISK,
-			   disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns)) ||
+			   disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns) ||
+			       misses_unreadable_disk(truth, node)) ||
 	       excuse_wait(sim, bio, EXCUSE_WAIT_NODES,
 			   (is_cluster_incomplete(sim, node) ||
 			    writers_has_orphan(sim, node->id, bio->mirror)) &&

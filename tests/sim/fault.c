@@ -654,6 +654,12 @@ static bool may_hide_version_1(const struct sim_disk *disk)
 		 memcmp(disk->metadata + superblock_header_offset(owner), zeroes, BLOCK_BYTES) != 0));
 }
 
+/* The node's last search has met such a block, so the disk counts as missing. */
+bool fault_hides_disk(const struct sim_disk *disk, unsigned node)
+{
+	return disk->has_bad_block && disk->sightings[node] == SEEN_IN_PART && may_hide_version_1(disk);
+}
+
 /* What is planned to come back still does, at its time. */
 void fault_end(struct sim *sim)
 {

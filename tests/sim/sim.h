@@ -961,6 +961,7 @@ void fault_power_cut(struct sim *sim);
 void fault_disk(struct sim *sim, unsigned disk, node_mask_t nodes);
 void fault_hang(struct sim *sim, unsigned disk, node_mask_t nodes); /* without an end */
 bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
+bool fault_hides_disk(const struct sim_disk *disk, unsigned node);
 
 /* lasting.c */
 const struct lasting_kind *lasting_find(const char *name); /* NULL: unknown */
