@@ -134,6 +134,11 @@ static bool must_schedule_growth(const struct context *context, const struct sup
 	       (!phase_has(context, TRAIT_JOINED) || context->superblock.proposal.wanted);
 }
 
+void follow_slot_loaded(struct follow *follow)
+{
+	follow->base_bytes = follow->context->superblock.size_bytes;
+}
+
 /* That leg may have missed the leader's resync bits too, and slots are read from one leg only. */
 void follow_earlier_growth(struct follow *follow)
 {

@@ -9,10 +9,11 @@ struct follow {
 	struct context *context;
 	uint64_t poll_ns, polling_since_ns;
 	uint64_t vote_poll_ns, vote_pause_ns;
-	uint64_t announced; /* the newest generation of the cluster at the last poll */
-	uint64_t
-	    base_bytes; /* this node has dealt with each grow from this size on; at first that of its loaded slot */
+	uint64_t announced;  /* the newest generation of the cluster at the last poll */
+	uint64_t base_bytes; /* this node has dealt with each grow from this size on */
 };
+
+void follow_slot_loaded(struct follow *follow);
 
 /* Schedule the regions of a grow that was decided before the slot was loaded, if a leg in sync has missed it. */
 void follow_earlier_growth(struct follow *follow);

@@ -449,7 +449,7 @@ void liveness_check_waits(const struct context *context)
 				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
 				  proof != FENCING_NONE && pulse_is_polling(context)));
-		INVARIANT(IMPLIES(host_knows_dead(host, node, boot),
+		INVARIANT(IMPLIES(state == WATCH_DEAD && standing_is_proven_dead(context, node),
 				  context_awaits(context, host->now_ns + 1)));
 	}
 }

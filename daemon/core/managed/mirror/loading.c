@@ -163,7 +163,7 @@ static bool take_over_slot(struct mirror *mirror)
 	slot_load(context->slot, context_regions(context), &header, &own->marks, &own->beyond);
 	bitmaps_take_over_resync(own, context->slot);
 	region_set_clear(&own->resync_bits);
-	mirror->follow.base_bytes = context->superblock.size_bytes;
+	follow_slot_loaded(&mirror->follow);
 	reconnect_load(&mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
