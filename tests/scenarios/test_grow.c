@@ -115,6 +115,13 @@ static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
+	/* The last region is incomplete, so it grows too. */
+	for (unsigned leg = 0; leg < 2; leg++) {
+		struct superblock label = label_on_disk(cluster, leg);
+
+		label.size_bytes -= BLOCK_BYTES;
+		label_write(&label, metadata_on_disk(cluster, leg));
+	}
 	activate(cluster, 1);
 	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
 	disks_grow(cluster);
@@ -124,6 +131,7 @@ static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part
 	assert_int_equal(grow_to(cluster, 0), 0);
 	writes_wait(cluster, false);
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS - 1));
 	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
 	cluster_free(cluster);
 }

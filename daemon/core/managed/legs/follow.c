@@ -186,7 +186,8 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	if (superblock_failed(next) == 0)
 		slot_drop_retained(context->slot);
 	if (must_schedule_growth(context, next))
-		slot_add_growth(context->slot, context_regions(context), superblock_regions(next));
+		slot_add_growth(context->slot, context->superblock.size_bytes / next->region_bytes,
+				superblock_regions(next));
 	change_note_proposal(context, context->superblock.proposal.wanted &&
 					  context_shares_epoch(context, next->generation));
 	for (unsigned leg = 0; leg < LEGS; leg++)
