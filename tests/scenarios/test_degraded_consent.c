@@ -478,6 +478,31 @@ static void a_cancelled_command_discards_no_epoch(void **state)
 	cluster_free(cluster);
 }
 
+/* The stored record ends with a proposal to fail leg 1, which has been rebuilt since. */
+static void an_old_proposal_is_no_new_evidence(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct record_file stale;
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(1));
+	stale = *record_file_of(cluster, 1);
+	votes_resume(cluster);
+	await_legs(cluster, "go");
+	leg_fails(cluster, 1, 1, false);
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	await_legs(cluster, "gg");
+	deactivate(cluster, 2);
+	deactivate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	*record_file_of(cluster, 1) = stale;
+	only_these_disks_work(cluster, leg_bit(1));
+	node_start(cluster, 1, true);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_true(is_given_up(cluster, 0));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -498,6 +523,7 @@ int main(void)
 	    cmocka_unit_test(a_node_without_its_lock_does_not_hold_up_others),
 	    cmocka_unit_test(every_lost_leg_is_named),
 	    cmocka_unit_test(a_cancelled_command_discards_no_epoch),
+	    cmocka_unit_test(an_old_proposal_is_no_new_evidence),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

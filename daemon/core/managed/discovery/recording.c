@@ -174,6 +174,22 @@ void recording_note_found(const struct context *context)
 
 /* --- disks that are about to be left behind --- */
 
+/* A record that has missed some epochs may list a disk that is in sync again. A later decision must not revive that entry. */
+static void forget_past_leaving(const struct context *context, struct node_record *record)
+{
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t legs = superblock_kept(superblock, &superblock->proposal) & disks_working(context);
+
+	if (record->decision > superblock->generation)
+		return;
+	for (; legs != 0; legs &= legs - 1) {
+		const struct uuid *disk = &superblock->legs[leg_set_first(legs)].disk;
+
+		if (node_record_disk(record, disk) != NULL)
+			node_record_add_disk(record, disk, superblock)->is_leaving = false;
+	}
+}
+
 static void record_leaving(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -188,6 +204,7 @@ static void record_leaving(const struct context *context)
 	recording->decision = decision_of(superblock);
 	recording->leaving = legs;
 	record = records_change(context->host, recording->own);
+	forget_past_leaving(context, record);
 	if (recording->decision > record->decision)
 		record->decision = recording->decision;
 	for (; legs != 0; legs &= legs - 1) {
