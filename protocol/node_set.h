@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "common/bit_count.h"
 #include "common/types.h"
 
 typedef uint32_t node_set_t;
@@ -46,11 +47,7 @@ static inline node_id_t node_set_last(node_set_t nodes)
 
 static inline unsigned node_set_count(node_set_t nodes)
 {
-	unsigned count = 0;
-
-	for (; nodes != 0; nodes &= nodes - 1)
-		count++;
-	return count;
+	return bit_count(nodes);
 }
 
 /* Declares `node`, which ascends. `nodes` is evaluated once. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/latency.h"
 
+#include "common/bit_count.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
@@ -115,15 +116,6 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 
 /* --- rounds --- */
 
-static unsigned history_count(uint64_t history)
-{
-	unsigned count = 0;
-
-	for (; history != 0; history &= history - 1)
-		count++;
-	return count;
-}
-
 /* The reads that have moved to the other leg must not make a slow one look well. */
 static bool lags_now(const struct context *context, unsigned leg, unsigned other)
 {
@@ -182,7 +174,7 @@ static void compare(const struct context *context, unsigned leg, unsigned other)
 	*history = (*history << 1 | lags) & ((UINT32_C(1) << rounds) - 1);
 	if (((leg_bit(leg) | leg_bit(other)) & ~compared_legs(context)) != 0)
 		*history = 0;
-	lagged = history_count(*history);
+	lagged = bit_count(*history);
 	if (lagged <= rounds / 2)
 		own->behind &= ~leg_bit(other);
 	if (!lags || lagged < rounds - rounds / 8)
@@ -205,7 +197,7 @@ static void end_round(const struct context *context)
 	latency->rounds++;
 	latency->loaded = 0;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (history_count(latency->legs[leg].load_history) >= LOADED_SAMPLES_MIN)
+		if (bit_count(latency->legs[leg].load_history) >= LOADED_SAMPLES_MIN)
 			latency->loaded |= leg_bit(leg);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		latency->legs[leg].recent_ns[latency->rounds % RECENT_ROUNDS] = latency->legs[leg]
