@@ -117,7 +117,7 @@ static void attempt_begins(struct source_move *move, const struct context *conte
 	move->attempt = (struct move_attempt){.generation = superblock->generation,
 					      .from = superblock->source,
 					      .to = superblock->proposal.leg,
-					      .is_open = true,
+					      .state = ATTEMPT_OPEN,
 					      .was_loaded = is_loaded,
 					      .source = unknown,
 					      .target = unknown};
@@ -131,17 +131,16 @@ static void attempt_begins(struct source_move *move, const struct context *conte
 static void attempt_ends(struct source_move *move, const struct context *context)
 {
 	struct move_attempt *attempt = &move->attempt;
+	bool has_moved = context->superblock.source == attempt->to &&
+			 context->superblock.legs[attempt->from].state == LEG_GOOD;
 
-	attempt->is_open = false;
-	attempt->has_moved = context->superblock.source == attempt->to &&
-			     context->superblock.legs[attempt->from].state == LEG_GOOD;
+	attempt->state = has_moved ? ATTEMPT_MOVED : ATTEMPT_GIVEN_UP;
 	move->ended_ns = context->host->now_ns;
 	context->host->move_ns = move->ended_ns + REACTION_NS;
 	move->pause_ns = backoff_double(move->pause_ns, LEG_CHANGE_NS, MOVE_PAUSE_MAX_NS);
-	if ((attempt->has_moved || attempt->was_loaded || trial_has_failed(attempt)) &&
-	    move->pause_ns < MOVE_PAUSE_NS)
+	if ((has_moved || attempt->was_loaded || trial_has_failed(attempt)) && move->pause_ns < MOVE_PAUSE_NS)
 		move->pause_ns = MOVE_PAUSE_NS;
-	if (!attempt->has_moved) {
+	if (!has_moved) {
 		log_mirror(context, LOG_INFO, "the attempt to make leg %u the source was given up",
 			   context_number(context, attempt->to));
 		return;
@@ -158,7 +157,7 @@ static bool is_pausing(const struct source_move *move, const struct context *con
 {
 	unsigned source = context->superblock.source;
 
-	if (move->attempt.was_loaded && !move->attempt.has_moved &&
+	if (move->attempt.was_loaded && move->attempt.state != ATTEMPT_MOVED &&
 	    (leg_set_has(latency_slow_legs(context), source) ||
 	     latency_is_much_longer(latency_lasting_ns(context, source), move->tried_ns)))
 		return context->host->now_ns < move->ended_ns + LEG_CHANGE_NS;
@@ -183,7 +182,7 @@ static leg_set_t successors(const struct source_move *move, const struct context
 
 	if (faster == 0 || !disks_all_work(context) || context->host->is_stopping)
 		return 0;
-	if (attempt->is_open)
+	if (attempt->state == ATTEMPT_OPEN)
 		return trial_has_failed(attempt) ? 0 : move->successors;
 	return is_worth_trying(move, context) ? faster & eligible_legs(context) : 0;
 }
@@ -193,11 +192,11 @@ void source_move_advance(struct source_move *move, const struct context *context
 {
 	struct move_attempt *attempt = &move->attempt;
 
-	if (attempt->is_open && !context_shares_epoch(context, attempt->generation))
+	if (attempt->state == ATTEMPT_OPEN && !context_shares_epoch(context, attempt->generation))
 		attempt_ends(move, context);
-	if (!attempt->is_open && context->superblock.proposal.moves_source)
+	if (attempt->state != ATTEMPT_OPEN && context->superblock.proposal.moves_source)
 		attempt_begins(move, context);
-	if (attempt->is_open)
+	if (attempt->state == ATTEMPT_OPEN)
 		trial_advance(attempt, context);
 	move->successors = successors(move, context);
 }
@@ -208,7 +207,7 @@ struct record_latency source_move_record(const struct source_move *move, const s
 
 	record.successors = move->successors;
 	if (move->successors != 0)
-		record.generation = move->attempt.is_open && trial_has_passed(&move->attempt)
+		record.generation = move->attempt.state == ATTEMPT_OPEN && trial_has_passed(&move->attempt)
 					? move->attempt.generation
 					: generation_decided(context->superblock.generation);
 	return record;

@@ -18,7 +18,8 @@ struct source_move {
 	struct move_attempt {
 		uint64_t generation;
 		unsigned from, to;
-		bool is_open, was_loaded, has_moved;
+		enum { ATTEMPT_NONE, ATTEMPT_OPEN, ATTEMPT_MOVED, ATTEMPT_GIVEN_UP } state;
+		bool was_loaded;
 		unsigned rounds;		      /* of the trial */
 		uint64_t round_ns;		      /* when the present one began; 0: none has */
 		struct heartbeat_time source, target; /* the shortest in the trial */
