@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Compatibility with releases 0.2 to 0.4: their disks, a rolling upgrade, and the output of commands."""
+"""Compatibility with releases 0.2 to 0.5: their disks, a rolling upgrade, and the output of commands."""
 
 import os
 import time
@@ -16,7 +16,9 @@ from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RE
 from umlcluster.torn import check_torn, start_torn_writes
 from umlcluster.writer import BLOCK_BYTES
 
+from .degraded_route_tests import LEG_MIB, THINK_MS
 from .leg_tests import disk_fails, disk_returns, leg_state_wait
+from .shortcut_tests import degraded_route_wait
 from .start_tests import GOES_OUT
 from .upkeep_tests import expect_refusal
 
@@ -186,6 +188,12 @@ def release_0_4_disks(lab: Lab) -> None:
 def release_0_4_disks_cluster(lab: Lab) -> None:
     """The same with three nodes."""
     open_all_disks(lab, 3, RELEASE_0_4)
+
+
+@test
+def release_0_5_disks(lab: Lab) -> None:
+    """As release_0_4_disks, from release 0.5."""
+    open_all_disks(lab, 1, RELEASE_0_5)
 
 
 # --- rolling upgrade -----------------------------------------------------------------------------------------------------
@@ -364,6 +372,29 @@ def release_0_4_upgrade_reversed(lab: Lab) -> None:
 def release_0_5_upgrade(lab: Lab) -> None:
     """As release_upgrade, from release 0.5."""
     upgrade_in_order(lab, RELEASE_0_5)
+
+
+@test
+def release_0_5_upgrade_reversed(lab: Lab) -> None:
+    """As release_upgrade_reversed, from release 0.5."""
+    upgrade_reversed(lab, RELEASE_0_5)
+
+
+@test
+def release_0_5_upgrade_degraded(lab: Lab) -> None:
+    """The source fails under release 0.5, and returns when all nodes are upgraded. It gets the writes of both releases."""
+    busy = Mixed(lab, release_dir(lab, RELEASE_0_5), leg_mib=LEG_MIB, think_ms=THINK_MS)
+    first, second, third = busy.nodes
+    failed, kept = busy.mirror.source_and_other()
+    disk_fails(busy, busy.nodes, failed)
+    for upgrade, node in (busy.upgrade_by_reload, second), (busy.upgrade_by_restart, first), (busy.upgrade_by_reload, third):
+        degraded_route_wait(busy.nodes)
+        upgrade(node)
+        expect_equal("the legs in sync", busy.mirror.good_disks(), [kept])
+        checks.check_dirt_known(busy.mirror)
+    degraded_route_wait(busy.nodes)
+    disk_returns(busy, busy.nodes, failed)
+    finish(busy)
 
 
 def compare_commands(lab: Lab, commit: str, disk_version: str) -> None:
