@@ -147,7 +147,7 @@ void follow_earlier_growth(struct follow *follow)
 
 	if (bytes >= follow->base_bytes)
 		return;
-	slot_add_growth(context->slot, bytes / context->superblock.region_bytes, context_regions(context));
+	slot_add_growth(context->slot, bytes, context->superblock.region_bytes, context_regions(context));
 	follow->base_bytes = bytes;
 }
 
@@ -186,7 +186,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	if (superblock_failed(next) == 0)
 		slot_drop_retained(context->slot);
 	if (must_schedule_growth(context, next))
-		slot_add_growth(context->slot, context->superblock.size_bytes / next->region_bytes,
+		slot_add_growth(context->slot, context->superblock.size_bytes, next->region_bytes,
 				superblock_regions(next));
 	change_note_proposal(context, context->superblock.proposal.wanted &&
 					  context_shares_epoch(context, next->generation));

@@ -158,8 +158,8 @@ bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 	if (regions <= context_regions(context))
 		return true;
 	if (grow->slot_version == 0 || grow->regions < regions) {
-		slot_add_growth(context->slot,
-				context->superblock.size_bytes / context->superblock.region_bytes, regions);
+		slot_add_growth(context->slot, context->superblock.size_bytes,
+				context->superblock.region_bytes, regions);
 		grow->regions = regions;
 		grow->slot_version = slot_hurry(context->slot);
 		move(grow, GROW_REQUESTED);

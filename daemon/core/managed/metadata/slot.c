@@ -312,11 +312,11 @@ uint64_t slot_rewrite(struct slot *slot, uint64_t regions)
 	return slot_rewrite_header(slot);
 }
 
-void slot_add_growth(struct slot *slot, uint64_t old_regions, uint64_t new_regions)
+void slot_add_growth(struct slot *slot, uint64_t old_bytes, uint64_t region_bytes, uint64_t new_regions)
 {
 	struct region_set added = REGION_SET_EMPTY;
 
-	region_set_add_range(&added, old_regions, new_regions);
+	region_set_add_range(&added, old_bytes / region_bytes, new_regions);
 	slot_add_resync(slot, &added);
 	region_set_fini(&added);
 	slot->growth_version = slot_hurry(slot);

@@ -120,8 +120,8 @@ uint64_t slot_rewrite_header(struct slot *slot);
 void slot_load(struct slot *slot, uint64_t regions, const struct slot_header *header,
 	       struct region_set *marks, struct region_set *beyond);
 
-/* The legs may differ in the regions that a grow adds. */
-void slot_add_growth(struct slot *slot, uint64_t old_regions, uint64_t new_regions);
+/* The legs may differ in the regions that a grow adds or completes. */
+void slot_add_growth(struct slot *slot, uint64_t old_bytes, uint64_t region_bytes, uint64_t new_regions);
 
 /* The legs that have those bits. Another one that showed the new size would count as in sync there. */
 leg_set_t slot_legs_with_growth(const struct slot *slot);
