@@ -762,6 +762,15 @@ static void test_idle_check_sees_a_tool_until_it_exits(void **state)
 	assert_false(check_idle(lab, 0x10)->idle.tool_runs);
 }
 
+/* The caller links the path of disk b to the device, or to one on top of it. */
+static void move_b_to_loop_device(struct lab *lab, struct loop_device *device)
+{
+	if (!loop_device_possible())
+		skip();
+	assert_int_equal(rename(disk_path(lab, "b"), port_test_path(lab->test, "backing")), 0);
+	assert_int_equal(loop_device_make(lab->test, "backing", DISK_BYTES, device), 0);
+}
+
 /* A loop device that becomes read-only: an error for each disk. */
 static void test_errors_of_one_disk(void **state)
 {
@@ -772,10 +781,7 @@ static void test_errors_of_one_disk(void **state)
 	const struct event *event;
 	int read_only = 1, writable = 0;
 
-	if (!loop_device_possible())
-		skip();
-	assert_int_equal(rename(disk_path(lab, "b"), port_test_path(lab->test, "backing")), 0);
-	assert_int_equal(loop_device_make(lab->test, "backing", DISK_BYTES, &device), 0);
+	move_b_to_loop_device(lab, &device);
 	assert_int_equal(symlink(device.path, disk_path(lab, "b")), 0);
 	open_mirror(lab);
 	fill(data, sizeof(data), 1);
@@ -834,10 +840,7 @@ static void test_read_checks_the_cache(void **state)
 	struct loop_device device;
 	bool if_asked, unasked;
 
-	if (!loop_device_possible())
-		skip();
-	assert_int_equal(rename(disk_path(lab, "b"), port_test_path(lab->test, "backing")), 0);
-	assert_int_equal(loop_device_make(lab->test, "backing", DISK_BYTES, &device), 0);
+	move_b_to_loop_device(lab, &device);
 	assert_int_equal(symlink(device.path, disk_path(lab, "b")), 0);
 	open_mirror(lab);
 	if (!set_cache(&device, "write through")) {
@@ -985,10 +988,7 @@ static void test_copy_bad_sectors(void **state)
 	char arguments[256];
 
 	fill_disks(lab);
-	if (!loop_device_possible())
-		skip();
-	assert_int_equal(rename(disk_path(lab, "b"), port_test_path(lab->test, "backing")), 0);
-	assert_int_equal(loop_device_make(lab->test, "backing", DISK_BYTES, &device), 0);
+	move_b_to_loop_device(lab, &device);
 	snprintf(arguments, sizeof(arguments), "create mirrorlogd-dust --table '0 %u dust %s 0 512'",
 		 (unsigned)(DISK_BYTES / 512), device.path);
 	if (!dmsetup(arguments)) {
