@@ -16,6 +16,7 @@ static const char *const WORDS[RESULTS_END] = {
     [RESULT_UNREADABLE] = "unreadable",
     [RESULT_RESERVED] = "reserved",
     [RESULT_DIFFERENCES] = "differences",
+    [RESULT_DEACTIVATING] = "deactivating",
 };
 
 static struct json_object *ranges_encode(const struct control_result *result, bool unreadable)

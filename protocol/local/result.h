@@ -16,6 +16,7 @@ enum result_code {
 	RESULT_UNREADABLE,
 	RESULT_RESERVED,    /* member_legs */
 	RESULT_DIFFERENCES, /* ranges */
+	RESULT_DEACTIVATING,
 	RESULTS_END
 };
 

@@ -15,9 +15,15 @@
 #include "daemon/port/system/kernel_modules.h"
 #include "protocol/disk/fit.h"
 
-/* The daemons change legs by themselves, as at the end of a rebuild. The resource agent has 15 s to spare for this wait. */
-#define LEG_CHANGE_TRIES    50
-#define LEG_CHANGE_PAUSE_US 100000
+/* The resource agent has 15 s to spare for this wait. */
+#define TRANSIENT_TRIES	   50
+#define TRANSIENT_PAUSE_US 100000
+
+/* The daemon does these by itself: a leg change at the end of a rebuild, and a deactivation after a failed activation. */
+static bool is_transient(enum result_code code)
+{
+	return code == RESULT_LEG_CHANGE || code == RESULT_DEACTIVATING;
+}
 
 static enum exit_status ask(const struct arguments *arguments, const struct control_request *request)
 {
@@ -32,10 +38,9 @@ static enum exit_status ask(const struct arguments *arguments, const struct cont
 	}
 	/* --all repeats all its requests. */
 	for (unsigned tries = 0;
-	     tries < LEG_CHANGE_TRIES && !arguments->all && answer.result.code == RESULT_LEG_CHANGE;
-	     tries++) {
+	     tries < TRANSIENT_TRIES && !arguments->all && is_transient(answer.result.code); tries++) {
 		json_object_put(answer.object);
-		(void)usleep(LEG_CHANGE_PAUSE_US);
+		(void)usleep(TRANSIENT_PAUSE_US);
 		answer = daemon_ask(arguments->run_dir, request);
 	}
 	answer_complain(&answer);

@@ -638,7 +638,10 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 	}
 	switch (command->type) {
 	case CONTROL_ACTIVATE:
-		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
+		if (!activate_again(mirror, command->degraded, token))
+			effect_answer_result(&mirror->context.host->effects, &token, -EBUSY,
+					     "it is being deactivated", RESULT(RESULT_DEACTIVATING));
+		return NULL;
 	case CONTROL_DEACTIVATE: return deactivate_start(mirror, false, token);
 	case CONTROL_DEACTIVATE_FORCED: return deactivate_start(mirror, true, token);
 	case CONTROL_VERIFY:
