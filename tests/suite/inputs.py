@@ -46,7 +46,7 @@ def meson_test(directory: str, command: list[str], suites: set[str]) -> list[str
     if os.path.relpath(command[0]).startswith("build/"):
         return named
     if "slow" in suites and "source" not in suites:
-        return [*named, "tests/cli", "protocol/**/*.h", "contrib/fence", "contrib/man/mirrorlog.7", *INSTALLED, *NETNS_HARNESS]
+        return [*named, "tests/cli", "protocol/**/*.h", "contrib/fence", "contrib/man/*.7", *INSTALLED, *NETNS_HARNESS]
     return []
 
 
