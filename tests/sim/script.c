@@ -369,6 +369,10 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 		fault_disk(sim, number, 0);
 	} else if (!strcmp(verb, "disk-hangs")) {
 		fault_hang(sim, number, nodes_of(argument));
+	} else if (!strcmp(verb, "disk-lags")) {
+		disk->slow_for = EVERY_NODE;
+		disk->slow_ns = argument * MS;
+		disk->was_slow = true;
 	} else if (!strcmp(verb, "bad-metadata-block")) {
 		disk_break_block(disk, argument);
 	} else if (!strcmp(verb, "has-cache")) {
@@ -407,6 +411,8 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		wrong_disk_plan(sim, FAULT_ROLLBACK, first % LEGS, second * SECOND);
 	} else if (!strcmp(verb, "erase")) {
 		wrong_disk_plan(sim, FAULT_OVERWRITE, first % LEGS, second * SECOND);
+	} else if (!strcmp(verb, "clone-leg")) {
+		wrong_disk_plan(sim, FAULT_CLONE, first % LEGS, 0);
 	} else if (!strcmp(verb, "legs-lost")) {
 		sim->options.lasting = lasting_find(verb);
 		lasting_begin(sim);

@@ -119,8 +119,9 @@ static void prepare(struct sim *sim)
 void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64_t delay_ns)
 {
 	sim->options.faults |= 1u << kind;
-	sim->incident = (struct incident){.kind = kind, .leg = leg};
-	prepare(sim);
+	sim->incident = (struct incident){.stage = INCIDENT_PLANNED, .kind = kind, .leg = leg};
+	if (kind != FAULT_CLONE)
+		prepare(sim);
 	sim->incident.due_ns = sim->now_ns + delay_ns;
 }
 
@@ -274,6 +275,20 @@ static void show_clone(struct sim *sim, unsigned joiner)
 	incident->due_ns = sim->now_ns + sim_between(sim, SECOND, 5 * SECOND);
 }
 
+/* A node that has stopped without the disk waits until an administrator corrects the mapping. */
+static bool is_mapping_corrected(const struct sim *sim)
+{
+	return sim->settling && sim->now_ns > sim->incident.due_ns + 60 * SECOND;
+}
+
+static bool has_clone_open(const struct sim *sim, const struct sim_node *node)
+{
+	for (const struct open_disk *open = node->open; open < node->open + (size_t)SIM_HANDLES; open++)
+		if (open->handle != 0 && open->disk == &sim->disks[SIM_SNAPSHOT])
+			return true;
+	return false;
+}
+
 struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates)
 {
 	const struct incident *incident = &sim->incident;
@@ -282,7 +297,8 @@ struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk
 	    !sim->nodes[node].devices[0].remembered && disk == truth_disk(sim, 0, incident->leg) &&
 	    is_steady(sim))
 		show_clone(sim, node);
-	return incident->stage == INCIDENT_CLONE_SHOWN && node == incident->joiner && disk == incident->disk
+	return incident->stage == INCIDENT_CLONE_SHOWN && node == incident->joiner &&
+		       disk == incident->disk && !is_mapping_corrected(sim)
 		   ? &sim->disks[SIM_SNAPSHOT]
 		   : disk;
 }
@@ -294,8 +310,9 @@ static void follow_clone(struct sim *sim)
 
 	incident->unanswered |= !can_answer(sim, incident->peer, incident->joiner) ||
 				joiner->view != incident->view || !is_steady(sim);
-	/* A node that has stopped without the disk waits until an administrator corrects the mapping. */
-	if (sim->settling && sim->now_ns > incident->due_ns + 60 * SECOND) {
+	if (has_clone_open(sim, joiner))
+		return;
+	if (is_mapping_corrected(sim)) {
 		end_incident(sim);
 		return;
 	}
