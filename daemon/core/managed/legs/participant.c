@@ -169,6 +169,19 @@ void participant_flushed(struct participant *participant, bool success)
 
 /* --- persisting --- */
 
+/*
+ * The rebuilt disk lacks the headers of inactive nodes. One that loads its slot from there forgets which slots it has recovered,
+ * although the other disks still have them. An unreadable header is left out, because the same damage can recur.
+ */
+static void repeat_recoveries(const struct context *context)
+{
+	const struct peers *peers = context->peers;
+
+	NODE_FOREACH (node, nodes_others(context) & ~peers_all_unreadable(peers))
+		if (peers_is_recovered(peers, node))
+			(void)slot_record_recovery(context->slot, node, peers_header(peers, node)->life);
+}
+
 static bool prepare_slot(struct participant *participant)
 {
 	const struct context *context = participant->context;
@@ -177,8 +190,10 @@ static bool prepare_slot(struct participant *participant)
 	if (proposed == LEG_BUILDING && !rebuild_work_schedule(participant->work, context))
 		return false;
 	/* The leg's copy of this slot may date from before it failed (hazard M11). */
-	if (proposed == LEG_GOOD && !context->superblock.proposal.moves_source)
+	if (proposed == LEG_GOOD && !context->superblock.proposal.moves_source) {
+		repeat_recoveries(context);
 		(void)slot_rewrite(context->slot, context_regions(context));
+	}
 	participant->slot_version = proposed == LEG_OUT ? 0 : slot_hurry(context->slot);
 	move(participant, PARTICIPANT_PERSISTING);
 	return true;
