@@ -564,6 +564,14 @@ static bool is_recovered_on_source(const struct truth *truth, unsigned leg, node
 	return true;
 }
 
+/* The slot of a retired node outlasts the record of its recovery. If the source shows it in use, it must be recovered again. */
+static bool was_recovered(const struct truth *truth, node_id_t node, const struct slot_header *header)
+{
+	return header->life == truth->mirror->taken_on[node] &&
+	       (header->state == SLOT_LEFT ||
+		disk_header(truth->disks[truth->label->source], node)->life != header->life);
+}
+
 static const char *mirror_trouble(const struct truth *truth)
 {
 	if (truth->label->proposal.wanted || superblock_in_sync(truth->label) != truth->label->listed)
@@ -579,10 +587,8 @@ static const char *mirror_trouble(const struct truth *truth)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
 			const struct slot_header *header = disk_header(truth->disks[leg], node);
 
-			/* The slot of a retired node outlasts the header that has recorded its recovery. */
 			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life) ||
-			    header->life == truth->mirror->taken_on[node] ||
-			    is_recovered_on_source(truth, leg, node))
+			    was_recovered(truth, node, header) || is_recovered_on_source(truth, leg, node))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
 			    has_resync_bits(truth, truth->disks[leg], node))

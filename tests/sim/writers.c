@@ -118,7 +118,7 @@ static void check_recovery(struct sim *sim, const struct sim_node *judge, struct
 		const struct slot_header *header = disk_header(disk, id);
 		const struct sim_node *user = &sim->nodes[machines_running(sim, header->boot)];
 
-		if (header->state == SLOT_LEFT && written.adopted[id - 1] == header->life)
+		if (header->state != SLOT_EMPTY && written.adopted[id - 1] == header->life)
 			sim->mirrors[disk->mirror].taken_on[id] = header->life;
 		if (header->state == SLOT_IN_USE && written.adopted[id - 1] == header->life &&
 		    is_visible_outsider(sim, judge, user, disk->mirror))
