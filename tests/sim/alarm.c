@@ -24,6 +24,23 @@ static bool is_held_up(const struct sim *sim, const struct sim_node *node)
 	return node->core == NULL || node->paused_until_ns > sim->now_ns;
 }
 
+/* A witness that has had its leg failed cannot know that a kept leg has lost its cache too. That leg's witness owes the alarm. */
+static bool pass_to_kept_legs(struct sim *sim, const struct sim_disk *failed)
+{
+	bool has_passed = false;
+
+	for (leg_set_t legs = superblock_in_sync(truth_label(sim, failed->mirror)); legs != 0;
+	     legs &= legs - 1) {
+		struct sim_disk *kept = truth_disk(sim, failed->mirror, leg_set_first(legs));
+
+		if (kept != NULL && kept->loss.at_ns > kept->out_ns) {
+			kept->loss.is_final = true;
+			has_passed = true;
+		}
+	}
+	return has_passed;
+}
+
 static void follow_loss(struct sim *sim, struct sim_disk *disk)
 {
 	struct cache_loss *loss = &disk->loss;
@@ -41,6 +58,8 @@ static void follow_loss(struct sim *sim, struct sim_disk *disk)
 		alarm->was_copied = true;
 	else if (loss->is_masked && loss->has_failed_flush)
 		alarm->was_masked = true;
+	else if ((!is_in_sync || disk->out_ns >= loss->at_ns) && pass_to_kept_legs(sim, disk))
+		sim_trace(sim, 0, "the alarm for disk %u is up to the witness of a kept leg", disk->number);
 	else if (!loss->is_masked && loss->calm_s >= (leg_set_count(in_sync) == 1 ? LAST_LEG_S : ANY_LEG_S))
 		alarm->is_due = true;
 	else
