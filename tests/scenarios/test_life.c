@@ -146,6 +146,7 @@ static void unreadable_disks_do_not_clear_a_known_writer(void **state)
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, true);
 	assert_int_equal(command(cluster, 1, &CONFIRMATION, NULL), -ETXTBSY);
+	assert_contains(last_answer_of(cluster, 1), "no disk of " MIRROR " can be read");
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, false);
 	pass_ms(cluster, 30000);

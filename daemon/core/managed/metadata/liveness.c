@@ -351,15 +351,9 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 
 /* --- queries --- */
 
-/* A node that has outlived one proof counts as writing until a read shows its silence. */
 enum life liveness_of_confirmed(const struct context *context, node_id_t node)
 {
-	enum life life = pulse_check(context, after_confirmation(context, node));
-	uint64_t boot = peers_header(context->peers, node)->boot;
-
-	if (life == LIFE_UNREADABLE && host_watch_state(context->host, node, boot) == WATCH_REFUTED)
-		return LIFE_WRITING;
-	return life;
+	return pulse_check(context, after_confirmation(context, node));
 }
 
 bool liveness_is_replaced(const struct context *context, node_id_t node)

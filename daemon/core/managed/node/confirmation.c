@@ -84,6 +84,34 @@ static enum life worst_result(const struct core *core, node_id_t node)
 	return found[LIFE_UNREADABLE] > 0 && found[LIFE_SILENT] == 0 ? LIFE_UNREADABLE : LIFE_SILENT;
 }
 
+/* A node that has outlived one proof may be writing until each mirror has read its silence. Returns one that cannot, or NULL. */
+static const struct context *find_unread_mirror(const struct core *core, node_id_t node)
+{
+	const struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors) {
+		const struct context *context = mirror_context(mirror);
+
+		if (node_set_has(liveness_being_confirmed(context), node) &&
+		    liveness_of_confirmed(context, node) == LIFE_UNREADABLE &&
+		    host_watch_state(&core->host, node, peers_header(context->peers, node)->boot) ==
+			WATCH_REFUTED)
+			return context;
+	}
+	return NULL;
+}
+
+static void refuse_unread(struct host *host, node_id_t node, uint64_t token, const char *name)
+{
+	effect_answer(
+	    &host->effects, &token, -ETXTBSY,
+	    effect_text(&host->effects,
+			"node %u has written since it was reported dead, and no disk of %s can be read "
+			"to check that it has stopped: restore the paths first. "
+			"--force overrides this check, and can lose data",
+			node, name));
+}
+
 bool confirmation_advance(struct core *core)
 {
 	struct host *host = &core->host;
@@ -91,11 +119,15 @@ bool confirmation_advance(struct core *core)
 
 	NODE_FOREACH (node, before) {
 		enum life life = worst_result(core, node);
+		const struct context *unread = life == LIFE_WRITING ? NULL : find_unread_mirror(core, node);
 
-		if (life == LIFE_UNDECIDED)
+		if (life == LIFE_UNDECIDED && unread == NULL)
 			continue;
 		host->confirming &= ~node_bit(node);
-		conclude(host, node, host->confirmations[node - 1].token, life);
+		if (unread != NULL)
+			refuse_unread(host, node, host->confirmations[node - 1].token, unread->name);
+		else
+			conclude(host, node, host->confirmations[node - 1].token, life);
 	}
 	return host->confirming != before;
 }
