@@ -143,10 +143,37 @@ static void mend_unknown_faults(struct sim *sim)
 {
 	for (struct sim_disk *disk = &sim->disks[1]; disk <= &sim->disks[sim_disk_count(sim)]; disk++)
 		for (unsigned node = 1; node <= sim->node_count; node++)
-			if (!causes_has_fresh_error(sim, disk, node)) {
+			if (!causes_has_fresh_flush_error(sim, disk, node)) {
 				disk->unflushable &= ~mask_of(node);
 				disk->flush_fails_once &= ~mask_of(node);
 			}
+}
+
+static bool lacks_disk_of_named_mirror(struct sim *sim, unsigned node, const char *text)
+{
+	for (struct sim_disk *disk = &sim->disks[1]; disk <= &sim->disks[sim_disk_count(sim)]; disk++)
+		if (strstr(text, sim->mirrors[disk->mirror].name) != NULL &&
+		    (disk_is_broken(disk, node) || disk_hangs(sim, disk, node) ||
+		     causes_has_failed_for(disk, node, sim->now_ns)))
+			return true;
+	return false;
+}
+
+/* A node that has refuted a proof needs readable disks in every mirror, or --force (protocol/FENCING). The refusal must say so. */
+static void give_confirmation(const struct advice *advice, node_id_t node)
+{
+	const char *refusal;
+
+	(void)admin_command(advice->sim, advice->node, advice->mirror,
+			    (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = node});
+	refusal = await_refusal(advice);
+	if (refusal == NULL)
+		return;
+	if (strstr(refusal, "restore the paths first. --force") != NULL &&
+	    lacks_disk_of_named_mirror(advice->sim, advice->node, refusal))
+		give(advice, (struct control_request){.type = CONTROL_CONFIRM_DEAD_FORCED, .node = node});
+	else
+		complain(advice, "is refused", refusal);
 }
 
 /* Another machine's slot is a further obstacle, which the advice about a disk need not foresee. */
@@ -164,8 +191,7 @@ static void give_activation(const struct advice *advice, bool degraded)
 		complain(advice, "is refused", refusal);
 		return;
 	}
-	give(advice,
-	     (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = admin_advised_death(refusal)});
+	give_confirmation(advice, admin_advised_death(refusal));
 	give(advice, command);
 }
 
@@ -201,7 +227,7 @@ static void confirm_dead(struct advice *advice)
 
 	if (!advice->sim->nodes[machines_owner(advice->sim, advice->node, node)].up &&
 	    !writers_has_stranger(advice->sim, advice->node, node))
-		give(advice, (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = node});
+		give_confirmation(advice, node);
 }
 
 /* The leg in the word after the name of the mirror. With more than two legs, advice must give the UUID of its disk. */

@@ -77,9 +77,12 @@ void causes_note_record(struct sim *sim, unsigned node, const struct record *rec
 
 /* --- queries --- */
 
-bool causes_has_fresh_error(const struct sim *sim, const struct sim_disk *disk, unsigned node)
+bool causes_has_fresh_flush_error(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
-	return disk->error_ns[node] >= sim_before(sim->now_ns, ERROR_NS);
+	uint64_t since_ns = sim_before(sim->now_ns, ERROR_NS);
+
+	return (disk->failed_writers & mask_of(node)) != 0 && disk->error_ns[node] >= since_ns &&
+	       disk->flush_error_ns >= since_ns;
 }
 
 bool causes_has_failed_for(const struct sim_disk *disk, unsigned node, uint64_t since_ns)

@@ -15,8 +15,8 @@ void causes_note_record(struct sim *sim, unsigned node, const struct record *rec
 void causes_look(struct sim *sim, unsigned mirror);
 void causes_judge(struct sim *sim, unsigned mirror);
 
-/* The node has got an error from the disk, and its daemon still counts that. */
-bool causes_has_fresh_error(const struct sim *sim, const struct sim_disk *disk, unsigned node);
+/* A write or flush of the node has failed on the disk, and its daemon still counts that. */
+bool causes_has_fresh_flush_error(const struct sim *sim, const struct sim_disk *disk, unsigned node);
 
 /* At that time or later, the node has had a reason not to use the disk. */
 bool causes_has_failed_for(const struct sim_disk *disk, unsigned node, uint64_t since_ns);
