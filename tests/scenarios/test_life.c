@@ -113,6 +113,23 @@ static void a_dead_record_does_not_outrank_heartbeats(void **state)
 	ends_only_by_confirmation(cluster);
 }
 
+static void a_verdict_awaits_the_first_heartbeat_of_a_new_incarnation(void **state)
+{
+	struct small_cluster *cluster = with_lost_writer(FENCING_DLM);
+	struct slot_header header = header_on_disk(cluster, 0, 3);
+
+	(void)state;
+	pass_ms(cluster, 4 * INTERVAL_MS);
+	header.life++;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		slot_header_encode(&header, 3, metadata_on_disk(cluster, leg) + superblock_header_offset(3));
+	writes(cluster, 1, 1);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, INTERVAL_MS);
+	lost_writer_runs(cluster, 4);
+	ends_only_by_confirmation(cluster);
+}
+
 static void a_writer_is_not_confirmed_dead(void **state)
 {
 	struct small_cluster *cluster = with_lost_writer(FENCING_NONE);
@@ -497,6 +514,7 @@ int main(void)
 	    cmocka_unit_test(a_second_boot_does_not_outrank_heartbeats),
 	    cmocka_unit_test(a_real_reboot_costs_no_further_wait),
 	    cmocka_unit_test(a_dead_record_does_not_outrank_heartbeats),
+	    cmocka_unit_test(a_verdict_awaits_the_first_heartbeat_of_a_new_incarnation),
 	    cmocka_unit_test(a_writer_is_not_confirmed_dead),
 	    cmocka_unit_test(an_interrupted_confirmation_does_nothing),
 	    cmocka_unit_test(unreadable_disks_do_not_clear_a_known_writer),

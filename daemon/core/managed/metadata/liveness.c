@@ -121,6 +121,12 @@ static void refute(const struct context *context, node_id_t node)
 	context_wake(context, context->host->now_ns + 1);
 }
 
+/* A slot header can precede the first heartbeat of its incarnation, so earlier silence says nothing about it. */
+static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id_t node)
+{
+	return slot_of(context, node)->found_ns + HEARTBEAT_MISSED_NS;
+}
+
 /* A verdict of fencing holds for all mirrors, so the heartbeats of each count. */
 static bool verdict_stands(const struct context *context, const struct fence_watch *watch)
 {
@@ -131,6 +137,7 @@ static bool verdict_stands(const struct context *context, const struct fence_wat
 		return false;
 	pulse_poll_at(context, question.until_ns);
 	question.until_ns = MAX(question.until_ns, watch->alive_ns + HEARTBEAT_MISSED_NS);
+	question.until_ns = MAX(question.until_ns, first_heartbeat_missed_ns(context, watch->node));
 	question.trusts_last = false;
 	return pulse_watch(context, question) == LIFE_SILENT;
 }
@@ -268,7 +275,6 @@ static struct life_question after_confirmation(const struct context *context, no
 	return after_proof(node, context->host->confirmations[node - 1].since_ns);
 }
 
-/* A slot header can precede the first heartbeat of its incarnation. */
 static struct life_question before_activation(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
@@ -276,7 +282,7 @@ static struct life_question before_activation(const struct context *context, nod
 
 	return (struct life_question){.node = node,
 				      .since_ns = MAX(slot->outside_ns, slot->found_ns),
-				      .until_ns = trusts_last ? 0 : slot->found_ns + HEARTBEAT_MISSED_NS,
+				      .until_ns = trusts_last ? 0 : first_heartbeat_missed_ns(context, node),
 				      .trusts_last = trusts_last};
 }
 
