@@ -19,6 +19,7 @@
  * rule DIRT_FIRST      an adopter notes a life as adopted only after its marks and dirt are durable in the own dirt
  * rule SILENT_LIVES    a silent node is not dead
  * rule AGAIN_STAYS     what becomes dirt after a copy stays when the dirt that was copied is cleared
+ * rule REPEATS_READ    a node that repeats another's note names the life that it has read there, not the current one
  */
 #ifndef NODES
 #define NODES 2
@@ -28,6 +29,9 @@
 #endif
 #ifndef KILLS
 #define KILLS 1 /* of daemons */
+#endif
+#ifndef REPEATS
+#define REPEATS 0 /* 1: the third node does nothing but repeat a note */
 #endif
 
 #define NOBODY NODES
@@ -295,6 +299,18 @@ end:
 	od
 }
 
+#if REPEATS
+/* A voter for `good` (LEG-CHANGES). Its write may come at any time after its read. */
+proctype repeater()
+{
+	byte note;
+
+end:	d_step { ADOPTED(0) -> note = area[0].life + 1 }
+	d_step { printf("node 2: repeats the note about node 0\n");
+		area[2].adopted[0] = (REPEATS_READ -> note : area[0].life + 1); must_hold() }
+}
+#endif
+
 init
 {
 	d_step {
@@ -308,7 +324,9 @@ init
 	}
 	atomic {
 		run machine(0); run machine(1);
-#if NODES == 3
+#if REPEATS
+		run repeater()
+#elif NODES == 3
 		run machine(2)
 #endif
 	}
