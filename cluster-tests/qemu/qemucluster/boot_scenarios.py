@@ -62,6 +62,7 @@ def quiet_reboot(lab: QemuLab) -> None:
     node.shell("wipefs --all /dev/mapper/data; mkfs.ext4 -q /dev/mapper/data; mount /dev/mapper/data /mnt")
     reboot_quietly(node)
     node.shell("mirrorlog-notify --check; systemctl start mirrorlog-notify; systemctl start mirrorlog-notify")
+    node.shell("mirrorlogctl set data --start-after 60s; mirrorlogctl check-setup >&2", seconds=BOOT_SECONDS)
     logged = alarms(node)
 
     node.run("systemctl", "stop", "mirrorlogd")
