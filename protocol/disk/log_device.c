@@ -33,6 +33,37 @@ void log_device_decode(const uint8_t *bytes, uint64_t regions, struct region_set
 	bitmap_collect(bytes + LOG_DEVICE_BITS_OFFSET, regions, false, dirty);
 }
 
+/* How many doublings of the region size turn `many` regions into `few`; 0 if none do. */
+static unsigned doublings(uint64_t many, uint64_t few)
+{
+	unsigned count = 0;
+
+	if (few == 0 || many > LOG_REGIONS_MAX)
+		return 0;
+	for (; many > few; count++)
+		many = (many + 1) / 2;
+	return many == few ? count : 0;
+}
+
+bool log_device_may_be_rescaled(uint64_t stored, uint64_t regions)
+{
+	return doublings(stored, regions) > 0 || doublings(regions, stored) > 0;
+}
+
+void log_device_add_rescaled(const uint8_t *bytes, uint64_t stored, uint64_t regions,
+			     struct region_set *dirty)
+{
+	unsigned merges = doublings(stored, regions), splits = doublings(regions, stored);
+	struct region_set old = REGION_SET_EMPTY;
+
+	log_device_decode(bytes, stored, &old);
+	for (uint64_t first, end = 0; region_set_next_run(&old, end, &first, &end);)
+		region_set_add_range(dirty, (first >> merges) << splits,
+				     (((end - 1) >> merges) + 1) << splits);
+	region_set_truncate(dirty, regions);
+	region_set_fini(&old);
+}
+
 /* The first region whose bit is at or after this byte of the device. */
 static uint64_t region_at(uint64_t byte, uint64_t regions)
 {

@@ -36,6 +36,13 @@ uint64_t log_device_block(uint64_t region, uint32_t block_bytes);
 /* Replace `dirty` with the dirty ones among the first `regions` regions. `bytes` is the start of the device. */
 void log_device_decode(const uint8_t *bytes, uint64_t regions, struct region_set *dirty);
 
+/* The header has no region size. Returns whether another one would give a mirror of `regions` regions the `stored` number. */
+bool log_device_may_be_rescaled(uint64_t stored, uint64_t regions);
+
+/* If so, add the regions that the `stored` bits mean at that size to `dirty`. */
+void log_device_add_rescaled(const uint8_t *bytes, uint64_t stored, uint64_t regions,
+			     struct region_set *dirty);
+
 /* Produce part of a log in which exactly `dirty` is dirty. Offset and size are multiples of 512. */
 void log_device_encode(uint64_t offset_bytes, size_t size_bytes, uint64_t regions,
 		       const struct region_set *dirty, uint8_t *ret_bytes);
