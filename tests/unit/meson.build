@@ -15,6 +15,7 @@ unit_tests = {
   'external_nodes': lone_core_dep,
   'external_regions': lone_core_dep,
   'external_replica': core_dep,
+  'external_resize': lone_core_dep,
   'external_samples': lone_core_dep,
   'external_tables': lone_core_dep,
   'flaws': protocol_dep,
