@@ -456,7 +456,8 @@ static void event_post(void *context, const struct event *event)
 	assert(!loop->stepping);
 	if (may_end_a_table(event))
 		check_failed_requests_in_event(loop);
-	if (event->type == EVENT_DEBT || (event->type == EVENT_KERNEL && is_external(loop, &event->kernel))) {
+	if (event->type == EVENT_DEBT || event->type == EVENT_DEBT_FOUND ||
+	    (event->type == EVENT_KERNEL && is_external(loop, &event->kernel))) {
 		external_post(loop, event);
 		return;
 	}

@@ -31,6 +31,7 @@ struct file_write {
 	uint8_t bytes[SECTOR_BYTES];
 	size_t size;
 	int error;
+	struct stored_state *found; /* only for a late load, which writes nothing */
 };
 
 struct state_files {
@@ -41,6 +42,33 @@ struct state_files {
 	STAILQ_HEAD(, file_write) writes; /* the first one is running */
 	int last_error;
 };
+
+/* --- the queue --- */
+
+static void enqueue(struct state_files *files, struct file_write *request)
+{
+	request->files = files;
+	STAILQ_INSERT_TAIL(&files->writes, request, entry);
+	if (request == STAILQ_FIRST(&files->writes))
+		crew_submit(files->crew, &request->job);
+}
+
+static void dequeue(struct state_files *files)
+{
+	STAILQ_REMOVE_HEAD(&files->writes, entry);
+	if (!STAILQ_EMPTY(&files->writes))
+		crew_submit(files->crew, &STAILQ_FIRST(&files->writes)->job);
+}
+
+static void discard(struct job *job)
+{
+	struct file_write *request = (struct file_write *)job;
+
+	if (request->found != NULL)
+		free(request->found->debts);
+	free(request->found);
+	free(request);
+}
 
 /* --- loading --- */
 
@@ -90,22 +118,56 @@ static void load_debt(const char *key, struct stored_state *state)
 	state->debts[state->debt_count++] = strtoull(key, NULL, 16);
 }
 
-static void load_run(struct job *job)
+static void load_directory(const char *path, struct stored_state *state)
 {
-	const struct load *load = (struct load *)job;
-	DIR *dir = opendir(load->dir);
+	DIR *dir = opendir(path);
 	const struct dirent *entry;
 	struct uuid id;
 
 	while (dir != NULL && (entry = readdir(dir)) != NULL)
 		if (uuid_from_text(entry->d_name, &id))
-			load_record(dirfd(dir), entry->d_name, load->state);
+			load_record(dirfd(dir), entry->d_name, state);
 		else if (strncmp(entry->d_name, DEBT_PREFIX, strlen(DEBT_PREFIX)) == 0)
-			load_debt(entry->d_name + strlen(DEBT_PREFIX), load->state);
+			load_debt(entry->d_name + strlen(DEBT_PREFIX), state);
 	if (dir != NULL)
 		(void)closedir(dir);
+}
+
+static void load_run(struct job *job)
+{
+	const struct load *load = (struct load *)job;
+
+	load_directory(load->dir, load->state);
 	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
 	free(job);
+}
+
+static void late_load_run(struct job *job)
+{
+	const struct file_write *request = (struct file_write *)job;
+
+	load_directory(request->files->dir, request->found);
+}
+
+static void late_load_finish(struct job *job)
+{
+	const struct file_write *request = (struct file_write *)job;
+
+	dequeue(request->files);
+	for (size_t i = 0; i < request->found->debt_count; i++)
+		event_sink_post(&request->files->sink,
+				&(struct event){.type = EVENT_DEBT_FOUND, .token = request->found->debts[i]});
+	discard(job);
+}
+
+/* Ahead of all writes, or the end of a reconnect could erase a debt that the core does not know. */
+static void load_debts_late(struct state_files *files)
+{
+	struct file_write *request = port_alloc(sizeof(*request));
+
+	request->job = (struct job){.run_fn = late_load_run, .finish_fn = late_load_finish};
+	request->found = port_alloc(sizeof(*request->found));
+	enqueue(files, request);
 }
 
 struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
@@ -124,6 +186,7 @@ struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
 	}
 	log_write(LOG_WARNING, "%s could not be read in time, so this node starts without its records",
 		  files->dir);
+	load_debts_late(files);
 	return state;
 }
 
@@ -148,9 +211,7 @@ static void write_finish(struct job *job)
 	struct file_write *request = (struct file_write *)job;
 	struct state_files *files = request->files;
 
-	STAILQ_REMOVE_HEAD(&files->writes, entry);
-	if (!STAILQ_EMPTY(&files->writes))
-		crew_submit(files->crew, &STAILQ_FIRST(&files->writes)->job);
+	dequeue(files);
 	if (request->error != 0 && request->error != files->last_error)
 		log_write(LOG_WARNING, "cannot write %s/%s: %s", files->dir, request->name,
 			  strerror(-request->error));
@@ -167,7 +228,6 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 	struct file_write *request = port_alloc(sizeof(*request));
 
 	request->job = (struct job){.run_fn = write_run, .finish_fn = write_finish};
-	request->files = files;
 	if (effect->type == EFFECT_STORE) {
 		request->token = effect->token;
 		request->answer = EVENT_STORED;
@@ -188,17 +248,10 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 		(void)snprintf(request->name, sizeof(request->name), FENCING_NODE_FILE, effect->fence.node);
 		request->bytes[request->size++] = effect->fence.modes;
 	}
-	STAILQ_INSERT_TAIL(&files->writes, request, entry);
-	if (request == STAILQ_FIRST(&files->writes))
-		crew_submit(files->crew, &request->job);
+	enqueue(files, request);
 }
 
 /* --- opening and closing --- */
-
-static void discard(struct job *job)
-{
-	free(job);
-}
 
 int state_files_open(const struct port_config *config, const char *dir, struct state_files **ret_files)
 {

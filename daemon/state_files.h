@@ -31,7 +31,10 @@ struct stored_state {
 	size_t debt_count;
 };
 
-/* It is empty if the directory does not answer in time, which is short if I/O waits for this daemon. The caller frees it. */
+/*
+ * It is empty if the directory does not answer in time, which is short if I/O waits for this daemon. The debts then follow as
+ * EVENT_DEBT_FOUND. The caller frees it.
+ */
 struct stored_state *state_files_load(struct state_files *files, bool is_urgent);
 
 /* EFFECT_STORE, EFFECT_DEBT and EFFECT_REMEMBER_FENCING. */

@@ -63,9 +63,11 @@ enum event_type {
 	EVENT_START, /* once, before any EVENT_KERNEL: what the previous daemon has left. Cluster events may come earlier */
 	EVENT_EXIT, /* the last event. A daemon without tables tells the group, so that nobody waits for its node */
 	EVENT_TARGETS,	 /* answers EFFECT_LIST_TARGETS */
-	EVENT_DEBT,	 /* answers EFFECT_DEBT, also after an error */
+	EVENT_DEBT,	 /* answers EFFECT_DEBT, with `store_error` */
 	EVENT_INSPECTED, /* answers EFFECT_INSPECT */
 	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
+
+	EVENT_DEBT_FOUND, /* the token is a key that was read too late for EVENT_START. It precedes every EVENT_DEBT */
 };
 
 /*

@@ -103,6 +103,7 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_EXIT:
 	case EVENT_IDLE_CHECKED:
 	case EVENT_DEBT:
+	case EVENT_DEBT_FOUND:
 	case EVENT_STORED:
 	case EVENT_COMMAND:
 	case EVENT_COMMAND_ENDED:

@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The node record, from its encoding to its file. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -16,6 +20,18 @@
 #include "tests/port/port_test.h"
 
 #define FILE_NAME "01000000-0000-0000-0000-000000000000"
+
+static pthread_mutex_t directory_hangs = PTHREAD_MUTEX_INITIALIZER;
+
+DIR *__real_opendir(const char *path);
+DIR *__wrap_opendir(const char *path);
+
+DIR *__wrap_opendir(const char *path)
+{
+	pthread_mutex_lock(&directory_hangs);
+	pthread_mutex_unlock(&directory_hangs);
+	return __real_opendir(path);
+}
 
 static struct node_record full_record(void)
 {
@@ -169,6 +185,29 @@ static void a_debt_is_found_until_it_is_erased(void **state)
 	state_files_close(files);
 }
 
+static void a_slow_directory_reports_its_debts_before_any_write(void **state)
+{
+	static char dir[PATH_MAX]; /* the first reader may outlive the test */
+	struct port_test *test = *state;
+	struct state_files *files = NULL;
+	struct stored_state *stored;
+
+	(void)snprintf(dir, sizeof(dir), "%s", test->dir);
+	assert_int_equal(state_file_write(dir, "resync.0000000000000005", "x", 1), 0);
+	assert_int_equal(state_files_open(&test->config, dir, &files), 0);
+	pthread_mutex_lock(&directory_hangs);
+	stored = state_files_load(files, true);
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = "b"});
+	pthread_mutex_unlock(&directory_hangs);
+	assert_int_equal(stored->debt_count, 0);
+	free(stored);
+	port_test_run(test, 2);
+	assert_int_equal(test->events[0].event.type, EVENT_DEBT_FOUND);
+	assert_int_equal(test->events[0].event.token, 5);
+	assert_int_equal(test->events[1].event.type, EVENT_DEBT);
+	state_files_close(files);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -183,6 +222,8 @@ int main(void)
 	    cmocka_unit_test(dates_match_the_c_library),
 	    cmocka_unit_test_setup_teardown(a_debt_is_found_until_it_is_erased, port_test_setup,
 					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(a_slow_directory_reports_its_debts_before_any_write,
+					    port_test_setup, port_test_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
