@@ -945,6 +945,25 @@ static void degraded_activation_that_cannot_read_a_proposal_stops_once(void **st
 	cluster_free(cluster);
 }
 
+static void a_disk_whose_heartbeat_hung_during_its_rebuild_gets_a_receipt_later(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	next_write_waits(cluster, 1, 1);
+	begin_replacement(cluster, 1);
+	snapshot_take(cluster, 1);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	writes_wait(cluster, false);
+	pass_ms(cluster, INTERVAL_MS);
+	node_crashes(cluster, 1);
+	snapshot_restore(cluster, 1);
+	assert_activation_refused(cluster, 1, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -995,6 +1014,7 @@ int main(void)
 	    cmocka_unit_test(nodes_that_lose_a_disk_while_they_activate_get_advice),
 	    cmocka_unit_test(activating_node_checks_a_disk_whose_failure_is_proposed),
 	    cmocka_unit_test(degraded_activation_that_cannot_read_a_proposal_stops_once),
+	    cmocka_unit_test(a_disk_whose_heartbeat_hung_during_its_rebuild_gets_a_receipt_later),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
