@@ -141,6 +141,30 @@ static void the_mode_reaches_the_disks_before_the_slot(void **state)
 	cluster_free(cluster);
 }
 
+static void the_mode_precedes_the_slot_after_a_daemon_restart(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+
+	(void)state;
+	node_changes_fencing(cluster, 3, FENCING_NONE);
+	members_are(cluster, 7);
+	headers_wait(cluster, 3);
+	command_begins(cluster, 3, &request);
+	node_kill_daemon(cluster, 3);
+	headers_wait(cluster, NODE_NONE);
+	for (unsigned leg = 0; leg < 2; leg++)
+		next_write_waits(cluster, 3, leg);
+	node_start(cluster, 3, false);
+	members_are(cluster, 7);
+	pass_ms(cluster, 500);
+	assert_int_not_equal(header_on_disk(cluster, 0, 3).state, SLOT_IN_USE);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 500);
+	writes(cluster, 3, 5);
+	cluster_free(cluster);
+}
+
 static void a_free_lock_does_not_show_that_a_node_without_dlm_is_idle(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -332,6 +356,7 @@ int main(void)
 	    cmocka_unit_test(only_a_node_of_the_same_mode_is_judged),
 	    cmocka_unit_test(a_new_daemon_reads_the_mode_from_the_disks),
 	    cmocka_unit_test(the_mode_reaches_the_disks_before_the_slot),
+	    cmocka_unit_test(the_mode_precedes_the_slot_after_a_daemon_restart),
 	    cmocka_unit_test(a_free_lock_does_not_show_that_a_node_without_dlm_is_idle),
 	    cmocka_unit_test(heartbeats_overrule_the_verdict_for_good),
 	    cmocka_unit_test(a_node_that_was_not_fenced_returns_unharmed),

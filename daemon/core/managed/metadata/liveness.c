@@ -379,8 +379,11 @@ bool liveness_awaits_own_mode(const struct context *context)
 {
 	const struct core_config *config = &context->host->config;
 
-	return config->fencing != FENCING_DLM && !config->alone && !context->inherited &&
-	       !heartbeat_is_settled(context);
+	/* An earlier daemon has written a mode, and I/O may be waiting for this slot. */
+	if (context->inherited && (context_devices_exist(context) ||
+				   peers_header(context->peers, context->node)->state != SLOT_EMPTY))
+		return false;
+	return config->fencing != FENCING_DLM && !config->alone && !heartbeat_is_settled(context);
 }
 
 node_id_t liveness_successor(const struct context *context, node_id_t node)
