@@ -319,6 +319,28 @@ static void a_failed_disk_does_not_get_a_node_fenced(void **state)
 	cluster_free(cluster);
 }
 
+static void a_request_stands_until_the_node_reads_the_release(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+
+	(void)state;
+	activate(cluster, 2);
+	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
+	members_are(cluster, 3);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	leg_fails(cluster, 0, 1, false);
+	deactivate(cluster, 3);
+	pass_ms(cluster, 3000);
+	assert_true(fencing_is_asked(cluster, 1, 3));
+	leg_fails(cluster, 1, 1, false);
+	pass_ms(cluster, 30000);
+	assert_false(fencing_is_asked(cluster, 1, 3));
+	cluster_free(cluster);
+}
+
 static void survivors_take_turns_before_their_reports_arrive(void **state)
 {
 	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
@@ -366,6 +388,7 @@ int main(void)
 	    cmocka_unit_test(the_request_ends_when_a_lost_node_releases_its_slot),
 	    cmocka_unit_test(a_damaged_header_does_not_keep_the_program_from_a_crashed_node),
 	    cmocka_unit_test(a_failed_disk_does_not_get_a_node_fenced),
+	    cmocka_unit_test(a_request_stands_until_the_node_reads_the_release),
 	    cmocka_unit_test(survivors_take_turns_before_their_reports_arrive),
 	    cmocka_unit_test(an_idle_judge_tells_a_node_of_another_mode_at_once),
 	};
