@@ -79,7 +79,7 @@ static void show_tally(const struct trace *trace, const struct tally *tally)
 	line_add_change(&line, &mirror, &mirror.superblock->proposal);
 	line_add(&line, " (");
 	line_add_generation(&line, tally->generation);
-	line_add_nodes(&line, "): acknowledged by", tally->acknowledged);
+	line_add_nodes(&line, "): votes from", tally->acknowledged);
 	line_add_nodes(&line, ", awaiting", tally->awaited);
 	log_trace(line.text);
 }

@@ -134,7 +134,7 @@ static void verify_names_and_repairs_the_odd_leg(void **state)
 	(void)state;
 	*data_on_disk(cluster, 2, 20) = *data_on_disk(cluster, 2, 22) = 0xab;
 	assert_string_equal(verify_and_repair(cluster),
-			    "2 of 64 regions are different; leg 2 is the odd one in 2 regions");
+			    "2 of 64 regions are different; leg 2 is outvoted in 2 regions");
 	status = status_of(cluster, 1);
 	for (unsigned number = 0; number < 3; number++)
 		assert_int_equal(status->mirrors[0].legs[number].odd_regions, number == 2 ? 2 : 0);
@@ -151,7 +151,7 @@ static void repair_does_not_spread_an_odd_source(void **state)
 	(void)state;
 	*data_on_disk(cluster, 0, 20) = 0xab;
 	*data_on_disk(cluster, 1, 21) = 0xcd;
-	assert_contains(verify_and_repair(cluster), "leg 0 is the odd one in 1 region");
+	assert_contains(verify_and_repair(cluster), "leg 0 is outvoted in 1 region");
 	assert_byte_on(cluster, 0x7, 20, 0);
 	assert_byte_on(cluster, 0x7, 21, 0);
 	cluster_free(cluster);

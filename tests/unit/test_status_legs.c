@@ -92,12 +92,12 @@ static void advice_follows_the_flaws(void **state)
 	mirror.mismatched_regions = mirror.legs[2].odd_regions = 4;
 	assert_string_equal(node_member(node, "/mirrors/0/odd_regions"), "[0,0,4]");
 	assert_contains(node_text(node),
-			"leg 2 was the odd one in 4 regions\n  Next: mirrorlogctl verify data --repair\n");
+			"leg 2 was outvoted in 4 regions\n  Next: mirrorlogctl verify data --repair\n");
 	mirror.legs[1].unreadable_bytes = 4096;
 	assert_contains(node_text(node), "leg 1 has 4 KiB of bad blocks");
 	assert_contains(node_check(node, NULL), "Next: mirrorlogctl replace data ");
 	mirror.legs[0].odd_bytes = 8192;
-	assert_contains(node_text(node), "leg 0 has 8 KiB of odd data, and applications read this leg");
+	assert_contains(node_text(node), "leg 0 has 8 KiB of outvoted data, and applications read this leg");
 	assert_contains(node_check(node, NULL), "Next: mirrorlogctl verify data --repair");
 	mirror.is_damaged = true;
 	assert_contains(node_check(node, NULL), "Next: restore the file at offset 0");

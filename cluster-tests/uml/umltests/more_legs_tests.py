@@ -52,7 +52,7 @@ def odd_leg_is_named(busy, disk):
         file.write(b"damage")
     verify = node.start(f"{BUILD}/mirrorlogctl", "verify", "data", "--repair")
     said = verify.check(COPY_SECONDS) + verify.stderr()
-    expect_equal(f"the odd legs in {said!r}", re.findall(r"leg (\d) is the odd one", said), [str(mirror.leg_disks().index(disk))])
+    expect_equal(f"the outvoted legs in {said!r}", re.findall(r"leg (\d) is outvoted", said), [str(mirror.leg_disks().index(disk))])
 
 
 @test

@@ -12,7 +12,7 @@
 
 #define CHECK_PATHS	  "check its cables and paths, then: mirrorlogctl scan"
 #define STATUS_THERE	  "on node {node}: mirrorlogctl status"
-#define STATUS_EVERYWHERE "if this lasts, a node cannot acknowledge it. On each node: mirrorlogctl status"
+#define STATUS_EVERYWHERE "if this lasts, a node cannot vote for it. On each node: mirrorlogctl status"
 #define RESTORE_PATHS	  "dmesg, and restore the paths to the disk"
 #define STILL_WRITES                                                                                         \
 	"fencing has not worked: node {node} was reported dead, but has written to the disks since"
@@ -82,7 +82,7 @@ static const struct {
 		    "waiting for node {node}, which has begun to give up a disk of this mirror",
 		    STATUS_THERE ". Only if it is off, here: mirrorlogctl confirm-dead {node}"},
     [WAIT_ACKNOWLEDGEMENT] = {MIRROR_FAILED, REASON_LEG_CHANGE,
-			      "waiting for node {node} to acknowledge a leg change (leg {number} {detail})",
+			      "waiting for node {node} to vote for a leg change (leg {number} {detail})",
 			      STATUS_THERE},
     [WAIT_MISSING_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk", CHECK_PATHS},
     [WAIT_START_DELAY] = {MIRROR_FAILED, REASON_DISK,
@@ -137,10 +137,10 @@ static const struct {
 				"regions that it was writing are resynced when it is back or fenced",
 				STATUS_THERE},
     [CONDITION_LEG_CHANGE] = {MIRROR_GOOD, REASON_LEG_CHANGE,
-			      "a leg change ({change}) waits for all nodes to acknowledge it", ""},
+			      "a leg change ({change}) waits for all nodes to vote for it", ""},
     [CONDITION_UNRECORDED] = {MIRROR_GOOD, REASON_LEG_CHANGE, UNRECORDED, MAKE_WRITABLE},
     [CONDITION_LATE_VOTER] =
-	{MIRROR_GOOD, REASON_LEG_CHANGE, "a leg change ({change}) waits for node {node} to acknowledge it",
+	{MIRROR_GOOD, REASON_LEG_CHANGE, "a leg change ({change}) waits for node {node} to vote for it",
 	 "on node {node}: mirrorlogctl status. If {mirror} is not active there: mirrorlogctl activate "
 	 "{mirror}. If a disk is missing there and does not come back: reboot that node"},
 

@@ -312,11 +312,11 @@ static void flaw_notes(struct table *table, struct json_object *mirror)
 
 	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++) {
 		if (leg->odd_bytes > 0)
-			table_note(table, "leg %u has %s of odd data%s", leg->number,
+			table_note(table, "leg %u has %s of outvoted data%s", leg->number,
 				   size_text(leg->odd_bytes, size),
 				   leg->is_source ? ", and applications read this leg" : "");
 		else if (leg->odd_regions > 0 && member_number(mirror, "mismatched_regions") > 0)
-			table_note(table, "leg %u was the odd one in %" PRIu64 " region%s", leg->number,
+			table_note(table, "leg %u was outvoted in %" PRIu64 " region%s", leg->number,
 				   leg->odd_regions, leg->odd_regions == 1 ? "" : "s");
 		if (leg->unreadable_bytes > 0)
 			table_note(table, "leg %u has %s of bad blocks that could not be repaired",

@@ -32,7 +32,7 @@ static void note_print(const struct superblock *label)
 	if (!label->proposal.wanted)
 		return;
 	uuid_format(&label->proposal.disk, disk);
-	printf("a leg change (%s, with disk %s) waits for all nodes to acknowledge it\n",
+	printf("a leg change (%s, with disk %s) waits for all nodes to vote for it\n",
 	       proposal_text(label, change), disk);
 }
 

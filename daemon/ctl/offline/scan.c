@@ -69,7 +69,7 @@ static void mirror_notes(struct table *table, const struct found_disks *found,
 	char change[PROPOSAL_TEXT_BYTES];
 
 	if (label->proposal.wanted)
-		table_note(table, "a leg change (%s) waits for all nodes to acknowledge it",
+		table_note(table, "a leg change (%s) waits for all nodes to vote for it",
 			   proposal_text(label, change));
 	for (size_t i = 0; i < mirror->disks.count; i++) {
 		fault_note(table, mirror, mirror->disks.items[i]);

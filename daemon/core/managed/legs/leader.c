@@ -198,7 +198,7 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 	    !ballot_begin(leader->ballot, &wanted))
 		return false;
 	if (missing != NODE_NONE)
-		log_mirror(context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
+		log_mirror(context, LOG_DEBUG, "node %u has not yet voted for the leg change: leg %u %s",
 			   missing, context_number(context, open->leg), leg_change_text(open));
 	return true;
 }

@@ -32,7 +32,7 @@ static const struct machine_state STATES[] = {
 			       TO_RESTART | TO(PARTICIPANT_FLUSHING) | TO(PARTICIPANT_PERSISTING)},
     [PARTICIPANT_FLUSHING] = {"flushing", TO_RESTART | TO(PARTICIPANT_PERSISTING)},
     [PARTICIPANT_PERSISTING] = {"persisting", TO_RESTART | TO(PARTICIPANT_ACKNOWLEDGED)},
-    [PARTICIPANT_ACKNOWLEDGED] = {"acknowledged", TO_RESTART},
+    [PARTICIPANT_ACKNOWLEDGED] = {"voted", TO_RESTART},
 };
 
 void participant_init(struct participant *participant, const struct context *context,
@@ -229,7 +229,7 @@ static void acknowledge(struct participant *participant)
 	const struct leg_change *proposal = &context->superblock.proposal;
 
 	check_vote(participant);
-	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s",
+	log_mirror(context, LOG_DEBUG, "voting for the leg change: leg %u %s",
 		   context_number(context, proposal->leg), leg_change_text(proposal));
 	pledge_vote(context, kept_legs(context));
 	(void)slot_vote(context->slot, context->superblock.generation);

@@ -177,7 +177,7 @@ static const char *odd_legs_text(const struct scrub *scrub)
 		uint64_t regions = odd_regions[superblock_leg_of(&context->superblock, number)];
 
 		if (regions > 0)
-			text = effect_text(effects, "%s; leg %u is the odd one in %" PRIu64 " regions", text,
+			text = effect_text(effects, "%s; leg %u is outvoted in %" PRIu64 " regions", text,
 					   number, regions);
 	}
 	if (*text != '\0' && !known_flaws_can_be_recorded(context))
@@ -193,10 +193,11 @@ static const char *odd_legs_text(const struct scrub *scrub)
 		    text, source, context->name);
 	if (odd_regions[context->superblock.source] == 0 || scrub->repair)
 		return text;
-	return effect_text(effects,
-			   "%s. Leg %u is the source, so applications read its odd data. Next: mirrorlogctl "
-			   "verify %s --repair",
-			   text, source, context->name);
+	return effect_text(
+	    effects,
+	    "%s. Leg %u is the source, so applications read its outvoted data. Next: mirrorlogctl "
+	    "verify %s --repair",
+	    text, source, context->name);
 }
 
 static const char *summary(const struct scrub *scrub)
