@@ -19,6 +19,7 @@
  * rule KNOWN_STARTER only a node that has written to the missing disk gives it up
  * rule LEARNS_END    the end of a mirror is passed on to the other members
  * rule LEARNS_READ   a node remembers an epoch that it has read, even if its activation fails
+ * rule TELLS_EARLY   an activation drops a disk from its horizon with the proposal, not only once it has succeeded
  * rule NEEDS_BOOT    a record covers only the heartbeats of its own machine
  * rule MARKS_FOREIGN a heartbeat repeats a stamp only if the record covers it
  * rule LAST_USER     no node outside the cluster has written since a member's last stamp
@@ -127,6 +128,9 @@ end:	do
 	/* `activate --degraded`, while the other node is down. */
 	:: d_step { IDLE && !destroyed && proposed == NONE && traced[AT(0, n)] ->
 		proposed = 0; failed = 0; against[n] = 1; heard[n] = heard[n] | 1; untold[n] = true }
+	/* The same by a node that may never have used the disk, and does not become active. The other hears only of the proposal. */
+	:: d_step { IDLE && !destroyed && proposed == NONE ->
+		proposed = 0; failed = 0; against[n] = 1; heard[n] = heard[n] | TELLS_EARLY; heard[1 - n] = heard[1 - n] | heard[n] }
 	:: d_step { IDLE && !destroyed -> destroyed = true; untold[n] = true; heard[n] = ENDED }
 
 	/* The other node merges a horizon, or takes that of a renewal. */
