@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "tests/scenarios/safe_start.h"
+#include "tests/scenarios/shared_steps.h"
 
 #define LEFT_BEHIND "Leg 0 was being failed"
 #define ENDED	    "destroyed or released"
@@ -64,6 +65,43 @@ static void a_start_that_no_other_node_has_stored_outlives_the_starter(void **st
 	assert_waits_for_person(cluster, 1, "no current record on node 3");
 	last_node_is_removed(cluster);
 	assert_waits_for_person(cluster, 1, "outside this cluster, by node 3");
+	cluster_free(cluster);
+}
+
+/* Node 3 has never used the mirror. It gives up leg 0, and is lost before it becomes active. */
+static void newcomer_is_lost_after_its_decision(struct small_cluster *cluster)
+{
+	only_these_disks_work(cluster, leg_bit(1));
+	command_is_sent(cluster, 3, &DEGRADED_ACTIVATION);
+	while (label_on_disk(cluster, 1).legs[0].state != LEG_OUT)
+		assert_true(command_takes_step(cluster, 3));
+	last_node_is_removed(cluster);
+	node_is_dead(cluster, 3);
+}
+
+static void an_unfinished_start_outlives_the_starter(void **state)
+{
+	struct small_cluster *cluster = after_shutdown_of(2);
+
+	(void)state;
+	newcomer_is_lost_after_its_decision(cluster);
+	only_these_disks_work(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, LEFT_BEHIND);
+	cluster_free(cluster);
+}
+
+static void an_unfinished_start_on_an_older_epoch_outlives_the_starter(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_active_on(1));
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	epoch_ends(cluster, 1);
+	deactivate(cluster, 1);
+	snapshot_restore(cluster, 1);
+	newcomer_is_lost_after_its_decision(cluster);
+	only_these_disks_work(cluster, leg_bit(0));
+	assert_waits_for_person(cluster, 1, LEFT_BEHIND);
 	cluster_free(cluster);
 }
 
@@ -318,6 +356,8 @@ int main(void)
 	    cmocka_unit_test(a_start_outlives_the_starter),
 	    cmocka_unit_test(a_removed_node_may_have_given_up_a_disk_alone),
 	    cmocka_unit_test(a_start_that_no_other_node_has_stored_outlives_the_starter),
+	    cmocka_unit_test(an_unfinished_start_outlives_the_starter),
+	    cmocka_unit_test(an_unfinished_start_on_an_older_epoch_outlives_the_starter),
 	    cmocka_unit_test(a_start_that_was_given_up_is_forgotten_by_idle_nodes),
 	    cmocka_unit_test(a_node_that_was_down_learns_from_one_that_never_used_the_mirror),
 	    cmocka_unit_test(a_visit_shows_whatever_the_clocks_did),

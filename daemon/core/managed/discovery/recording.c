@@ -158,17 +158,24 @@ static bool epoch_is_due(const struct context *context)
 	return (superblock_in_sync(superblock) & ~disks_present(context)) == 0;
 }
 
+static struct horizon horizon_of(const struct superblock *superblock, leg_set_t legs)
+{
+	struct horizon horizon = {.generation = generation_decided(superblock->generation)};
+
+	for (; legs != 0; legs &= legs - 1)
+		horizon_add(&horizon, &superblock->legs[leg_set_first(legs)].disk);
+	return horizon;
+}
+
 void recording_note_found(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
 	const struct node_record *record = records_of(context->host, context->node, &context->id);
-	struct horizon found = {.generation = generation_decided(superblock->generation)};
+	struct horizon found = horizon_of(superblock, superblock_in_sync(superblock));
 
 	if (record == NULL || !context_is_converted(context) ||
 	    found.generation <= record->horizon.generation || found.generation <= record->generation)
 		return;
-	for (leg_set_t legs = superblock_in_sync(superblock); legs != 0; legs &= legs - 1)
-		horizon_add(&found, &superblock->legs[leg_set_first(legs)].disk);
 	records_change(context->host, records_open(context->host, &context->id))->horizon = found;
 }
 
@@ -190,6 +197,21 @@ static void forget_past_leaving(const struct context *context, struct node_recor
 	}
 }
 
+/*
+ * A node that is not active may have left no trace on these legs, and may be removed before it records the decision. Other members
+ * keep only its horizon. That stays in its epoch, because the proposal may be given up.
+ */
+static void drop_from_horizon(const struct superblock *superblock, leg_set_t legs, struct node_record *record)
+{
+	struct horizon known = records_horizon(record);
+	struct horizon kept = horizon_of(superblock, superblock_in_sync(superblock) & ~legs);
+
+	/* A forced ballot also overrides the epochs that its disks have missed. */
+	if (known.generation > kept.generation && known.generation < decision_of(superblock))
+		kept.generation = known.generation;
+	record->horizon = horizon_merge(&known, &kept);
+}
+
 static void record_leaving(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -205,6 +227,8 @@ static void record_leaving(const struct context *context)
 	recording->leaving = legs;
 	record = records_change(context->host, recording->own);
 	forget_past_leaving(context, record);
+	if (!context_participates(context) && context_is_converted(context))
+		drop_from_horizon(superblock, legs, record);
 	if (recording->decision > record->decision)
 		record->decision = recording->decision;
 	for (; legs != 0; legs &= legs - 1) {

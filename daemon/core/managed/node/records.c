@@ -95,6 +95,11 @@ const struct node_record *records_of(const struct host *host, node_id_t node, co
 
 /* --- the horizon --- */
 
+struct horizon records_horizon(const struct node_record *record)
+{
+	return record->horizon.generation != 0 ? record->horizon : node_record_own_horizon(record);
+}
+
 static void set_horizon(struct host *host, struct own_record *own, struct horizon horizon)
 {
 	if (!horizon_equal(&own->record.horizon, &horizon))
@@ -111,8 +116,7 @@ bool records_is_renewal(const struct host *host, node_id_t node, const struct no
 
 void records_learn(struct host *host, const struct node_record *other, bool is_renewal)
 {
-	struct horizon heard = other->horizon.generation != 0 ? other->horizon
-							      : node_record_own_horizon(other);
+	struct horizon heard = records_horizon(other);
 	struct own_record *own;
 
 	if (heard.generation == 0)

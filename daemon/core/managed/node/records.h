@@ -20,6 +20,9 @@ const struct node_record *records_of(const struct host *host, node_id_t node, co
 
 /* --- the horizon --- */
 
+/* A record of release 0.5 has none, so its own epoch counts. */
+struct horizon records_horizon(const struct node_record *record);
+
 /* The node has just stamped this record, so it uses the mirror. Ask before the replica has the record. */
 bool records_is_renewal(const struct host *host, node_id_t node, const struct node_record *record);
 
