@@ -301,6 +301,41 @@ static void a_newer_superblock_ends_an_activation_in_progress(void **state)
 	cluster_free(cluster);
 }
 
+static size_t mirrors_of(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	size_t count = status->mirror_count;
+
+	core_status_free(status);
+	return count;
+}
+
+/* The next activation would write the same block (hazard R8). The bad header keeps this one from loading its slot. */
+static void a_refused_activation_ends_only_after_its_heartbeat(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t writes_before;
+
+	(void)state;
+	activate(cluster, 1);
+	deactivate(cluster, 1);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		block_becomes_unreadable(cluster, leg, superblock_header_offset(1));
+	next_write_waits(cluster, 1, 0);
+	command_begins(cluster, 1, &activation);
+	pass_ms(cluster, 1000);
+	write_newer(cluster, 1, 2, true);
+	assert_int_equal(command_ends(cluster, 1, NULL), -EINVAL);
+	writes_before = work_of(cluster).effects[EFFECT_WRITE];
+	pass_ms(cluster, 1000);
+	assert_int_equal(mirrors_of(cluster, 1), 1);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_int_equal(mirrors_of(cluster, 1), 0);
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], writes_before);
+	cluster_free(cluster);
+}
+
 static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void **state)
 {
 	static uint8_t before[LEGS_MIN][SUPERBLOCK_AREA_BYTES];
@@ -420,6 +455,7 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_reclaims_its_unreadable_slot),
 	    cmocka_unit_test(a_newer_superblock_on_one_leg_refuses_activation),
 	    cmocka_unit_test(a_newer_superblock_ends_an_activation_in_progress),
+	    cmocka_unit_test(a_refused_activation_ends_only_after_its_heartbeat),
 	    cmocka_unit_test(a_newer_superblock_stops_an_active_mirror_within_one_heartbeat),
 	    cmocka_unit_test(the_leader_writes_no_superblock_beside_a_newer_one),
 	    cmocka_unit_test(a_newer_superblock_of_another_mirror_does_not_stop_this_one),

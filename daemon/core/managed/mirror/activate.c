@@ -479,7 +479,7 @@ bool activate_halt(struct mirror *mirror)
 
 	if (!phase_has(context, TRAIT_LOADED)) {
 		lifecycle_refuse(mirror, why);
-		return context_phase(context) == PHASE_ENDED;
+		return phase_has(context, TRAIT_DEACTIVATING);
 	}
 	lifecycle_answer(mirror, -EINVAL, why);
 	if (context_is_active(context)) {

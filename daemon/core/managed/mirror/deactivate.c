@@ -305,8 +305,7 @@ static bool finish(struct mirror *mirror)
 	grow_cancel(&mirror->grow, DEACTIVATED);
 	change_end(&mirror->context, DEACTIVATED);
 	lifecycle_answer(mirror, 0, "");
-	INVARIANT(!disk_io_is_pending(&mirror->context, FOR_HEARTBEAT, ALL_LEGS) &&
-		  !reservation_has_tool(&mirror->reservation));
+	INVARIANT(!reservation_has_tool(&mirror->reservation));
 	lifecycle_end(mirror);
 	return true;
 }

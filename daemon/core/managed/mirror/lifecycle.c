@@ -79,6 +79,7 @@ void lifecycle_end(struct mirror *mirror)
 	INVARIANT(!context_devices_exist(&mirror->context) && devices_applying(&mirror->devices) == NULL);
 	INVARIANT(!disk_io_is_pending(&mirror->context, FOR_SLOT_WRITE, ALL_LEGS) &&
 		  copier_is_idle(&mirror->copier));
+	INVARIANT(!disk_io_is_pending(&mirror->context, FOR_HEARTBEAT, ALL_LEGS));
 	visibility_end(&mirror->visibility);
 	recording_end(&mirror->context);
 	heartbeat_remember(&mirror->context, false);
@@ -120,7 +121,11 @@ void lifecycle_refuse(struct mirror *mirror, const char *why)
 	}
 	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
 	lifecycle_answer(mirror, -EINVAL, why);
-	lifecycle_end(mirror);
+	/* The next activation would write the same block (hazard R8). */
+	if (disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS))
+		(void)lifecycle_move(mirror, PHASE_LEAVING);
+	else
+		lifecycle_end(mirror);
 }
 
 void lifecycle_check_invariants(const struct mirror *mirror)

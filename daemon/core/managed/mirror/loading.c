@@ -201,7 +201,7 @@ bool loading_advance(struct mirror *mirror)
 	foreign = foreign_user(context);
 	if (foreign != NODE_NONE) {
 		refuse_foreign_user(mirror, foreign);
-		return context_phase(context) == PHASE_ENDED;
+		return phase_has(context, TRAIT_DEACTIVATING);
 	}
 	/* That record has arrived since the search. The next one gives the refusal. */
 	if (search_is_refuted(context))
