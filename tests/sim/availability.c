@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "protocol/disk/ranking.h"
 #include "tests/sim/causes.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
@@ -64,17 +65,6 @@ static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mir
 	       (kept & reached_legs(sim, node, mirror)) == 0;
 }
 
-/* Nodes whose daemon can neither vote nor report, although the others need that. */
-static unsigned count_blockers(struct sim *sim, unsigned waiter, unsigned mirror)
-{
-	unsigned count = 0;
-
-	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		count += node->up && (!runs(sim, node) || (sim->nodes[waiter].group >> node->id & 1 &&
-							   reload_awaits_reconnect(sim, node->id, mirror)));
-	return count;
-}
-
 static struct status_mirror status_of(const struct sim *sim, unsigned node, unsigned mirror)
 {
 	struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
@@ -85,6 +75,47 @@ static struct status_mirror status_of(const struct sim *sim, unsigned node, unsi
 			found = status->mirrors[i];
 	core_status_free(status);
 	return found;
+}
+
+static bool is_needed(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+
+	return reached_complete_legs(sim, node, mirror) == leg_bit(leg) ||
+	       ranking_are_needed(label, leg_bit(leg)) ||
+	       (leg == label->source && check_reconnect_is_open(sim, mirror));
+}
+
+/*
+ * The owner cannot rewrite its unreadable slot header, and that leg cannot be failed. The header may hide a range lock, unless
+ * there is no leg to copy to ("Unreadable metadata" in protocol/LIMITS).
+ */
+static bool header_stays_locked(struct sim *sim, unsigned waiter, unsigned owner, unsigned mirror)
+{
+	for (leg_set_t legs = reached_complete_legs(sim, waiter, mirror); legs != 0; legs &= legs - 1) {
+		unsigned leg = leg_set_first(legs);
+		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk->has_bad_block &&
+		    disk->bad_bytes == superblock_header_offset(sim->nodes[owner].node_id) &&
+		    !reaches(sim, disk, owner) && is_needed(sim, waiter, mirror, leg) &&
+		    superblock_members(truth_label(sim, mirror)) != leg_bit(leg))
+			return status_of(sim, owner, mirror).name[0] != '\0';
+	}
+	return false;
+}
+
+/* Nodes that cannot vote, report or rewrite their slot header, although the others need that. */
+static unsigned count_blockers(struct sim *sim, unsigned waiter, unsigned mirror)
+{
+	unsigned count = 0;
+
+	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		count += node->up &&
+			 (!runs(sim, node) || (sim->nodes[waiter].group >> node->id & 1 &&
+					       (reload_awaits_reconnect(sim, node->id, mirror) ||
+						header_stays_locked(sim, waiter, node->id, mirror))));
+	return count;
 }
 
 /* The commit that ends the rebuild has reached only the source, which this node has lost since. */
