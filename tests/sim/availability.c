@@ -87,22 +87,34 @@ static bool is_needed(struct sim *sim, unsigned node, unsigned mirror, unsigned 
 }
 
 /*
- * The owner cannot rewrite its unreadable slot header, and that leg cannot be failed. The header may hide a range lock, unless
- * there is no leg to copy to ("Unreadable metadata" in protocol/LIMITS).
+ * A disk that cannot be failed, and on which the slot header of `id` is unreadable; NULL if there is none. That header may hide a
+ * range lock, unless there is no leg to copy to ("Unreadable metadata" in protocol/LIMITS).
  */
-static bool header_stays_locked(struct sim *sim, unsigned waiter, unsigned owner, unsigned mirror)
+static struct sim_disk *disk_with_locking_header(struct sim *sim, unsigned waiter, node_id_t id,
+						 unsigned mirror)
 {
+	const struct superblock *label = truth_label(sim, mirror);
+
 	for (leg_set_t legs = reached_complete_legs(sim, waiter, mirror); legs != 0; legs &= legs - 1) {
 		unsigned leg = leg_set_first(legs);
-		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
-		if (disk->has_bad_block &&
-		    disk->bad_bytes == superblock_header_offset(sim->nodes[owner].node_id) &&
-		    !reaches(sim, disk, owner) && is_needed(sim, waiter, mirror, leg) &&
-		    superblock_members(truth_label(sim, mirror)) != leg_bit(leg))
-			return status_of(sim, owner, mirror).name[0] != '\0';
+		if (disk->has_bad_block && id <= label->slots &&
+		    disk->bad_bytes == superblock_header_offset(id) && is_needed(sim, waiter, mirror, leg) &&
+		    superblock_members(label) != leg_bit(leg))
+			return disk;
 	}
-	return false;
+	return NULL;
+}
+
+static bool header_stays_locked(struct sim *sim, unsigned waiter, unsigned owner, unsigned mirror)
+{
+	const struct sim_disk *disk = disk_with_locking_header(sim, waiter, sim->nodes[owner].node_id,
+							       mirror);
+
+	if (disk == NULL || reaches(sim, disk, owner))
+		return false;
+	return status_of(sim, owner, mirror).name[0] != '\0';
 }
 
 /* Nodes that cannot vote, report or rewrite their slot header, although the others need that. */
@@ -191,10 +203,23 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
 }
 
+/* Only its daemon, DLM or `confirm-dead` shows that a slot with an unreadable header is unused (protocol/LIMITS). */
+static bool has_unclaimed_header(struct sim *sim, unsigned node, unsigned mirror)
+{
+	node_set_t absent = ALL_NODES;
+
+	MASK_FOREACH (member, sim->nodes[node].group)
+		absent &= ~node_bit(sim->nodes[member].node_id);
+	NODE_FOREACH (id, absent)
+		if (disk_with_locking_header(sim, node, id, mirror) != NULL)
+			return sim->nodes[node].fencing != FENCING_DLM;
+	return false;
+}
+
 static bool waits_for_fencing_by_hand(struct sim *sim, unsigned node, unsigned mirror)
 {
 	return (!sim->fencing && mask_count(sim->nodes[node].group) < machines_listed_count(sim, node)) ||
-	       writers_has_orphan(sim, node, mirror);
+	       writers_has_orphan(sim, node, mirror) || has_unclaimed_header(sim, node, mirror);
 }
 
 static bool names_command(const struct status_mirror *status)
