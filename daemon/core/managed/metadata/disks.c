@@ -466,6 +466,17 @@ void disks_keep_read_leg(const struct context *context, bool keeps)
 	context->disks->keeps_read_leg = keeps;
 }
 
+/* With more than two members, the others may be resyncing without a leg that this node has voted to fail (guarantee 2). */
+static leg_set_t legs_with_all_locks(const struct context *context)
+{
+	leg_set_t legs = superblock_in_sync(&context->superblock);
+
+	if (context_participates(context) &&
+	    leg_set_count(superblock_members(&context->superblock)) > LEGS_MIN)
+		legs &= pledge_voted(context);
+	return legs;
+}
+
 unsigned disks_read_leg(const struct context *context)
 {
 	leg_set_t legs = legs_without_bad_slot(context);
@@ -474,6 +485,8 @@ unsigned disks_read_leg(const struct context *context)
 		legs = disks_serving(context);
 	if (context->disks->keeps_read_leg && leg_set_has(legs, peers_leg(context->peers)))
 		return peers_leg(context->peers);
+	if (legs == 0)
+		legs = legs_with_all_locks(context);
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
 									  : leg_set_first(legs);
 }
