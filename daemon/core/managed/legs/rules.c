@@ -4,6 +4,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -103,10 +104,18 @@ bool rules_slots_are_accounted_for(const struct context *context)
 	return peers_released(context->peers) == 0 && !peers_reconnect_open(context->peers);
 }
 
+/* A source that hangs would hold up the recovery of such a slot, and `fail` is the remedy for that. */
+static bool dead_node_needs_source(const struct context *context)
+{
+	return standing_nodes(context, STANDING_DEAD) != 0 &&
+	       disk_io_stuck_legs(context, leg_bit(context->superblock.source), DISK_SLOW_NS) == 0;
+}
+
 bool rules_source_is_needed(const struct context *context)
 {
 	return disks_works(context, context->superblock.source) &&
-	       (rules_slot_awaits_recovery(context) || standing_nodes(context, STANDING_ABSENT) != 0);
+	       (rules_slot_awaits_recovery(context) || standing_nodes(context, STANDING_ABSENT) != 0 ||
+		dead_node_needs_source(context));
 }
 
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
