@@ -66,9 +66,9 @@ static bool is_abandoned(const struct context *context, node_id_t node)
 	return header->state == SLOT_LEFT || standing_is(context, node, STANDING_DEAD);
 }
 
-static unsigned active_nodes_below(const struct context *context)
+static unsigned running_nodes_below(const struct context *context)
 {
-	return node_set_count(nodes_using(context) & nodes_lower(context));
+	return node_set_count(nodes_running(context) & nodes_lower(context));
 }
 
 static node_id_t choose_node(struct slot_recovery *recovery)
@@ -84,7 +84,7 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 		}
 		if (*abandoned_ns == 0)
 			*abandoned_ns = context->host->now_ns;
-		due_ns = *abandoned_ns + active_nodes_below(context) * TURN_NS;
+		due_ns = *abandoned_ns + running_nodes_below(context) * TURN_NS;
 		/* Nodes that activate together would all resync it. A dead node's slot may hold a lock, and cannot wait. */
 		if (peers_header(context->peers, node)->state == SLOT_LEFT)
 			due_ns += (context->node - 1) * MOMENT_NS;
