@@ -371,6 +371,24 @@ static void an_idle_judge_tells_a_node_of_another_mode_at_once(void **state)
 	cluster_free(cluster);
 }
 
+/* The outage counts as silence ("Limits" in FENCING), so only rule 7 is left. */
+static void a_false_verdict_during_a_disk_outage_raises_the_alarm(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+
+	(void)state;
+	members_are(cluster, 3);
+	for (unsigned leg = 0; leg < 2; leg++)
+		leg_fails(cluster, leg, NODE_NONE, true);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 9600);
+	for (unsigned leg = 0; leg < 2; leg++)
+		leg_fails(cluster, leg, NODE_NONE, false);
+	pass_ms(cluster, 30000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).alarm.raised_s, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -391,6 +409,7 @@ int main(void)
 	    cmocka_unit_test(a_request_stands_until_the_node_reads_the_release),
 	    cmocka_unit_test(survivors_take_turns_before_their_reports_arrive),
 	    cmocka_unit_test(an_idle_judge_tells_a_node_of_another_mode_at_once),
+	    cmocka_unit_test(a_false_verdict_during_a_disk_outage_raises_the_alarm),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

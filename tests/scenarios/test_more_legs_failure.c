@@ -538,6 +538,126 @@ static void request_of_a_stopped_node_does_not_show_a_disk_as_lost(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 3 misses the decision, and remembers errors of both kept legs. The former source does not show the lock of node 1. */
+static void a_voter_does_not_read_locks_from_the_failed_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	writes(cluster, 2, 5);
+	members_are(cluster, 1 | 2);
+	tables_of_node_wait(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 5000);
+	assert_failure_proposed(cluster, leg_bit(0));
+	assert_int_equal(header_on_disk(cluster, 1, 3).vote, newest_label(cluster).generation);
+	labels_wait(cluster, 3);
+	heartbeats_wait(cluster, 3);
+	pass_ms(cluster, 2000);
+	copies_wait(cluster, true);
+	tables_wait(cluster, false);
+	await_legs(cluster, "ogg");
+	node_crashes(cluster, 2);
+	pass_ms(cluster, 8000);
+	assert_true(window_contains(header_on_disk(cluster, 1, 1).lock, 5));
+
+	assert_true(leg_is_suspended(cluster, 3, 0));
+	searches_wait(cluster, true);
+	leg_fails(cluster, 1, 3, true);
+	leg_fails(cluster, 2, 3, true);
+	assert_false(ask(cluster, 3, ULOG_FLUSH, 5).given);
+	only_these_disks_work(cluster, ALL_LEGS);
+	pass_ms(cluster, 2000);
+	assert_true(marked_on_disk(cluster, 1, 3, 5));
+	assert_false(answer_of(cluster, 3).given);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_true(answer_of(cluster, 3).given);
+	assert_int_equal(answer_of(cluster, 3).error, 0);
+	cluster_free(cluster);
+}
+
+/* The write has reached only the source, where other nodes may have read it. */
+static void node_3_is_lost_in_a_write(struct small_cluster *cluster)
+{
+	writes(cluster, 3, 5);
+	*data_on_disk(cluster, 0, 5) = 0xab;
+	node_kill_daemon(cluster, 3);
+}
+
+static void the_source_stays_until_a_dead_nodes_slot_is_recovered(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct control_request requests[] = {change_of(cluster, 0, LEG_OUT), removal_of(cluster, 0)};
+	const char *text;
+
+	(void)state;
+	node_3_is_lost_in_a_write(cluster);
+	leg_takes_ms(cluster, 0, 1, 300);
+	node_is_dead(cluster, 3);
+	for (unsigned i = 0; i < 2; i++) {
+		assert_int_not_equal(command(cluster, 2, &requests[i], &text), 0);
+		assert_contains(text, "regions remain to be resynced");
+	}
+	pass_ms(cluster, 20000);
+	succeeds(cluster, 2, requests[0]);
+	assert_byte_on(cluster, leg_bit(1) | leg_bit(2), 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void a_replaced_source_stays_until_a_dead_nodes_slot_is_recovered(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	copies_wait(cluster, true);
+	succeeds(cluster, 1, replacement_of(cluster, 0, 2));
+	writes_wait_from_decision(cluster, 1);
+	copies_wait(cluster, false);
+	await_legs(cluster, "ggg");
+	pass_ms(cluster, 500);
+	node_3_is_lost_in_a_write(cluster);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_legs(cluster, "ggg");
+	node_is_dead(cluster, 3);
+	await_legs(cluster, "-gg");
+	assert_byte_on(cluster, leg_bit(1) | leg_bit(2), 5, 0xab);
+	cluster_free(cluster);
+}
+
+/* The recovery waits for that very disk. */
+static void a_hanging_source_can_be_failed_before_a_dead_nodes_slot_is_recovered(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	node_3_is_lost_in_a_write(cluster);
+	reads_wait(cluster, 0, true);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 5000);
+	succeeds(cluster, 1, change_of(cluster, 0, LEG_OUT));
+	assert_legs(cluster, "ogg");
+	cluster_free(cluster);
+}
+
+static void a_halted_node_gets_no_turn_to_recover_a_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	for (unsigned leg = 0; leg < 3; leg++)
+		leg_fails(cluster, leg, 1, true);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	await_legs(cluster, "ggo");
+	assert_int_equal(role_of(cluster, 1), MEMBER_STOPPED);
+	node_3_is_lost_in_a_write(cluster);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 500);
+	assert_int_equal(header_on_disk(cluster, 0, 2).adopted[2], header_on_disk(cluster, 0, 3).life);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -566,6 +686,11 @@ int main(void)
 	    cmocka_unit_test(late_flush_error_of_a_former_disk_spares_its_replacement),
 	    cmocka_unit_test(request_of_a_stopped_node_does_not_block_commands),
 	    cmocka_unit_test(request_of_a_stopped_node_does_not_show_a_disk_as_lost),
+	    cmocka_unit_test(a_voter_does_not_read_locks_from_the_failed_source),
+	    cmocka_unit_test(the_source_stays_until_a_dead_nodes_slot_is_recovered),
+	    cmocka_unit_test(a_replaced_source_stays_until_a_dead_nodes_slot_is_recovered),
+	    cmocka_unit_test(a_hanging_source_can_be_failed_before_a_dead_nodes_slot_is_recovered),
+	    cmocka_unit_test(a_halted_node_gets_no_turn_to_recover_a_slot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
