@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* check-setup: the daemon's options, as they are in its file, in effect here, and in effect on the other nodes. */
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,28 +28,6 @@ static void on_fault(void *context, unsigned line, const char *text)
 			   });
 }
 
-/* Cuts off a word as systemd does for $NAME in a command line. NULL at the end. */
-static char *take_word(char **rest)
-{
-	char *word = *rest + strspn(*rest, " \t\r\n"), *in = word, *out = word, quote = '\0';
-
-	if (*word == '\0')
-		return NULL;
-	for (; *in != '\0' && (quote != '\0' || !isspace((unsigned char)*in)); in++) {
-		if (*in == quote)
-			quote = '\0';
-		else if (quote == '\0' && (*in == '"' || *in == '\''))
-			quote = *in;
-		else if (*in != '\\')
-			*out++ = *in;
-		else if (in[1] != '\0')
-			*out++ = *++in;
-	}
-	*rest = in + (*in != '\0');
-	*out = '\0';
-	return word;
-}
-
 static uint64_t timeout_s(uint64_t option_ns, uint64_t default_s)
 {
 	if (option_ns == UINT64_MAX)
@@ -67,7 +44,7 @@ static bool read_file(struct setup *setup)
 	struct options options;
 	int count = 0;
 
-	for (char *word = program; word != NULL; word = take_word(&rest))
+	for (char *word = program; word != NULL; word = defaults_file_take_word(&rest))
 		words[count++] = word;
 	setup->has_options = options_parse(count, words, &options) == OPTIONS_RUN;
 	if (!setup->has_options)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/port/system/defaults_file.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -251,6 +252,27 @@ void defaults_file_check(const char *path, defaults_fault_fn *fault_fn, void *co
 		is_set[setting] = *reader.value != '\0';
 	}
 	reader_close(&reader);
+}
+
+char *defaults_file_take_word(char **rest)
+{
+	char *word = *rest + strspn(*rest, " \t\r\n"), *in = word, *out = word, quote = '\0';
+
+	if (*word == '\0')
+		return NULL;
+	for (; *in != '\0' && (quote != '\0' || !isspace((unsigned char)*in)); in++) {
+		if (*in == quote)
+			quote = '\0';
+		else if (quote == '\0' && (*in == '"' || *in == '\''))
+			quote = *in;
+		else if (*in != '\\')
+			*out++ = *in;
+		else if (in[1] != '\0')
+			*out++ = *++in;
+	}
+	*rest = in + (*in != '\0');
+	*out = '\0';
+	return word;
 }
 
 void defaults_file_directory(const char *name, const char *fallback, char ret_path[PATH_MAX])

@@ -10,6 +10,9 @@
 /* The value of a variable, or "" if it is not set. The caller frees it. */
 char *defaults_file_get(const char *path, const char *name);
 
+/* Cuts off a word as systemd does for $NAME in a command line. NULL at the end. */
+char *defaults_file_take_word(char **rest);
+
 /* The path, which may be quoted, that the daemon's option of this name has in DEFAULTS_FILE. */
 void defaults_file_directory(const char *name, const char *fallback, char ret_path[PATH_MAX]);
 
