@@ -94,7 +94,7 @@ static bool watch(const struct channel *channel, bool is_periodic)
 	char run_dir[PATH_MAX];
 	bool has_daemon, is_good;
 
-	defaults_file_directory("--run-dir", "/run/mirrorlogd", run_dir);
+	defaults_file_directory(DEFAULTS_FILE, "--run-dir", "/run/mirrorlogd", run_dir);
 	apply_survey(health, survey_health(run_dir, &has_daemon), is_periodic);
 	is_good = report(channel, "status", health);
 	/* Otherwise the node is in standby, merely has the package, or has a problem that was just reported. */

@@ -76,6 +76,28 @@ static void names_the_cause(void **state)
 	assert_string_equal(faults, "/: Is a directory\n");
 }
 
+static void finds_the_directory_of_the_daemon(void **state)
+{
+	static const char *const CASES[][2] = {
+	    {NAME "=-f --run-dir '/a b' -D", "/a b"},
+	    {NAME "=--run-dir=/a --run-dir=/b", "/b"},
+	    {NAME "=--run=/a", "/a"},
+	    {NAME "=\"'--run-dir=/a b'\"", "/a b"},
+	    {NAME "='--run-dir=/a\\ b'", "/a b"},
+	    {NAME "=--pidfile=/a--run-dir/b", "/default"},
+	    {NAME "=--run-dir=a --pidfile=/b", "/default"},
+	    {NAME "=--run-dir", "/default"},
+	};
+	char directory[PATH_MAX];
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(CASES); i++) {
+		check(CASES[i][0], strlen(CASES[i][0]));
+		defaults_file_directory(path, "--run-dir", "/default", directory);
+		assert_string_equal(directory, CASES[i][1]);
+	}
+}
+
 typedef int load_fn(FILE *stream, const char *name, char ***ret_variables);
 
 /* A difference is allowed only in a file that is reported. */
@@ -126,6 +148,7 @@ static void agrees_with_systemd(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(names_the_cause),
+					   cmocka_unit_test(finds_the_directory_of_the_daemon),
 					   cmocka_unit_test(agrees_with_systemd)};
 
 	file = memfd_create("defaults", MFD_CLOEXEC);

@@ -59,7 +59,7 @@ void ending_record(const struct arguments *arguments, const struct uuid *mirror)
 	if (arguments->disks_dir != NULL)
 		(void)snprintf(dir, sizeof(dir), "%s", arguments->run_dir);
 	else
-		defaults_file_directory("--state-dir", STATE_DIR_DEFAULT, dir);
+		defaults_file_directory(DEFAULTS_FILE, "--state-dir", STATE_DIR_DEFAULT, dir);
 	error = change_file(dir, request.name, mirror);
 	/* A daemon that has started meanwhile may have read the old file. */
 	if (answer.is_absent)

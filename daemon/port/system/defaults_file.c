@@ -275,14 +275,18 @@ char *defaults_file_take_word(char **rest)
 	return word;
 }
 
-void defaults_file_directory(const char *name, const char *fallback, char ret_path[PATH_MAX])
+void defaults_file_directory(const char *path, const char *name, const char *fallback,
+			     char ret_path[PATH_MAX])
 {
-	char *options = defaults_file_get(DEFAULTS_FILE, "MIRRORLOGD_OPTIONS");
-	const char *option = strstr(options, name), *path = option == NULL ? NULL : strchr(option, '/');
-	const char *ends = path != NULL && strchr("\"'", path[-1]) != NULL ? "\"'" : "\"' \t\n";
+	char *options = defaults_file_get(path, "MIRRORLOGD_OPTIONS"), *rest = options;
+	const char *word, *value = NULL;
 
-	if (path == NULL)
-		path = fallback;
-	(void)snprintf(ret_path, PATH_MAX, "%.*s", (int)strcspn(path, ends), path);
+	while ((word = defaults_file_take_word(&rest)) != NULL) {
+		size_t length = strcspn(word, "=");
+
+		if (length > strlen("--") && strncmp(word, name, length) == 0)
+			value = word[length] == '=' ? word + length + 1 : defaults_file_take_word(&rest);
+	}
+	(void)snprintf(ret_path, PATH_MAX, "%s", value != NULL && *value == '/' ? value : fallback);
 	free(options);
 }

@@ -13,8 +13,9 @@ char *defaults_file_get(const char *path, const char *name);
 /* Cuts off a word as systemd does for $NAME in a command line. NULL at the end. */
 char *defaults_file_take_word(char **rest);
 
-/* The path, which may be quoted, that the daemon's option of this name has in DEFAULTS_FILE. */
-void defaults_file_directory(const char *name, const char *fallback, char ret_path[PATH_MAX]);
+/* The directory that the daemon gets from its option of this name, which may be abbreviated or repeated. */
+void defaults_file_directory(const char *path, const char *name, const char *fallback,
+			     char ret_path[PATH_MAX]);
 
 /* Puts all variables into the environment. */
 void defaults_file_export(const char *path);
