@@ -8,10 +8,12 @@
  */
 #include "contrib/notify/problems.h"
 
+#include "common/printable.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/fold.h"
 
 #define MAIL_WIDTH 76
+#define TEXT_BYTES 8192
 
 enum stage { STAGE_WORSE, STAGE_LASTING, STAGE_UNWATCHED, STAGE_ENDED, STAGE_UNCONFIRMED };
 
@@ -108,6 +110,14 @@ static enum stage stage_of(struct json_object *problem)
 	return member_flag(problem, "is_worse") ? STAGE_WORSE : STAGE_LASTING;
 }
 
+/* The text may come from a damaged state file. */
+static void print_text(FILE *out, const char *text)
+{
+	char shown[TEXT_BYTES];
+
+	fold_print(out, MAIL_WIDTH, 2, printable(text, shown, sizeof(shown)));
+}
+
 static void print_stage(FILE *out, struct json_object *problems, enum stage stage, struct digest *digest)
 {
 	static const struct {
@@ -139,10 +149,10 @@ static void print_stage(FILE *out, struct json_object *problems, enum stage stag
 			digest->health = HEALTH_CRITICAL;
 		digest->has_news |= stage != STAGE_LASTING;
 		fprintf(out, "%s:\n", STAGES[stage].heading);
-		fold_print(out, MAIL_WIDTH, 2, text);
+		print_text(out, text);
 		if (*now != '\0') {
 			fputs("Now:\n", out);
-			fold_print(out, MAIL_WIDTH, 2, now);
+			print_text(out, now);
 		}
 		fputc('\n', out);
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What check-setup finds on a made-up host with one disk: kernel defects, and endless queueing. */
+/* What check-setup finds on a made-up host with one disk: kernel defects, endless queueing, and autoactivation. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -74,8 +74,24 @@ bool sysfs_any_reads(const char *pattern, const char *text)
 
 bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
 {
-	(void)device, (void)name;
-	return snprintf(ret_text, size, "map") > 0;
+	(void)device;
+	return snprintf(ret_text, size, "%s", strcmp(name, "dm/uuid") == 0 ? "mirrorlogd-1" : "map") > 0;
+}
+
+bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
+{
+	(void)device, (void)name, (void)ret_number;
+	return false;
+}
+
+bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk))
+{
+	return match_fn(device);
+}
+
+void sysfs_visit_all(sysfs_visit_fn *visit, void *context)
+{
+	visit(context, 0);
 }
 
 void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, void *context)
@@ -97,6 +113,12 @@ bool sysfs_is_nvme_multipath(dev_t device)
 bool multipath_is_map_uuid(const char *uuid)
 {
 	(void)uuid;
+	return false;
+}
+
+bool multipath_map_has_no_path(dev_t device)
+{
+	(void)device;
 	return false;
 }
 
@@ -137,7 +159,7 @@ void report_unchecked(struct report *report, const char *code, const char *forma
 	(void)report, (void)code, (void)format;
 }
 
-static int make_multipathd(void **state)
+static int make_programs(void **state)
 {
 	(void)state;
 	if (mkdtemp(programs) == NULL || setenv("PROGRAMS", programs, 1) != 0 ||
@@ -145,10 +167,11 @@ static int make_multipathd(void **state)
 		return -1;
 	queries_begin();
 	return system(
-	    "cd \"$PROGRAMS\" && printf '#!/bin/sh\\neval \"$ANSWER\"' >multipathd && chmod +x multipathd");
+	    "cd \"$PROGRAMS\" && printf '#!/bin/sh\\neval \"$ANSWER\"' >multipathd && chmod +x multipathd && "
+	    "ln multipathd lvm");
 }
 
-static int remove_multipathd(void **state)
+static int remove_programs(void **state)
 {
 	(void)state;
 	return system("rm -r \"$PROGRAMS\"");
@@ -175,9 +198,25 @@ static void each_host_has_its_findings(void **state)
 	}
 }
 
+static void null_in_a_list_of_lvm_is_skipped(void **state)
+{
+	static const char LVM[] = "test $1 = config && echo 'list=[null,\"vg\"]' || "
+				  "echo '{\"report\": [{\"lv\": [{\"vg_name\": \"vg\", "
+				  "\"vg_autoactivation\": \"1\", \"lv_autoactivation\": \"1\"}]}]}'";
+	struct setup setup = {.status = NULL};
+
+	(void)state;
+	findings[0] = '\0';
+	assert_int_equal(setenv("ANSWER", LVM, 1), 0);
+	check_lvm(&setup);
+	json_object_put(setup.volume_groups);
+	assert_string_equal(findings, "autoactivation:vg ");
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(each_host_has_its_findings)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(each_host_has_its_findings),
+					   cmocka_unit_test(null_in_a_list_of_lvm_is_skipped)};
 
-	return cmocka_run_group_tests(tests, make_multipathd, remove_multipathd);
+	return cmocka_run_group_tests(tests, make_programs, remove_programs);
 }

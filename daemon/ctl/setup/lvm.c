@@ -48,6 +48,8 @@ static bool list_admits(struct report *report, struct json_object *list, struct 
 	for (size_t i = 0; i < array_count(list); i++) {
 		const char *item = json_object_get_string(json_object_array_get_idx(list, i));
 
+		if (item == NULL)
+			continue;
 		if (strcmp(item, group) == 0 || strcmp(item, path) == 0 ||
 		    (strcmp(item, "@*") == 0 && tags[strspn(tags, ",")] != '\0') ||
 		    (item[0] == '@' && strstr(tags, report_format(report, ",%s,", item + 1)) != NULL))
