@@ -2,10 +2,12 @@
 /* A frame of another daemon. */
 #include "tests/fuzz/fuzz.h"
 
+#include "common/printable.h"
 #include "protocol/cluster/frame.h"
 #include "protocol/cluster/frame_extension.h"
 
 #define MIRROR_RECORD_BYTES 85
+#define APPENDIX_BYTES	    85 /* of a node record: five chunks of an extension record */
 
 /* A run of regions takes two bytes at least, so few bytes are never much work. */
 static void check_work(const struct record *record, size_t record_bytes)
@@ -14,6 +16,14 @@ static void check_work(const struct record *record, size_t record_bytes)
 		return;
 	FUZZ_CHECK(region_set_count(&record->regions.added) + region_set_count(&record->regions.removed) <=
 		   record_bytes / 2 * REGION_SET_RUN_MAX);
+}
+
+/* A record grows only if its texts are escaped, or if it gets the appendix that release 0.5 omits. */
+static size_t written_bytes_max(enum record_type type, size_t read_bytes)
+{
+	if (type == RECORD_OUTAGE)
+		return PRINTABLE_BYTES(read_bytes);
+	return read_bytes + (type == RECORD_REMEMBERED ? APPENDIX_BYTES : 0);
 }
 
 /* Extension records may be skipped or shortened. What remains must be written the same way again. */
@@ -59,10 +69,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		FUZZ_CHECK(strcmp(record_name(record.type), "unknown") != 0);
 		if (record.type != RECORD_UNSUPPORTED)
 			frame_put(&again, &record);
+		FUZZ_CHECK(again.size - begin <=
+			   written_bytes_max(record.type, left - bytes_reader_left(&reader.bytes)));
 		check_work(&record, again.size - begin);
 		record_fini(&record);
 	}
-	FUZZ_CHECK(again.size <= size);
 	if (extended) {
 		check_stable(&again);
 	} else {
