@@ -7,7 +7,7 @@ fuzz_deps = [roaring_dep, uuid_dep, xxhash_dep]
 fuzz_sources = [common_sources, protocol_sources]
 
 fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'mirror_target',
-  'node_record', 'region_set', 'superblock', 'table_plan', 'typed_values', 'ulog']
+  'node_record', 'region_set', 'superblock', 'table_plan', 'transit', 'typed_values', 'ulog']
 if json_dep.found()
   fuzzers += 'control'
   fuzz_deps += json_dep
@@ -25,17 +25,55 @@ fuzz_core_lib = static_library('fuzzed_core', core_sources,
   c_args: fuzz_compile_args,
   dependencies: fuzz_deps)
 
+# The fuzzers of the programs use files.h and output.h. Each lists the other functions that it replaces.
+program_fuzzers = {}
+if build_daemon
+  program_fuzzers = {
+    'check_setup': ['multipath_map_queues', 'program_is_installed', 'query_run', 'sysfs_read', 'sysfs_visit_all'],
+    'command_line': [],
+    'daemon_files': ['readdir64'],
+    'defaults_file': [],
+    'fence_output': [],
+    'kernel_text': ['ioctl'],
+    'notify': ['daemon_status', 'json_object_from_file', 'stat64', 'syslog', '__syslog_chk'],
+  }
+  program_sources = [setup_sources, watch_sources, say_sources]
+  foreach directory, names : {
+    'contrib/notify': ['delivery', 'problems', 'state', 'survey'],
+    'daemon': ['ctl/journal', 'kept_identity', 'state_files', 'tables/in_flight'],
+    'daemon/ctl/input': ['command_line', 'command_table', 'help', 'option_table'],
+    'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],
+    'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'kernel_modules', 'multipath_map'],
+  }
+    foreach name : names
+      program_sources += files('../..' / directory / name + '.c')
+    endforeach
+  endforeach
+  fuzz_deps += [blkid_dep, expat_dep, qb_dep, sgutils_dep, have_corosync ? cpg_dep : []]
+  fuzz_program_lib = static_library('fuzzed_programs', 'files.c', 'output.c', program_sources,
+    include_directories: root_include,
+    c_args: fuzz_compile_args,
+    dependencies: fuzz_deps)
+endif
+
 seeds = executable('seeds', 'seeds.c',
   include_directories: root_include,
   dependencies: [protocol_dep])
 
 fuzz_programs = [seeds]
-foreach name : fuzzers
+foreach name : fuzzers + program_fuzzers.keys()
+  libraries = [fuzz_core_lib, fuzz_lib]
+  wraps = []
+  if name in program_fuzzers
+    # The linker takes from the ordinary libraries only what those before them lack.
+    libraries = [fuzz_program_lib, libraries, ctl_lib, disk_scan_lib, recorder_lib]
+    wraps = '-Wl,--wrap=' + ',--wrap='.join(['access', 'fopen64', 'open64'] + program_fuzzers[name])
+  endif
   fuzzer = executable('fuzz_' + name, 'fuzz_@0@.c'.format(name),
     include_directories: root_include,
     c_args: fuzz_compile_args,
-    link_args: fuzz_link_args,
-    link_with: [fuzz_core_lib, fuzz_lib],
+    link_args: [fuzz_link_args, wraps],
+    link_with: libraries,
     dependencies: fuzz_deps)
   test('fuzz_' + name, find_program('run'),
     args: ['5', meson.project_build_root(), name],

@@ -9,8 +9,9 @@
 #include "protocol/cluster/external_frame.h"
 #include "protocol/cluster/frame.h"
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/transit.h"
 #include "protocol/fields.h"
-#include "protocol/local/table_plan.h"
+#include "protocol/local/route_plan.h"
 #include "tests/unit/frame_samples.h"
 #include "tests/unit/superblock_samples.h"
 
@@ -80,6 +81,44 @@ static void write_more_legs(void)
 	write_seed("removal", bytes, 1 + 3 * SECTOR_BYTES);
 }
 
+static void write_source_move(void)
+{
+	struct superblock proposal = sample_superblock(generation_of_ballot(epoch(4), 1, FIRST_LEGS, 1));
+	struct accept_record accepted;
+	uint8_t bytes[1 + BLOCK_BYTES] = {15};
+
+	proposal.proposal = (struct leg_change){.wanted = true,
+						.leg = 1,
+						.state = LEG_GOOD,
+						.disk = proposal.legs[1].disk,
+						.moves_source = true};
+	accepted = (struct accept_record){proposal.generation, proposal};
+	accepted.next.generation = epoch(5);
+	superblock_apply(&accepted.next, &proposal.proposal, 1, false);
+	superblock_encode(&proposal, bytes + 1);
+	accept_encode(&accepted, bytes + 1);
+	FUZZ_CHECK(accept_decode(bytes + 1, &accepted) && accepted.next.proposal.moves_source);
+	write_seed("source-move", bytes, 1 + 3 * SECTOR_BYTES);
+}
+
+static void write_transits(void)
+{
+	struct transit transit = {.name = "data",
+				  .head_bytes = 1 << 20,
+				  .copy_bytes = 1 << 30,
+				  .next_bytes = 1 << 30,
+				  .end_bytes = 1 << 30};
+	uint8_t block[BLOCK_BYTES];
+
+	transit_encode(&transit, block);
+	write_seed("adopting", block, SECTOR_BYTES);
+	transit.step = TRANSIT_SHIFTING;
+	transit.parked_bytes = 1 << 20;
+	transit.is_lacking = true;
+	transit_encode(&transit, block);
+	write_seed("shifting", block, SECTOR_BYTES);
+}
+
 static void write_labels(void)
 {
 	static const uint8_t lay_out[1 + 8 + 8 + 4 + 1] = {0, 0,   0, 0, 64, 0, 0, 0, 0,  0, 0,
@@ -99,6 +138,7 @@ static void write_labels(void)
 	write_seed("lay-out", lay_out, sizeof(lay_out));
 	write_ballots();
 	write_more_legs();
+	write_source_move();
 }
 
 static void write_areas(void)
@@ -138,6 +178,14 @@ static void write_frames(void)
 	    {.type = RECORD_COPYING, .copying = {.paused = true}},
 	    {.type = RECORD_COMPLETE, .complete = {.members = {1, 2, 3}, .count = 3}},
 	    {.type = RECORD_OPTIONS, .options = {60, 30, 10000, true, "/sbin/fence", 7}},
+	    {.type = RECORD_FEATURES},
+	    {.type = RECORD_STANDING},
+	    {.type = RECORD_VISIBILITY},
+	    {.type = RECORD_RESERVATION},
+	    {.type = RECORD_DRAINED},
+	    {.type = RECORD_PROGRESS},
+	    {.type = RECORD_FROZEN},
+	    {.type = RECORD_OUTAGE, .outage = {{{1}}, {"", "write error"}, "no disk", "too small"}},
 	    {.type = RECORD_LATENCY,
 	     .latency = {.behind = {2}, .loaded = 1, .successors = 2, .generation = 3}},
 	    {.type = RECORD_REMEMBERED,
@@ -200,6 +248,17 @@ static void write_region_sets(void)
 	region_set_fini(&set);
 }
 
+static void write_routes(const struct table_plan *tables)
+{
+	const struct route_runs runs = {2, {{1, 2}, {7, 3}}};
+	char text[ROUTE_TEXT_BYTES];
+
+	route_plan_format(&(struct route_plan){.tables = *tables, .runs = runs}, text);
+	write_seed("route", text, strlen(text));
+	route_result_format(&(struct route_result){true, runs, "dm-switch is missing"}, text);
+	write_seed("unspread", text, strlen(text));
+}
+
 static void write_table_plans(void)
 {
 	struct table_plan plan = {.name = "data",
@@ -209,6 +268,7 @@ static void write_table_plans(void)
 	char text[TABLE_PLAN_BYTES];
 
 	write_seed("four-legs", text, table_plan_format(&plan, text));
+	write_routes(&plan);
 	plan.listed = FIRST_LEGS;
 	plan.legs[2].state = plan.legs[3].state = LEG_OUT;
 	write_seed("tables", text, table_plan_format(&plan, text));
@@ -270,6 +330,7 @@ int main(int argc, char **argv)
 	    {"region_set", write_region_sets},
 	    {"superblock", write_labels},
 	    {"table_plan", write_table_plans},
+	    {"transit", write_transits},
 	};
 
 	if (argc != 3) {

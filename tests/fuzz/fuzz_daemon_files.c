@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a daemon leaves for the next: the files "identity" and "aborts", and a file whose name is "resync." and the text of "debt". */
+#include <dirent.h>
+#include <inttypes.h>
+
+#include "daemon/kept_identity.h"
+#include "daemon/port/system/abort_file.h"
+#include "daemon/port/system/open_mirrors.h"
+#include "daemon/state_files.h"
+#include "tests/fuzz/files.h"
+
+/* It only has to exist: its entries come from below, and its files from the input. */
+#define DIRECTORY "/proc/self/fd"
+
+struct dirent *__wrap_readdir64(DIR *directory);
+
+struct dirent *__wrap_readdir64(DIR *directory)
+{
+	static struct dirent entry;
+	static unsigned calls;
+
+	(void)directory;
+	(void)snprintf(entry.d_name, sizeof(entry.d_name), "resync.%s", files_text("debt"));
+	return calls++ % 2 == 0 ? &entry : NULL;
+}
+
+size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors)
+{
+	(void)run_dir;
+	*ret_mirrors = NULL;
+	return 1;
+}
+
+/* Exactly the names that the daemon would write count, or it could not erase the debt. */
+static void check_debt(const char *text)
+{
+	static struct state_files *files;
+	static struct port_config config;
+	uint64_t key = strtoull(text, NULL, 16);
+	struct stored_state *state;
+	char again[17];
+
+	if (files == NULL) {
+		config.loop = qb_loop_create();
+		FUZZ_CHECK(state_files_open(&config, DIRECTORY, &files) == 0);
+	}
+	state = state_files_load(files, false);
+	(void)snprintf(again, sizeof(again), "%016" PRIx64, key);
+	FUZZ_CHECK(state->debt_count == (strcmp(again, text) == 0));
+	FUZZ_CHECK(state->debt_count == 0 || state->debts[0] == key);
+	free(state->debts);
+	free(state);
+}
+
+/* A refusal changes nothing. Otherwise the next daemon gets the same IDs. */
+static void check_identity(bool is_alone)
+{
+	struct core_config first = {.boot = 1, .machine = 2, .node = 1, .alone = is_alone};
+	struct core_config next = {.boot = 1, .machine = 3, .node = 2};
+
+	if (kept_identity_apply(DIRECTORY, &first) != 0) {
+		FUZZ_CHECK(is_alone && first.machine == 2 && first.node == 1);
+		FUZZ_CHECK(kept_identity_apply(DIRECTORY, &first) != 0);
+		return;
+	}
+	FUZZ_CHECK(!is_alone || first.node == 1);
+	first.owners[2].boot++;
+	kept_identity_note_owner(DIRECTORY, 3, first.owners[2]);
+	FUZZ_CHECK(kept_identity_apply(DIRECTORY, &next) == 0);
+	FUZZ_CHECK(next.node == first.node && next.machine == first.machine);
+	FUZZ_CHECK(memcmp(next.owners, first.owners, sizeof(first.owners)) == 0);
+}
+
+/* The last line survives the copy from the state directory to the run directory. */
+static void check_aborts(void)
+{
+	struct abort_file stored, copy;
+
+	(void)abort_file_read(DIRECTORY, &stored);
+	FUZZ_CHECK((stored.lines == 0) == (*stored.last_line == '\0'));
+	(void)fclose(fopen(ABORT_FILE, "we"));
+	abort_file_append(DIRECTORY, stored.last_line);
+	FUZZ_CHECK(abort_file_read(DIRECTORY, &copy) && copy.lines == (stored.lines > 0));
+	FUZZ_CHECK(strcmp(copy.last_line, stored.last_line) == 0);
+	FUZZ_CHECK(!abort_file_has_refusal(&copy) || strstr(files_text(ABORT_FILE), ABORT_REFUSAL) != NULL);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	files_load(data, size);
+	if (*files_text("debt") != '\0')
+		check_debt(files_text("debt"));
+	check_identity(true);
+	check_identity(false);
+	check_aborts();
+	return 0;
+}
