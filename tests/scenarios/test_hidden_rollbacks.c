@@ -237,6 +237,22 @@ static void a_receipt_needs_a_readable_heartbeat(void **state)
 	cluster_free(cluster);
 }
 
+static void activation_leaves_a_receipt_on_a_disk_with_an_unreadable_block(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	snapshot_take(cluster, 1);
+	block_becomes_unreadable(cluster, 0, block_with(cluster, OLDER));
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	node_forgets(cluster, 1);
+	snapshot_restore(cluster, 1);
+	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
 /* Without quorum, the leg is not failed. */
 static void the_other_leg_keeps_a_rejection_that_no_node_remembers(void **state)
 {
@@ -312,6 +328,7 @@ int main(void)
 	    cmocka_unit_test(a_receipt_for_heartbeats_on_one_leg_is_not_excused),
 	    cmocka_unit_test(a_first_heartbeat_does_not_erase_the_only_readable_foreign_data),
 	    cmocka_unit_test(a_receipt_needs_a_readable_heartbeat),
+	    cmocka_unit_test(activation_leaves_a_receipt_on_a_disk_with_an_unreadable_block),
 	    cmocka_unit_test(the_other_leg_keeps_a_rejection_that_no_node_remembers),
 	    cmocka_unit_test(a_record_counts_against_a_disk_that_returns_later),
 	    cmocka_unit_test(the_record_of_a_running_node_counts_against_an_unreadable_block),

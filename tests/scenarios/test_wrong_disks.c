@@ -141,6 +141,25 @@ static void activation_leaves_a_receipt_before_the_first_write(void **state)
 	cluster_free(cluster);
 }
 
+static void activation_leaves_a_receipt_on_a_disk_that_answers_late(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	snapshot_take(cluster, 0);
+	reads_wait(cluster, 1, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	reads_wait(cluster, 1, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	writes(cluster, 1, 5);
+	node_crashes(cluster, 1);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
 /* Both heartbeats are in flight, and only one of them lands. */
 static void power_cut_between_the_two_writes_costs_no_rebuild(void **state)
 {
@@ -973,6 +992,7 @@ int main(void)
 	    cmocka_unit_test(receipts_of_a_failed_leg_do_not_reject_the_leg_in_use),
 	    cmocka_unit_test(deactivation_leaves_no_detection_window),
 	    cmocka_unit_test(activation_leaves_a_receipt_before_the_first_write),
+	    cmocka_unit_test(activation_leaves_a_receipt_on_a_disk_that_answers_late),
 	    cmocka_unit_test(power_cut_between_the_two_writes_costs_no_rebuild),
 	    cmocka_unit_test(rolled_back_leg_fails_within_one_interval),
 	    cmocka_unit_test(rejected_leg_is_suspended_without_quorum),

@@ -199,9 +199,18 @@ bool heartbeat_round_is_written(const struct context *context, uint64_t round)
 	return true;
 }
 
+static bool has_unknown_leg(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (takes_heartbeats(context, leg) && !context->heartbeat->legs[leg].own.known)
+			return true;
+	return false;
+}
+
+/* A round that begins with an unknown leg does not count, because the other legs may not advance their `shared` for it. */
 static void owe_two_rounds(const struct context *context)
 {
-	context->heartbeat->rounds_owed = 2;
+	context->heartbeat->rounds_owed = has_unknown_leg(context) ? 3 : 2;
 	context->heartbeat->owed_round = heartbeat_hurry(context);
 }
 
