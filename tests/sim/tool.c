@@ -11,7 +11,7 @@
 
 #include "common/disk_name.h"
 #include "protocol/disk/selection.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/machines.h"
 
 #define AWAITS_TOOL UINT64_MAX /* in place of the token of a command */
 
@@ -460,13 +460,13 @@ void tool_kill(struct sim *sim, unsigned node, unsigned mirror)
 		end(sim, tool, -EINTR);
 }
 
-/* Without DLM, a node outside the group looks like one that is off, until its slot header is on every leg in sync. */
+/* Without a lock in this cluster's DLM, a node outside the group seems off until every leg in sync has its slot header. */
 static node_mask_t unseen_nodes(struct sim *sim, const struct tool *tool)
 {
 	const struct superblock *label = truth_label(sim, tool->mirror);
 	node_mask_t nodes = 0;
 
-	for (unsigned leg = 0; leg < LEGS && !sim->fencing; leg++) {
+	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct sim_disk *disk = truth_disk(sim, tool->mirror, leg);
 
 		for (unsigned node = 1;
@@ -475,6 +475,8 @@ static node_mask_t unseen_nodes(struct sim *sim, const struct tool *tool)
 			    disk_header(disk, sim->nodes[node].node_id)->boot != sim->nodes[node].boot)
 				nodes |= mask_of(node);
 	}
+	if (sim->fencing)
+		nodes &= machines_of(sim, CLUSTER_CUT_OFF);
 	return nodes & ~sim->nodes[tool->node].group;
 }
 
