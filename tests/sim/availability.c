@@ -77,11 +77,26 @@ static struct status_mirror status_of(const struct sim *sim, unsigned node, unsi
 	return found;
 }
 
+/* Votes are binding, so an accused leg that is being failed cannot stand in for another. */
+static leg_set_t departing_legs(struct sim *sim, unsigned mirror)
+{
+	const struct leg_change *proposal = &truth_label(sim, mirror)->proposal;
+	leg_set_t accused = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		accused |= disk != NULL && causes_may_fail_leg(disk) ? leg_bit(leg) : 0;
+	}
+	return proposal->wanted && proposal->state == LEG_OUT ? accused & leg_change_legs(proposal) : 0;
+}
+
 static bool is_needed(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
 {
 	const struct superblock *label = truth_label(sim, mirror);
+	leg_set_t legs = reached_complete_legs(sim, node, mirror);
 
-	return reached_complete_legs(sim, node, mirror) == leg_bit(leg) ||
+	return legs == leg_bit(leg) || (legs & ~departing_legs(sim, mirror)) == leg_bit(leg) ||
 	       ranking_are_needed(label, leg_bit(leg)) ||
 	       (leg == label->source && check_reconnect_is_open(sim, mirror));
 }
