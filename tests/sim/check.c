@@ -555,7 +555,8 @@ static bool is_recovered_on_source(const struct truth *truth, unsigned leg, node
 		 resync = superblock_resync_offset(truth->label, node);
 
 	if (recovered->state == SLOT_EMPTY || !is_adopted(truth, node, recovered->life) ||
-	    header->lock.count != 0 || (header->reconnect_open && !recovered->reconnect_open))
+	    (header->lock.count != 0 && machines_running(truth->sim, header->boot) != 0) ||
+	    (header->reconnect_open && !recovered->reconnect_open))
 		return false;
 	for (uint64_t i = 0; i < (truth->mirror->regions + 7) / 8; i++)
 		if ((disk->metadata[resync + i] &
@@ -565,9 +566,11 @@ static bool is_recovered_on_source(const struct truth *truth, unsigned leg, node
 }
 
 /* The slot of a retired node outlasts the record of its recovery. If the source shows it in use, it must be recovered again. */
-static bool was_recovered(const struct truth *truth, node_id_t node, const struct slot_header *header)
+static bool was_recovered(const struct truth *truth, unsigned leg, node_id_t node)
 {
-	return header->life == truth->mirror->taken_on[node] &&
+	const struct slot_header *header = disk_header(truth->disks[leg], node);
+
+	return header->life == truth->mirror->taken_on[truth->disks[leg]->number][node] &&
 	       (header->state == SLOT_LEFT ||
 		disk_header(truth->disks[truth->label->source], node)->life != header->life);
 }
@@ -588,7 +591,7 @@ static const char *mirror_trouble(const struct truth *truth)
 			const struct slot_header *header = disk_header(truth->disks[leg], node);
 
 			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life) ||
-			    was_recovered(truth, node, header) || is_recovered_on_source(truth, leg, node))
+			    was_recovered(truth, leg, node) || is_recovered_on_source(truth, leg, node))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
 			    has_resync_bits(truth, truth->disks[leg], node))

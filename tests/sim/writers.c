@@ -108,6 +108,14 @@ bool writers_has_orphan(struct sim *sim, unsigned asker, unsigned mirror)
 
 /* --- check 17: a writer is not taken for dead --- */
 
+/* The disks may hold different incarnations of one slot, which are recovered in turn as the source changes. */
+static void note_recovery(struct sim *sim, unsigned mirror, node_id_t id, uint64_t life)
+{
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		if (disk_header(&sim->disks[i], id)->life == life)
+			sim->mirrors[mirror].taken_on[i][id] = life;
+}
+
 static void check_recovery(struct sim *sim, const struct sim_node *judge, struct sim_disk *disk,
 			   const uint8_t *block)
 {
@@ -119,7 +127,7 @@ static void check_recovery(struct sim *sim, const struct sim_node *judge, struct
 		const struct sim_node *user = &sim->nodes[machines_running(sim, header->boot)];
 
 		if (header->state != SLOT_EMPTY && written.adopted[id - 1] == header->life)
-			sim->mirrors[disk->mirror].taken_on[id] = header->life;
+			note_recovery(sim, disk->mirror, id, header->life);
 		if (header->state == SLOT_IN_USE && written.adopted[id - 1] == header->life &&
 		    is_visible_outsider(sim, judge, user, disk->mirror))
 			sim_fail(sim, 17,
@@ -157,6 +165,23 @@ static void check_decision(struct sim *sim, const struct sim_node *leader, unsig
 				 leader->id, node->id);
 }
 
+/*
+ * A machine without devices outlives its silence, in which another cluster may have taken that boot for dead, for all mirrors. Its
+ * return then raises the alarm (rule 7 of protocol/FENCING).
+ */
+static void note_return(struct sim *sim, const struct sim_node *node, unsigned mirror)
+{
+	struct sim_disk *source = truth_disk(sim, mirror, truth_label(sim, mirror)->source);
+	const struct slot_header *header = source == NULL ? NULL : disk_header(source, node->node_id);
+
+	if (header == NULL || header->state != SLOT_IN_USE || header->boot != node->boot ||
+	    silent_since_ns(sim, node, mirror) + SILENCE_NS > sim->now_ns ||
+	    !writers_has_stranger(sim, node->id, NODE_NONE))
+		return;
+	for (unsigned i = 0; i < sim->mirror_count; i++)
+		sim->mirrors[i].alarm.has_cause = sim->mirrors[i].alarm.is_allowed = true;
+}
+
 void writers_write_begins(struct sim *sim, const struct disk_io *io, struct sim_disk *disk)
 {
 	struct sim_node *node = &sim->nodes[io->node];
@@ -164,8 +189,10 @@ void writers_write_begins(struct sim *sim, const struct disk_io *io, struct sim_
 
 	if (!sim->has_spares)
 		return;
-	if (node->devices[io->mirror].writer.begun_ns == 0)
+	if (node->devices[io->mirror].writer.begun_ns == 0) {
 		node->devices[io->mirror].writer.begun_ns = sim->now_ns;
+		note_return(sim, node, io->mirror);
+	}
 	if (truth_state_of(truth_label(sim, io->mirror), disk) != LEG_GOOD)
 		return;
 	for (size_t i = 0; i < io->extent_count; bytes += io->extents[i++].size_bytes)
