@@ -461,6 +461,25 @@ static void a_rejection_outlives_its_witness(void **state)
 	cluster_free(cluster);
 }
 
+static void a_refusal_outlives_the_record_that_caused_it(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	pass_ms(cluster, 10000);
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 10000);
+	snapshot_restore(cluster, 0);
+	pass_ms(cluster, 5000);
+	power_fails(cluster, ALL_LEGS);
+	assert_activation_refused(cluster, 2, "is refused");
+	*record_file_of(cluster, 1) = (struct record_file){.error = 0};
+	power_fails(cluster, ALL_LEGS);
+	assert_activation_refused(cluster, 2, "is refused");
+	cluster_free(cluster);
+}
+
 static void a_rejection_needs_no_earlier_record(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -667,6 +686,7 @@ int main(void)
 	    cmocka_unit_test(of_two_sites_one_starts),
 	    cmocka_unit_test(a_disk_rejected_in_use_stays_rejected),
 	    cmocka_unit_test(a_rejection_outlives_its_witness),
+	    cmocka_unit_test(a_refusal_outlives_the_record_that_caused_it),
 	    cmocka_unit_test(a_rejection_needs_no_earlier_record),
 	    cmocka_unit_test(the_original_of_a_rejected_clone_is_used),
 	    cmocka_unit_test(a_discarded_disk_does_not_start_by_itself),

@@ -243,6 +243,9 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 			next.pending = true;
 		}
 	}
+	for (unsigned i = 0; i < count && !next.pending; i++)
+		if (disks[i].fault != DISK_INTACT)
+			rejections_adopt(context, &heartbeats[i]);
 	free(heartbeats);
 	*screening = next;
 	return !screening->pending;

@@ -27,23 +27,7 @@ static bool applies(const struct rejection *rejection, const struct heartbeats *
 	       (rejection->kind == DISK_STALE || rejection->count > 0 || history->has_marker);
 }
 
-/* The other kinds are faults of a host or a device number, not of the data. */
-void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
-		     node_id_t node)
-{
-	const struct heartbeat_history *history = &disk->nodes[node - 1];
-	struct node_record *record;
-
-	if ((kind != DISK_STALE && (kind != DISK_OVERWRITTEN || !was_used(context->host, disk))) ||
-	    rejections_find(context, disk, node_bit(context->node)) != DISK_INTACT)
-		return;
-	record = records_change(context->host, records_open(context->host, &disk->mirror));
-	node_record_add_disk(record, &disk->disk, &context->superblock)->rejection =
-	    (struct rejection){.kind = kind, .node = node, .count = history->newest.count + history->hidden};
-}
-
-enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
-				     node_set_t nodes)
+static struct rejection find(const struct context *context, const struct heartbeats *disk, node_set_t nodes)
 {
 	NODE_FOREACH (node, nodes) {
 		const struct node_record *record = records_of(context->host, node, &disk->mirror);
@@ -51,7 +35,44 @@ enum disk_fault_kind rejections_find(const struct context *context, const struct
 								   : NULL;
 
 		if (known != NULL && known->rejection.kind != DISK_INTACT && applies(&known->rejection, disk))
-			return known->rejection.kind;
+			return known->rejection;
 	}
-	return DISK_INTACT;
+	return (struct rejection){.kind = DISK_INTACT};
+}
+
+static void store(const struct context *context, const struct heartbeats *disk, struct rejection rejection)
+{
+	struct node_record *record = records_change(context->host,
+						    records_open(context->host, &disk->mirror));
+
+	node_record_add_disk(record, &disk->disk, &context->superblock)->rejection = rejection;
+}
+
+/* The other kinds are faults of a host or a device number, not of the data. */
+void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
+		     node_id_t node)
+{
+	const struct heartbeat_history *history = &disk->nodes[node - 1];
+
+	if ((kind != DISK_STALE && (kind != DISK_OVERWRITTEN || !was_used(context->host, disk))) ||
+	    rejections_find(context, disk, node_bit(context->node)) != DISK_INTACT)
+		return;
+	store(context, disk,
+	      (struct rejection){.kind = kind,
+				 .node = node,
+				 .count = history->newest.count + history->hidden});
+}
+
+void rejections_adopt(const struct context *context, const struct heartbeats *disk)
+{
+	struct rejection rejection = find(context, disk, ALL_NODES);
+
+	if (rejection.kind != DISK_INTACT && find(context, disk, node_bit(context->node)).kind == DISK_INTACT)
+		store(context, disk, rejection);
+}
+
+enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
+				     node_set_t nodes)
+{
+	return find(context, disk, nodes).kind;
 }

@@ -9,6 +9,9 @@
 void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
 		     node_id_t node);
 
+/* Copies another node's rejection of a refused disk, because that node may be absent at the next attempt. */
+void rejections_adopt(const struct context *context, const struct heartbeats *disk);
+
 /* Why one of these nodes has rejected the disk; DISK_INTACT if none has. */
 enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
 				     node_set_t nodes);
