@@ -29,7 +29,8 @@ static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
 
 /*
  * Known limits: a suspended device counts as waiting. And the statistics do not tell the requests that a suspend has completed from
- * those that it has requeued, so the requests that follow inherit the wait.
+ * those that it has requeued, so the requests that follow inherit the wait. Up to 10 s of it outlast them, until the device
+ * is found idle or later completions account for that time.
  */
 static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspended, uint64_t at_ns)
 {
@@ -47,6 +48,11 @@ static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspende
 			bio->earliest_ns = earlier(inherited_ns, bio->earliest_ns);
 			device->earliest_ns = earlier(device->earliest_ns, bio->earliest_ns);
 		}
+	if (device->earliest_ns == 0)
+		device->kept_ns = 0;
+	else if (inherited_ns != 0)
+		device->kept_ns = later(inherited_ns, sim_before(at_ns, IO_OUTAGE_NS));
+	device->earliest_ns = earlier(device->kept_ns, device->earliest_ns);
 }
 
 static void take_sample(const struct sim *sim, struct sim_node *node, unsigned mirror, uint64_t at_ns)
@@ -265,6 +271,10 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 
 	if (!group_is_whole(sim))
 		sim->group_fault_ns = until_ns;
+	/* A disk can return and fail again between two samples. */
+	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		for (unsigned i = 0; i < sim->mirror_count; i++)
+			track_lost_read(sim, node, i);
 	while (sample_clock_tick(&sim->sample_clock, until_ns, &at_ns)) {
 		if (a_disk_is_broken(sim))
 			sim->broken_disk_ns = at_ns;
@@ -272,7 +282,6 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 			for (unsigned i = 0;
 			     i < sim->mirror_count && node->core && node->paused_until_ns < at_ns; i++) {
 				take_sample(sim, node, i, at_ns);
-				track_lost_read(sim, node, i);
 				/* The statistics may count a completion that the users' record does not have yet. */
 				if (node->kernel_soon_ns == NEVER)
 					check_status(sim, node, i, at_ns);
@@ -325,6 +334,10 @@ static void note_error(struct sim *sim, struct sim_node *node, const struct user
 void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct user_bio *ended,
 			 const struct kernel_output *out)
 {
+	struct sim_device *device = &node->devices[ended->mirror];
+
+	if (device->kept_ns != 0 && ended->earliest_ns >= ended->begun_ns)
+		device->kept_ns += sim->now_ns - ended->begun_ns;
 	if (out->bio.error != 0)
 		note_error(sim, node, ended, out);
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)

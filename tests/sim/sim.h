@@ -409,6 +409,7 @@ struct sim_device {
 	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
+	uint64_t kept_ns;     /* the same for what is left of an inherited wait */
 	unsigned bios;
 	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
 	bool handed_over;   /* by the last daemon */
