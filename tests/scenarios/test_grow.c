@@ -83,13 +83,12 @@ static void a_second_grow_gets_its_regions_resynced_too(void **state)
 }
 
 /* The leader dies before the others have heard of the new size. Its slot alone has the new regions. */
-static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **state)
+static void recover_after_unseen_grow(uint64_t read_ms)
 {
 	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
 	const struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
-	(void)state;
 	activate(cluster, 1);
 	activate(cluster, 2);
 	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
@@ -101,11 +100,24 @@ static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **
 	labels_wait(cluster, 2);
 	node_kill_daemon(cluster, 1);
 	node_is_dead(cluster, 1);
-	pass_ms(cluster, 500);
+	pass_ms(cluster, read_ms);
+	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	pass_ms(cluster, 5000);
 	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
 	cluster_free(cluster);
+}
+
+static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **state)
+{
+	(void)state;
+	recover_after_unseen_grow(500);
+}
+
+static void a_slot_is_not_recovered_while_the_superblocks_are_late(void **state)
+{
+	(void)state;
+	recover_after_unseen_grow(8000);
 }
 
 /* It has loaded its bitmaps only up to the previous size. */
@@ -253,6 +265,7 @@ int main(void)
 	    cmocka_unit_test(a_mirror_grows_to_a_given_size_that_fits),
 	    cmocka_unit_test(a_second_grow_gets_its_regions_resynced_too),
 	    cmocka_unit_test(a_slot_is_recovered_with_the_regions_that_its_node_has_added),
+	    cmocka_unit_test(a_slot_is_not_recovered_while_the_superblocks_are_late),
 	    cmocka_unit_test(a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part),
 	    cmocka_unit_test(an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows),
 	    cmocka_unit_test(a_grow_on_one_disk_is_resynced_by_its_restarted_leader),

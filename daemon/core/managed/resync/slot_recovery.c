@@ -135,13 +135,23 @@ static bool check_header(struct slot_recovery *recovery)
 	return move(recovery, RECOVERY_SIZING);
 }
 
-/* The node may have known a larger mirror, and its bits beyond this node's size would be lost. */
+/*
+ * The node may have known a larger mirror, and its bits beyond this node's size would be lost. Any member may be the only one with
+ * that size, so each must answer or be failed.
+ */
 static bool check_size(struct slot_recovery *recovery)
 {
-	if (superblock_read_result(recovery->context, recovery->ticket, ALL_LEGS) == SUPERBLOCK_PENDING ||
-	    superblock_has_grown(recovery->context))
+	const struct context *context = recovery->context;
+	enum superblock_result result = superblock_read_result(context, recovery->ticket,
+							       superblock_members(&context->superblock));
+
+	if (result == SUPERBLOCK_FAILED) {
+		recovery->abandoned_ns[recovery->node - 1] = context->host->now_ns + TURN_NS;
+		return move(recovery, RECOVERY_IDLE);
+	}
+	if (result != SUPERBLOCK_KNOWN || superblock_has_grown(context))
 		return false;
-	INVARIANT(!superblock_has_grown(recovery->context));
+	INVARIANT(!superblock_has_grown(context));
 	bitmaps_begin(&recovery->bitmaps, recovery->node);
 	return move(recovery, RECOVERY_READING);
 }
