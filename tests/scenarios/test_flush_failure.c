@@ -405,6 +405,28 @@ static void nothing_is_copied_from_a_source_without_its_cache_between_two_ballot
 	cluster_free(cluster);
 }
 
+/* Node 2 cannot tell node 1 of the failed flush before that one has cleared its mark and left. */
+static void what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 1, 5);
+	clears(cluster, 1, 5);
+	memset(data_on_disk(cluster, 0, 5), 0xee, 50);
+	members_are(cluster, 1 | 4);
+	health_is(cluster, 2, "AF");
+	health_is(cluster, 2, "AA");
+	deactivate(cluster, 1);
+	members_are(cluster, 1 | 2 | 4);
+	pass_ms(cluster, 15000);
+	leg_returns(cluster);
+	leg_has_everything(cluster, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -424,6 +446,7 @@ int main(void)
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew),
 	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out),
 	    cmocka_unit_test(nothing_is_copied_from_a_source_without_its_cache_between_two_ballots),
+	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
