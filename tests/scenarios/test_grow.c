@@ -258,6 +258,75 @@ static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 	cluster_free(cluster);
 }
 
+static bool has_grown(const struct small_cluster *cluster, unsigned leg)
+{
+	return label_on_disk(cluster, leg).size_bytes > CLUSTER_REGIONS * REGION_BYTES;
+}
+
+/* Node 2 completes a grow on leg 1 alone. Then that leg fails, and leg 0 returns but is slow to take the resync bits. */
+static struct small_cluster *cluster_keeping_leg_without_growth(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 5000);
+	disks_grow(cluster);
+	data_on_disk(cluster, 0, CLUSTER_REGIONS)[0] = 0xab;
+	writes_wait_from_decision(cluster, 1);
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_GROW, .name = MIRROR});
+	pass_ms(cluster, 100);
+	undo_decision(cluster, 0);
+	undo_decision(cluster, 1);
+	leg_fails(cluster, 0, 2, true);
+	leg_takes_ms(cluster, 1, 2, 20);
+	node_kill_daemon(cluster, 1);
+	writes_wait(cluster, false);
+	node_is_dead(cluster, 1);
+	for (unsigned i = 0; i < 20000 && !has_grown(cluster, 1); i++)
+		pass_ms(cluster, 1);
+	next_write_waits(cluster, 2, 0);
+	pass_ms(cluster, 65);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 500);
+	leg_fails(cluster, 0, 2, false);
+	for (unsigned i = 0; i < 300 && !has_grown(cluster, 0); i++)
+		pass_ms(cluster, 100);
+	assert_true(has_grown(cluster, 1));
+	return cluster;
+}
+
+static void a_proposal_does_not_bring_the_size_before_its_resync_bits(void **state)
+{
+	struct small_cluster *cluster = cluster_keeping_leg_without_growth();
+
+	(void)state;
+	assert_false(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
+	assert_false(has_grown(cluster, 0));
+	node_kill_daemon(cluster, 2);
+	writes_wait(cluster, false);
+	leg_fails(cluster, 1, 2, false);
+	node_start(cluster, 1, true);
+	node_start(cluster, 2, true);
+	activate(cluster, 1);
+	pass_ms(cluster, 30000);
+	assert_int_equal(data_on_disk(cluster, 1, CLUSTER_REGIONS)[0], 0xab);
+	cluster_free(cluster);
+}
+
+static void a_leg_that_has_missed_a_grow_is_kept_once_it_has_the_resync_bits(void **state)
+{
+	struct small_cluster *cluster = cluster_keeping_leg_without_growth();
+
+	(void)state;
+	writes_wait(cluster, false);
+	pass_ms(cluster, 15000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -271,6 +340,8 @@ int main(void)
 	    cmocka_unit_test(a_grow_on_one_disk_is_resynced_by_its_restarted_leader),
 	    cmocka_unit_test(a_grow_on_one_disk_is_resynced_by_another_node),
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
+	    cmocka_unit_test(a_proposal_does_not_bring_the_size_before_its_resync_bits),
+	    cmocka_unit_test(a_leg_that_has_missed_a_grow_is_kept_once_it_has_the_resync_bits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

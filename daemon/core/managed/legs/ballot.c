@@ -295,6 +295,9 @@ static bool propose(struct ballot *ballot)
 		ballot->blocked_until_ns = context->host->now_ns + DISK_ERROR_NS;
 		return lose(ballot);
 	}
+	/* A proposal carries the size, which no disk may get before the resync bits of a grow. */
+	if ((ballot->kept & superblock_lacking(context) & ~slot_legs_with_growth(context->slot)) != 0)
+		return lose(ballot);
 	INVARIANT(context->superblock.generation == ballot->basis && superblock_newer(context) == NULL);
 	INVARIANT(generation_of_ballot(ballot->basis, round, ballot->kept, context->node) >
 		  ballot->generation);
