@@ -546,33 +546,18 @@ static bool pair_differs(const struct truth *truth, const struct sim_disk *a, co
 	return false;
 }
 
-/* An incarnation writes no data before every member has its header, and begins with the bits of its predecessor. */
-static bool is_recovered_on_source(const struct truth *truth, unsigned leg, node_id_t node)
+/*
+ * Nobody rewrites the slot of a retired node, so the legs may disagree on it for ever. The daemons recover what the source shows.
+ * That suffices, because the source alone records every difference (check 1).
+ */
+static bool is_in_force(const struct truth *truth, node_id_t node, const struct slot_header *header)
 {
-	struct sim_disk *source = truth->disks[truth->label->source], *disk = truth->disks[leg];
-	const struct slot_header *recovered = disk_header(source, node), *header = disk_header(disk, node);
-	uint64_t marks = superblock_marks_offset(truth->label, node),
-		 resync = superblock_resync_offset(truth->label, node);
+	const struct slot_header *on_source = disk_header(truth->disks[truth->label->source], node);
 
-	if (recovered->state == SLOT_EMPTY || !is_adopted(truth, node, recovered->life) ||
-	    (header->lock.count != 0 && machines_running(truth->sim, header->boot) != 0) ||
-	    (header->reconnect_open && !recovered->reconnect_open))
+	if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life))
 		return false;
-	for (uint64_t i = 0; i < (truth->mirror->regions + 7) / 8; i++)
-		if ((disk->metadata[resync + i] &
-		     ~(source->metadata[marks + i] | source->metadata[resync + i])) != 0)
-			return false;
-	return true;
-}
-
-/* The slot of a retired node outlasts the record of its recovery. If the source shows it in use, it must be recovered again. */
-static bool was_recovered(const struct truth *truth, unsigned leg, node_id_t node)
-{
-	const struct slot_header *header = disk_header(truth->disks[leg], node);
-
-	return header->life == truth->mirror->taken_on[truth->disks[leg]->number][node] &&
-	       (header->state == SLOT_LEFT ||
-		disk_header(truth->disks[truth->label->source], node)->life != header->life);
+	return machines_running(truth->sim, header->boot) != 0 ||
+	       (on_source->state != SLOT_EMPTY && on_source->life == header->life);
 }
 
 static const char *mirror_trouble(const struct truth *truth)
@@ -590,8 +575,7 @@ static const char *mirror_trouble(const struct truth *truth)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
 			const struct slot_header *header = disk_header(truth->disks[leg], node);
 
-			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life) ||
-			    was_recovered(truth, leg, node) || is_recovered_on_source(truth, leg, node))
+			if (!is_in_force(truth, node, header))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
 			    has_resync_bits(truth, truth->disks[leg], node))

@@ -307,8 +307,6 @@ struct sim_mirror {
 		bool had_consent;
 		uint64_t forced_ballot; /* the highest whose accept record was written */
 	} accepts[SIM_NODES + 1];
-	/* writers.c: by disk and node ID, the last incarnation there whose resync another node has taken on */
-	uint64_t taken_on[SIM_SNAPSHOT + 1][SIM_NODES + 1];
 	struct alarm_record alarm;
 	struct superblock last_epoch; /* slow_legs.c */
 	struct decision decisions[SIM_DECISIONS];

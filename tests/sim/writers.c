@@ -108,14 +108,6 @@ bool writers_has_orphan(struct sim *sim, unsigned asker, unsigned mirror)
 
 /* --- check 17: a writer is not taken for dead --- */
 
-/* The disks may hold different incarnations of one slot, which are recovered in turn as the source changes. */
-static void note_recovery(struct sim *sim, unsigned mirror, node_id_t id, uint64_t life)
-{
-	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
-		if (disk_header(&sim->disks[i], id)->life == life)
-			sim->mirrors[mirror].taken_on[i][id] = life;
-}
-
 static void check_recovery(struct sim *sim, const struct sim_node *judge, struct sim_disk *disk,
 			   const uint8_t *block)
 {
@@ -126,8 +118,6 @@ static void check_recovery(struct sim *sim, const struct sim_node *judge, struct
 		const struct slot_header *header = disk_header(disk, id);
 		const struct sim_node *user = &sim->nodes[machines_running(sim, header->boot)];
 
-		if (header->state != SLOT_EMPTY && written.adopted[id - 1] == header->life)
-			note_recovery(sim, disk->mirror, id, header->life);
 		if (header->state == SLOT_IN_USE && written.adopted[id - 1] == header->life &&
 		    is_visible_outsider(sim, judge, user, disk->mirror))
 			sim_fail(sim, 17,
