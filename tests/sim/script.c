@@ -407,6 +407,10 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		sim->opens_fail = true;
 	} else if (!strcmp(verb, "short-queue")) {
 		sim->limits.waiting_max = first;
+	} else if (!strcmp(verb, "busy-after")) {
+		sim->limits.widening_misses = first;
+	} else if (!strcmp(verb, "suspend-direct")) {
+		(void)sim_plan(sim, SIM_CYCLE, first, 0);
 	} else if (!strcmp(verb, "rollback")) {
 		wrong_disk_plan(sim, FAULT_ROLLBACK, first % LEGS, second * SECOND);
 	} else if (!strcmp(verb, "erase")) {
