@@ -122,12 +122,16 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 	lost->flagged = flagged;
 }
 
-/* A mark is cleared only after a flush, and an error turns the recently cleared ones into resync bits. */
+/*
+ * A mark is cleared only after a flush, and an error turns the recently cleared ones into resync bits. Another node may have
+ * activated the mirror since this one read the slot headers.
+ */
 static bool may_have_cached_writes(const struct context *context)
 {
 	return !region_set_is_empty(slot_marks(context->slot)) ||
 	       !region_set_is_empty(slot_resync_bits(context->slot)) ||
-	       (peers_in_use(context->peers) & nodes_others(context)) != 0;
+	       (peers_in_use(context->peers) & nodes_others(context)) != 0 ||
+	       nodes_others_are_present(context);
 }
 
 /* A cache may have been enabled since the last search. One that has been disabled may still have lost writes. */
