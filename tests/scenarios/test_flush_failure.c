@@ -427,6 +427,89 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware(void
 	cluster_free(cluster);
 }
 
+/* Node 1 has cleared the mark of a write that leg 1 has lost. */
+static struct small_cluster *cluster_with_lost_write(bool is_write_through)
+{
+	const struct cluster_shape shape = {.nodes = 3,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .linger_regions = 1};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	disk_changes(cluster, 1, 2, (struct disk_change){.is_write_through = is_write_through});
+	activate(cluster, 1);
+	activate(cluster, 2);
+	for (region_t region = 9; region < 60; region += 10) {
+		writes(cluster, 1, region);
+		clears(cluster, 1, region);
+	}
+	assert_false(marked_on_disk(cluster, 0, 1, 9));
+	memset(data_on_disk(cluster, 0, 9), 0xee, 50);
+	return cluster;
+}
+
+static void flush_fails_on_node_2(struct small_cluster *cluster)
+{
+	health_is(cluster, 2, "AF");
+	health_is(cluster, 2, "AA");
+	pass_ms(cluster, 15000);
+}
+
+static void what_a_disk_has_lost_is_copied_though_its_writer_has_left_before_the_report(void **state)
+{
+	(void)state;
+	for (unsigned returns = 0; returns <= 1; returns++) {
+		struct small_cluster *cluster = cluster_with_lost_write(false);
+
+		deactivate(cluster, 1);
+		if (returns)
+			activate(cluster, 1);
+		flush_fails_on_node_2(cluster);
+		leg_returns(cluster);
+		leg_has_everything(cluster, 9);
+		cluster_free(cluster);
+	}
+}
+
+static void a_dead_writer_costs_a_full_copy_only_if_the_disk_has_a_cache_and_answers(void **state)
+{
+	enum { LOST_CACHE, NO_CACHE, LOST_SITE };
+
+	(void)state;
+	for (unsigned fault = LOST_CACHE; fault <= LOST_SITE; fault++) {
+		struct small_cluster *cluster = cluster_with_lost_write(fault == NO_CACHE);
+
+		node_kill_daemon(cluster, 1);
+		members_are(cluster, 2 | 4);
+		leg_fails(cluster, 1, NODE_NONE, fault == LOST_SITE);
+		flush_fails_on_node_2(cluster);
+		node_is_dead(cluster, 1);
+		pass_ms(cluster, 15000);
+		assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+		assert_int_equal(dirty_on_disk(cluster, 0, 2, 9), fault == LOST_CACHE);
+		cluster_free(cluster);
+	}
+}
+
+static void a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy(void **state)
+{
+	(void)state;
+	for (unsigned votes = 0; votes <= 1; votes++) {
+		struct small_cluster *cluster = cluster_with_lost_write(false);
+
+		if (votes)
+			flush_fails_on_node_2(cluster);
+		deactivate(cluster, 1);
+		pass_ms(cluster, 90000);
+		if (!votes)
+			flush_fails_on_node_2(cluster);
+		assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+		assert_false(dirty_on_disk(cluster, 0, 2, 0));
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -447,6 +530,9 @@ int main(void)
 	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out),
 	    cmocka_unit_test(nothing_is_copied_from_a_source_without_its_cache_between_two_ballots),
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware),
+	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_before_the_report),
+	    cmocka_unit_test(a_dead_writer_costs_a_full_copy_only_if_the_disk_has_a_cache_and_answers),
+	    cmocka_unit_test(a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -79,7 +79,7 @@ static bool may_report_loss(int error)
 }
 
 /* Another node may have cleared the previous alarm since this one last read the headers. */
-static void probe_succeeded(struct lost_writes *lost, const struct event *event)
+static void probe_succeeded(struct lost_writes *lost, const struct event *event, uint64_t begun_ns)
 {
 	struct loss_alarm newest = {.raised_s = 0};
 	struct slot_header header;
@@ -88,8 +88,10 @@ static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 		if (slot_header_decode(event->io.bytes + i * BLOCK_BYTES, (node_id_t)i + 1, &header) == 0)
 			(void)loss_alarm_merge(&newest, header.alarm);
 	learn(lost, newest);
-	if (!event->io.is_write_through)
+	if (!event->io.is_write_through) {
 		lost->doubted |= lost->probed & leg_bit(TOKEN_LEG(event->token));
+		lost_writers_suspect(&lost->writers, lost->context, TOKEN_LEG(event->token), begun_ns);
+	}
 }
 
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
@@ -98,7 +100,7 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 	bool flushes = request->type == EFFECT_FLUSH || request->type == EFFECT_WRITE;
 
 	if (TOKEN_PURPOSE(event->token) == FOR_LOSS_PROBE && event->io.errors[0] == 0)
-		probe_succeeded(lost, event);
+		probe_succeeded(lost, event, request->begun_ns);
 	for (unsigned leg = 0; leg < LEGS && flushes; leg++)
 		if (may_report_loss(disk_io_error(request, event->io.errors, leg)))
 			lost->failed |= leg_bit(leg);
@@ -135,12 +137,14 @@ static bool may_have_cached_writes(const struct context *context)
 }
 
 /* A cache may have been enabled since the last search. One that has been disabled may still have lost writes. */
-static void probe(const struct context *context, unsigned leg)
+static void probe(const struct lost_writes *lost, unsigned leg)
 {
+	const struct context *context = lost->context;
 	const struct extent headers = peers_extent(context->superblock.slots);
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	if (disk->handle != 0 && may_have_cached_writes(context))
+	if (disk->handle != 0 && (may_have_cached_writes(context) ||
+				  lost_writers_are_recent(&lost->writers, context->host->now_ns)))
 		disk_io_read(context, FOR_LOSS_PROBE, leg, &headers, 1)
 		    ->io.checks_cache = disk->traits.is_write_through;
 }
@@ -158,13 +162,14 @@ static bool loss_is_final(const struct lost_writes *lost)
 static void judge_errors(struct lost_writes *lost)
 {
 	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
+	leg_set_t members = superblock_members(&lost->context->superblock);
 	/* A read that began before an error says nothing about its cause, so that error waits for the next one. */
 	leg_set_t reading = disk_io_legs(lost->context, FOR_LOSS_PROBE);
 
 	lost->probed |= lost->failed & in_sync;
-	for (leg_set_t legs = lost->failed & in_sync & ~reading; legs != 0; legs &= legs - 1)
-		probe(lost->context, leg_set_first(legs));
-	lost->failed &= in_sync & reading;
+	for (leg_set_t legs = lost->failed & members & ~reading; legs != 0; legs &= legs - 1)
+		probe(lost, leg_set_first(legs));
+	lost->failed &= members & reading;
 	lost->doubted &= in_sync;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_has_conflict(lost->context, leg))
@@ -234,6 +239,8 @@ void lost_writes_advance(struct lost_writes *lost)
 		slot_record_alarm(context->slot, lost->alarm);
 	/* A probe can hang until its leg has been failed and rebuilt. */
 	lost->probed &= superblock_in_sync(&context->superblock);
+	if (context_is_in_use(context))
+		lost_writers_advance(&lost->writers, context);
 	if ((lost->failed | lost->doubted) != 0 && context_is_in_use(context))
 		judge_errors(lost);
 	if (lost->command != 0)

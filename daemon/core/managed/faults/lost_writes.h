@@ -11,6 +11,7 @@
 #ifndef DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 #define DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 
+#include "daemon/core/managed/faults/lost_writers.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 
 struct lost_writes {
@@ -21,6 +22,7 @@ struct lost_writes {
 	leg_set_t flagged;     /* the last status of the table has shown a failed write or flush */
 	uint64_t flagged_ns;   /* when it last showed a new one */
 	unsigned false_deaths; /* of liveness.h, for which it was raised */
+	struct lost_writers writers;
 	struct loss_alarm alarm;
 	node_set_t recalled;	      /* whose node records were last searched for it */
 	uint64_t slot_version;	      /* with which this node has last raised or cleared it */

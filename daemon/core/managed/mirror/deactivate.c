@@ -9,7 +9,6 @@
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/mirror/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -242,16 +241,6 @@ static bool release_slot(struct mirror *mirror)
 	return lifecycle_move_with(mirror, PHASE_LEAVING, INCARNATION_RELEASED);
 }
 
-/* An active node outside the group cannot report that a disk has lost its cache, and with it this node's writes (hazard K6). */
-static bool may_miss_failure(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return context_participates(context) &&
-	       peers_answered(context->peers, mirror->lifecycle.headers_ticket) &&
-	       (standing_nodes(context, STANDING_ABSENT) & nodes_others(context)) != 0;
-}
-
 /*
  * Write-intent bits are cleared only after a flush, even in regions that are also in the resync bitmap. The node that resyncs them
  * could not flush this node's writes (hazard B7, write caches).
@@ -269,8 +258,6 @@ static bool drop_marks(struct mirror *mirror)
 		search_close_broken(context);
 	if (linger_needs_resync(&mirror->linger))
 		slot_add_resync(slot, slot_marks(slot));
-	if (may_miss_failure(mirror))
-		cleared_invalidate(context, superblock_members(&context->superblock));
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
 	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context) ||
 	    reservation_has_tool(&mirror->reservation))
