@@ -271,6 +271,24 @@ static void answer_does_not_vouch_for_a_twin_without_header(void **state)
 	cluster_free(cluster);
 }
 
+static void twin_that_starts_during_the_wait_for_a_disk_keeps_its_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct slot_header twin = {.state = SLOT_IN_USE, .machine = 7, .boot = 7, .life = 7};
+
+	(void)state;
+	reads_wait(cluster, 1, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, INTERVAL_MS / 2);
+	twin_writes_heartbeat(cluster, 0, 1);
+	slot_header_encode(&twin, 1, metadata_on_disk(cluster, 0) + superblock_header_offset(1));
+	pass_ms(cluster, WATCH_MS);
+	assert_int_equal(header_on_disk(cluster, 0, 1).life, twin.life);
+	reads_wait(cluster, 1, false);
+	assert_int_not_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
 static void header_of_a_member_does_not_hide_its_twin(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -468,6 +486,7 @@ int main(void)
 	    cmocka_unit_test(receipt_for_a_failed_disk_does_not_admit_it),
 	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),
 	    cmocka_unit_test(answer_does_not_vouch_for_a_twin_without_header),
+	    cmocka_unit_test(twin_that_starts_during_the_wait_for_a_disk_keeps_its_slot),
 	    cmocka_unit_test(header_of_a_member_does_not_hide_its_twin),
 	    cmocka_unit_test(header_of_a_twin_is_overwritten),
 	    cmocka_unit_test(twin_ends_an_inherited_activation),

@@ -382,7 +382,18 @@ enum admission_result admission_request(const struct context *context, struct co
 		  context->host->now_ns >= admission->begun_ns + HEARTBEAT_WATCH_NS);
 	machine_move(&admission->state, ADMITTED);
 	heartbeat_start(context);
+	for (unsigned leg = 0; leg < LEGS && !context_devices_exist(context); leg++)
+		if (heartbeat_is_verified(context, leg))
+			heartbeat_verify(context, leg);
 	return ADMISSION_GRANTED;
+}
+
+bool admission_is_confirmed(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (heartbeat_is_verified(context, leg))
+			return true;
+	return context_devices_exist(context) || disks_working(context) == 0;
 }
 
 /* --- invariants --- */

@@ -50,6 +50,9 @@ bool admission_advance(const struct context *context);
 /* What this node broadcasts. */
 struct record_heartbeat admission_record(const struct context *context);
 
+/* A twin may have taken the slot while the admission waited for a slow disk. So a later check must pass before it is written. */
+bool admission_is_confirmed(const struct context *context);
+
 void admission_check_waits(const struct context *context);
 
 #endif

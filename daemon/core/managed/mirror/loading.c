@@ -217,5 +217,7 @@ bool loading_advance(struct mirror *mirror)
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);
 		return abandon_slot_read(mirror);
 	}
+	if (!admission_is_confirmed(context))
+		return false;
 	return degraded_lapse(context) == NULL && take_over_slot(mirror);
 }
