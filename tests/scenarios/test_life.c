@@ -334,6 +334,28 @@ static void old_heartbeats_of_a_dead_node_raise_no_alarm(void **state)
 	}
 }
 
+/* Node 3 has left without releasing its slot. It begins to activate again outside the group. */
+static void a_heartbeat_after_a_departure_raises_no_alarm(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct slot_header in_use;
+
+	(void)state;
+	activate(cluster, 3);
+	in_use = header_on_disk(cluster, 0, 3);
+	deactivate(cluster, 3);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		slot_header_encode(&in_use, 3, metadata_on_disk(cluster, leg) + superblock_header_offset(3));
+	activate(cluster, 1);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	assert_true(is_recovered(cluster));
+	node_kill_daemon(cluster, 3);
+	lost_writer_runs(cluster, 4);
+	assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+	assert_null(strstr(warnings_of(cluster, 1), "still writes"));
+	cluster_free(cluster);
+}
+
 /* --- activations --- */
 
 /* Node 3 is a cluster of its own. */
@@ -532,6 +554,7 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_copies_nothing_beside_a_revived_writer),
 	    cmocka_unit_test(nobody_activates_beside_a_revived_writer),
 	    cmocka_unit_test(old_heartbeats_of_a_dead_node_raise_no_alarm),
+	    cmocka_unit_test(a_heartbeat_after_a_departure_raises_no_alarm),
 	    cmocka_unit_test(sixteen_nodes_start_after_a_power_cut),
 	    cmocka_unit_test(a_confirmation_is_checked_when_the_disks_return),
 	    cmocka_unit_test(a_block_that_is_readable_again_raises_no_alarm),

@@ -221,13 +221,23 @@ static void note_revival(const struct context *context, node_id_t node)
 	refute(context, node);
 }
 
+/* The only proof is that boot's report that it has left. It may activate again, and a heartbeat can precede its new header. */
+static bool has_only_left(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return standing_has_proof(context, node) && !peers_unreadable(context->peers, node) &&
+	       !host_hears_dead(context->host, node, header->machine, header->boot);
+}
+
 /* For each proof but a pending verdict of fencing, before and after it has counted. */
 static void judge_by_proof(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
 	bool is_dead = standing_is_proven_dead(context, node);
 
-	if (slot->outside_ns != 0 && is_contradicted(context, node, MAX(slot->proof_ns, slot->outside_ns))) {
+	if (slot->outside_ns != 0 && !has_only_left(context, node) &&
+	    is_contradicted(context, node, MAX(slot->proof_ns, slot->outside_ns))) {
 		if (is_dead || peers_is_recovered(context->peers, node))
 			note_revival(context, node);
 		else
