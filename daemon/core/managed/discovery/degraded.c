@@ -203,11 +203,29 @@ static void watch_members(const struct context *context)
 			       "newer data on it");
 }
 
+/* These nodes have read a proposal that this one is still storing. It may fail further legs, which are then no longer judged. */
+static bool follow_own_proposal(const struct context *context, node_set_t nodes)
+{
+	if ((nodes & ~context->reports->users) != 0)
+		return false;
+	NODE_FOREACH (node, nodes) {
+		uint64_t generation = context_report(context, node)->record.generation;
+
+		if (generation <= context->superblock.generation ||
+		    !context_shares_epoch(context, generation) ||
+		    generation_node(generation) != context->node)
+			return false;
+	}
+	return degraded_is_commanded(context) && degraded_forces(context);
+}
+
 static void watch_records(const struct context *context)
 {
 	const struct degraded *degraded = context->degraded;
 	struct evidence now = evidence_against(context);
 
+	if (now.kind == EVIDENCE_LEAVING && follow_own_proposal(context, now.nodes))
+		return;
 	if (now.kind != EVIDENCE_CURRENT && now.kind != degraded->against &&
 	    !evidence_is_outdated(degraded->against))
 		lapse(context, effect_text(&context->host->effects,
