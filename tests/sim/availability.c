@@ -161,6 +161,35 @@ static bool has_only_rebuilding_disk(struct sim *sim, unsigned node, unsigned mi
 	return legs != 0;
 }
 
+static bool reaches_epoch(struct sim *sim, unsigned node, unsigned mirror, uint64_t decided)
+{
+	for (leg_set_t legs = reached_legs(sim, node, mirror); legs != 0; legs &= legs - 1) {
+		const struct superblock *label = disk_label(truth_disk(sim, mirror, leg_set_first(legs)));
+
+		if (label != NULL && label->generation >= decided)
+			return true;
+	}
+	return false;
+}
+
+/* The nodes that know the newest epoch cannot copy it to a leg in sync, and the others may not lead without it. */
+static bool epoch_is_out_of_reach(struct sim *sim, unsigned node, unsigned mirror)
+{
+	uint64_t decided = generation_decided(truth_label(sim, mirror)->generation);
+	bool is_announced = false;
+
+	MASK_FOREACH (member, sim->nodes[node].group) {
+		bool follows = sim->nodes[member].core != NULL &&
+			       status_of(sim, member, mirror).generation >= decided;
+
+		if (reached_complete_legs(sim, member, mirror) != 0 &&
+		    (follows || reaches_epoch(sim, member, mirror, decided)))
+			return false;
+		is_announced |= follows;
+	}
+	return is_announced;
+}
+
 static bool has_stopped(const struct sim_node *node, unsigned mirror)
 {
 	const struct sim_device *device = &node->devices[mirror];
@@ -262,7 +291,9 @@ static enum excuse find_need_for_command(struct sim *sim, unsigned node, unsigne
 		return EXCUSE_STALL_REBUILD;
 	if (lacks_reconnecting_source(sim, node, mirror))
 		return EXCUSE_STALL_RECONNECT;
-	return lacks_proof(sim, node, mirror) ? EXCUSE_STALL_NO_PROOF : EXCUSES;
+	if (lacks_proof(sim, node, mirror))
+		return EXCUSE_STALL_NO_PROOF;
+	return epoch_is_out_of_reach(sim, node, mirror) ? EXCUSE_STALL_EPOCH : EXCUSES;
 }
 
 /* EXCUSES if there is none. Where a command is needed, the status must name one. */

@@ -47,6 +47,7 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_STALL_NO_PROOF] = {"stall-no-proof", "no node can know that a leg is complete"},
     [EXCUSE_STALL_UNFENCED] = {"stall-unfenced", "an absent node is not fenced"},
     [EXCUSE_STALL_REBUILD] = {"stall-rebuild", "the leg has not recorded the end of its rebuild"},
+    [EXCUSE_STALL_EPOCH] = {"stall-epoch", "only nodes without a leg in sync have the newest epoch"},
     [EXCUSE_STALL_RECONNECT] = {"stall-reconnect", "the source is lost during a log reconnect"},
     [EXCUSE_LATE_WRITE] = {"late-write", "a disk is prepared under I/O that nothing shows"},
     [EXCUSE_ADVICE_UNTRIED] = {"advice-untried", "advice concerns a node whose daemon does not run"},
