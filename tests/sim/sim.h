@@ -408,6 +408,7 @@ struct sim_device {
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	uint64_t kept_ns;     /* the same for what is left of an inherited wait */
+	leg_set_t unread_legs; /* have been rebuilding since the last reload */
 	unsigned bios;
 	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
 	bool handed_over;   /* by the last daemon */

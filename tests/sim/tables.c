@@ -514,6 +514,15 @@ static int reported_error(const struct helper *helper, int error)
 
 static void health_catch_up(struct sim *sim, struct sim_node *node, unsigned mirror);
 
+static void note_unread_legs(struct sim_device *device, const struct helper *helper)
+{
+	if (helper->reloads || helper->plan.remove)
+		device->unread_legs = 0;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(helper->plan.listed, leg) && helper->plan.legs[leg].state == LEG_BUILDING)
+			device->unread_legs |= leg_bit(leg);
+}
+
 static void helper_end(const struct work *work, int error)
 {
 	struct sim_device *device = work->device;
@@ -523,6 +532,8 @@ static void helper_end(const struct work *work, int error)
 	if (error == -ESTALE || work->node->table_error_ns == work->sim->now_ns)
 		request_rate_note_change(work->sim, 0);
 	device->helpers = helper->next;
+	if (error == 0)
+		note_unread_legs(device, helper);
 	device->is_held = helper->plan.suspended && error == 0;
 	if (helper->daemon == work->node->daemon) {
 		struct input *input = host_input(EVENT_TABLES, helper->token, sizeof(helper->result));

@@ -276,6 +276,15 @@ static bool shows_itself_in_sync(struct sim_disk *disk, unsigned leg)
 	       leg_set_has(superblock_kept(&disk->label, &disk->label.proposal), leg);
 }
 
+/* The failure of another leg has begun first, and no reload is possible while any leg is suspended. */
+static bool reload_is_put_off(const struct sim_device *device, unsigned rebuilt)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (device->leg_suspended_ns[leg] != 0)
+			return leg_set_has(device->unread_legs, rebuilt);
+	return false;
+}
+
 /* The rebuild has just ended, and the node has yet to load the tables that read this leg. */
 static bool is_joining(const struct sim *sim, const struct sim_node *node, const struct sim_disk *disk,
 		       unsigned leg)
@@ -284,7 +293,7 @@ static bool is_joining(const struct sim *sim, const struct sim_node *node, const
 
 	return disk->behind_ns >= sim_before(sim->mirrors[disk->mirror].causes.rest_ns, 0) &&
 	       (device->leg_suspended_ns[leg] != 0 || device->helpers != NULL ||
-		node->table_error_ns >= disk->behind_ns);
+		node->table_error_ns >= disk->behind_ns || reload_is_put_off(device, leg));
 }
 
 /* A request may fail only if every leg in sync has failed for this node; a discard, if any disk has. */
