@@ -39,6 +39,7 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
 				 "the kernel does not report a failed discard or held write"},
     [EXCUSE_UNREPORTED_READ] = {"unreported-read",
 				"a read fails on the only leg, whose disk answers the daemon"},
+    [EXCUSE_BUSY_LEG] = {"busy-leg", "a saturated leg hides a part of the wait of a write"},
     [EXCUSE_JOINING_LEG] = {"joining-leg", "a read fails before the node's tables have a rebuilt leg"},
     [EXCUSE_STALL_NO_DAEMON] = {"stall-no-daemon", "the node's daemon does not run"},
     [EXCUSE_STALL_NO_QUORUM] = {"stall-no-quorum", "the node has no quorum"},

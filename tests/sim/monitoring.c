@@ -7,7 +7,9 @@
 #include "tests/sim/writers.h"
 #include "daemon/core/timers.h"
 
-#define NOTICE_NS (3 * SECOND) /* until the next heartbeat has failed */
+#define NOTICE_NS    (3 * SECOND) /* until the next heartbeat has failed */
+#define BUSY_SAMPLES 4		  /* about 2 s */
+#define BUSY_GAP_NS  (5 * SECOND)
 
 static const char HAS_WAITED[] = "has waited for 11 s";
 
@@ -55,6 +57,33 @@ static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspende
 	device->earliest_ns = earlier(device->kept_ns, device->earliest_ns);
 }
 
+/* A known limit: the writes of a saturated leg hide up to twice their duration, even if the kernel then holds them. */
+static void track_load(struct sim_node *node, unsigned mirror, const struct io_sample *sample, uint64_t at_ns)
+{
+	struct sim_device *device = &node->devices[mirror];
+	uint64_t hidden_ns = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct leg_load *load = &device->loads[leg];
+		uint32_t total_ms = sample->legs[leg].queues[IO_WRITES].total_ms;
+		uint64_t worked_ns = total_ms > load->total_ms ? 2 * MS * (total_ms - load->total_ms) : 0;
+
+		load->total_ms = total_ms;
+		if (sample->mirror.queues[IO_WRITES].in_flight == 0 ||
+		    at_ns >= load->saturated_ns + BUSY_GAP_NS)
+			load->saturated = 0;
+		if (worked_ns > at_ns - device->sampled_ns) {
+			load->saturated++;
+			load->saturated_ns = at_ns;
+		}
+		if (load->saturated >= BUSY_SAMPLES)
+			hidden_ns = later(hidden_ns, worked_ns);
+	}
+	for (struct user_bio *bio = node->bios; hidden_ns != 0 && bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->mirror == mirror && bio->type != KERNEL_READ)
+			bio->hidden_ns = earlier(bio->hidden_ns + hidden_ns, at_ns - bio->begun_ns);
+}
+
 static void take_sample(const struct sim *sim, struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const struct sim_device *device = &node->devices[mirror];
@@ -64,6 +93,7 @@ static void take_sample(const struct sim *sim, struct sim_node *node, unsigned m
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		sample.legs[leg] = sample_device(node->kernel, device->legs[leg], true, at_start);
+	track_load(node, mirror, &sample, at_ns);
 	track_waits(node, mirror, sample.mirror.suspended, at_ns);
 	core_take_sample(node->core, at_ns, &sim->mirrors[mirror].label.mirror, &sample);
 }
@@ -116,10 +146,13 @@ static const char *find_outage(struct sim *sim, const struct sim_node *node, uns
 	if (must_report_read(sim, node, mirror, at_ns))
 		return "has failed to read the only leg";
 	since_ns = later(since_ns, node->devices[mirror].false_drain_ns);
-	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
-		if (bio->id && bio->mirror == mirror &&
-		    at_ns >= later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS)
+	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++) {
+		uint64_t due_ns = later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS;
+
+		if (bio->id && bio->mirror == mirror && at_ns >= due_ns &&
+		    !excuse_if(sim, EXCUSE_BUSY_LEG, at_ns < due_ns + bio->hidden_ns))
 			return HAS_WAITED;
+	}
 	return NULL;
 }
 

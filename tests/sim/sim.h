@@ -339,6 +339,7 @@ struct user_bio {
 	unsigned mirror, watched, block;
 	bool fua;
 	bool is_unwatched;	      /* a write to a region without content */
+	uint64_t hidden_ns;	      /* the part of its wait that a saturated leg accounts for */
 	uint64_t visible_ns;	      /* from when the status must count its wait */
 	uint64_t earliest_ns;	      /* from when the status may count it */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
@@ -395,6 +396,13 @@ struct writer {
 	node_mask_t outsiders; /* have written outside its group ever since its activation began */
 };
 
+/* monitoring.c */
+struct leg_load {
+	uint32_t total_ms;     /* of its completed writes, at the last sample */
+	unsigned saturated;    /* samples that have found it so */
+	uint64_t saturated_ns; /* the last of them */
+};
+
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, route, direct, legs[LEGS]; /* devices of the kernel model, -1: none */
@@ -409,6 +417,7 @@ struct sim_device {
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	uint64_t kept_ns;     /* the same for what is left of an inherited wait */
 	leg_set_t unread_legs; /* have been rebuilding since the last reload */
+	struct leg_load loads[LEGS];
 	unsigned bios;
 	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
 	bool handed_over;   /* by the last daemon */
