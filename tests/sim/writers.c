@@ -10,22 +10,6 @@
 
 /* --- the record --- */
 
-/* Each write to the superblock area carries a new heartbeat. */
-void writers_block_landed(struct sim *sim, unsigned number, const struct sim_disk *disk, const uint8_t *block,
-			  uint64_t offset_bytes)
-{
-	struct sim_node *self = &sim->nodes[number];
-
-	if (!sim->has_spares || offset_bytes >= SUPERBLOCK_AREA_BYTES ||
-	    memcmp(block + HEARTBEAT_OFFSET, disk->metadata + offset_bytes + HEARTBEAT_OFFSET,
-		   SECTOR_BYTES) != 0)
-		return;
-	self->devices[disk->mirror].writer.heartbeat_ns[disk->number] = sim->now_ns;
-	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		if (node != self && node->node_id == self->node_id)
-			node->devices[disk->mirror].writer.has_twin = true;
-}
-
 /* Since when some leg in sync has had no heartbeat of the machine; 0: one never has. */
 static uint64_t silent_since_ns(struct sim *sim, const struct sim_node *node, unsigned mirror)
 {
@@ -170,6 +154,22 @@ static void note_return(struct sim *sim, const struct sim_node *node, unsigned m
 		return;
 	for (unsigned i = 0; i < sim->mirror_count; i++)
 		sim->mirrors[i].alarm.has_cause = sim->mirrors[i].alarm.is_allowed = true;
+}
+
+/* Each write to the superblock area carries a new heartbeat. */
+void writers_block_landed(struct sim *sim, unsigned number, const struct sim_disk *disk, const uint8_t *block,
+			  uint64_t offset_bytes)
+{
+	struct sim_node *self = &sim->nodes[number];
+
+	if (!sim->has_spares || offset_bytes >= SUPERBLOCK_AREA_BYTES ||
+	    memcmp(block + HEARTBEAT_OFFSET, disk->metadata + offset_bytes + HEARTBEAT_OFFSET,
+		   SECTOR_BYTES) != 0)
+		return;
+	self->devices[disk->mirror].writer.heartbeat_ns[disk->number] = sim->now_ns;
+	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		if (node != self && node->node_id == self->node_id)
+			node->devices[disk->mirror].writer.has_twin = true;
 }
 
 void writers_write_begins(struct sim *sim, const struct disk_io *io, struct sim_disk *disk)
