@@ -156,6 +156,15 @@ static void note_return(struct sim *sim, const struct sim_node *node, unsigned m
 		sim->mirrors[i].alarm.has_cause = sim->mirrors[i].alarm.is_allowed = true;
 }
 
+/* The machine resumed writing in time, but its first heartbeat on this disk lands too late. */
+static bool returns_slowly(const struct sim *sim, const struct writer *writer, const struct sim_disk *disk)
+{
+	uint64_t last_ns = writer->heartbeat_ns[disk->number], due_ns = last_ns + SILENCE_NS;
+
+	return last_ns != 0 && last_ns < writer->begun_ns && writer->begun_ns < due_ns &&
+	       due_ns <= sim->now_ns;
+}
+
 /* Each write to the superblock area carries a new heartbeat. */
 void writers_block_landed(struct sim *sim, unsigned number, const struct sim_disk *disk, const uint8_t *block,
 			  uint64_t offset_bytes)
@@ -166,6 +175,8 @@ void writers_block_landed(struct sim *sim, unsigned number, const struct sim_dis
 	    memcmp(block + HEARTBEAT_OFFSET, disk->metadata + offset_bytes + HEARTBEAT_OFFSET,
 		   SECTOR_BYTES) != 0)
 		return;
+	if (returns_slowly(sim, &self->devices[disk->mirror].writer, disk))
+		note_return(sim, self, disk->mirror);
 	self->devices[disk->mirror].writer.heartbeat_ns[disk->number] = sim->now_ns;
 	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 		if (node != self && node->node_id == self->node_id)
