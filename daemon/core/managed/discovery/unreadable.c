@@ -31,11 +31,17 @@ static bool heartbeats_will_repair(const struct context *context, const struct e
 	return true;
 }
 
+void unreadable_note_failed(const struct context *context, leg_set_t legs)
+{
+	context->unreadable->failed = legs;
+}
+
 /* A disk that hangs cannot take over. Its I/O is made to fail only while another leg counts as working (faults/hang.c). */
 static bool can_give_up(const struct context *context, unsigned leg)
 {
 	leg_set_t others = disks_serving(context) & ~disks_suspects(context) & ~leg_bit(leg);
 
+	others &= ~context->unreadable->failed;
 	for (unsigned other = 0; other < LEGS; other++)
 		if (leg_set_has(others, other) && disk_io_silence_ns(context, other) < DISK_SILENT_NS)
 			return disks_is_dispensable(context, leg);

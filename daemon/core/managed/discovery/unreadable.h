@@ -17,6 +17,7 @@ struct unreadable {
 	    headers_ns;	   /* the number of the last read of the slot headers, and when it began */
 	uint64_t check_ns; /* when this node next reads its own bitmaps; 0: no leg is rebuilding */
 	struct bitmaps own;
+	leg_set_t failed; /* see unreadable_note_failed() */
 };
 
 void unreadable_fini(struct unreadable *unreadable);
@@ -42,5 +43,8 @@ void unreadable_reclaim(const struct context *context);
 /* Read such headers again every second, and rewrite this node's own header and bitmaps. */
 void unreadable_advance(const struct context *context);
 void unreadable_bitmaps_read(const struct context *context, const struct event *event);
+
+/* These legs cannot take over from one with an unreadable block, even if only the table still shows their errors. */
+void unreadable_note_failed(const struct context *context, leg_set_t legs);
 
 #endif

@@ -4,6 +4,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
@@ -147,6 +148,7 @@ void failure_request_change(struct failure *failure)
 		return;
 	}
 	failed = legs_to_fail(failure);
+	unreadable_note_failed(context, failed);
 	kept = superblock_in_sync(&context->superblock) & ~failed;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!leg_set_has(failed, leg))
