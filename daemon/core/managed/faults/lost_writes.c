@@ -186,6 +186,13 @@ bool lost_writes_is_busy(const struct lost_writes *lost)
 	       !slot_is_on_a_leg_in_sync(lost->context->slot, lost->slot_version);
 }
 
+void lost_writes_conclude(struct lost_writes *lost)
+{
+	if ((lost->doubted & superblock_in_sync(&lost->context->superblock)) != 0)
+		raise_alarm(lost);
+	lost->doubted = 0;
+}
+
 /* --- the command --- */
 
 const char *lost_writes_accept(struct lost_writes *lost, uint64_t token)

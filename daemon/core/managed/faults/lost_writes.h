@@ -38,6 +38,9 @@ void lost_writes_advance(struct lost_writes *lost);
 /* An error is still being examined, or its alarm is not on a disk yet. */
 bool lost_writes_is_busy(const struct lost_writes *lost);
 
+/* The slot is about to be released. No other node knows of a doubted leg, so one that is still in sync raises the alarm. */
+void lost_writes_conclude(struct lost_writes *lost);
+
 /* `mirrorlogctl accept-loss`. Returns NULL, or why it is refused. */
 const char *lost_writes_accept(struct lost_writes *lost, uint64_t token);
 

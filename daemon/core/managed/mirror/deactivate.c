@@ -236,6 +236,7 @@ static bool release_slot(struct mirror *mirror)
 			  region_set_is_empty(slot_marks(context->slot)) && disks_all_work(context) &&
 			      linger_is_idle(&mirror->linger) &&
 			      peers_answered(context->peers, mirror->lifecycle.headers_ticket)));
+	lost_writes_conclude(&mirror->lost_writes);
 	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,
 						      standing_self_is_declared_dead(context));
 	return lifecycle_move_with(mirror, PHASE_LEAVING, INCARNATION_RELEASED);
