@@ -563,6 +563,11 @@ uint64_t ballot_blocked_until_ns(const struct ballot *ballot)
 	return ballot->blocked_until_ns;
 }
 
+void ballot_unblock(struct ballot *ballot)
+{
+	ballot->blocked_until_ns = 0;
+}
+
 /* --- invariants --- */
 
 void ballot_check_invariants(const struct ballot *ballot)

@@ -65,6 +65,9 @@ void ballot_resign(struct ballot *ballot);
 /* After a leg change has failed on a disk, other nodes lead until then. */
 uint64_t ballot_blocked_until_ns(const struct ballot *ballot);
 
+/* A forced ballot must not wait for earlier failures: a disk that is still readable would end the activation without it. */
+void ballot_unblock(struct ballot *ballot);
+
 /* Copy the current epoch to the members that lack it. */
 void ballot_spread(const struct ballot *ballot);
 

@@ -150,6 +150,7 @@ static bool settle(struct mirror *mirror)
 						       : begin_incarnation(mirror);
 	if (degraded_is_next(context)) {
 		search_close_broken(context);
+		ballot_unblock(&mirror->ballot);
 		return begin_incarnation(mirror);
 	}
 	if (may_resume(mirror))
