@@ -182,6 +182,10 @@ static void judge_errors(struct lost_writes *lost)
 
 bool lost_writes_is_busy(const struct lost_writes *lost)
 {
+	/* The flushes of a leg change may yet report a loss, and nothing else makes a deactivation wait for them. */
+	if (disk_io_is_pending(lost->context, FOR_SURVIVOR_FLUSH, ALL_LEGS) ||
+	    disk_io_is_pending(lost->context, FOR_LEG_FLUSH, ALL_LEGS))
+		return true;
 	return lost->doubted != 0 || disk_io_is_pending(lost->context, FOR_LOSS_PROBE, ALL_LEGS) ||
 	       !slot_is_on_a_leg_in_sync(lost->context->slot, lost->slot_version);
 }
