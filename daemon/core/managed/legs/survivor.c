@@ -45,6 +45,9 @@ static leg_set_t legs_to_check(const struct context *context)
 
 	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
 		return 0;
+	/* A disk reports a lost cache only once, and this node would leave with that report. */
+	if (context->incarnation == INCARNATION_RELEASED)
+		return 0;
 	NODE_FOREACH (node, nodes_requesting(context))
 		if ((rules_legs_failed_by(context, node) & in_sync) != 0)
 			legs |= in_sync & ~rules_legs_failed_by(context, node);
