@@ -29,16 +29,24 @@ static void add_ballot(struct superblock *superblock, struct ballots *ballots, u
 					      leg_change_failing(&change->proposal));
 }
 
-static void add_ballots(struct superblock *superblock, struct ballots *ballots, const uint8_t *bytes)
+static void add_proposals(struct superblock *superblock, struct ballots *ballots, const uint8_t *bytes)
 {
 	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
 	     block += BLOCK_BYTES) {
-		struct accept_record accepted;
 		struct superblock proposed;
 
 		if (superblock_decode_block(block, &proposed) == SUPERBLOCK_GOOD &&
 		    uuid_equal(&proposed.mirror, &superblock->mirror))
 			add_ballot(superblock, ballots, proposed.generation, &proposed);
+	}
+}
+
+static void add_accept_records(struct superblock *superblock, struct ballots *ballots, const uint8_t *bytes)
+{
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES) {
+		struct accept_record accepted;
+
 		if (!accept_decode(block, &accepted) ||
 		    !uuid_equal(&accepted.next.mirror, &superblock->mirror) ||
 		    generation_decided(accepted.ballot) != generation_decided(superblock->generation))
@@ -113,7 +121,9 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 		struct superblock decided = superblock_decided(&newest);
 
 		newest = decided;
-		add_ballots(&newest, ret_ballots, bytes);
+		/* A ballot can adopt another change than it has proposed. Its voters follow the proposal, so that wins the tie. */
+		add_proposals(&newest, ret_ballots, bytes);
+		add_accept_records(&newest, ret_ballots, bytes);
 		/* Each sector is valid, but a node also writes these combinations of them. */
 		if (!superblock_is_valid(&decided) || !superblock_is_valid(&newest))
 			return SUPERBLOCK_BROKEN;

@@ -100,6 +100,30 @@ static void test_ballot_without_a_leg_change_hides_no_proposal(void **state)
 	assert_int_equal(ballots.kept, leg_bit(0));
 }
 
+static void test_proposal_precedes_the_change_that_its_ballot_has_adopted(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), plain = before, proposal;
+	struct accept_record accepted = {.next = sample_superblock(epoch(5))};
+	struct ballots ballots;
+
+	(void)state;
+	before.legs[1].state = plain.legs[1].state = LEG_BUILDING;
+	proposal = sample_proposal(&before, 3, 1, 1);
+	plain.generation = generation_of_ballot(before.generation, 5, leg_bit(0), 1);
+	accepted.ballot = proposal.generation;
+	accepted.next.proposal = proposal.proposal;
+	accepted.next.proposal.state = LEG_GOOD;
+	for (unsigned newer = 0; newer < BLOCKS_PER_NODE; newer++) {
+		for (unsigned copy = 0; copy < BLOCKS_PER_NODE; copy++) {
+			superblock_encode(copy == newer ? &plain : &proposal, block_of(1, copy));
+			accept_encode(&accepted, block_of(1, copy));
+		}
+		assert_int_equal(decode(&ballots).generation, proposal.generation);
+		assert_int_equal(decode(&ballots).proposal.state, LEG_OUT);
+		assert_int_equal(ballots.accepted.next.proposal.state, LEG_GOOD);
+	}
+}
+
 static void test_highest_accept_record_of_the_epoch_counts(void **state)
 {
 	struct superblock before = sample_superblock(epoch(4)), plain = before;
@@ -454,6 +478,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_accept_record_is_followed_as_a_proposal, clear_area),
 	    cmocka_unit_test_setup(test_highest_ballot_is_followed_and_all_narrow_the_kept_legs, clear_area),
 	    cmocka_unit_test_setup(test_ballot_without_a_leg_change_hides_no_proposal, clear_area),
+	    cmocka_unit_test_setup(test_proposal_precedes_the_change_that_its_ballot_has_adopted, clear_area),
 	    cmocka_unit_test_setup(test_highest_accept_record_of_the_epoch_counts, clear_area),
 	    cmocka_unit_test_setup(test_ballot_that_does_not_fit_the_legs_is_damage, clear_area),
 	    cmocka_unit_test_setup(test_version_1_proposal_counts_as_a_ballot, clear_area),
