@@ -511,6 +511,38 @@ static void the_original_of_a_rejected_clone_is_used(void **state)
 	cluster_free(cluster);
 }
 
+static void an_original_that_reads_like_its_clone_can_be_given_up(void **state)
+{
+	unsigned refusals = 0;
+
+	(void)state;
+	/* One of the blocks has the only heartbeat that the clone lacks. */
+	for (uint64_t block = 0; block < BLOCKS_PER_NODE; block++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		luid_t before = table_of(cluster, 1);
+
+		snapshot_take(cluster, 1);
+		snapshot_replaces_leg(cluster, 1, 2);
+		assert_activation_refused(cluster, 2, "is refused");
+		node_kill_daemon(cluster, 1);
+		bad_blocks_are_repairable(cluster);
+		block_becomes_unreadable(cluster, 1, block * BLOCK_BYTES);
+		searches_wait(cluster, true);
+		node_start(cluster, 1, false);
+		pass_ms(cluster, 100);
+		searches_wait(cluster, false);
+		pass_ms(cluster, 20000);
+		if (table_of(cluster, 1) == before) {
+			assert_status_says(cluster, 1, "--degraded");
+			refusals++;
+			assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+			writes(cluster, 1, 3);
+		}
+		cluster_free(cluster);
+	}
+	assert_int_equal(refusals, 1);
+}
+
 static void a_discarded_disk_does_not_start_by_itself(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -689,6 +721,7 @@ int main(void)
 	    cmocka_unit_test(a_refusal_outlives_the_record_that_caused_it),
 	    cmocka_unit_test(a_rejection_needs_no_earlier_record),
 	    cmocka_unit_test(the_original_of_a_rejected_clone_is_used),
+	    cmocka_unit_test(an_original_that_reads_like_its_clone_can_be_given_up),
 	    cmocka_unit_test(a_discarded_disk_does_not_start_by_itself),
 	    cmocka_unit_test(the_status_withdraws_a_verdict_that_is_overtaken),
 	    cmocka_unit_test(a_start_that_loses_quorum_can_be_repeated),
