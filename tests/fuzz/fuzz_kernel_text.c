@@ -61,9 +61,9 @@ static void check_targets(char *lines)
 	for (target_count = 0; lines != NULL && target_count < TARGETS_MAX; target_count++) {
 		text = strsep(&lines, "\n");
 		targets[target_count].type = type = strchr(text, ' ') != NULL ? strsep(&text, " ") : "";
-		FUZZ_CHECK(text != NULL);
 		targets[target_count].text = text;
 	}
+	FUZZ_CHECK(text != NULL);
 	FUZZ_CHECK(dm_table_contains(0, type, is_last_text) == (strlen(type) < DM_MAX_TYPE_NAME));
 	FUZZ_CHECK(device_find_write_error(&(struct port_config){0},
 					   &(struct target_layout){.start_sector = target_count - 1}) ==
