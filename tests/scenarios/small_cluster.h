@@ -40,6 +40,7 @@ struct cluster_shape {
 	bool is_always_quorate;	  /* so each partition is a cluster of its own */
 	uint32_t linger_regions;  /* 0: the core decides */
 	uint32_t widening_misses; /* 0: the core decides */
+	uint32_t round_blocks;	  /* 0: the core decides */
 	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */
 };
 struct small_cluster *cluster_new_of(const struct cluster_shape *shape);

@@ -264,9 +264,14 @@ static bool has_grown(const struct small_cluster *cluster, unsigned leg)
 }
 
 /* Node 2 completes a grow on leg 1 alone. Then that leg fails, and leg 0 returns but is slow to take the resync bits. */
-static struct small_cluster *cluster_keeping_leg_without_growth(void)
+static struct small_cluster *cluster_keeping_leg_without_growth(uint32_t round_blocks)
 {
-	struct small_cluster *cluster = cluster_new(true);
+	const struct cluster_shape shape = {.nodes = CLUSTER_NODES,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .round_blocks = round_blocks};
+	struct small_cluster *cluster = cluster_new_of(&shape);
 
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -298,7 +303,7 @@ static struct small_cluster *cluster_keeping_leg_without_growth(void)
 
 static void a_proposal_does_not_bring_the_size_before_its_resync_bits(void **state)
 {
-	struct small_cluster *cluster = cluster_keeping_leg_without_growth();
+	struct small_cluster *cluster = cluster_keeping_leg_without_growth(0);
 
 	(void)state;
 	assert_false(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
@@ -316,11 +321,24 @@ static void a_proposal_does_not_bring_the_size_before_its_resync_bits(void **sta
 
 static void a_leg_that_has_missed_a_grow_is_kept_once_it_has_the_resync_bits(void **state)
 {
-	struct small_cluster *cluster = cluster_keeping_leg_without_growth();
+	struct small_cluster *cluster = cluster_keeping_leg_without_growth(0);
 
 	(void)state;
 	writes_wait(cluster, false);
 	pass_ms(cluster, 15000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+static void a_leg_catches_up_with_a_grow_in_several_rounds_while_the_other_fails(void **state)
+{
+	struct small_cluster *cluster = cluster_keeping_leg_without_growth(1);
+
+	(void)state;
+	writes_wait(cluster, false);
+	pass_ms(cluster, 30000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
 	writes(cluster, 2, 5);
@@ -342,6 +360,7 @@ int main(void)
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
 	    cmocka_unit_test(a_proposal_does_not_bring_the_size_before_its_resync_bits),
 	    cmocka_unit_test(a_leg_that_has_missed_a_grow_is_kept_once_it_has_the_resync_bits),
+	    cmocka_unit_test(a_leg_catches_up_with_a_grow_in_several_rounds_while_the_other_fails),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,6 +18,12 @@ static void blocks_fini(struct slot_blocks *blocks)
 	blocks->header = false;
 }
 
+static bool blocks_are_empty(const struct slot_blocks *blocks)
+{
+	return !blocks->header && region_set_is_empty(&blocks->marks) &&
+	       region_set_is_empty(&blocks->resync_bits);
+}
+
 void slot_fini(struct slot *slot)
 {
 	region_set_fini(&slot->marks);
@@ -28,6 +34,8 @@ void slot_fini(struct slot *slot)
 	region_set_fini(&slot->copied);
 	blocks_fini(&slot->changed);
 	blocks_fini(&slot->missed);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		blocks_fini(&slot->lacking[leg]);
 	blocks_fini(&slot->writing);
 }
 
@@ -322,11 +330,20 @@ void slot_add_growth(struct slot *slot, uint64_t old_bytes, uint64_t region_byte
 	slot->growth_version = slot_hurry(slot);
 }
 
+static leg_set_t lagging_legs(const struct slot *slot)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= blocks_are_empty(&slot->lacking[leg]) ? 0 : leg_bit(leg);
+	return legs;
+}
+
 leg_set_t slot_legs_with_growth(const struct slot *slot)
 {
 	if (slot->durable >= slot->growth_version)
 		return ALL_LEGS;
-	return slot->reached >= slot->growth_version ? ALL_LEGS & ~slot->lagging : 0;
+	return slot->reached >= slot->growth_version ? ALL_LEGS & ~lagging_legs(slot) : 0;
 }
 
 void slot_drop_beyond(struct slot *slot, uint64_t regions)
@@ -406,12 +423,6 @@ bool slot_was_tried_since(const struct slot *slot, uint64_t since_ns)
 
 /* --- rounds --- */
 
-static bool blocks_are_empty(const struct slot_blocks *blocks)
-{
-	return !blocks->header && region_set_is_empty(&blocks->marks) &&
-	       region_set_is_empty(&blocks->resync_bits);
-}
-
 /* Move up to `room` blocks from one set to the other. Returns how many. */
 static unsigned blocks_take(struct region_set *from, struct region_set *to, unsigned room)
 {
@@ -443,6 +454,13 @@ static void blocks_return(const struct slot_blocks *from, struct slot_blocks *to
 	to->header |= from->header;
 	region_set_union_with(&to->marks, &from->marks);
 	region_set_union_with(&to->resync_bits, &from->resync_bits);
+}
+
+static void blocks_subtract(struct slot_blocks *from, const struct slot_blocks *blocks)
+{
+	from->header &= !blocks->header;
+	region_set_subtract(&from->marks, &blocks->marks);
+	region_set_subtract(&from->resync_bits, &blocks->resync_bits);
 }
 
 /* Adjacent blocks are written with one request. */
@@ -501,9 +519,19 @@ static void update_scope(struct slot *slot, const struct superblock *superblock)
 	slot->header.scope = scope;
 }
 
+/* While a leg fails, the first missed blocks are repeated. A ballot to fail it waits until the others have all those of a grow. */
+static struct slot_blocks *next_blocks(struct slot *slot)
+{
+	leg_set_t returned = slot->durable < slot->growth_version ? slot->written & lagging_legs(slot) : 0;
+
+	if (!blocks_are_empty(&slot->changed))
+		return &slot->changed;
+	return returned != 0 ? &slot->lacking[leg_set_first(returned)] : &slot->missed;
+}
+
 struct slot_round slot_begin_round(struct slot *slot, struct host *host, const struct superblock *superblock)
 {
-	struct slot_blocks *from = blocks_are_empty(&slot->changed) ? &slot->missed : &slot->changed;
+	struct slot_blocks *from = next_blocks(slot);
 	unsigned room = host->config.round_blocks, taken = 0;
 	node_id_t node = host->config.node;
 	struct slot_round round = {0};
@@ -547,7 +575,8 @@ struct slot_round slot_begin_round(struct slot *slot, struct host *host, const s
 static void leg_written(struct slot *slot, unsigned leg)
 {
 	if (slot->round_version > slot->durable)
-		slot->lagging &= ~leg_bit(leg);
+		blocks_fini(&slot->lacking[leg]);
+	blocks_subtract(&slot->lacking[leg], &slot->writing);
 	if (!slot->writing.header)
 		return;
 	slot->header_stored[leg] = slot->header_version;
@@ -563,7 +592,9 @@ void slot_end_round(struct slot *slot, const struct host *host, const struct sup
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(written, leg))
 			leg_written(slot, leg);
-	slot->lagging |= missed;
+		else if (leg_set_has(missed, leg))
+			blocks_return(&slot->writing, &slot->lacking[leg]);
+	slot->written = written;
 	slot->tried_ns = begun_ns;
 	if (reached)
 		slot->reached = slot->round_reaches;

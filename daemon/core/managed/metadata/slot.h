@@ -34,13 +34,14 @@ struct slot {
 	uint64_t awaited_version; /* of the last change of the header, or slot_new_version() */
 	uint64_t growth_version;  /* of the last addition of regions that a grow brings in */
 	uint64_t vote_version;	  /* of the last vote, or its withdrawal */
-	leg_set_t lagging;	  /* they have missed a round, and have not got its blocks since */
+	leg_set_t written;	  /* they have taken the last round */
 	bool dirty_again;	  /* resync bits were added in the locked window */
 	bool wants_headers; /* a write waits for the next round, and then for the headers of all nodes */
 	bool urgent;	    /* somebody waits for a change; others go along with the next round */
 	struct slot_blocks changed; /* on no good leg yet */
 	struct slot_blocks
 	    missed; /* on a good leg, but not on all: written again when nothing else is left */
+	struct slot_blocks lacking[LEGS]; /* that leg has missed their last write */
 	struct slot_blocks writing;
 	uint64_t round_version;		     /* becomes durable with the round */
 	uint64_t round_reaches;		     /* likewise for `reached` */
