@@ -510,6 +510,27 @@ static void a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy(void **s
 	}
 }
 
+static void a_reservation_conflict_costs_no_full_copy(void **state)
+{
+	(void)state;
+	for (unsigned is_late = 0; is_late <= 1; is_late++) {
+		struct small_cluster *cluster = cluster_with_lost_write(false);
+
+		deactivate(cluster, 1);
+		pass_ms(cluster, 5000);
+		key_is_revoked(cluster, 1, 2);
+		writes_wait(cluster, is_late);
+		health_is(cluster, 2, "AD");
+		health_is(cluster, 2, "AA");
+		pass_ms(cluster, 100);
+		writes_wait(cluster, false);
+		pass_ms(cluster, 15000);
+		assert_non_null(strstr(warnings_of(cluster, 2), "reservation conflict"));
+		assert_false(dirty_on_disk(cluster, 0, 2, 0));
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -533,6 +554,7 @@ int main(void)
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_before_the_report),
 	    cmocka_unit_test(a_dead_writer_costs_a_full_copy_only_if_the_disk_has_a_cache_and_answers),
 	    cmocka_unit_test(a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy),
+	    cmocka_unit_test(a_reservation_conflict_costs_no_full_copy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -19,6 +19,7 @@ void lost_writers_suspect(struct lost_writers *writers, const struct context *co
 		writers->error_ns = error_ns;
 		writers->generation = generation_decided(context->superblock.generation);
 	}
+	writers->unexplained |= leg_bit(leg) & ~writers->legs;
 	writers->legs |= leg_bit(leg);
 	writers->headers_ticket = 0;
 }
@@ -69,14 +70,25 @@ static bool is_decided(const struct lost_writers *writers, const struct context 
 		(~disks_working(context) | disks_suspects(context) | change_pending_failures(context))) == 0;
 }
 
-void lost_writers_advance(struct lost_writers *writers, const struct context *context)
+/* A conflict does not explain an error from before a write that met none. */
+static void excuse_conflicts(struct lost_writers *writers, const struct context *context)
+{
+	for (leg_set_t legs = writers->unexplained; legs != 0; legs &= legs - 1)
+		if (disks_has_conflict(context, leg_set_first(legs)))
+			writers->legs &= ~leg_bit(leg_set_first(legs));
+}
+
+void lost_writers_advance(struct lost_writers *writers, const struct context *context, bool knows_conflicts)
 {
 	node_set_t gone;
 	bool is_final;
 
 	if (writers->headers_version != peers_version(context->peers))
 		track_incarnations(writers, context);
-	if (writers->legs == 0)
+	excuse_conflicts(writers, context);
+	if (knows_conflicts || phase_has(context, TRAIT_DEACTIVATING))
+		writers->unexplained = 0;
+	if ((writers->legs & ~writers->unexplained) == 0)
 		return;
 	if (writers->headers_ticket == 0 && is_decided(writers, context))
 		writers->headers_ticket = peers_ask(context->peers);

@@ -14,7 +14,8 @@ struct lost_writers {
 	node_set_t in_use;
 	uint64_t recent_until_ns; /* an error before then may concern an incarnation that has ended */
 
-	leg_set_t legs;		       /* may have lost their caches, and the writers are not accounted for */
+	leg_set_t legs;	       /* may have lost their caches, and the writers are not accounted for */
+	leg_set_t unexplained; /* those of them whose error may yet prove to be a reservation conflict */
 	uint64_t error_ns, generation; /* at the first of those errors */
 	uint64_t headers_ticket;       /* of a read after the legs were failed or kept; 0: none */
 };
@@ -22,7 +23,9 @@ struct lost_writers {
 /* The disk has a volatile cache, and has answered a read after failing a write or flush. */
 void lost_writers_suspect(struct lost_writers *writers, const struct context *context, unsigned leg,
 			  uint64_t error_ns);
-void lost_writers_advance(struct lost_writers *writers, const struct context *context);
+
+/* `knows_conflicts`: the slot has been written since the last error that the kernel has shown. */
+void lost_writers_advance(struct lost_writers *writers, const struct context *context, bool knows_conflicts);
 
 static inline bool lost_writers_are_recent(const struct lost_writers *writers, uint64_t error_ns)
 {

@@ -251,7 +251,8 @@ void lost_writes_advance(struct lost_writes *lost)
 	/* A probe can hang until its leg has been failed and rebuilt. */
 	lost->probed &= superblock_in_sync(&context->superblock);
 	if (context_is_in_use(context))
-		lost_writers_advance(&lost->writers, context);
+		lost_writers_advance(&lost->writers, context,
+				     slot_was_tried_since(context->slot, lost->flagged_ns));
 	if ((lost->failed | lost->doubted) != 0 && context_is_in_use(context))
 		judge_errors(lost);
 	if (lost->command != 0)
