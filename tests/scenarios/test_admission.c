@@ -468,6 +468,32 @@ static void reopened_disk_gets_no_table_before_its_check(void **state)
 	cluster_free(cluster);
 }
 
+static void late_answer_of_a_slow_disk_does_not_hide_a_twin(void **state)
+{
+	const struct slot_header twin = {.state = SLOT_IN_USE, .machine = 7, .boot = 7, .life = 7};
+
+	(void)state;
+	for (unsigned delay_ms = 0; delay_ms < 2 * INTERVAL_MS; delay_ms += 50) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		leg_takes_ms(cluster, 0, 1, 100);
+		reads_wait(cluster, 1, true);
+		command_begins(cluster, 1, &ACTIVATION);
+		pass_ms(cluster, INTERVAL_MS / 2);
+		for (unsigned leg = 0; leg < 2; leg++) {
+			twin_writes_heartbeat(cluster, leg, 1);
+			slot_header_encode(&twin, 1,
+					   metadata_on_disk(cluster, leg) + superblock_header_offset(1));
+		}
+		pass_ms(cluster, delay_ms);
+		reads_wait(cluster, 1, false);
+		pass_ms(cluster, WATCH_MS);
+		assert_int_equal(header_on_disk(cluster, 0, 1).life, twin.life);
+		assert_int_equal(header_on_disk(cluster, 1, 1).life, twin.life);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -497,6 +523,7 @@ int main(void)
 	    cmocka_unit_test(disk_unchecked_since_the_challenge_gets_neither_slot_nor_table),
 	    cmocka_unit_test(activation_ends_if_the_only_complete_disk_is_rejected),
 	    cmocka_unit_test(reopened_disk_gets_no_table_before_its_check),
+	    cmocka_unit_test(late_answer_of_a_slow_disk_does_not_hide_a_twin),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

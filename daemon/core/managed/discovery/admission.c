@@ -383,8 +383,7 @@ enum admission_result admission_request(const struct context *context, struct co
 	machine_move(&admission->state, ADMITTED);
 	heartbeat_start(context);
 	for (unsigned leg = 0; leg < LEGS && !context_devices_exist(context); leg++)
-		if (heartbeat_is_verified(context, leg))
-			heartbeat_verify(context, leg);
+		heartbeat_verify(context, leg);
 	return ADMISSION_GRANTED;
 }
 
