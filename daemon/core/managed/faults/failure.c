@@ -14,6 +14,20 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
+/* The open proposal waits for a kept disk that has failed, and the table's errors would leave no leg for another proposal. */
+static bool status_blocks_proposal(const struct failure *failure)
+{
+	const struct context *context = failure->context;
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t usable = superblock_in_sync(superblock) & pledge_voted(context) & disks_working(context);
+
+	for (; usable != 0; usable &= usable - 1)
+		if (!devices_leg_fails_writes(failure->devices, leg_set_first(usable)))
+			return false;
+	return leg_change_is_failure(&superblock->proposal) &&
+	       (superblock_kept(superblock, &superblock->proposal) & ~disks_working(context)) != 0;
+}
+
 /* A table keeps reporting errors that are over. Its reload may have to wait until another leg is out. */
 static bool status_is_current(const struct failure *failure, unsigned leg)
 {
@@ -26,7 +40,7 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 	leg_set_t usable = can_reload ? disks_present(context) : disks_working(context);
 
 	return !context_devices_are_halted(context) && (others & ~usable) == 0 &&
-	       !devices_are_suspending(failure->devices);
+	       !devices_are_suspending(failure->devices) && !status_blocks_proposal(failure);
 }
 
 /* A disk that a new superblock names is searched for first. */
