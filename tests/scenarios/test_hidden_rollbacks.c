@@ -272,6 +272,30 @@ static void the_other_leg_keeps_a_rejection_that_no_node_remembers(void **state)
 	cluster_free(cluster);
 }
 
+/* The late heartbeat brings a newer superblock, as if release 0.2 had erased the other one. */
+static void a_rollback_during_the_conversion_leaves_a_receipt(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint8_t late[BLOCK_BYTES];
+	uint64_t block;
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	command_is_sent(cluster, 1, &ACTIVATION);
+	for (unsigned step = 0;
+	     step < 1000 && !generation_has_epoch(heartbeats_on_disk(cluster, 0).generation); step++)
+		(void)command_takes_step(cluster, 1);
+	assert_true(generation_has_epoch(heartbeats_on_disk(cluster, 0).generation));
+	block = block_with(cluster, NEWEST);
+	memcpy(late, metadata_on_disk(cluster, 0) + block, sizeof(late));
+	snapshot_restore(cluster, 0);
+	memcpy(metadata_on_disk(cluster, 0) + block, late, sizeof(late));
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[0].newest.pairs[0].other.number,
+			 heartbeats_on_disk(cluster, 0).nodes[0].newest.pairs[0].shared + BLOCKS_PER_NODE);
+	cluster_free(cluster);
+}
+
 /* Node 1 crashes before it can check its late heartbeat, so only the record of node 2 has the rejection. */
 static struct small_cluster *cluster_with_recorded_rejection(void)
 {
@@ -330,6 +354,7 @@ int main(void)
 	    cmocka_unit_test(a_receipt_needs_a_readable_heartbeat),
 	    cmocka_unit_test(activation_leaves_a_receipt_on_a_disk_with_an_unreadable_block),
 	    cmocka_unit_test(the_other_leg_keeps_a_rejection_that_no_node_remembers),
+	    cmocka_unit_test(a_rollback_during_the_conversion_leaves_a_receipt),
 	    cmocka_unit_test(a_record_counts_against_a_disk_that_returns_later),
 	    cmocka_unit_test(the_record_of_a_running_node_counts_against_an_unreadable_block),
 	};

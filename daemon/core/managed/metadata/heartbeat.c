@@ -439,6 +439,9 @@ static void forget_erased(const struct context *context, struct leg_cycle *cycle
 	bool renewed = heartbeats_base(&cycle->disk) > cycle->own.base &&
 		       heartbeats_were_erased(&cycle->disk, context->node, cycle->own.last.count);
 
+	/* A late heartbeat can bring that superblock to a rolled-back disk, whose receipts must then be raised. */
+	if (cycle->disk.fault.kind != DISK_INTACT)
+		return;
 	if (renewed || (is_out_or_leaving(&context->superblock, leg) && awaits_superblock(context, leg)))
 		cycle->own = (struct own_history){0};
 }
