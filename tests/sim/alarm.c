@@ -24,7 +24,7 @@ static bool is_held_up(const struct sim *sim, const struct sim_node *node)
 	return node->core == NULL || node->paused_until_ns > sim->now_ns;
 }
 
-/* A witness that has had its leg failed cannot know that a kept leg has lost its cache too. That leg's witness owes the alarm. */
+/* A witness that has had its leg failed cannot know that a kept leg has lost the same write. That leg's witness owes the alarm. */
 static bool pass_to_kept_legs(struct sim *sim, const struct sim_disk *failed)
 {
 	bool has_passed = false;
@@ -33,8 +33,10 @@ static bool pass_to_kept_legs(struct sim *sim, const struct sim_disk *failed)
 	     legs &= legs - 1) {
 		struct sim_disk *kept = truth_disk(sim, failed->mirror, leg_set_first(legs));
 
-		if (kept != NULL && kept->loss.at_ns > kept->out_ns) {
+		if (kept != NULL && kept->loss.at_ns > kept->out_ns &&
+		    (failed->loss.shared_with >> kept->number & 1) != 0) {
 			kept->loss.is_final = true;
+			kept->loss.shared_with |= failed->loss.shared_with;
 			has_passed = true;
 		}
 	}
@@ -65,6 +67,7 @@ static void follow_loss(struct sim *sim, struct sim_disk *disk)
 	else
 		return;
 	loss->is_final = false;
+	loss->shared_with = 0;
 }
 
 /* No node has the mirror in use, and no disk in sync has the alarm outside an unreadable or torn block. */

@@ -24,6 +24,7 @@ void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness, uint64
 					 .daemon = daemon,
 					 .at_ns = sim->now_ns,
 					 .is_final = disk->loss.is_final,
+					 .shared_with = disk->loss.is_final ? disk->loss.shared_with : 0,
 					 .backers = truth_label(sim, disk->mirror)->listed,
 					 .excuse = disk_has_lost(disk) ? disk->loss.excuse : NULL};
 }
@@ -235,6 +236,19 @@ static bool has_spread(struct sim *sim, const struct sim_disk *disk, unsigned wa
 	return false;
 }
 
+static uint64_t disks_that_lost(const struct sim *sim, unsigned mirror, unsigned watched, unsigned block)
+{
+	uint64_t disks = 0;
+
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++) {
+		const struct block *copy = &sim->disks[i].blocks[watched][block];
+
+		if (copy->lost && !has_write(copy, &sim->mirrors[mirror].expected[watched][block]))
+			disks |= UINT64_C(1) << i;
+	}
+	return disks;
+}
+
 static void judge_block(struct sim *sim, struct sim_disk *disk, unsigned watched, unsigned block)
 {
 	struct sim_mirror *mirror = &sim->mirrors[disk->mirror];
@@ -257,6 +271,7 @@ static void judge_block(struct sim *sim, struct sim_disk *disk, unsigned watched
 	sim_trace(sim, 0, "%llu is lost with the cache of disk %u",
 		  (unsigned long long)expected->acknowledged, disk->number);
 	disk->loss.is_final = true;
+	disk->loss.shared_with |= disks_that_lost(sim, disk->mirror, watched, block);
 	mirror->alarm.has_loss = true;
 	expected->discarded = true;
 	expected->flushed = 0;

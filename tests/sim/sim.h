@@ -123,6 +123,7 @@ struct cache_loss {
 	uint64_t told_ns; /* when that daemon first got an error since; 0: not yet */
 	bool while_rebuilding;
 	bool is_final;	       /* an acknowledged write is gone from all legs in sync */
+	uint64_t shared_with;  /* by number: the disks that have lost such a write with their own caches */
 	bool is_interrupted;   /* the witness has died or lost the disk since */
 	bool is_masked;	       /* the error went to a table that already showed one for this leg */
 	bool has_failed_flush; /* an application of the witness has got such an error since */
