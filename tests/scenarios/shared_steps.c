@@ -39,14 +39,20 @@ const char *refusal(struct small_cluster *cluster, node_id_t node)
 	return text;
 }
 
-struct small_cluster *cluster_that_copies(const region_t *regions, size_t count)
+struct small_cluster *cluster_with_one_lingering_mark(void)
 {
 	const struct cluster_shape shape = {.nodes = 3,
 					    .mirrors = 1,
 					    .regions = CLUSTER_REGIONS,
 					    .clean = true,
 					    .linger_regions = 1};
-	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	return cluster_new_of(&shape);
+}
+
+struct small_cluster *cluster_that_copies(const region_t *regions, size_t count)
+{
+	struct small_cluster *cluster = cluster_with_one_lingering_mark();
 
 	for (node_id_t node = 1; node <= 3; node++)
 		activate(cluster, node);

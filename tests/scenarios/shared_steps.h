@@ -12,6 +12,9 @@ struct small_cluster *killed_while_it_activates(void);
 
 const char *refusal(struct small_cluster *cluster, node_id_t node);
 
+/* Three inactive nodes and a clean mirror. Each keeps the mark of only one idle region. */
+struct small_cluster *cluster_with_one_lingering_mark(void);
+
 /* Three nodes; node 3 dies, and node 1 begins to copy what it had marked. */
 struct small_cluster *cluster_that_copies(const region_t *regions, size_t count);
 

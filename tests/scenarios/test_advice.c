@@ -230,12 +230,7 @@ static void who_adds_a_disk_again_is_told_that_the_other_one_is_gone(void **stat
 /* No disk can read a block in region 7. An administrator restores the file that is there, and much is written after that. */
 static void what_was_restored_long_ago_is_not_to_be_overwritten(void **state)
 {
-	const struct cluster_shape shape = {.nodes = 3,
-					    .mirrors = 1,
-					    .regions = CLUSTER_REGIONS,
-					    .clean = true,
-					    .linger_regions = 1};
-	struct small_cluster *cluster = cluster_new_of(&shape);
+	struct small_cluster *cluster = cluster_with_one_lingering_mark();
 	const struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
 

@@ -430,12 +430,7 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware(void
 /* Node 1 has cleared the mark of a write that leg 1 has lost. */
 static struct small_cluster *cluster_with_lost_write(bool is_write_through)
 {
-	const struct cluster_shape shape = {.nodes = 3,
-					    .mirrors = 1,
-					    .regions = CLUSTER_REGIONS,
-					    .clean = true,
-					    .linger_regions = 1};
-	struct small_cluster *cluster = cluster_new_of(&shape);
+	struct small_cluster *cluster = cluster_with_one_lingering_mark();
 
 	disk_changes(cluster, 1, 2, (struct disk_change){.is_write_through = is_write_through});
 	activate(cluster, 1);

@@ -429,11 +429,10 @@ static void of_two_sites_one_starts(void **state)
 	cluster_free(cluster);
 }
 
-static void a_disk_rejected_in_use_stays_rejected(void **state)
+static struct small_cluster *restarted_after_last_leg_was_rolled_back(void)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
 
-	(void)state;
 	fail_leg(cluster, 1);
 	pass_ms(cluster, 10000);
 	snapshot_take(cluster, 0);
@@ -441,6 +440,14 @@ static void a_disk_rejected_in_use_stays_rejected(void **state)
 	snapshot_restore(cluster, 0);
 	pass_ms(cluster, 5000);
 	power_fails(cluster, ALL_LEGS);
+	return cluster;
+}
+
+static void a_disk_rejected_in_use_stays_rejected(void **state)
+{
+	struct small_cluster *cluster = restarted_after_last_leg_was_rolled_back();
+
+	(void)state;
 	assert_activation_refused(cluster, 1, "is refused");
 	assert_activation_refused(cluster, 2, "mirrorlogctl keep");
 	cluster_free(cluster);
@@ -463,16 +470,9 @@ static void a_rejection_outlives_its_witness(void **state)
 
 static void a_refusal_outlives_the_record_that_caused_it(void **state)
 {
-	struct small_cluster *cluster = cluster_active_on(1);
+	struct small_cluster *cluster = restarted_after_last_leg_was_rolled_back();
 
 	(void)state;
-	fail_leg(cluster, 1);
-	pass_ms(cluster, 10000);
-	snapshot_take(cluster, 0);
-	pass_ms(cluster, 10000);
-	snapshot_restore(cluster, 0);
-	pass_ms(cluster, 5000);
-	power_fails(cluster, ALL_LEGS);
 	assert_activation_refused(cluster, 2, "is refused");
 	*record_file_of(cluster, 1) = (struct record_file){.error = 0};
 	power_fails(cluster, ALL_LEGS);
