@@ -61,7 +61,7 @@ static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mir
 	/* Any other kept leg that the node lacks can be failed too. */
 	if (leg_set_has(kept, label->source) && check_reconnect_is_open(sim, mirror))
 		kept = leg_bit(label->source);
-	return device->is_reconnecting && device->helpers != NULL &&
+	return device->reconnects > 0 && device->helpers != NULL &&
 	       (kept & reached_legs(sim, node, mirror)) == 0;
 }
 

@@ -36,7 +36,7 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_FORMER_DISK] = {"former-disk", "a disk is rejected that has left the mirror"},
     [EXCUSE_INHERITED_ERROR] = {"inherited-error", "I/O fails on a table of the previous daemon"},
     [EXCUSE_UNREPORTED_ERROR] = {"unreported-error",
-				 "the kernel does not report a failed discard or held write"},
+				 "no status shows a failed discard, held or routed write"},
     [EXCUSE_UNREPORTED_READ] = {"unreported-read",
 				"a read fails on the only leg, whose disk answers the daemon"},
     [EXCUSE_BUSY_LEG] = {"busy-leg", "a saturated leg hides a part of the wait of a write"},

@@ -348,9 +348,10 @@ static void complaint(struct sim *sim, unsigned node, const struct kernel_output
 	if (kind == KERNEL_NO_ROOM || kind == KERNEL_SHORT_REPLY || kind == KERNEL_BAD_NAME)
 		sim_fail(sim, 0, "node %u: %s of %s", node, kernel_complaint_name(kind),
 			 ulog_type_name(out->complaint.request));
-	if ((kind == KERNEL_SERVER_LOST || kind == KERNEL_RECONNECTED || kind == KERNEL_RESUME_FAILED) &&
-	    mirror >= 0)
-		sim->nodes[node].devices[mirror].is_reconnecting = kind == KERNEL_SERVER_LOST;
+	if (kind == KERNEL_SERVER_LOST && mirror >= 0)
+		sim->nodes[node].devices[mirror].reconnects++;
+	if ((kind == KERNEL_RECONNECTED || kind == KERNEL_RESUME_FAILED) && mirror >= 0)
+		sim->nodes[node].devices[mirror].reconnects--;
 	if (kind == KERNEL_WRITE_ONE_LEG && mirror >= 0)
 		check_one_leg(sim, node, (unsigned)mirror, out->complaint.region);
 }

@@ -49,11 +49,24 @@ static void resume_soon(struct sim *sim, const struct sim_event *event)
 	next->b = true;
 }
 
+/* Hazard W3: the resume discards the status, and with it any error that the daemon has not read yet. */
+static void forget_unread_error(struct sim *sim, const struct sim_node *node, struct sim_device *device)
+{
+	char letters[LEGS] = {0};
+	bool is_unread = false;
+
+	shortcut_add_letters(node, device, letters);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		is_unread |= letters[leg] != 0 && letters[leg] != device->answered.legs[leg];
+	if (excuse_if(sim, EXCUSE_UNREPORTED_ERROR, is_unread && device->error_ns != 0))
+		device->error_ns = 0;
+}
+
 /* Hazard W1. The program does not work against a table helper. */
 void shortcut_cycle(struct sim *sim, const struct sim_event *event)
 {
 	struct sim_node *node = &sim->nodes[event->node];
-	const struct sim_device *device = &node->devices[event->a];
+	struct sim_device *device = &node->devices[event->a];
 	struct kernel_device info = info_of(&(struct work){.node = node}, device->direct);
 	bool resumes = event->b != 0;
 
@@ -67,7 +80,9 @@ void shortcut_cycle(struct sim *sim, const struct sim_event *event)
 	(void)kernel_command(node->kernel, (unsigned)device->direct,
 			     resumes ? KERNEL_RESUME_NOFLUSH : KERNEL_SUSPEND_NOFLUSH, NULL, sim_number(sim));
 	host_kernel_soon(sim, node->id);
-	if (!resumes)
+	if (resumes)
+		forget_unread_error(sim, node, device);
+	else
 		resume_soon(sim, event);
 }
 

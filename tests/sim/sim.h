@@ -435,7 +435,7 @@ struct sim_device {
 	unsigned refusals;		 /* of the last commands to activate it */
 	char refusal[STATUS_TEXT_BYTES]; /* the last one */
 	uint64_t rest_until_ns;		 /* it stays inactive */
-	bool is_reconnecting;		 /* the log of its table */
+	unsigned reconnects;		 /* kernel threads that are reconnecting its log */
 	struct helper *helpers;		 /* the first one is at work, the others wait until it has ended */
 	uint64_t command;		 /* of the helper, 0: none */
 	/* Questions for the status, the first one under way. 0: nobody has asked, but something has happened. */
