@@ -494,6 +494,37 @@ static void late_answer_of_a_slow_disk_does_not_hide_a_twin(void **state)
 	}
 }
 
+/* The disk passes its first check, and is rejected during the watch for a twin. Another device then takes its place. */
+static void rejection_before_the_admission_spares_only_the_original(void **state)
+{
+	static uint8_t original[SUPERBLOCK_AREA_BYTES];
+
+	(void)state;
+	for (unsigned is_original = 0; is_original < 2; is_original++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+
+		snapshot_take(cluster, 0);
+		pass_ms(cluster, 3 * INTERVAL_MS);
+		node_kill_daemon(cluster, 1);
+		node_start(cluster, 1, true);
+		command_begins(cluster, 1, &ACTIVATION);
+		pass_ms(cluster, MOMENT_MS);
+		memcpy(original, metadata_on_disk(cluster, 0), sizeof(original));
+		snapshot_restore(cluster, 0);
+		members_are(cluster, 1);
+		pass_ms(cluster, INTERVAL_MS);
+		if (is_original)
+			memcpy(metadata_on_disk(cluster, 0), original, sizeof(original));
+		leg_gets_other_name(cluster, 0);
+		members_are(cluster, 7);
+		pass_ms(cluster, 2 * WATCH_MS);
+		assert_int_equal(table_of(cluster, 1) != 0, is_original);
+		if (!is_original)
+			assert_contains(last_answer_of(cluster, 1), disk_fault_text(DISK_STALE));
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -524,6 +555,7 @@ int main(void)
 	    cmocka_unit_test(activation_ends_if_the_only_complete_disk_is_rejected),
 	    cmocka_unit_test(reopened_disk_gets_no_table_before_its_check),
 	    cmocka_unit_test(late_answer_of_a_slow_disk_does_not_hide_a_twin),
+	    cmocka_unit_test(rejection_before_the_admission_spares_only_the_original),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,6 +26,11 @@ void admission_init(struct admission *admission)
 
 void admission_reset(const struct context *context)
 {
+	/* Nothing has used these disks, so the rejection of a clone must not extend to its original. */
+	if (context->admission->state.now != ADMITTED && !context->inherited &&
+	    !context_devices_exist(context))
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			disks_require_check(context, leg);
 	/* Unless it withdraws, the others wait for the incarnation that the previous daemon has left in its slot (departure.h). */
 	if (context->admission->state.now != ADMITTED ||
 	    (context->inherited && !context_devices_exist(context)))
