@@ -150,6 +150,14 @@ static bool awaits_previous_helper(const struct sim_node *node)
 	return node->devices[0].helpers != NULL && node->devices[0].helpers->daemon != node->daemon;
 }
 
+/* The node has made its hanging requests fail, and the disk queues again. No read can succeed, even if none is waiting. */
+static bool is_still_without_path(const struct sim *sim, unsigned node)
+{
+	const struct sim_disk *disk = sim->incident.disk;
+
+	return disk_hangs(sim, disk, node) && disk->failed_hang_ns[node] == disk->hung_until_ns;
+}
+
 /* A node's clock for the detection window stops while its daemon is stopped or waits, and while it cannot read the disk. */
 void wrong_disk_count_time(struct sim *sim)
 {
@@ -165,7 +173,7 @@ void wrong_disk_count_time(struct sim *sim)
 			if (stops_ns[i] > from_ns)
 				from_ns = stops_ns[i];
 		if (node->core != NULL && from_ns < sim->now_ns && !disk_is_broken(incident->disk, number) &&
-		    !awaits_previous_helper(node))
+		    !is_still_without_path(sim, number) && !awaits_previous_helper(node))
 			incident->elapsed_ns[number] += sim->now_ns - from_ns;
 	}
 	incident->counted_ns = sim->now_ns;
