@@ -13,7 +13,8 @@
  *    a. the checking node, since its activation, got an acknowledgement for a heartbeat that the rollback has lost;
  *    b. some node got one, and then completed a heartbeat on the witness;
  *    c. the snapshot is older than the writer's activation;
- *    d. the writer deactivated the mirror before the rollback.
+ *    d. the writer deactivated the mirror before the rollback;
+ *    e. the other node got one as in a, and has rejected the disk while the checking node was using it.
  *    Cases c and d assume that no write has failed: a snapshot may contain the heartbeat that is then repeated.
  *    Everything else is the detection window.
  *
@@ -28,6 +29,7 @@
  * rule FIRST_TWO        data is written only after the witness has a receipt from this activation
  * rule FINAL_TWO        deactivation ends only after the witness has a receipt that is newer than all data
  * rule CHALLENGE        a joiner waits for a new heartbeat of each active node, and checks that its disk has it
+ * rule TELLS_PEER       a node that rejects the disk broadcasts its receipt
  */
 #ifndef NODES
 #define NODES 1
@@ -101,6 +103,7 @@ typedef Node {
 	bool wrote;	     /* data that the snapshot lacks */
 	bool landed_lost;    /* the heartbeat in flight has landed, and the snapshot lacks it */
 	bool acked_lost;     /* case 3a */
+	bool warned;	     /* case 3e */
 	bool carries_lost;
 	bool must_detect;    /* in this check */
 };
@@ -155,6 +158,7 @@ inline stop(n)
 	nodes[n].after_snapshot = false;
 	nodes[n].wrote = false;
 	nodes[n].acked_lost = false;
+	nodes[n].warned = false;
 	nodes[n].carries_lost = false;
 	nodes[1 - n].waits = false;
 	nodes[1 - n].answers = false
@@ -188,6 +192,8 @@ inline check()
 	:: fault != 0 && (!SECOND_READ || fault == me.suspect) ->
 		assert(snapshot == RESTORED || cloned);
 		end_cycle(id);
+		peer.answer = (TELLS_PEER && USES_DISK(1 - id) -> me.receipt : peer.answer);
+		peer.warned = USES_DISK(1 - id) && me.acked_lost;
 		me.life = REJECTED
 	:: fault != 0 && SECOND_READ && fault != me.suspect ->
 		end_cycle(id);
@@ -254,7 +260,7 @@ end:	do
 		me.step = HALF_READ;
 		me.cycle_is_new = me.life != ACTIVE;
 		me.answers = peer.waits;
-		me.must_detect = snapshot == RESTORED && write_lost && (all_must_detect || me.acked_lost);
+		me.must_detect = snapshot == RESTORED && write_lost && (all_must_detect || me.acked_lost || me.warned);
 		SEEN(0, 0) = ON(me.disk, 0, 0);
 		SEEN(1, 0) = ON(me.disk, 1, 0)
 	}

@@ -7,6 +7,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/metadata/latency.h"
 #include "daemon/core/managed/node/commands.h"
 #include "daemon/core/managed/node/confirmation.h"
@@ -346,6 +347,9 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 		if (node != core->host.config.node)
 			records_learn(&core->host, &record->remembered.record, is_renewal);
 	}
+	if (record->type == RECORD_HEARTBEAT && mirror != NULL &&
+	    replica_is_member(&core->host.replica, node))
+		admission_record_arrives(mirror_context(mirror), node, &record->heartbeat);
 	replica_apply(&core->host.replica, node, record);
 	if (mirror != NULL)
 		mirror_wake_now(mirror);

@@ -89,6 +89,32 @@ static bool is_catching_up(const struct context *context)
 	return context->host->now_ns < end_ns;
 }
 
+/* A node that has lost no heartbeat of its own, and cannot read the other legs, has no other evidence of a rollback. */
+static void renew_stale_receipts(const struct context *context)
+{
+	struct heartbeat_receipt receipts[LEGS];
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_rejection(context, leg) == DISK_STALE) {
+			heartbeat_receipts(context, receipts);
+			context->admission->receipts[leg] = receipts[leg];
+		}
+}
+
+void admission_record_arrives(const struct context *context, node_id_t node,
+			      const struct record_heartbeat *record)
+{
+	const struct record_heartbeat *last = &context->reports->heartbeats[node - 1].record;
+
+	if (last->role != HEARTBEAT_ADMITTED || last->challenge != record->challenge ||
+	    context_needs_upgrade(context))
+		return;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (record->receipts[leg].number != last->receipts[leg].number &&
+		    record->receipts[leg].number != 0 && heartbeat_disk(context, leg) != NULL)
+			heartbeat_poll(context, leg);
+}
+
 bool admission_advance(const struct context *context)
 {
 	struct admission *admission = context->admission;
@@ -99,6 +125,7 @@ bool admission_advance(const struct context *context)
 	/* A new view gets current receipts: nodes that were apart may have used different disks. */
 	if (context->reports->heartbeats[context->node - 1].record.role == HEARTBEAT_INACTIVE)
 		heartbeat_receipts(context, admission->receipts);
+	renew_stale_receipts(context);
 	challenges = open_challenges(context);
 	if (challenges != 0 && challenges != admission->answering) {
 		admission->answering = challenges;

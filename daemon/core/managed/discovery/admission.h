@@ -50,6 +50,10 @@ bool admission_advance(const struct context *context);
 /* What this node broadcasts. */
 struct record_heartbeat admission_record(const struct context *context);
 
+/* Call before the replica takes the record. A new receipt without a new answer is for a rejected disk, which is checked at once. */
+void admission_record_arrives(const struct context *context, node_id_t node,
+			      const struct record_heartbeat *record);
+
 /* A twin may have taken the slot while the admission waited for a slow disk. So a later check must pass before it is written. */
 bool admission_is_confirmed(const struct context *context);
 

@@ -8,6 +8,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/mirror/own_standing.h"
@@ -381,6 +382,11 @@ static bool heartbeat_is_reported(const struct mirror *mirror)
 	if (truth.role == HEARTBEAT_INACTIVE)
 		return true;
 	report = &context->reports->heartbeats[context->node - 1].record;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth.receipts[leg].number != 0 &&
+		    truth.receipts[leg].number != report->receipts[leg].number &&
+		    disks_rejection(context, leg) == DISK_STALE)
+			return false;
 	return truth.role == report->role && truth.challenge == report->challenge;
 }
 
