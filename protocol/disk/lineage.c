@@ -14,9 +14,8 @@ static struct forced_decision recorded(const struct superblock *superblock, unsi
 }
 
 /* The settings may be those of a forced ballot in the same epoch, which this one overrides. */
-void lineage_record_forced(struct superblock *next)
+void lineage_record_forced(struct superblock *next, uint64_t epoch)
 {
-	uint64_t epoch = generation_epoch(next->generation) - DEGRADED_EPOCHS;
 	uint32_t *values = next->upkeep.settings.values;
 
 	if (epoch > UINT32_MAX >> LEGS)

@@ -8,8 +8,8 @@
 
 #include "protocol/disk/superblock.h"
 
-/* `next` has the generation and the legs that a forced ballot decides. */
-void lineage_record_forced(struct superblock *next);
+/* `next` has the legs that a forced ballot in that epoch decides. */
+void lineage_record_forced(struct superblock *next, uint64_t epoch);
 
 /* Both disks are in sync by their own superblocks, and one has gone past a forced decision of the other without it. */
 bool lineages_differ(const struct superblock *a, const struct superblock *b);

@@ -78,7 +78,7 @@ static size_t superblocks(const char *name)
 	}
 	if (strstr(name, "-forced") != NULL) {
 		label.generation += DEGRADED_EPOCHS * GENERATION_EPOCH;
-		lineage_record_forced(&label);
+		lineage_record_forced(&label, generation_epoch(label.generation) - DEGRADED_EPOCHS);
 		superblock_encode(&label, second);
 	}
 	if (strstr(name, "-legs") != NULL)

@@ -769,8 +769,13 @@ static void a_degraded_activation_repeats_no_other_decision(void **state)
 		only_these_disks_work(cluster, leg_bit(0));
 		assert_int_equal(command(cluster, 1, &DEGRADED, NULL), 0);
 		decided = label_on_disk(cluster, 0);
-		assert_int_equal(generation_epoch(decided.generation),
-				 generation_epoch(proposal.generation) + DEGRADED_EPOCHS);
+		assert_int_equal(generation_epoch(decided.generation), generation_epoch(proposal.generation) +
+									   DEGRADED_EPOCHS +
+									   CASES[i].is_forced);
+		/* A missing disk may have published the accepted superblock. */
+		assert_true(decided.generation > accepted.next.generation);
+		assert_int_equal(decided.upkeep.settings.values[SETTING_LAST_FORCED] >> LEGS,
+				 generation_epoch(proposal.generation));
 		assert_int_equal(superblock_in_sync(&decided), leg_bit(0));
 		assert_int_equal(superblock_site(&decided, CASES[i].legs - 1), 2);
 		cluster_free(cluster);

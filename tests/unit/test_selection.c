@@ -445,11 +445,10 @@ static void test_forced_ballot_that_is_repeated_or_too_late_to_record_displaces_
 	struct upkeep_settings recorded;
 
 	(void)state;
-	lineage_record_forced(&next);
+	lineage_record_forced(&next, 2);
 	recorded = next.upkeep.settings;
-	lineage_record_forced(&next);
-	next.generation = epoch(UINT64_C(1) << 29);
-	lineage_record_forced(&next);
+	lineage_record_forced(&next, 2);
+	lineage_record_forced(&next, UINT64_C(1) << 29);
 	assert_true(upkeep_settings_are_equal(&next.upkeep.settings, &recorded));
 }
 

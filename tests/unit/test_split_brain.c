@@ -99,7 +99,8 @@ static void apply(struct disk *mirror, struct leg_change change, uint64_t epochs
 	mirror->superblock.generation += epochs * GENERATION_EPOCH;
 	superblock_apply(&mirror->superblock, &change, 1, epochs > 1);
 	if (epochs == DEGRADED_EPOCHS)
-		lineage_record_forced(&mirror->superblock);
+		lineage_record_forced(&mirror->superblock,
+				      generation_epoch(mirror->superblock.generation) - epochs);
 }
 
 /* Sometimes a member misses the decision, and fails in the next ballot. */

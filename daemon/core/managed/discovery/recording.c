@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/timers.h"
 
@@ -19,11 +20,9 @@ static leg_set_t legs_left_behind(const struct superblock *superblock)
 	return superblock_in_sync(superblock) & ~superblock_kept(superblock, &superblock->proposal);
 }
 
-static uint64_t decision_of(const struct superblock *superblock)
+static uint64_t decision_of(const struct context *context)
 {
-	bool is_forced = generation_round_is_forced(generation_round(superblock->generation));
-
-	return generation_base(superblock->generation) + (is_forced ? DEGRADED_EPOCHS : 1) * GENERATION_EPOCH;
+	return superblock_next_generation(context, context->superblock.generation);
 }
 
 /* --- who has used the disks --- */
@@ -201,13 +200,14 @@ static void forget_past_leaving(const struct context *context, struct node_recor
  * A node that is not active may have left no trace on these legs, and may be removed before it records the decision. Other members
  * keep only its horizon. That stays in its epoch, because the proposal may be given up.
  */
-static void drop_from_horizon(const struct superblock *superblock, leg_set_t legs, struct node_record *record)
+static void drop_from_horizon(const struct context *context, leg_set_t legs, struct node_record *record)
 {
+	const struct superblock *superblock = &context->superblock;
 	struct horizon known = records_horizon(record);
 	struct horizon kept = horizon_of(superblock, superblock_in_sync(superblock) & ~legs);
 
 	/* A forced ballot also overrides the epochs that its disks have missed. */
-	if (known.generation > kept.generation && known.generation < decision_of(superblock))
+	if (known.generation > kept.generation && known.generation < decision_of(context))
 		kept.generation = known.generation;
 	record->horizon = horizon_merge(&known, &kept);
 }
@@ -220,15 +220,14 @@ static void record_leaving(const struct context *context)
 			 disks_without_cache(context);
 	struct node_record *record;
 
-	if (legs == 0 ||
-	    (recording->decision == decision_of(superblock) && (legs & ~recording->leaving) == 0))
+	if (legs == 0 || (recording->decision == decision_of(context) && (legs & ~recording->leaving) == 0))
 		return;
-	recording->decision = decision_of(superblock);
+	recording->decision = decision_of(context);
 	recording->leaving = legs;
 	record = records_change(context->host, recording->own);
 	forget_past_leaving(context, record);
 	if (!context_participates(context) && context_is_converted(context))
-		drop_from_horizon(superblock, legs, record);
+		drop_from_horizon(context, legs, record);
 	if (recording->decision > record->decision)
 		record->decision = recording->decision;
 	for (; legs != 0; legs &= legs - 1) {
@@ -282,8 +281,7 @@ static bool is_witness(const struct context *context, node_id_t node, leg_set_t 
 	const struct record_remembered *report = replica_remembered(&context->host->replica, node,
 								    &context->id);
 
-	if (report == NULL || !report->is_stored ||
-	    report->record.decision < decision_of(&context->superblock) ||
+	if (report == NULL || !report->is_stored || report->record.decision < decision_of(context) ||
 	    context_report(context, node)->record.generation != context->superblock.generation)
 		return false;
 	for (; legs != 0; legs &= legs - 1) {

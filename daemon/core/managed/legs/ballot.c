@@ -352,6 +352,7 @@ static bool collect(struct ballot *ballot)
 {
 	check_read_back(ballot);
 	ballot->accepted = superblock_ballots(ballot->context, ballot->kept).accepted;
+	ballot->next_generation = superblock_next_generation(ballot->context, ballot->generation);
 	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
 		/* A removal has renumbered the legs that they name. */
@@ -554,8 +555,7 @@ const struct superblock *ballot_adopted(const struct ballot *ballot)
 
 uint64_t ballot_next_generation(const struct ballot *ballot)
 {
-	return generation_decided(ballot->generation) +
-	       (ballot->is_forced ? DEGRADED_EPOCHS : 1) * GENERATION_EPOCH;
+	return ballot->next_generation;
 }
 
 uint64_t ballot_blocked_until_ns(const struct ballot *ballot)

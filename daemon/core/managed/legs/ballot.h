@@ -19,6 +19,7 @@ struct ballot {
 	struct machine state;
 	uint64_t basis;	     /* the generation that this node followed when the ballot began */
 	uint64_t generation; /* of the last ballot, so that no number is used twice */
+	uint64_t next_generation;
 	leg_set_t kept;
 	leg_set_t publishing;	  /* the legs that get the decision */
 	bool is_forced;		  /* by `activate --degraded` */

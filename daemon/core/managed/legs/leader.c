@@ -350,7 +350,7 @@ static struct superblock own_value(const struct leader *leader)
 	update_upkeep(context, &change, &next.upkeep);
 	superblock_apply(&next, &change, context->host->wall_s, is_forced);
 	if (is_forced)
-		lineage_record_forced(&next);
+		lineage_record_forced(&next, generation_epoch(context->superblock.generation));
 	return next;
 }
 

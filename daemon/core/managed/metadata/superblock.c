@@ -91,6 +91,23 @@ struct ballots superblock_ballots(const struct context *context, leg_set_t legs)
 	return all;
 }
 
+uint64_t superblock_next_generation(const struct context *context, uint64_t ballot)
+{
+	uint64_t forced = generation_base(ballot) + DEGRADED_EPOCHS * GENERATION_EPOCH;
+	struct accept_record accepted;
+
+	if (!generation_round_is_forced(generation_round(ballot)))
+		return generation_base(ballot) + GENERATION_EPOCH;
+	accepted = superblock_ballots(context, generation_kept(ballot)).accepted;
+	if (generation_decided(accepted.ballot) != generation_decided(ballot) ||
+	    accepted.next.generation < forced)
+		return forced;
+	if (superblock_in_sync(&accepted.next) == generation_kept(ballot))
+		return accepted.next.generation;
+	/* An earlier forced ballot has kept other legs, and may have published that on a disk that is missing now. */
+	return accepted.next.generation + GENERATION_EPOCH;
+}
+
 bool superblock_is_unfinished(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {

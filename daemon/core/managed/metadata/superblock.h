@@ -54,6 +54,9 @@ bool superblock_is_read_back(const struct context *context, unsigned leg);
 /* The ballots of this node's epoch on these legs, by their last reads. `highest` is also that of a later epoch. */
 struct ballots superblock_ballots(const struct context *context, leg_set_t legs);
 
+/* The generation that this ballot decides if it is free to choose, by the last read of its kept legs. */
+uint64_t superblock_next_generation(const struct context *context, uint64_t ballot);
+
 /* In this node's epoch, a leg in sync has an accept record, or another name after an interrupted `rename`. */
 bool superblock_is_unfinished(const struct context *context);
 
