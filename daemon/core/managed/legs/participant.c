@@ -129,6 +129,15 @@ static bool disks_are_flushed(struct participant *participant)
 	return false;
 }
 
+/* An error can arrive during a flush that succeeds. Only the next read tells whether this node must object. */
+static bool kept_cache_is_in_doubt(const struct context *context)
+{
+	leg_set_t unread = disks_suspects(context) & ~disks_without_cache(context);
+
+	return leg_change_is_failure(&context->superblock.proposal) &&
+	       (kept_legs(context) & unread & ~disks_working(context)) != 0;
+}
+
 /* This node follows that ballot, or has only heard of it: it has voted for the opposite one, or has lost that disk since. */
 static bool ballot_relies_on(const struct context *context, leg_set_t legs)
 {
@@ -254,6 +263,8 @@ bool participant_advance(struct participant *participant)
 		return false;
 	if (!is_quiesced(participant) || participant_objection(context, participant->ballot).wanted ||
 	    !disks_are_flushed(participant))
+		return false;
+	if (kept_cache_is_in_doubt(context))
 		return false;
 	if (participant->state.now < PARTICIPANT_PERSISTING && !prepare_slot(participant))
 		return false;
