@@ -59,7 +59,7 @@ void *effect_memory(struct effect_list *list, size_t size_bytes)
 	size_t rounded = (size_bytes + 15) & ~(size_t)15;
 	struct effect_memory *memory;
 
-	if (rounded <= sizeof(list->own) - list->own_used) {
+	if (rounded <= sizeof(list->own) && list->own_used <= sizeof(list->own) - rounded) {
 		list->own_used += rounded;
 		return memset(&list->own[list->own_used - rounded], 0, rounded);
 	}
