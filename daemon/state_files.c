@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -76,6 +77,7 @@ struct load {
 	struct job job; /* first */
 	const char *dir;
 	struct stored_state *state;
+	atomic_bool is_released; /* by the thread or its caller; the other one then owns all this */
 };
 
 /* NULL if all places have newer records. */
@@ -135,11 +137,15 @@ static void load_directory(const char *path, struct stored_state *state)
 
 static void load_run(struct job *job)
 {
-	const struct load *load = (struct load *)job;
+	struct load *load = (struct load *)job;
 
 	load_directory(load->dir, load->state);
 	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
-	free(job);
+	if (!atomic_exchange(&load->is_released, true))
+		return;
+	free(load->state->debts);
+	free(load->state);
+	free(load);
 }
 
 static void late_load_run(struct job *job)
@@ -180,9 +186,12 @@ struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
 
 		*load = (struct load){.job.run_fn = load_run, .dir = files->dir, .state = state};
 		crew_submit(crew, &load->job);
-		if (crew_stop(crew, is_urgent ? URGENT_LOAD_S : LOAD_S))
+		(void)crew_stop(crew, is_urgent ? URGENT_LOAD_S : LOAD_S);
+		if (atomic_exchange(&load->is_released, true)) {
+			free(load);
 			return state;
-		state = port_alloc(sizeof(*state)); /* the thread keeps the other one */
+		}
+		state = port_alloc(sizeof(*state));
 	}
 	log_write(LOG_WARNING, "%s could not be read in time, so this node starts without its records",
 		  files->dir);
