@@ -16,13 +16,13 @@
  * after its node has stopped, restarted or given up, but not after that node's next write to the same disk or its next
  * activation.
  *
- * --degraded begins while no node is active, and discards what its leg lacks. The group keeps nodes off the branch that it
+ * --degraded begins while no node is active, and discards what its legs lack. The group keeps nodes off the branch that it
  * abandons (degraded.pml), which is judged only with FORK.
  *
  * Removing a leg is failing it, and a later leg with the same index is an addition.
  *
  * Left out: bitmaps (a leg is promoted only if it is complete), write caches, replaced disks and torn reads. Writing one's own
- * block and reading that disk is one step, and so is an application's write.
+ * block and reading that disk is one step, and so is an application's write. --degraded keeps no rebuilding leg.
  *
  * rule ALL_KEPT       a ballot is stored on every leg that it keeps
  * rule ADOPTS         it adopts the value of the highest accept record
@@ -46,6 +46,7 @@
  * rule STAYS_PAUSED   with three legs, a restarted daemon whose kernel is paused waits for any open ballot
  * rule SKIPS          --degraded skips epochs
  * rule OWN_VALUE      ... and adopts no accept record
+ * rule OVERTAKES      ... and takes the epoch after that of an accepted --degraded with other legs
  * rule ONLY_ENTRANTS  ... and gets no vote from an active node
  * rule HOLDS_ENTRY    ... and keeps other nodes from activating while its slot is in use
  * rule AWAITS_WRITE   ... and does not stop while its decision is being written
@@ -84,6 +85,9 @@
 #ifndef FORCES
 #define FORCES 0 /* activate --degraded; at most 3 */
 #endif
+#ifndef SEVERAL
+#define SEVERAL 0 /* 1: --degraded may keep several legs; needs LEGS=3 */
+#endif
 #ifndef FORK
 #define FORK 0 /* 1: also judge the branch that --degraded abandons */
 #endif
@@ -109,7 +113,8 @@
 #define KEPT(r)	      ((r) >> 18 & 7) /* not 0: a ballot */
 #define FORCE(r)      ((r) >> 14 & 3) /* not 0: the value is that of the --degraded with this number */
 #define NEXT_SYNC(r)  ((r) >> 11 & 7)
-#define NEXT_BUILD(r) ((r) >> 8 & 7)
+#define NEXT_BUILD(r) (FORCE(r) -> 0 : (r) >> 8 & 7)
+#define EXTRA(r)      ((r) >> 8 & 7) /* with FORCE: further epochs that it skips */
 #define SYNC(r)	      ((r) >> 5 & 7)
 #define BUILD(r)      ((r) >> 2 & 7)
 #define BRANCH(r)     ((r) & 3) /* the last --degraded that it descends from; only the checks read this */
@@ -119,7 +124,7 @@
 #define CHANGE(k, s, b) ((k) << 18 | (s) << 11 | (b) << 8)
 #define VALUE_BITS	(255 << 8)
 #define SETTLED(r)	((r) & (63 << 25 | 255))
-#define DECIDED(r)	(CONFIG(EPOCH(r) + (SKIPS && FORCE(r) -> 16 : 1), NEXT_SYNC(r), NEXT_BUILD(r)) | \
+#define DECIDED(r)	(CONFIG(EPOCH(r) + (SKIPS && FORCE(r) -> 16 + EXTRA(r) : 1), NEXT_SYNC(r), NEXT_BUILD(r)) | \
 			 (FORCE(r) -> FORCE(r) : BRANCH(r)))
 #define CHANGES_LEG(r)	(KEPT(r) && (NEXT_SYNC(r) != SYNC(r) || NEXT_BUILD(r) != BUILD(r)))
 
@@ -173,7 +178,7 @@ byte late_at;
 bool late_accept;
 
 byte ballots = BALLOTS, stops = STOPS, restarts = RESTARTS, lates = LATE, forces;
-byte chosen; /* the leg of the last --degraded, as a mask */
+byte chosen; /* the legs of the last --degraded, as a mask */
 byte branch; /* the last --degraded that was published */
 
 /* After faults have ended. */
@@ -192,6 +197,11 @@ hidden int w, r, q, i, j, v, usable, wrong;
 #define NEEDED(r) (ALL_MEMBERS -> MEMBERS(r) : SYNC(r))
 #define ON_BRANCH (FORK || !chosen || BRANCH(config[n]) == forces || (S | B) & chosen)
 
+/* An activation that sees two disks of different branches without a common member is refused, whatever else it sees. */
+#define DIVERGE(a, b)	 (BRANCH(a) != BRANCH(b) && a && b && !(MEMBERS(a) & MEMBERS(b)))
+#define SEEN(k, l)	 (HAS(k, l) -> NEWEST((l) % LEGS) : 0)
+#define SHOWS_SPLIT(k)	 (DIVERGE(SEEN(k, 0), SEEN(k, 1)) || DIVERGE(SEEN(k, 0), SEEN(k, 2)) || DIVERGE(SEEN(k, 1), SEEN(k, 2)))
+
 inline check()
 {
 	usable = 0; wrong = 0;
@@ -204,7 +214,7 @@ inline check()
 			r = MAX(r, q)
 		}
 		usable = usable | (r && !(NEEDED(r) & ~v)) << v;
-		wrong = wrong | (j && HAS(usable, v) && SYNC(r) & ~complete) << v
+		wrong = wrong | (j && HAS(usable, v) && SYNC(r) & ~complete && !(SEVERAL && SHOWS_SPLIT(v))) << v
 	}
 	for (v : 1 .. ALL) {
 		for (i : 1 .. ALL) {
@@ -377,6 +387,14 @@ inline begin_ballot()
 	needed = needed | (PROGRESS && !(KEPT(w) & (KEPT(w) - 1)) -> KEPT(w) : 0)
 }
 
+/* What a forced ballot makes of the highest accept record on its legs; see superblock_next_generation(). */
+inline override()
+{
+	q = adopted[n];
+	j = (OVERTAKES && FORCE(q) -> EXTRA(q) + (NEXT_SYNC(q) != KEPT(ballot[n])) : 0);
+	adopted[n] = (!OWN_VALUE && NEXT_SYNC(q) & KEPT(ballot[n]) -> q : (j -> ballot[n] | j << 8 : 0))
+}
+
 inline write_proposal(l)
 {
 	d_step {
@@ -391,7 +409,10 @@ inline write_proposal(l)
 		if
 		:: NEWEST(l) > ballot[n] -> end_ballot()
 		:: else ->
-			adopted[n] = (phase[n] == FORCING && (OWN_VALUE || !HAS(NEXT_SYNC(adopted[n]), l)) -> 0 : adopted[n]);
+			if
+			:: phase[n] == FORCING && !todo[n] -> override()
+			:: else
+			fi;
 			lead[n] = (todo[n] -> PROPOSING : COLLECTING)
 		fi
 	}
@@ -579,22 +600,27 @@ inline become_active()
 /* --- activate --degraded --- */
 
 #define IS_IDLE(m, l) (phase[m] == IDLE)
+#define IS_BEST(k, l) (HAS(k, l) && NEWEST(l) >= SEEN(k, 0) && NEWEST(l) >= SEEN(k, 1) && NEWEST(l) >= SEEN(k, 2))
 
-inline force(l)
+#define force_one(l)  force(BIT(l), l)
+#define force_two(l)  force((BIT(l) | BIT((l + 1) % 3)), l) :: force((BIT(l) | BIT((l + 2) % 3)), l)
+
+/* Keeps the legs k, of which l has the newest superblock. */
+inline force(k, l)
 {
 	d_step {
-		forces < FORCES && ALL_NODES(IS_IDLE, l) && HAS(SYNC(NEWEST(l)), l) && MEMBERS(NEWEST(l)) != BIT(l) ->
-		printf("node %d: --degraded with leg %d\n", n, l);
+		forces < FORCES && ALL_NODES(IS_IDLE, l) && IS_BEST(k, l) && !(k & ~SYNC(NEWEST(l))) && MEMBERS(NEWEST(l)) != k ->
+		printf("node %d: --degraded keeps %d\n", n, k);
 		drop_late(late_at % NODES == n);
-		forces++; chosen = BIT(l); slot[n] = chosen; phase[n] = FORCING; enter_epoch(NEWEST(l))
+		forces++; chosen = k; slot[n] = chosen; phase[n] = FORCING; enter_epoch(NEWEST(l))
 	}
 }
 
-inline propose_forced(l)
+inline propose_forced()
 {
 	d_step {
-		ballots && phase[n] == FORCING && lead[n] == IDLE && HAS(slot[n] & S, l) && !HAS_NEWER(l) ->
-		w = CHANGE(BIT(l), BIT(l), 0) | forces << 14; begin_ballot()
+		ballots && phase[n] == FORCING && lead[n] == IDLE && !(slot[n] & (~S | LEGS_WITH(HAS_NEWER))) ->
+		w = CHANGE(slot[n], slot[n], 0) | forces << 14; begin_ballot()
 	}
 }
 
@@ -649,7 +675,10 @@ end:	do
 	EACH_LEG(write_accept) EACH_LEG(publish)
 	EACH_LEG(spread) EACH_LEG(follow) EACH_LEG(follow_accept) EACH_LEG(cast_vote)
 	EACH_LEG(activate) EACH_LEG(write_slot) EACH_LEG(survey) :: become_active()
-	EACH_LEG(force) EACH_LEG(propose_forced) EACH_LEG(prepare)
+	EACH_LEG(force_one) :: propose_forced() EACH_LEG(prepare)
+#if SEVERAL
+	EACH_LEG(force_two)
+#endif
 	:: d_step { lead[n] != IDLE && ballots -> end_ballot() }
 	:: stop() EACH_LEG(restart) EACH_LEG(delay) :: land()
 #if PROGRESS
