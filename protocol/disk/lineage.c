@@ -68,6 +68,20 @@ bool lineages_differ(const struct superblock *a, const struct superblock *b)
 	       (branches_from(a, b) || branches_from(b, a));
 }
 
+/* A missing record proves nothing, but an epoch that the decision has skipped does. */
+bool lineage_has_rival(const struct superblock *a, const struct superblock *b)
+{
+	struct forced_decision own = recorded(a, SETTING_LAST_FORCED),
+			       other = recorded(b, SETTING_LAST_FORCED);
+	leg_set_t kept = own.kept & superblock_in_sync(a) & superblock_common_disks(a, b);
+	uint64_t epoch = generation_epoch(b->generation);
+
+	if (!leg_set_has(kept, b->self) || epoch <= own.epoch || epoch > generation_epoch(a->generation))
+		return false;
+	return epoch < own.epoch + DEGRADED_EPOCHS || other.epoch > own.epoch ||
+	       (other.epoch == own.epoch && other.kept != own.kept);
+}
+
 bool lineages_are_discarded(const struct superblock *a, const struct superblock *b,
 			    const struct superblock *current)
 {

@@ -266,6 +266,9 @@ static bool is_superseded(const struct superblock *a, const struct superblock *b
 
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
+	/* Despite the common member: the higher epoch would call a leg in sync that has missed the writes under the other. */
+	if (lineage_has_rival(a, b) || lineage_has_rival(b, a))
+		return true;
 	if ((superblock_members(a) & superblock_members(b) & superblock_common_disks(a, b)) != 0)
 		return false;
 	if (lineages_differ(a, b))

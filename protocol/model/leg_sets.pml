@@ -47,6 +47,7 @@
  * rule SKIPS          --degraded skips epochs
  * rule OWN_VALUE      ... and adopts no accept record
  * rule OVERTAKES      ... and takes the epoch after that of an accepted --degraded with other legs
+ * rule SEES_RIVAL     ... and is a split brain if a leg that it keeps has taken another decision, which does not outrank it
  * rule ONLY_ENTRANTS  ... and gets no vote from an active node
  * rule HOLDS_ENTRY    ... and keeps other nodes from activating while its slot is in use
  * rule AWAITS_WRITE   ... and does not stop while its decision is being written
@@ -180,6 +181,9 @@ bool late_accept;
 byte ballots = BALLOTS, stops = STOPS, restarts = RESTARTS, lates = LATE, forces;
 byte chosen; /* the legs of the last --degraded, as a mask */
 byte branch; /* the last --degraded that was published */
+#if SEVERAL
+byte forced_in[4], forced_legs[4]; /* by branch: the epoch and legs of its ballot, which its superblocks record */
+#endif
 
 /* After faults have ended. */
 byte leader = NODES;
@@ -200,7 +204,12 @@ hidden int w, r, q, i, j, v, usable, wrong;
 /* An activation that sees two disks of different branches without a common member is refused, whatever else it sees. */
 #define DIVERGE(a, b)	 (BRANCH(a) != BRANCH(b) && a && b && !(MEMBERS(a) & MEMBERS(b)))
 #define SEEN(k, l)	 (HAS(k, l) -> NEWEST((l) % LEGS) : 0)
-#define SHOWS_SPLIT(k)	 (DIVERGE(SEEN(k, 0), SEEN(k, 1)) || DIVERGE(SEEN(k, 0), SEEN(k, 2)) || DIVERGE(SEEN(k, 1), SEEN(k, 2)))
+#define SPLITS(k, l, m)	 (HAS(k, l) && HAS(k, m) && (DIVERGE(NEWEST(l), NEWEST(m)) || HAS_RIVAL(l, m)))
+
+/* So is one that sees a forced decision on leg l, and a rival on its leg m; see lineage_has_rival(). */
+#define HAS_RIVAL(l, m)	  (SEES_RIVAL && IS_RIVAL(NEWEST(l), NEWEST(m), m))
+#define IS_RIVAL(a, b, m) (HAS(SYNC(a) & forced_legs[BRANCH(a)], m) && EPOCH(b) > forced_in[BRANCH(a)] && EPOCH(b) <= EPOCH(a) && \
+			   (forced_in[BRANCH(a)] != forced_in[BRANCH(b)] || forced_legs[BRANCH(a)] != forced_legs[BRANCH(b)]))
 
 inline check()
 {
@@ -214,7 +223,12 @@ inline check()
 			r = MAX(r, q)
 		}
 		usable = usable | (r && !(NEEDED(r) & ~v)) << v;
-		wrong = wrong | (j && HAS(usable, v) && SYNC(r) & ~complete && !(SEVERAL && SHOWS_SPLIT(v))) << v
+		wrong = wrong | (j && HAS(usable, v) && SYNC(r) & ~complete) << v;
+#if SEVERAL
+		for (i : 0 .. 8) {
+			wrong = wrong & ~((HAS(wrong, v) && SPLITS(v, i / 3, i % 3)) << v)
+		}
+#endif
 	}
 	for (v : 1 .. ALL) {
 		for (i : 1 .. ALL) {
@@ -620,6 +634,9 @@ inline propose_forced()
 {
 	d_step {
 		ballots && phase[n] == FORCING && lead[n] == IDLE && !(slot[n] & (~S | LEGS_WITH(HAS_NEWER))) ->
+#if SEVERAL
+		forced_in[forces] = EPOCH(config[n]); forced_legs[forces] = slot[n];
+#endif
 		w = CHANGE(slot[n], slot[n], 0) | forces << 14; begin_ballot()
 	}
 }
