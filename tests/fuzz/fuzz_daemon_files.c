@@ -75,10 +75,13 @@ static void check_identity(bool is_alone)
 static void check_aborts(void)
 {
 	struct abort_file stored, copy;
+	FILE *emptied;
 
 	(void)abort_file_read(DIRECTORY, &stored);
 	FUZZ_CHECK((stored.lines == 0) == (*stored.last_line == '\0'));
-	(void)fclose(fopen(ABORT_FILE, "we"));
+	emptied = fopen(ABORT_FILE, "we");
+	FUZZ_CHECK(emptied != NULL);
+	(void)fclose(emptied);
 	abort_file_append(DIRECTORY, stored.last_line);
 	FUZZ_CHECK(abort_file_read(DIRECTORY, &copy) && copy.lines == (stored.lines > 0));
 	FUZZ_CHECK(strcmp(copy.last_line, stored.last_line) == 0);

@@ -24,6 +24,7 @@ static void check_round_trip(const char *value)
 	FILE *file = fopen("quoted", "we");
 	char *again;
 
+	FUZZ_CHECK(file != NULL);
 	fputs(NAME "=\"", file);
 	for (const char *at = value; *at != '\0'; at++)
 		fprintf(file, "%s%c", strchr("\"\\", *at) != NULL ? "\\" : "", *at);

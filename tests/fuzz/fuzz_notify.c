@@ -54,10 +54,11 @@ bool systemd_answers(const char *question, const char *unit, bool answer)
 /* No text becomes an option of the mailer, or a header. */
 static void check_mail(const char *const addresses[], int input)
 {
-	FILE *mail = fdopen(dup(input), "r");
+	int copy = dup(input);
+	FILE *mail = copy < 0 ? NULL : fdopen(copy, "r");
 	char line[MAIL_LINE_MAX + 2];
 
-	FUZZ_CHECK(*addresses != NULL);
+	FUZZ_CHECK(mail != NULL && *addresses != NULL);
 	for (; *addresses != NULL; addresses++)
 		FUZZ_CHECK(**addresses != '-' && output_is_printable(*addresses));
 	for (unsigned i = 0; fgets(line, sizeof(line), mail) != NULL; i++) {

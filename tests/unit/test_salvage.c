@@ -28,11 +28,14 @@ static uint8_t bytes[BLOCKS][BLOCK_BYTES];
 
 static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 {
+	bool is_away = false;
 	int error;
 
 	(void)context;
 	assert_true(offset_bytes < sizeof(disk.blocks));
-	if (disk.reads < sizeof(disk.is_away) && disk.is_away[disk.reads++]) {
+	if (disk.reads < sizeof(disk.is_away))
+		is_away = disk.is_away[disk.reads++];
+	if (is_away) {
 		memset(ret_block, 0, BLOCK_BYTES);
 		return -EIO;
 	}

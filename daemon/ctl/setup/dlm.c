@@ -15,7 +15,8 @@ static const char *find_agent(struct report *report, FILE *file, node_id_t node)
 {
 	char line[LINE_BYTES], device[256] = "", agent[256] = "", connected[256];
 
-	rewind(file);
+	if (file == NULL || fseek(file, 0, SEEK_SET) != 0)
+		return PACEMAKER_AGENT;
 	while (fgets(line, sizeof(line), file) != NULL) {
 		const char *id = strstr(line, "node=");
 
@@ -57,7 +58,8 @@ static bool file_disables(FILE *file, const char *option)
 {
 	char line[LINE_BYTES], key[64], value;
 
-	rewind(file);
+	if (file == NULL || fseek(file, 0, SEEK_SET) != 0)
+		return false;
 	while (fgets(line, sizeof(line), file) != NULL)
 		if (sscanf(line, "%63[a-z_] = %c", key, &value) == 2 && strcmp(key, option) == 0 &&
 		    value == '0')
@@ -67,7 +69,7 @@ static bool file_disables(FILE *file, const char *option)
 
 static void check_enabled(struct report *report, FILE *file, const char *running, const char *option)
 {
-	if ((file == NULL || !file_disables(file, option)) &&
+	if (!file_disables(file, option) &&
 	    line_after_prefix(running, report_format(report, "%s=0", option)) == NULL)
 		return;
 	report_add(report, (struct finding){
@@ -111,8 +113,7 @@ void check_dlm(struct setup *setup)
 	check_enabled(setup->report, file, setup->lacks_pacemaker ? running.output : "",
 		      "enable_startup_fencing");
 	FOR_PEERS (peer, setup)
-		check_peer(setup, peer,
-			   file != NULL ? find_agent(setup->report, file, peer->id) : PACEMAKER_AGENT);
+		check_peer(setup, peer, find_agent(setup->report, file, peer->id));
 	if (file != NULL)
 		(void)fclose(file);
 	query_free(&running);

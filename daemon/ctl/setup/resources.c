@@ -151,9 +151,13 @@ static bool is_volume_of(const char *path, const char *group)
 
 	if (at == NULL)
 		return false;
-	for (; *group != '\0'; group++)
-		if (*at++ != *group || (mapped != NULL && *group == '-' && *at++ != '-'))
+	for (; *group != '\0'; group++) {
+		bool is_doubled = mapped != NULL && *group == '-';
+
+		if (at[0] != *group || (is_doubled && at[1] != '-'))
 			return false;
+		at += is_doubled ? 2 : 1;
+	}
 	return mapped != NULL ? at[0] == '-' && at[1] != '-' : at[0] == '/';
 }
 

@@ -37,7 +37,7 @@ static void report(const struct reader *reader, const char *cause)
 
 	if (reader->fault_fn == NULL)
 		return;
-	if (reader->statement != NULL) {
+	if (reader->text != NULL && reader->statement != NULL) {
 		line = 1;
 		for (const char *at = reader->text; at < reader->statement; at++)
 			line += *at == '\n';
@@ -108,8 +108,9 @@ static char *read_bare(struct reader *reader, char *end)
 			end = is_one_of(*at, " \t") ? end : out;
 			continue;
 		}
-		if (at[1] != '\0' && !is_one_of(*++at, "\r\n"))
-			*out++ = *at;
+		if (at[1] != '\0' && !is_one_of(at[1], "\r\n"))
+			*out++ = at[1];
+		at += at[1] != '\0';
 		end = out;
 	}
 	reader->next = at;
