@@ -6,7 +6,6 @@
 #include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -43,22 +42,13 @@ static bool load(const char *path, struct identity *ret_identity)
 	return is_complete;
 }
 
-static bool has_mirrors(const char *run_dir)
-{
-	struct open_mirror *mirrors;
-	size_t count = open_mirrors_read(run_dir, &mirrors);
-
-	free(mirrors);
-	return count > 0;
-}
-
 int kept_identity_apply(const char *run_dir, struct core_config *config)
 {
 	char path[PATH_MAX];
 	struct identity kept = {0};
 
 	(void)snprintf(path, sizeof(path), PATH_FORMAT, run_dir);
-	if (!has_mirrors(run_dir) || !load(path, &kept) || kept.boot != config->boot) {
+	if (!open_mirrors_exist(run_dir) || !load(path, &kept) || kept.boot != config->boot) {
 		store(path, &(struct identity){.boot = config->boot,
 					       .machine = config->machine,
 					       .node = config->node});

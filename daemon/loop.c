@@ -599,9 +599,8 @@ static struct fencer_config fencer_config(const struct options *options)
 
 static void recall_state(struct loop *loop)
 {
-	struct open_mirror *mirrors;
 	struct stored_state *state = state_files_load(loop->state_files,
-						      open_mirrors_read(loop->config.run_dir, &mirrors) > 0);
+						      open_mirrors_exist(loop->config.run_dir));
 	struct node_fencing *nodes = loop->external.nodes;
 
 	for (size_t i = 0; i < state->record_count; i++)
@@ -614,7 +613,6 @@ static void recall_state(struct loop *loop)
 	loop->external.debts = state->debts;
 	loop->external.debt_count = state->debt_count;
 	free(state);
-	free(mirrors);
 	loop->external.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
 	for (size_t i = 0; i < loop->external.node_count; i++)
 		core_recall_modes(loop->core, nodes[i].node, nodes[i].modes);

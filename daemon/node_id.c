@@ -10,12 +10,14 @@
 #include "daemon/core/backoff.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/system/log.h"
+#include "daemon/port/system/open_mirrors.h"
 
 /* Between requests for the node ID. If corosync runs, the first reply comes at once. */
 #define WAIT_MIN_NS (5 * CORE_NS_PER_S / 1000)
 #define WAIT_MAX_NS (256 * WAIT_MIN_NS)
-/* A running corosync has replied by then. */
+/* A running corosync has usually replied after the first time, and counts as hung after the second. */
 #define RECALL_NS (50 * CORE_NS_PER_S / 1000)
+#define HUNG_NS	  (3 * CORE_NS_PER_S)
 
 /* Active mirrors must not wait for corosync: a daemon that starts while it is down uses the previous daemon's ID. */
 static void node_path(const char *run_dir, char ret_path[PATH_MAX])
@@ -50,6 +52,14 @@ static bool recall(const char *run_dir, node_id_t *ret_node)
 	return *ret_node != NODE_NONE;
 }
 
+/* Without active mirrors, the restart may be meant to take a new ID. */
+static bool has_waited_enough(const struct node_id_search *search, int error)
+{
+	bool is_patient = error == -EINPROGRESS && !open_mirrors_exist(search->options->run_dir);
+
+	return search->waited_ns > (is_patient ? HUNG_NS : RECALL_NS);
+}
+
 static void ask(void *context)
 {
 	struct node_id_search *search = context;
@@ -57,14 +67,16 @@ static void ask(void *context)
 	bool corosync = search->options->cluster == CLUSTER_COROSYNC;
 	node_id_t node = NODE_NONE;
 	int error = cluster_node_id_poll(corosync, &node);
+	bool is_silent = error == -EINPROGRESS || error == -ENOTCONN;
 	qb_loop_timer_handle timer;
 
 	if (error == 0 && corosync) {
 		remember(run_dir, node);
-	} else if (error == -ENOTCONN && search->wait_ns > RECALL_NS && recall(run_dir, &node)) {
+	} else if (is_silent && has_waited_enough(search, error) && recall(run_dir, &node)) {
 		error = 0;
-	} else if (error == -ENOTCONN) {
+	} else if (is_silent) {
 		error = qb_loop_timer_add(search->loop, QB_LOOP_MED, search->wait_ns, search, ask, &timer);
+		search->waited_ns += search->wait_ns;
 		search->wait_ns = backoff_double(search->wait_ns, WAIT_MIN_NS, WAIT_MAX_NS);
 		if (error == 0)
 			return;
@@ -77,5 +89,6 @@ static void ask(void *context)
 void node_id_find(struct node_id_search *search)
 {
 	search->wait_ns = WAIT_MIN_NS;
+	search->waited_ns = 0;
 	ask(search);
 }

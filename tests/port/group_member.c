@@ -134,7 +134,7 @@ static void on_ask(void *data)
 	struct cluster_config config = {.corosync = true, .fencing = FENCING_NONE, .refused_fn = on_refused};
 	int error = cluster_node_id_poll(true, &member->node);
 
-	if (error == -ENOTCONN) {
+	if (error == -EINPROGRESS || error == -ENOTCONN) {
 		timer_start(member, ASK_AGAIN_NS, on_ask);
 		return;
 	}

@@ -72,7 +72,7 @@ static struct {
 	bool asked; /* a thread waits for the answer */
 	int error;
 	node_id_t node;
-} question = {.mutex = PTHREAD_MUTEX_INITIALIZER, .error = -ENOTCONN};
+} question = {.mutex = PTHREAD_MUTEX_INITIALIZER, .error = -EINPROGRESS};
 
 static void *question_run(void *argument)
 {

@@ -40,8 +40,8 @@ struct cluster_config {
  * or is not ready; -EOPNOTSUPP: corosync is not built in; or another negative errno. */
 int cluster_node_id(bool corosync, node_id_t *ret_node);
 
-/* The same without blocking: a thread asks corosync. Returns -ENOTCONN until it has an answer: call
- * again later. */
+/* The same without blocking: a thread asks corosync. Returns -EINPROGRESS during its first attempt, and -ENOTCONN
+ * after one has failed: call again later. */
 int cluster_node_id_poll(bool corosync, node_id_t *ret_node);
 
 /* Connect. Events come from the loop. Returns 0 or a negative errno; the log says why. */

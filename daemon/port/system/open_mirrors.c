@@ -185,3 +185,12 @@ size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors)
 		closedir(dir);
 	return count;
 }
+
+bool open_mirrors_exist(const char *run_dir)
+{
+	struct open_mirror *mirrors;
+	size_t count = open_mirrors_read(run_dir, &mirrors);
+
+	free(mirrors);
+	return count > 0;
+}

@@ -32,5 +32,6 @@ bool open_mirror_take_over(const char *run_dir, const struct uuid *id, struct by
 
 /* Returns how many there are; the caller frees *ret_mirrors with free(3). Logs which files make no sense. */
 size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors);
+bool open_mirrors_exist(const char *run_dir);
 
 #endif

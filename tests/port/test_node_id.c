@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a starting daemon takes the node ID of its predecessor instead of corosync's. */
+#include <errno.h>
+#include <limits.h>
+
+#include "daemon/node_id.h"
+#include "daemon/port/system/open_mirrors.h"
+#include "tests/port/port_test.h"
+
+#define FORMER_ID  1
+#define NEW_ID	   2
+#define SLOW_POLLS 7 /* 0.6 s */
+
+static unsigned silent_polls;
+static int silence;
+static node_id_t found;
+
+int __wrap_cluster_node_id_poll(bool corosync, node_id_t *ret_node);
+
+int __wrap_cluster_node_id_poll(bool corosync, node_id_t *ret_node)
+{
+	assert_true(corosync);
+	if (silent_polls-- > 0)
+		return silence;
+	*ret_node = NEW_ID;
+	return 0;
+}
+
+static void on_done(void *context, int error, node_id_t node)
+{
+	assert_int_equal(error, 0);
+	found = node;
+	port_test_called(context);
+}
+
+static node_id_t id_after(struct port_test *test, unsigned polls, int error)
+{
+	const struct options options = {.run_dir = test->dir, .cluster = CLUSTER_COROSYNC};
+	struct node_id_search search = {.loop = test->config.loop,
+					.options = &options,
+					.done_fn = on_done,
+					.context = test};
+
+	silent_polls = polls;
+	silence = error;
+	port_test_write(test, "node", &(char){'0' + FORMER_ID}, 1);
+	node_id_find(&search);
+	port_test_run_calls(test, test->calls + 1);
+	return found;
+}
+
+static void only_an_idle_node_waits_for_a_slow_corosync(void **state)
+{
+	struct port_test *test = *state;
+
+	assert_int_equal(id_after(test, SLOW_POLLS, -EINPROGRESS), NEW_ID);
+	open_mirror_note(test->dir, &(struct open_mirror){.id = {{1}}, .name = "data"});
+	assert_int_equal(id_after(test, SLOW_POLLS, -EINPROGRESS), FORMER_ID);
+}
+
+static void a_stopped_or_hung_corosync_does_not_prevent_the_start(void **state)
+{
+	assert_int_equal(id_after(*state, SLOW_POLLS, -ENOTCONN), FORMER_ID);
+	assert_int_equal(id_after(*state, UINT_MAX, -EINPROGRESS), FORMER_ID);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(only_an_idle_node_waits_for_a_slow_corosync, port_test_setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(a_stopped_or_hung_corosync_does_not_prevent_the_start,
+					    port_test_setup, port_test_teardown),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
