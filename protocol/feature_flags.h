@@ -33,6 +33,8 @@ struct features {
 #define FEATURE_PROGRESS (UINT64_C(1) << 7)
 /* Compatible: the daemon can answer a challenge once for all nodes that join together. */
 #define FEATURE_ONE_ANSWER (UINT64_C(1) << 8)
+/* Compatible, and only in a table file: the table was given the full sync count. */
+#define FEATURE_FULL_COUNT (UINT64_C(1) << 9)
 /* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
 #define FEATURE_FENCING_SHIFT 24
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */

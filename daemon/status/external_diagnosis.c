@@ -108,8 +108,9 @@ static void explain_failure(struct diagnosis *diagnosis, enum external_failure f
 			 name, name);
 		break;
 	case EXTERNAL_FAILED_UNCOPIED:
-		set_text(diagnosis, "a failed table has stopped the resync, so this one uses only the first "
-				    "leg of regions that are not in sync");
+		set_text(diagnosis,
+			 "a failed table has stopped the resync, so this one may use only the first "
+			 "leg of regions that are not in sync");
 		set_help(diagnosis,
 			 "repair the tables of the other nodes, then load this one again, without "
 			 "nosync: " RELOAD_COMMANDS,

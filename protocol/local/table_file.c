@@ -13,6 +13,8 @@ void table_extension_store(const struct table_extension *content, uint8_t *bytes
 
 	if (content->has_lifted_hint)
 		extension.features.incompatible |= FEATURE_LIFTED_HINT;
+	if (content->had_full_count)
+		extension.features.compatible |= FEATURE_FULL_COUNT;
 	if (room_bytes >= TABLE_EXTENSION_BYTES) {
 		bytes_writer_init_borrowed(&payload, position, sizeof(position));
 		bytes_write_u64(&payload, content->tenure);
@@ -37,6 +39,7 @@ bool table_extension_load(struct bytes_reader *reader, struct table_extension *r
 	if (reader->failed)
 		return false;
 	ret_content->has_lifted_hint = (extension.features.incompatible & FEATURE_LIFTED_HINT) != 0;
+	ret_content->had_full_count = (extension.features.compatible & FEATURE_FULL_COUNT) != 0;
 	ret_content->tenure = extension_find(&extension, EXTENSION_TENURE, &payload)
 				  ? bytes_read_u64(&payload)
 				  : 0;

@@ -52,6 +52,7 @@ static_assert(sizeof(struct table_file) == 832, "the layout of table files has c
 /* What the extension holds. */
 struct table_extension {
 	bool has_lifted_hint; /* FEATURE_LIFTED_HINT (rule 16) */
+	bool had_full_count;  /* FEATURE_FULL_COUNT (rule 16) */
 	uint64_t
 	    tenure; /* the last position of the log that the table has led; 0: it has no tenure (rule 14) */
 };
