@@ -176,7 +176,7 @@ static void several_retries_imply_a_lost_presuspend_unless_the_kernel_copies(voi
 	static const struct row {
 		bool copies, is_distrusted;
 		const char *state;
-	} rows[] = {{false, false, "suspending"}, {true, false, "resumed"}, {true, true, "suspending"}};
+	} rows[] = {{false, false, "suspending"}, {true, false, "resumed"}, {true, true, "resumed"}};
 
 	(void)state;
 	for (const struct row *row = rows; row < END_OF(rows); row++) {
@@ -192,6 +192,7 @@ static void several_retries_imply_a_lost_presuspend_unless_the_kernel_copies(voi
 			assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 1);
 		}
 		assert_string_equal(table_status(1)->state, row->state);
+		assert_int_equal(lone.second_number, row->is_distrusted ? REGIONS : 0);
 	}
 }
 
