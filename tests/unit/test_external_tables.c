@@ -210,6 +210,25 @@ static void only_an_interrupted_reconnect_fails_the_table(void **state)
 	}
 }
 
+static void a_dropped_table_that_reconnects_ends_with_its_dtr(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	lone_restart();
+	load(2, SYNCED);
+	lone.target_count = 0;
+	hold(IO(CLOSE));
+	ask(2, ULOG_DTR);
+	assert_string_equal(table_status(1)->state, "destroyed");
+	assert_int_equal(reconnect(1, SYNCED), 0);
+	ask(1, ULOG_RESUME);
+	ask(1, ULOG_DTR);
+	hold(0);
+	assert_int_equal(last_reply(), 0);
+	assert_int_equal(external_table_count(lone.core), 0);
+}
+
 static void the_status_shows_the_log_device_of_the_member(void **state)
 {
 	(void)state;
@@ -417,6 +436,7 @@ int main(void)
 	    cmocka_unit_test(a_suspended_table_gets_the_full_count_only_after_io_has_implied_its_resume),
 	    cmocka_unit_test(several_retries_imply_a_lost_presuspend_unless_the_kernel_copies),
 	    cmocka_unit_test(only_an_interrupted_reconnect_fails_the_table),
+	    cmocka_unit_test(a_dropped_table_that_reconnects_ends_with_its_dtr),
 	    cmocka_unit_test(the_status_shows_the_log_device_of_the_member),
 	    cmocka_unit_test(the_regions_of_a_failed_table_become_due_in_its_own_log),
 	    cmocka_unit_test(a_resume_is_located_on_the_most_likely_device),
