@@ -68,8 +68,10 @@ static void io_is_blocked_throughout_a_suspend_that_the_kernel_does_not_show_yet
 	expect_blocked("resumed", false);
 	ask(1, ULOG_PRESUSPEND);
 	expect_blocked("suspending", true);
-	pass_ms(1000);
-	ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3);
+	for (unsigned retry = 0; retry < 4; retry++) {
+		pass_ms(250);
+		ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3);
+	}
 	expect_blocked("draining", true);
 	hold(IO(CLOSE));
 	ask(1, ULOG_POSTSUSPEND);
@@ -149,6 +151,24 @@ static void only_a_failed_table_passes_a_wait_through_its_suspend(void **state)
 	}
 }
 
+static void a_wait_is_kept_while_a_copy_delays_presuspend(void **state)
+{
+	(void)state;
+	for (unsigned runs_on = 0; runs_on < 2; runs_on++) {
+		lone_begin(NULL);
+		activate(1, UNSYNCED);
+		assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
+		post((struct event){.type = EVENT_DISTRUST});
+		for (unsigned i = 0; i < 30; i++)
+			take(&(struct io_sample){.mirror.queues[IO_WRITES].in_flight = i < 20});
+		if (runs_on)
+			ask(1, ULOG_GET_RESYNC_WORK);
+		ask(1, ULOG_PRESUSPEND);
+		take(&(struct io_sample){.mirror.open = true});
+		assert_int_equal(table_status(1)->io_wait_ns, runs_on ? 0 : 15 * CORE_NS_PER_S);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +178,7 @@ int main(void)
 	    cmocka_unit_test(only_the_successor_of_a_table_inherits_its_wait),
 	    cmocka_unit_test(a_wait_that_ends_between_two_tables_is_not_inherited),
 	    cmocka_unit_test(only_a_failed_table_passes_a_wait_through_its_suspend),
+	    cmocka_unit_test(a_wait_is_kept_while_a_copy_delays_presuspend),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, lone_end);
