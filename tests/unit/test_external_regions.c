@@ -323,9 +323,12 @@ static void the_hint_is_the_first_uncopied_region_until_a_suspend_drains(void **
 	(void)state;
 	begin_as_follower(NULL);
 	ask(1, ULOG_PRESUSPEND);
-	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 1);
-	assert_int_equal(lone.second_number, UNCOPIED);
-	pass_ms(1000);
+	for (unsigned retry = 0; retry < 3; retry++) {
+		for (unsigned repetition = 0; repetition < 2; repetition++)
+			assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 1);
+		assert_int_equal(lone.second_number, UNCOPIED);
+		pass_ms(1000);
+	}
 	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 0);
 	assert_int_equal(lone.second_number, REGIONS);
 }
