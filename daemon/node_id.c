@@ -11,6 +11,7 @@
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/open_mirrors.h"
+#include "daemon/port/system/table_files.h"
 
 /* Between requests for the node ID. If corosync runs, the first reply comes at once. */
 #define WAIT_MIN_NS (5 * CORE_NS_PER_S / 1000)
@@ -52,12 +53,10 @@ static bool recall(const char *run_dir, node_id_t *ret_node)
 	return *ret_node != NODE_NONE;
 }
 
-/* Without active mirrors, the restart may be meant to take a new ID. */
+/* If nothing is active, the restart may be meant to take a new ID. */
 static bool has_waited_enough(const struct node_id_search *search, int error)
 {
-	bool is_patient = error == -EINPROGRESS && !open_mirrors_exist(search->options->run_dir);
-
-	return search->waited_ns > (is_patient ? HUNG_NS : RECALL_NS);
+	return search->waited_ns > (error == -EINPROGRESS && search->is_idle ? HUNG_NS : RECALL_NS);
 }
 
 static void ask(void *context)
@@ -88,6 +87,9 @@ static void ask(void *context)
 
 void node_id_find(struct node_id_search *search)
 {
+	const char *run_dir = search->options->run_dir;
+
+	search->is_idle = !open_mirrors_exist(run_dir) && !table_files_exist(run_dir);
 	search->wait_ns = WAIT_MIN_NS;
 	search->waited_ns = 0;
 	ask(search);

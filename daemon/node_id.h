@@ -12,7 +12,9 @@ struct node_id_search {
 	/* Called once. `node` is valid if `error` is 0; otherwise that is a negative errno. */
 	void (*done_fn)(void *context, int error, node_id_t node);
 	void *context;
-	uint64_t wait_ns, waited_ns; /* private */
+	/* private */
+	uint64_t wait_ns, waited_ns;
+	bool is_idle;
 };
 
 /* Ask corosync until it replies, or use the ID that the previous daemon stored. May call done_fn before it returns.

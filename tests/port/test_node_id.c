@@ -5,6 +5,7 @@
 
 #include "daemon/node_id.h"
 #include "daemon/port/system/open_mirrors.h"
+#include "daemon/port/system/table_files.h"
 #include "tests/port/port_test.h"
 
 #define FORMER_ID  1
@@ -58,6 +59,18 @@ static void only_an_idle_node_waits_for_a_slow_corosync(void **state)
 	assert_int_equal(id_after(test, SLOW_POLLS, -EINPROGRESS), FORMER_ID);
 }
 
+static void external_tables_do_not_wait_for_a_slow_corosync(void **state)
+{
+	struct port_test *test = *state;
+	struct table_files *files = table_files_new(test->dir);
+
+	assert_non_null(table_files_create(files, 1, BLOCK_BYTES));
+	assert_int_equal(id_after(test, SLOW_POLLS, -EINPROGRESS), FORMER_ID);
+	table_files_remove(files, 1);
+	assert_int_equal(id_after(test, SLOW_POLLS, -EINPROGRESS), NEW_ID);
+	table_files_free(files);
+}
+
 static void a_stopped_or_hung_corosync_does_not_prevent_the_start(void **state)
 {
 	assert_int_equal(id_after(*state, SLOW_POLLS, -ENOTCONN), FORMER_ID);
@@ -68,6 +81,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(only_an_idle_node_waits_for_a_slow_corosync, port_test_setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(external_tables_do_not_wait_for_a_slow_corosync, port_test_setup,
 					    port_test_teardown),
 	    cmocka_unit_test_setup_teardown(a_stopped_or_hung_corosync_does_not_prevent_the_start,
 					    port_test_setup, port_test_teardown),

@@ -106,6 +106,20 @@ static int is_table_file(const struct dirent *entry)
 	       strspn(id, "0123456789abcdef") == ID_DIGITS && strspn(id, "0") < ID_DIGITS;
 }
 
+bool table_files_exist(const char *run_dir)
+{
+	DIR *dir = opendir(run_dir);
+	const struct dirent *entry;
+	bool exists = false;
+
+	if (dir == NULL)
+		return false;
+	while (!exists && (entry = readdir(dir)) != NULL)
+		exists = is_table_file(entry) != 0;
+	closedir(dir);
+	return exists;
+}
+
 static bool file_load(struct table_files *files, struct external_file *file)
 {
 	char path[PATH_MAX];

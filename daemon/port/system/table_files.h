@@ -10,6 +10,8 @@
 
 struct table_files;
 
+bool table_files_exist(const char *run_dir);
+
 /* `run_dir` is borrowed. */
 struct table_files *table_files_new(const char *run_dir);
 
