@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a daemon leaves for the next: the files "identity" and "aborts", and a file whose name is "resync." and the text of "debt". */
+/*
+ * What a daemon leaves for the next: the files "identity", "aborts" and OPEN_FILE, and a file whose name is "resync." and the text
+ * of "debt".
+ */
 #include <dirent.h>
 #include <inttypes.h>
 
@@ -11,24 +14,34 @@
 
 /* It only has to exist: its entries come from below, and its files from the input. */
 #define DIRECTORY "/proc/self/fd"
+#define OPEN_FILE "open.11111111-1111-1111-1111-111111111111.data"
 
 struct dirent *__wrap_readdir64(DIR *directory);
 
 struct dirent *__wrap_readdir64(DIR *directory)
 {
-	static struct dirent entry;
+	static struct dirent entries[2] = {[1].d_name = OPEN_FILE};
 	static unsigned calls;
+	unsigned index = calls++ % 3;
 
 	(void)directory;
-	(void)snprintf(entry.d_name, sizeof(entry.d_name), "resync.%s", files_text("debt"));
-	return calls++ % 2 == 0 ? &entry : NULL;
+	(void)snprintf(entries[0].d_name, sizeof(entries[0].d_name), "resync.%s", files_text("debt"));
+	return index < 2 ? &entries[index] : NULL;
 }
 
-size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors)
+/* No content hides the mirror, and what was read survives a rewrite. */
+static void check_open_mirror(void)
 {
-	(void)run_dir;
-	*ret_mirrors = NULL;
-	return 1;
+	struct open_mirror *first, *next;
+
+	FUZZ_CHECK(open_mirrors_read(DIRECTORY, &first) == 1);
+	FUZZ_CHECK(first->service.state < SERVICE_STATES_END);
+	open_mirror_note(DIRECTORY, first);
+	FUZZ_CHECK(open_mirrors_read(DIRECTORY, &next) == 1);
+	FUZZ_CHECK(memcmp(next->receipts, first->receipts, sizeof(first->receipts)) == 0);
+	FUZZ_CHECK(next->generation == first->generation && next->service.state == first->service.state);
+	free(first);
+	free(next);
 }
 
 /* Exactly the names that the daemon would write count, or it could not erase the debt. */
@@ -93,6 +106,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	files_load(data, size);
 	if (*files_text("debt") != '\0')
 		check_debt(files_text("debt"));
+	check_open_mirror();
 	check_identity(true);
 	check_identity(false);
 	check_aborts();

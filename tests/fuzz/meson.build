@@ -43,7 +43,7 @@ if build_daemon
     'daemon': ['ctl/journal', 'kept_identity', 'state_files', 'tables/in_flight'],
     'daemon/ctl/input': ['command_line', 'command_table', 'help', 'option_table'],
     'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],
-    'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'kernel_modules', 'multipath_map'],
+    'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'kernel_modules', 'multipath_map', 'open_mirrors'],
   }
     foreach name : names
       program_sources += files('../..' / directory / name + '.c')
