@@ -162,6 +162,9 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("default", "uml", Group("sequences", FOREGROUND, gcc, lambda: sequences(
             range(1, 4), sorted(glob.glob("cluster-tests/sequences/written/*")), f"--jobs={CLUSTERS}"))),
         ("default", "qemu", Group("qemu", FOREGROUND, image, lambda: qemu_tests(QEMU_TESTS))),
+        # The daemon's timers add system calls each second, so a starved run counts too many.
+        (widest, "counts", single("counts", FOREGROUND, gcc, f"tests/counts/check --build={GCC} {short}",
+                                  [*inputs.netns(GCC), f"{GCC}/tests/counts/core_work", "tests/counts"])),
         # A fuzzer runs for a fixed time, and would do next to nothing in the background.
         ("rest", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
         ("rest", "unit", Group("unit-sanitize", FOREGROUND, sanitize,
@@ -190,8 +193,6 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("default", "package", single("build-package", BUILD, [], f"tests/suite/compile package {jobs}")),
         ("default", "qemu", single("qemu-image", BUILD, package, f"cluster-tests/qemu/image build/qemu {inputs.PACKAGE}")),
         ("rest", "build", single("build-clang", BUILD, [], f"tests/suite/compile clang {jobs}")),
-        (widest, "counts", single("counts", BACKGROUND, gcc, f"tests/counts/check --build={GCC} {short}",
-                                  [*inputs.netns(GCC), f"{GCC}/tests/counts/core_work", "tests/counts"])),
         ("default", "package", single("package-files", BACKGROUND, package, f"tests/cli/installed {inputs.PACKAGE}")),
         ("default", "package", single("package-units", BACKGROUND, package, f"tests/cli/units {inputs.PACKAGE}")),
         ("default", "package", single("package-lintian", BACKGROUND, package, f"lintian --fail-on=error,warning {inputs.PACKAGE}")),
