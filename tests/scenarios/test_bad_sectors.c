@@ -417,6 +417,28 @@ static void a_bad_block_does_not_outweigh_a_lost_cache(void **state)
 	cluster_free(cluster);
 }
 
+/* Such a block could hide a rollback, so its disk would be rejected if the other one were sound. */
+static void a_block_that_fails_during_a_heartbeat_does_not_outweigh_a_lost_cache(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	members_are(cluster, 6);
+	write_fails(cluster, 1, 1);
+	pass_ms(cluster, 15000);
+	reads_wait(cluster, 0, true);
+	pass_ms(cluster, INTERVAL_MS);
+	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
+	reads_wait(cluster, 0, false);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	members_are(cluster, 7);
+	pass_ms(cluster, RECOVERY_MS);
+	assert_legs(cluster, "go");
+	assert_false(has_unreadable_block(cluster, 0));
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 static void a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -498,6 +520,7 @@ int main(void)
 	    cmocka_unit_test(a_rebuild_completes_whichever_block_of_the_source_is_unreadable),
 	    cmocka_unit_test(a_source_with_a_bad_block_stays_after_an_interrupted_reconnect),
 	    cmocka_unit_test(a_bad_block_does_not_outweigh_a_lost_cache),
+	    cmocka_unit_test(a_block_that_fails_during_a_heartbeat_does_not_outweigh_a_lost_cache),
 	    cmocka_unit_test(a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts),
 	    cmocka_unit_test(a_hidden_heartbeat_that_outlives_a_failed_write_is_not_taken_for_a_twin),
 	    cmocka_unit_test(no_slot_is_written_to_a_disk_of_version_1_before_its_unreadable_block),

@@ -128,6 +128,34 @@ static void a_restarted_daemon_loses_the_node_that_confirmed_its_epoch(void **st
 	cluster_free(cluster);
 }
 
+/* Leg 0 has failed while node 1 was stopped. Only the disk that it lacks records that, and no other node is active. */
+static void a_lone_restarted_daemon_does_not_use_a_disk_that_may_be_out(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	uint64_t disk_writes;
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 2, 5);
+	deactivate(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	disk_writes = work_of(cluster).effects[EFFECT_WRITE];
+	restart_suspended_without_leg_1(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[0].state, LEG_GOOD);
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], disk_writes);
+	leg_fails(cluster, 1, 1, false);
+	pass_ms(cluster, 60000);
+	assert_int_equal(legs_read_by(cluster, 1), leg_bit(1));
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
 static void a_restarted_daemon_lacks_a_disk_and_its_slot_header(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -324,6 +352,7 @@ int main(void)
 	    cmocka_unit_test(the_command_does_not_wait_for_a_node_that_cannot_drain),
 	    cmocka_unit_test(a_restarted_daemon_with_the_kept_leg_halts_for_the_command),
 	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
+	    cmocka_unit_test(a_lone_restarted_daemon_does_not_use_a_disk_that_may_be_out),
 	    cmocka_unit_test(a_restarted_daemon_lacks_a_disk_and_its_slot_header),
 	    cmocka_unit_test(a_restarted_daemon_that_was_declared_dead_lacks_a_disk),
 	    cmocka_unit_test(an_activation_that_lacks_a_disk_steps_back_for_the_command),
