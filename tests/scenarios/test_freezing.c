@@ -113,18 +113,22 @@ static void node_whose_drain_keeps_failing_freezes_and_keeps_its_marks(void **st
 	cluster_free(cluster);
 }
 
+/* It does not wait until it must halt, because all writes wait for its vote. */
 static void node_whose_plans_keep_failing_votes_with_frozen_legs(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
+	uint64_t incarnation = header_on_disk(cluster, 0, 3).life;
 
 	(void)state;
 	only_stop_plans_work(cluster, 3);
 	leg_fails(cluster, 2, 1, true);
-	await_legs(cluster, "ggo");
+	pass_ms(cluster, 8000);
+	assert_legs(cluster, "ggo");
 	assert_true(leg_is_suspended(cluster, 3, 2));
 	only_stop_plans_work(cluster, NODE_NONE);
 	pass_ms(cluster, 3000);
 	assert_false(leg_is_suspended(cluster, 3, 0));
+	assert_int_equal(header_on_disk(cluster, 0, 3).life, incarnation);
 	writes_byte(cluster, 3, 9, 0xab);
 	cluster_free(cluster);
 }

@@ -262,9 +262,14 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 	command_begins(cluster, 1, &back);
 	while (header_on_disk(cluster, 0, 2).vote != label_on_disk(cluster, 0).generation)
 		pass_ms(cluster, 1);
+	/* The late read must begin before the decision, or it shows node 2 the superblock between the two changes. */
 	labels_wait(cluster, 2);
+	writes_of_node_wait(cluster, 1);
+	pass_ms(cluster, 1000);
+	writes_wait(cluster, false);
 	pass_ms(cluster, 1500);
 	assert_int_equal(label_on_disk(cluster, 0).proposal.state, LEG_GOOD);
+	assert_true(leg_is_suspended(cluster, 2, 1));
 	before = work_of(cluster);
 	table = table_of(cluster, 2);
 	labels_wait(cluster, NODE_NONE);
