@@ -692,11 +692,14 @@ static void lost_placeholder_is_not_written_again(void **state)
 	command_begins(cluster, 2, &ACTIVATION);
 	assert_memory_equal(blocks + HEARTBEAT_OFFSET, "mirrorlogd hold ", SECTOR_TITLE_BYTES);
 	memset(blocks, 0, BLOCK_BYTES);
+	next_write_waits(cluster, 2, 0);
 	writes_wait(cluster, false);
-	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_false(sector_is_own(blocks + HEARTBEAT_OFFSET));
 	/* It names no superblock, because the other block was still blank. */
 	assert_memory_equal(first, "mirrorlogd beat ", SECTOR_TITLE_BYTES);
 	assert_int_equal(bytes_get_u64(first + 85), 0);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
 	cluster_free(cluster);
 }
 
