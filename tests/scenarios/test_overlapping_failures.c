@@ -20,7 +20,8 @@ static void request_is_dropped_when_the_open_proposal_keeps_no_other_leg(void **
 	assert_failure_proposed(cluster, leg_bit(2));
 	members_are(cluster, 7);
 	votes_resume(cluster);
-	await_legs(cluster, "goo");
+	pass_ms(cluster, INTERVAL_MS); /* before node 2 would suspend its I/O to vote */
+	assert_legs(cluster, "goo");
 	writes_byte(cluster, 2, 5, 0xab);
 	cluster_free(cluster);
 }
@@ -39,7 +40,8 @@ static void failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks
 	votes_resume(cluster);
 	leg_fails(cluster, 2, 3, true);
 	node_start(cluster, 3, false);
-	await_legs(cluster, "goo");
+	pass_ms(cluster, INTERVAL_MS); /* before node 3 would suspend its I/O to vote */
+	assert_legs(cluster, "goo");
 	writes_byte(cluster, 3, 5, 0xab);
 	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
 	cluster_free(cluster);
@@ -188,6 +190,7 @@ static void rollback_of_a_failing_disk_is_detected(void **state)
 	struct small_cluster *cluster = cluster_with_legs(3);
 
 	(void)state;
+	deactivate(cluster, 3); /* its report of the rollback would make node 2 read the disk */
 	snapshot_take(cluster, 2);
 	pass_ms(cluster, 2 * INTERVAL_MS);
 	node_hangs(cluster, 1);
