@@ -344,7 +344,9 @@ static void command_does_not_hide_an_error_of_its_leg(void **state)
 	pass_ms(cluster, 6000);
 	flushes_wait(cluster, false);
 	flushes_end(cluster);
-	await_legs(cluster, "goo");
+	/* Node 2 votes at once. Its halt would also end the command, but all writes would wait for that. */
+	pass_ms(cluster, 1000);
+	assert_legs(cluster, "goo");
 	assert_all_nodes_write(cluster);
 	cluster_free(cluster);
 }

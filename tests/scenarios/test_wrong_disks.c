@@ -860,30 +860,35 @@ static void failed_deactivation_does_not_revive_an_incarnation_that_has_ended(vo
 	cluster_free(cluster);
 }
 
+/* Each read of node 1 is the late one in turn. Its own heartbeats show only a rollback that follows the first of them. */
 static void receipts_of_a_node_that_came_and_went_during_the_first_heartbeat_count(void **state)
 {
-	struct small_cluster *cluster = cluster_new(true);
+	bool has_slot = false;
 
 	(void)state;
-	activate(cluster, 2);
-	deactivate(cluster, 2);
-	snapshot_take(cluster, 1);
-	heartbeats_wait(cluster, 1);
-	command_begins(cluster, 1, &ACTIVATION);
-	for (unsigned reads = 0; header_on_disk(cluster, 0, 1).state != SLOT_IN_USE; reads++) {
-		assert_in_range(reads, 0, 5);
+	for (unsigned reads = 0; !has_slot; reads++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		assert_in_range(reads, 0, 6);
+		activate(cluster, 2);
+		deactivate(cluster, 2);
+		snapshot_take(cluster, 1);
+		heartbeats_wait(cluster, 1);
+		command_begins(cluster, 1, &ACTIVATION);
+		for (unsigned i = 0; i < reads; i++)
+			labels_come(cluster);
+		has_slot = header_on_disk(cluster, 0, 1).state == SLOT_IN_USE;
+		members_are(cluster, 6);
+		activate(cluster, 3);
+		deactivate(cluster, 3);
+		snapshot_restore(cluster, 1);
+		members_are(cluster, 7);
+		heartbeats_wait(cluster, NODE_NONE);
 		labels_come(cluster);
+		await_next_check(cluster);
+		assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
+		cluster_free(cluster);
 	}
-	members_are(cluster, 6);
-	activate(cluster, 3);
-	deactivate(cluster, 3);
-	snapshot_restore(cluster, 1);
-	members_are(cluster, 7);
-	heartbeats_wait(cluster, NODE_NONE);
-	labels_come(cluster);
-	await_next_check(cluster);
-	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
-	cluster_free(cluster);
 }
 
 static void degraded_activation_fails_a_source_that_an_activating_node_has_rejected(void **state)
