@@ -497,6 +497,34 @@ static void no_slot_is_written_to_a_disk_of_version_1_before_its_unreadable_bloc
 	cluster_free(cluster);
 }
 
+/* No table is reloaded during a proposal, so it is unknown which of the errors are over. Only leg 0 survives. */
+static void a_leg_with_a_bad_block_is_not_given_up_for_one_with_table_errors(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct control_request fail = change_of(cluster, 2, LEG_OUT);
+
+	(void)state;
+	deactivate(cluster, 3);
+	for (unsigned leg = 0; leg < 3; leg++)
+		disk_changes(cluster, leg, NODE_NONE, (struct disk_change){.is_write_through = true});
+	node_kill_daemon(cluster, 2);
+	command_begins(cluster, 1, &fail);
+	pass_ms(cluster, 1000);
+	assert_failure_proposed(cluster, leg_bit(2));
+	node_kill_daemon(cluster, 1);
+	health_is_unannounced(cluster, 1, "DDD");
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	block_becomes_unreadable(cluster, 0, block_of(cluster, 3, 0));
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_failure_proposed(cluster, leg_bit(2));
+	leg_fails(cluster, 1, NODE_NONE, true);
+	node_is_dead(cluster, 2);
+	await_legs(cluster, "goo");
+	assert_write_is_granted(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -524,6 +552,7 @@ int main(void)
 	    cmocka_unit_test(a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts),
 	    cmocka_unit_test(a_hidden_heartbeat_that_outlives_a_failed_write_is_not_taken_for_a_twin),
 	    cmocka_unit_test(no_slot_is_written_to_a_disk_of_version_1_before_its_unreadable_block),
+	    cmocka_unit_test(a_leg_with_a_bad_block_is_not_given_up_for_one_with_table_errors),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -344,6 +344,29 @@ static void a_node_without_data_has_requested_the_opposite(void **state)
 				continue_against_request(nodes, stopped, kept);
 }
 
+/* Until it participates, the node cannot fail that leg. It retries the reads with the back-off of failed I/O. */
+static void an_activation_that_loses_a_disk_polls_it_slowly(void **state)
+{
+	bool is_running = true;
+
+	(void)state;
+	for (unsigned steps = 0; is_running; steps++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		uint64_t reads;
+
+		deactivate(cluster, 1);
+		command_is_sent(cluster, 1, &ACTIVATION);
+		for (unsigned step = 0; step < steps && is_running; step++)
+			is_running = command_takes_step(cluster, 1);
+		leg_fails(cluster, 1, NODE_NONE, true);
+		reads = work_of(cluster).effects[EFFECT_READ];
+		pass_ms(cluster, 10000);
+		/* Five a second for each leg. */
+		assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 0, 100);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -360,6 +383,7 @@ int main(void)
 	    cmocka_unit_test(an_active_node_without_data_stops_for_the_command),
 	    cmocka_unit_test(a_deactivation_without_data_stops_for_the_command),
 	    cmocka_unit_test(a_node_without_data_has_requested_the_opposite),
+	    cmocka_unit_test(an_activation_that_loses_a_disk_polls_it_slowly),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
