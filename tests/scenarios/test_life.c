@@ -380,6 +380,7 @@ static void an_activation_names_a_writer_and_waits_for_it(void **state)
 	command_begins(cluster, 1, &ACTIVATION);
 	pass_ms(cluster, 10 * INTERVAL_MS);
 	assert_contains(status_on(cluster, 1).trouble.text, "writes to the disks as node 3");
+	assert_contains(status_on(cluster, 1).trouble.help, "there: mirrorlogctl deactivate data");
 	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].stored, 0);
 	deactivate(cluster, 3);
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);

@@ -152,6 +152,7 @@ static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
 	struct superblock label = label_on_disk(cluster, 0);
+	struct core_status *status;
 
 	(void)state;
 	copies_wait(cluster, true);
@@ -170,6 +171,9 @@ static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 	assert_int_not_equal(reason_of(cluster, 1), REASON_INCOHERENT);
 	pass_ms(cluster, 4000);
 	assert_int_equal(reason_of(cluster, 1), REASON_INCOHERENT);
+	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "On each node: lsblk"));
+	core_status_free(status);
 	assert_true(dirty_on_disk(cluster, 0, 1, 40));
 	cluster_free(cluster);
 }

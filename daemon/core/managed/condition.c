@@ -67,8 +67,8 @@ static const struct {
     [WAIT_UNFENCED_NODE] = {MIRROR_FAILED, REASON_FENCING, STILL_WRITES, POWER_OFF},
     [WAIT_OUTSIDE_WRITER] = {MIRROR_FAILED, REASON_FENCING,
 			     "a host outside this cluster's membership writes to the disks as node {node}",
-			     "if it belongs to this cluster, reconnect or fence it. Otherwise deactivate "
-			     "{mirror} on that host, or power it off"},
+			     "if it belongs to this cluster, reconnect or fence it. Otherwise power it off, "
+			     "or there: mirrorlogctl deactivate {mirror}"},
     [WAIT_UNREAD_HEARTBEATS] = {MIRROR_FAILED, REASON_DISK,
 				"no disk can be read to check that node {node} has stopped writing",
 				RESTORE_PATHS},
@@ -200,7 +200,8 @@ static const struct {
     [CONDITION_INCOHERENT] =
 	{MIRROR_COPYING, REASON_INCOHERENT,
 	 "this node does not read from the disks what other nodes have written to them. Resync has stopped",
-	 "make sure that all nodes access the same disks, with no node-local cache in between"},
+	 "make sure that all nodes access the same disks, with no node-local cache in between. On each "
+	 "node: lsblk -o +WWN"},
     [CONDITION_PAUSED] = {MIRROR_COPYING, REASON_PAUSED, "an administrator has paused resync",
 			  "mirrorlogctl copy resume"},
     [CONDITION_WRITERS] =
