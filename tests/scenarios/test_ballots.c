@@ -512,6 +512,68 @@ static void an_activation_is_bound_by_open_ballots(void **state)
 	cluster_free(cluster);
 }
 
+/* Each disk has a ballot that keeps only its own leg. That of node 2 waits for node 1, whose daemon is down. */
+static struct small_cluster *cluster_with_rival_ballots(void)
+{
+	const struct cluster_shape shape = {.nodes = CLUSTER_NODES,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .fence_timeout_ns = 30 * CORE_NS_PER_S};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 4000);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 1, 1, true);
+	write_fails(cluster, 1, 1);
+	pass_ms(cluster, 5000);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, 2, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 7000);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		assert_true(label_on_disk(cluster, leg).proposal.wanted);
+		assert_int_equal(generation_kept(label_on_disk(cluster, leg).generation), leg_bit(leg));
+	}
+	return cluster;
+}
+
+/* The first read of disk 0 fails on node 3. It votes, and then learns that its pledge leaves no leg to serve. */
+static void an_activation_between_rival_ballots_blames_no_other_node(void **state)
+{
+	struct small_cluster *cluster = cluster_with_rival_ballots();
+	struct core_status *status;
+
+	(void)state;
+	reads_wait(cluster, 0, true);
+	command_begins(cluster, 3, &BEGIN);
+	leg_fails(cluster, 0, 3, true);
+	reads_end_in_errors(cluster);
+	reads_wait(cluster, 0, false);
+	pass_ms(cluster, 500);
+	leg_fails(cluster, 0, 3, false);
+	pass_ms(cluster, 10000);
+	assert_int_equal(header_on_disk(cluster, 1, 3).vote, label_on_disk(cluster, 1).generation);
+	status = status_of(cluster, 3);
+	assert_true(status->mirrors[0].active);
+	core_status_free(status);
+	pass_ms(cluster, 60000);
+	assert_int_equal(table_of(cluster, 3), 0);
+	assert_contains(warnings_of(cluster, 2), "writes have waited for node 1");
+	assert_null(strstr(warnings_of(cluster, 3), "writes have waited for node"));
+
+	only_these_disks_work(cluster, ALL_LEGS);
+	node_start(cluster, 1, false);
+	assert_int_equal(command_ends(cluster, 3, NULL), 0);
+	pass_ms(cluster, 35000);
+	assert_false(newest_label(cluster).proposal.wanted);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		writes(cluster, node, 5);
+	cluster_free(cluster);
+}
+
 /* The restarted daemon has found a proposal that keeps only leg 0, and then loses that disk. The proposal is aborted meanwhile. */
 static void a_loading_daemon_gives_up_an_outdated_proposal(void **state)
 {
@@ -1347,6 +1409,7 @@ int main(void)
 	    cmocka_unit_test(a_restart_resumes_no_leg_outside_the_pledge),
 	    cmocka_unit_test(a_voter_stops_with_the_leg_that_a_later_ballot_keeps),
 	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
+	    cmocka_unit_test(an_activation_between_rival_ballots_blames_no_other_node),
 	    cmocka_unit_test(a_loading_daemon_gives_up_an_outdated_proposal),
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
 	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),

@@ -427,6 +427,40 @@ static void request_is_dropped_when_its_leg_is_the_last_that_can_be_kept(void **
 	cluster_free(cluster);
 }
 
+/* Node 1 votes against leg 0, and loses both kept legs before the decision. Leg 0 returns first, but the vote excludes it. */
+static void voter_continues_with_the_kept_leg_that_returns(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	deactivate(cluster, 2);
+	deactivate(cluster, 3);
+	failure_awaits_votes(cluster, leg_bit(0));
+	writes_wait(cluster, true);
+	votes_resume(cluster);
+	pass_ms(cluster, 100);
+	assert_int_equal(header_on_disk(cluster, 1, 1).vote, newest_label(cluster).generation);
+	only_these_disks_work(cluster, 0);
+	writes_wait(cluster, false);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 500);
+	only_these_disks_work(cluster, leg_bit(0));
+	pass_ms(cluster, 20000);
+	assert_failure_proposed(cluster, leg_bit(0));
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_false(answer_of(cluster, 1).given);
+
+	/* Writes to leg 1 have failed, so it may have lost its cache. It must be kept nevertheless. */
+	only_these_disks_work(cluster, leg_bit(0) | leg_bit(1));
+	await_legs(cluster, "ogo");
+	assert_true(answer_of(cluster, 1).given);
+	assert_int_equal(answer_of(cluster, 1).error, -EIO); /* requeues the write for the new table */
+	writes_byte(cluster, 1, 5, 0xab);
+	assert_int_equal(*data_read_by(cluster, 1, 5), 0xab);
+	assert_int_equal(errors_of_writers(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
 /* The snapshot lacks the mark of the write during which node 2 dies. */
 static void slot_is_not_recovered_from_a_disk_that_was_rolled_back(void **state)
 {
@@ -683,6 +717,7 @@ int main(void)
 	    cmocka_unit_test(voter_suspends_every_leg_that_is_not_kept),
 	    cmocka_unit_test(failure_is_widened_for_a_node_that_does_not_lead),
 	    cmocka_unit_test(request_is_dropped_when_its_leg_is_the_last_that_can_be_kept),
+	    cmocka_unit_test(voter_continues_with_the_kept_leg_that_returns),
 	    cmocka_unit_test(slot_is_not_recovered_from_a_disk_that_was_rolled_back),
 	    cmocka_unit_test(restarted_daemon_does_not_return_to_former_disks),
 	    cmocka_unit_test(late_flush_error_of_a_former_disk_spares_its_replacement),
