@@ -162,7 +162,7 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("default", "uml", Group("sequences", FOREGROUND, gcc, lambda: sequences(
             range(1, 4), sorted(glob.glob("cluster-tests/sequences/written/*")), f"--jobs={CLUSTERS}"))),
         ("default", "qemu", Group("qemu", FOREGROUND, image, lambda: qemu_tests(QEMU_TESTS))),
-        # The daemon's timers add system calls each second, so a starved run counts too many.
+        # The daemon's periodic system calls are only estimated, so the run must not be starved.
         (widest, "counts", single("counts", FOREGROUND, gcc, f"tests/counts/check --build={GCC} {short}",
                                   [*inputs.netns(GCC), f"{GCC}/tests/counts/core_work", "tests/counts"])),
         # A fuzzer runs for a fixed time, and would do next to nothing in the background.
