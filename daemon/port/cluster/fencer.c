@@ -137,6 +137,7 @@ static void advance(struct fencer *fencer)
 
 	advance_check(fencer);
 	LIST_FOREACH (target, &fencer->targets, entry) {
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): LIST_REMOVE() sets the head through le_prev */
 		withdraw_unless_lost(target);
 		if (is_lost(target) && target->call == NULL) {
 			target->call = start_call(fencer,
