@@ -307,6 +307,16 @@ uint64_t cluster_now_ns(const struct small_cluster *cluster);
 struct core *core_of(struct small_cluster *cluster, node_id_t node);
 struct core_status *status_of(struct small_cluster *cluster, node_id_t node); /* see core_status_new() */
 
+/* The status of the first mirror. */
+static inline struct status_mirror status_on(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
 /* What all nodes have done since the cluster began, by enum effect_type. */
 struct work {
 	uint64_t effects[EFFECT_ANSWER + 1];

@@ -544,7 +544,6 @@ static struct small_cluster *cluster_with_rival_ballots(void)
 static void an_activation_between_rival_ballots_blames_no_other_node(void **state)
 {
 	struct small_cluster *cluster = cluster_with_rival_ballots();
-	struct core_status *status;
 
 	(void)state;
 	reads_wait(cluster, 0, true);
@@ -556,9 +555,7 @@ static void an_activation_between_rival_ballots_blames_no_other_node(void **stat
 	leg_fails(cluster, 0, 3, false);
 	pass_ms(cluster, 10000);
 	assert_int_equal(header_on_disk(cluster, 1, 3).vote, label_on_disk(cluster, 1).generation);
-	status = status_of(cluster, 3);
-	assert_true(status->mirrors[0].active);
-	core_status_free(status);
+	assert_true(status_on(cluster, 3).active);
 	pass_ms(cluster, 60000);
 	assert_int_equal(table_of(cluster, 3), 0);
 	assert_contains(warnings_of(cluster, 2), "writes have waited for node 1");

@@ -49,15 +49,6 @@ static bool is_recovered(const struct small_cluster *cluster)
 	return header_on_disk(cluster, 0, 1).adopted[2] != 0;
 }
 
-static struct status_mirror status_on(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static void ends_only_by_confirmation(struct small_cluster *cluster)
 {
 	pass_ms(cluster, 5 * INTERVAL_MS);

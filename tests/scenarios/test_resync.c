@@ -138,21 +138,11 @@ static void a_new_mirror_is_copied_and_its_second_leg_becomes_good(void **state)
 	cluster_free(cluster);
 }
 
-static enum status_reason reason_of(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	enum status_reason reason = status->mirrors[0].trouble.reason;
-
-	core_status_free(status);
-	return reason;
-}
-
 /* The order shows a mark that the disks do not: nothing is copied there, and after a while the status says so. */
 static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct core_status *status;
 
 	(void)state;
 	copies_wait(cluster, true);
@@ -168,12 +158,10 @@ static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 	copies_wait(cluster, false);
 	pass_ms(cluster,
 		10000); /* corosync may be forming a ring, and node 2 says something else after that */
-	assert_int_not_equal(reason_of(cluster, 1), REASON_INCOHERENT);
+	assert_int_not_equal(status_on(cluster, 1).trouble.reason, REASON_INCOHERENT);
 	pass_ms(cluster, 4000);
-	assert_int_equal(reason_of(cluster, 1), REASON_INCOHERENT);
-	status = status_of(cluster, 1);
-	assert_non_null(strstr(status->mirrors[0].trouble.help, "On each node: lsblk"));
-	core_status_free(status);
+	assert_int_equal(status_on(cluster, 1).trouble.reason, REASON_INCOHERENT);
+	assert_non_null(strstr(status_on(cluster, 1).trouble.help, "On each node: lsblk"));
 	assert_true(dirty_on_disk(cluster, 0, 1, 40));
 	cluster_free(cluster);
 }
