@@ -207,11 +207,7 @@ static void activation_on_former_disks_finds_the_present_ones(void **state)
 
 static bool leg_1_has_failed_by_error(struct small_cluster *cluster)
 {
-	struct core_status *status = status_of(cluster, 1);
-	bool by_error = status->mirrors[0].legs[1].failed_by_error;
-
-	core_status_free(status);
-	return by_error;
+	return status_on(cluster, 1).legs[1].failed_by_error;
 }
 
 /* In version 1 the cause is in a second sector, which a read that overlaps the write can lack. Healing depends on it. */

@@ -47,11 +47,7 @@ static void run_for(struct backlog *backlog, unsigned seconds, leg_set_t working
 
 static struct status_mirror status_under(const struct backlog *backlog)
 {
-	struct core_status *status = status_of(backlog->cluster, backlog->node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
+	return status_on(backlog->cluster, backlog->node);
 }
 
 static uint64_t expulsions(const struct backlog *backlog)

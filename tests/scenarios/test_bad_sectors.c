@@ -27,11 +27,7 @@ static uint64_t newest_heartbeat_block(struct small_cluster *cluster, unsigned l
 
 static uint64_t copied_bytes(struct small_cluster *cluster, node_id_t node)
 {
-	struct core_status *status = status_of(cluster, node);
-	uint64_t bytes = status->mirrors[0].copied_bytes;
-
-	core_status_free(status);
-	return bytes;
+	return status_on(cluster, node).copied_bytes;
 }
 
 static void assert_write_is_granted(struct small_cluster *cluster, node_id_t node, region_t region)

@@ -17,15 +17,6 @@ static leg_set_t recorded(struct small_cluster *cluster, enum flaw_kind kind)
 	return flaws_legs_with(&superblock.flaws, kind, ALL_BYTES);
 }
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static void restart_all(struct small_cluster *cluster)
 {
 	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
@@ -70,7 +61,7 @@ static void odd_leg_does_not_succeed_a_dead_source(void **state)
 	leg_fails(cluster, 0, NODE_NONE, true);
 	await_legs(cluster, "ogg");
 	assert_int_equal(*data_read_by(cluster, 3, 20), 0);
-	assert_int_equal(mirror_status(cluster, 3).legs[1].odd_bytes, BLOCK_BYTES);
+	assert_int_equal(status_on(cluster, 3).legs[1].odd_bytes, BLOCK_BYTES);
 	cluster_free(cluster);
 }
 
@@ -83,7 +74,7 @@ static void rebuild_does_not_copy_an_odd_source(void **state)
 	await_legs(cluster, "gggg");
 	assert_byte_on(cluster, 0xe, 20, 0);
 	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(0));
-	assert_int_equal(mirror_status(cluster, 3).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 3).mismatched_regions, 1);
 	cluster_free(cluster);
 }
 
@@ -130,7 +121,7 @@ static void two_odd_legs_repair_each_other_after_the_third_has_died(void **state
 	succeeds(cluster, 1, REPAIR);
 	for (unsigned leg = 0; leg < 2; leg++)
 		assert_null(memchr(data_on_disk(cluster, leg, 20), ODD, REGION_BYTES));
-	assert_int_equal(mirror_status(cluster, 3).mismatched_regions, 0);
+	assert_int_equal(status_on(cluster, 3).mismatched_regions, 0);
 	cluster_free(cluster);
 }
 
@@ -164,8 +155,8 @@ static void copy_of_an_odd_block_does_not_count_as_repaired(void **state)
 	await_legs(cluster, "goog");
 	succeeds(cluster, 1, VERIFY);
 	assert_int_equal(recorded(cluster, FLAW_ODD), 0x9);
-	assert_int_equal(mirror_status(cluster, 2).mismatched_regions, 1);
-	assert_int_equal(mirror_status(cluster, 2).damaged_offset_bytes, 20 * REGION_BYTES);
+	assert_int_equal(status_on(cluster, 2).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 2).damaged_offset_bytes, 20 * REGION_BYTES);
 	succeeds(cluster, 1, REPAIR);
 	assert_contains(last_answer_of(cluster, 1), "no leg was known to be sound at offset 1310720");
 	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
@@ -320,10 +311,10 @@ static void verify_keeps_worn_disks_and_repairs_any_leg(void **state)
 	pass_ms(cluster, 10000);
 	assert_legs(cluster, "gg");
 	assert_int_equal(recorded(cluster, FLAW_UNREADABLE), 0x3);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 1);
 	bad_blocks_are_repairable(cluster);
 	succeeds(cluster, 3, VERIFY);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 0);
 	assert_int_equal(newest_label(cluster).flaws.read_errors, 0x3);
 	cluster_free(cluster);
 }
@@ -341,7 +332,7 @@ static void returning_disk_keeps_a_lost_block_until_it_is_accepted(void **state)
 	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
 	pass_ms(cluster, 60000);
 	assert_legs(cluster, "gb");
-	assert_contains(mirror_status(cluster, 1).trouble.text, "accept-block data 321");
+	assert_contains(status_on(cluster, 1).trouble.text, "accept-block data 321");
 	succeeds(cluster, 1, accept);
 	await_legs(cluster, "gg");
 	assert_int_equal(data_on_disk(cluster, 1, 20)[0], GOOD);
@@ -368,12 +359,12 @@ static void local_reads_use_a_sound_leg_of_the_site(void **state)
 	succeeds(cluster, 1, VERIFY);
 	for (unsigned leg = 2; leg < LEGS; leg++) {
 		pass_ms(cluster, 20000);
-		assert_int_equal(mirror_status(cluster, 2).read_leg, leg);
+		assert_int_equal(status_on(cluster, 2).read_leg, leg);
 		writes_byte(cluster, 1, 5, GOOD);
 		leg_fails(cluster, leg, NODE_NONE, true);
 	}
 	pass_ms(cluster, 20000);
-	assert_int_equal(mirror_status(cluster, 2).read_leg, 0);
+	assert_int_equal(status_on(cluster, 2).read_leg, 0);
 	cluster_free(cluster);
 }
 

@@ -8,19 +8,10 @@
 #include "daemon/core/timers.h"
 #include "tests/scenarios/more_legs.h"
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static struct status_mirror assert_says(struct small_cluster *cluster, node_id_t node, const char *text,
 					const char *help)
 {
-	struct status_mirror mirror = mirror_status(cluster, node);
+	struct status_mirror mirror = status_on(cluster, node);
 
 	assert_contains(mirror.trouble.text, text);
 	assert_contains(mirror.trouble.help, help);
@@ -36,8 +27,7 @@ static void a_leg_is_failed_and_removed(void **state)
 				     removal = removal_of(cluster, 1);
 
 	(void)state;
-	assert_string_equal(mirror_status(cluster, 1).safe_start.help,
-			    "mirrorlogctl set data --start-after 30s");
+	assert_string_equal(status_on(cluster, 1).safe_start.help, "mirrorlogctl set data --start-after 30s");
 	tables_of_node_wait(cluster, 2);
 	command_begins(cluster, 1, &failure);
 	pass_ms(cluster, 1000);
@@ -61,7 +51,7 @@ static void a_failure_by_error_shows_from_its_proposal_until_after_its_witness(v
 
 	(void)state;
 	failure_awaits_votes(cluster, leg_bit(1));
-	assert_true(mirror_status(cluster, 2).legs[1].failed_by_error);
+	assert_true(status_on(cluster, 2).legs[1].failed_by_error);
 	votes_resume(cluster);
 	await_legs(cluster, "go");
 	deactivate(cluster, 1);
@@ -107,7 +97,7 @@ static void a_replacement_is_explained_until_the_old_leg_has_left(void **state)
 		for (unsigned steps = 0; steps < 1000 && leg_set_has(newest_label(cluster).listed, 1);
 		     steps++) {
 			for (node_id_t node = 1; node <= CLUSTER_NODES; node++) {
-				const struct status_mirror status = mirror_status(cluster, node);
+				const struct status_mirror status = status_on(cluster, node);
 
 				assert_int_equal(status.state, status.legs[1].state == LEG_OUT
 								   ? MIRROR_DEGRADED
@@ -234,7 +224,7 @@ static void a_failure_is_reversed_only_with_quorum(void **state)
 	pass_ms(cluster, 20000);
 	assert_says(cluster, 2, "which no node can reach", "--degraded");
 	members_are(cluster, 2);
-	assert_null(strstr(mirror_status(cluster, 2).trouble.help, "--degraded"));
+	assert_null(strstr(status_on(cluster, 2).trouble.help, "--degraded"));
 	cluster_free(cluster);
 }
 
@@ -346,14 +336,14 @@ static void the_marks_of_all_active_nodes_count_once(void **state)
 		writes(cluster, node, 15 * node);
 	}
 	pass_ms(cluster, 1000);
-	status = mirror_status(cluster, 1);
+	status = status_on(cluster, 1);
 	assert_int_equal(status.own_marked_regions, 2);
 	assert_int_equal(status.marked_regions, 4);
 	assert_int_equal(status.active_count, 3);
 	assert_int_equal(status.stranded_ns + status.oldest_wait_ns, 0);
 	group_stalls(cluster);
 	writes(cluster, 1, 60);
-	assert_int_equal(mirror_status(cluster, 1).marked_regions, 5);
+	assert_int_equal(status_on(cluster, 1).marked_regions, 5);
 	cluster_free(cluster);
 }
 

@@ -44,11 +44,7 @@ static struct small_cluster *busy_cluster(void)
 
 static uint64_t marked(struct small_cluster *cluster)
 {
-	struct core_status *status = status_of(cluster, 1);
-	uint64_t count = status->mirrors[0].own_marked_regions;
-
-	core_status_free(status);
-	return count;
+	return status_on(cluster, 1).own_marked_regions;
 }
 
 static uint64_t effects(struct small_cluster *cluster, enum effect_type type)

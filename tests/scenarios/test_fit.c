@@ -40,15 +40,6 @@ static const char *refused(struct small_cluster *cluster, node_id_t node, const 
 	return text;
 }
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 /* --- activation --- */
 
 static void a_misfit_is_named_and_the_advice_serves_the_whole_mirror(void **state)
@@ -67,7 +58,7 @@ static void a_misfit_is_named_and_the_advice_serves_the_whole_mirror(void **stat
 		assert_int_equal(command(cluster, 1, &DEGRADED, NULL), 0);
 		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
 		assert_int_equal(last_plan_of(cluster, 1).size_bytes, MIRROR_BYTES);
-		assert_says(mirror_status(cluster, 1).trouble.text, MISFITS[i / LEGS_MIN].cause);
+		assert_says(status_on(cluster, 1).trouble.text, MISFITS[i / LEGS_MIN].cause);
 		writes(cluster, 1, CLUSTER_REGIONS - 1);
 		cluster_free(cluster);
 	}
@@ -81,7 +72,7 @@ static void a_disk_that_has_lost_only_its_unused_end_fits(void **state)
 	disk_changes(cluster, 1, NODE_NONE, (struct disk_change){.lost_bytes = FIT_TAIL_BYTES});
 	activate(cluster, 1);
 	assert_int_equal(last_plan_of(cluster, 1).size_bytes, MIRROR_BYTES);
-	assert_int_equal(mirror_status(cluster, 1).trouble.reason, REASON_NONE);
+	assert_int_equal(status_on(cluster, 1).trouble.reason, REASON_NONE);
 	cluster_free(cluster);
 }
 
@@ -141,7 +132,7 @@ static void degraded_is_not_advised_where_it_would_be_refused(void **state)
 	assert_says(refused(cluster, 2, &DEGRADED), "too small");
 	activate(cluster, 1);
 	pass_ms(cluster, 5000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_GOOD);
 	assert_null(strstr(refused(cluster, 2, &ACTIVATE), "--degraded")); /* node 1 uses the disk */
 	deactivate(cluster, 1);
 	leg_fails(cluster, 1, 2, true); /* the other leg is missing */
@@ -169,7 +160,7 @@ static void a_restarted_daemon_fails_a_misfit_and_keeps_the_size(void **state)
 			assert_int_equal(last_plan_of(cluster, 2).size_bytes, MIRROR_BYTES);
 		}
 		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
-		assert_says(mirror_status(cluster, 2).trouble.text,
+		assert_says(status_on(cluster, 2).trouble.text,
 			    i < LEGS_MIN ? "too small" : "write-protected");
 		writes(cluster, 2, CLUSTER_REGIONS - 1);
 		cluster_free(cluster);
@@ -187,11 +178,11 @@ static void a_restarted_daemon_names_two_protected_disks_and_recovers(void **sta
 		disk_changes(cluster, leg, NODE_NONE, PROTECTED);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 20000);
-	assert_says(mirror_status(cluster, 1).trouble.text, "write-protected");
+	assert_says(status_on(cluster, 1).trouble.text, "write-protected");
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, WHOLE);
 	pass_ms(cluster, 60000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_GOOD);
 	writes(cluster, 1, 3);
 	cluster_free(cluster);
 }
@@ -212,7 +203,7 @@ static void a_disk_that_has_shrunk_gets_its_end_back_by_a_re_add(void **state)
 	disk_changes(cluster, 0, NODE_NONE, WHOLE);
 	leg_changes(cluster, 0, LEG_BUILDING, &disk);
 	pass_ms(cluster, 5000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_GOOD);
 	assert_int_equal(data_on_disk(cluster, 0, CLUSTER_REGIONS - 2)[0], 0xab);
 	cluster_free(cluster);
 }
@@ -233,7 +224,7 @@ static void a_node_that_sees_a_grow_late_fails_no_leg_even_after_a_restart(void 
 	pass_ms(cluster, 20000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	assert_int_equal(last_plan_of(cluster, 2).size_bytes, MIRROR_BYTES);
-	assert_says(mirror_status(cluster, 2).trouble.text, "has grown");
+	assert_says(status_on(cluster, 2).trouble.text, "has grown");
 	disk_changes(cluster, 1, 2, WHOLE);
 	pass_ms(cluster, 40000);
 	assert_int_equal(last_plan_of(cluster, 2).size_bytes, 2 * MIRROR_BYTES);
@@ -263,7 +254,7 @@ static void a_misfit_on_one_node_does_not_join(void **state)
 		pass_ms(cluster, 1000);
 		leg_changes(cluster, 1, LEG_BUILDING, &disk);
 		pass_ms(cluster, 5000);
-		assert_int_equal(mirror_status(cluster, 2).state, MIRROR_GOOD);
+		assert_int_equal(status_on(cluster, 2).state, MIRROR_GOOD);
 		cluster_free(cluster);
 	}
 }
@@ -294,13 +285,13 @@ static void a_spare_that_stops_fitting_is_reported(void **state)
 
 		snapshot_becomes_spare(cluster, 1, WHOLE);
 		activate(cluster, 1);
-		assert_int_equal(mirror_status(cluster, 1).spares.usable, 1);
-		assert_int_equal(mirror_status(cluster, 1).spares.unusable, 0);
+		assert_int_equal(status_on(cluster, 1).spares.usable, 1);
+		assert_int_equal(status_on(cluster, 1).spares.unusable, 0);
 		snapshot_becomes_spare(cluster, 1, MISFITS[i].change);
 		pass_ms(cluster, 61000);
-		assert_int_equal(mirror_status(cluster, 1).spares.usable, 0);
-		assert_int_equal(mirror_status(cluster, 1).spares.unusable, 1);
-		assert_says(mirror_status(cluster, 1).spares.text, MISFITS[i].cause);
+		assert_int_equal(status_on(cluster, 1).spares.usable, 0);
+		assert_int_equal(status_on(cluster, 1).spares.unusable, 1);
+		assert_says(status_on(cluster, 1).spares.text, MISFITS[i].cause);
 		cluster_free(cluster);
 	}
 }
@@ -314,10 +305,10 @@ static void a_spare_is_too_small_as_soon_as_the_mirror_has_grown(void **state)
 	snapshot_becomes_spare(cluster, 1, (struct disk_change){.lost_bytes = MIRROR_BYTES});
 	activate(cluster, 1);
 	activate(cluster, 2);
-	assert_int_equal(mirror_status(cluster, 2).spares.unusable, 0);
+	assert_int_equal(status_on(cluster, 2).spares.unusable, 0);
 	assert_int_equal(command(cluster, 1, &GROW, NULL), 0);
 	pass_ms(cluster, 1000);
-	assert_says(mirror_status(cluster, 2).spares.text, "/dev/snapshot is too small");
+	assert_says(status_on(cluster, 2).spares.text, "/dev/snapshot is too small");
 	cluster_free(cluster);
 }
 
@@ -335,19 +326,19 @@ static void one_of_two_spares_is_missed_even_after_a_reboot_until_it_is_removed(
 		assert_int_equal(command(cluster, 2, &added, NULL), 0);
 	}
 	pass_ms(cluster, 130000);
-	assert_int_equal(mirror_status(cluster, 1).spares.usable, 2);
+	assert_int_equal(status_on(cluster, 1).spares.usable, 2);
 	deactivate(cluster, 2);
 	snapshot_vanishes(cluster, 0);
 	node_kill_daemon(cluster, 2);
 	node_start(cluster, 2, true);
 	activate(cluster, 2);
-	assert_says(mirror_status(cluster, 2).spares.text, "sees 1 of 2");
+	assert_says(status_on(cluster, 2).spares.text, "sees 1 of 2");
 	assert_int_equal(command(cluster, 2, &removed, NULL), 0); /* node 1 has not searched since */
 	pass_ms(cluster, 1000);
 	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spares, 1);
 	for (node_id_t node = 1; node <= 2; node++) {
-		assert_int_equal(mirror_status(cluster, node).spares.usable, 1);
-		assert_int_equal(mirror_status(cluster, node).spares.unusable, 0);
+		assert_int_equal(status_on(cluster, node).spares.usable, 1);
+		assert_int_equal(status_on(cluster, node).spares.unusable, 0);
 	}
 	cluster_free(cluster);
 }
@@ -367,7 +358,7 @@ static void a_spare_of_an_older_release_is_counted_when_all_nodes_can(void **sta
 	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spares, 1);
 	snapshot_vanishes(cluster, 1);
 	pass_ms(cluster, 61000);
-	assert_says(mirror_status(cluster, 1).spares.text, "sees 0 of 1");
+	assert_says(status_on(cluster, 1).spares.text, "sees 0 of 1");
 	cluster_free(cluster);
 }
 

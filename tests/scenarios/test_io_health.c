@@ -8,15 +8,6 @@
 
 #define PERIOD_MS 500
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 /* The kernel of node 1 shows these statistics for that long. */
 static void sample_for(struct small_cluster *cluster, const struct io_sample *sample, uint64_t ms)
 {
@@ -43,12 +34,12 @@ static void wait_in_the_kernel_is_a_failure_until_it_ends(void **state)
 
 	(void)state;
 	sample_for(cluster, &stuck, 9500);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_GOOD);
 	sample_for(cluster, &stuck, 1500);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
-	assert_int_equal(mirror_status(cluster, 1).trouble.reason, REASON_STALLED);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(status_on(cluster, 1).trouble.reason, REASON_STALLED);
 	sample_for(cluster, &idle, PERIOD_MS);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_GOOD);
 	cluster_free(cluster);
 }
 
@@ -63,7 +54,7 @@ static void wait_continues_across_a_suspend_that_the_previous_daemon_began(void 
 	sample_for(cluster, &held, 6000);
 	(void)ask(cluster, 1, ULOG_POSTSUSPEND, 0);
 	sample_for(cluster, &requeued, 5000);
-	assert_int_equal(mirror_status(cluster, 1).trouble.reason, REASON_STALLED);
+	assert_int_equal(status_on(cluster, 1).trouble.reason, REASON_STALLED);
 	cluster_free(cluster);
 }
 
@@ -82,7 +73,7 @@ static void wait_continues_across_a_reconnect_during_a_suspend(void **state)
 	(void)ask(cluster, 1, ULOG_PRESUSPEND, 0);
 	table_reconnects(cluster, 1);
 	sample_for(cluster, &pushed_back, 5000);
-	assert_true(mirror_status(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
+	assert_true(status_on(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
 	cluster_free(cluster);
 }
 
@@ -100,7 +91,7 @@ static void wait_continues_until_presuspend_arrives(void **state)
 	sample_for(cluster, &held, 11000);
 	table_is_loaded(cluster, 1);
 	sample_for(cluster, &pushed_back, PERIOD_MS);
-	assert_true(mirror_status(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
+	assert_true(status_on(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
 	cluster_free(cluster);
 }
 
@@ -114,7 +105,7 @@ static void leg_that_holds_a_write_is_named(void **state)
 
 	(void)state;
 	sample_for(cluster, &stuck, 11000);
-	status = mirror_status(cluster, 1);
+	status = status_on(cluster, 1);
 	assert_string_equal(status.trouble.text, "leg 1 (/dev/sdb) has not answered for 10 s");
 	assert_int_equal(status.legs[0].fault, LEG_FAULT_NONE);
 	assert_int_equal(status.legs[1].fault, LEG_FAULT_HUNG);
@@ -132,8 +123,8 @@ static void inherited_leg_is_named_before_the_slot_is_loaded(void **state)
 	headers_wait(cluster, 1);
 	node_start(cluster, 1, false);
 	sample_for(cluster, &stuck, 11000);
-	assert_false(mirror_status(cluster, 1).active);
-	assert_int_equal(mirror_status(cluster, 1).legs[1].fault, LEG_FAULT_HUNG);
+	assert_false(status_on(cluster, 1).active);
+	assert_int_equal(status_on(cluster, 1).legs[1].fault, LEG_FAULT_HUNG);
 	cluster_free(cluster);
 }
 
@@ -151,8 +142,8 @@ static void rebuilding_leg_is_not_blamed_for_reads_from_the_source(void **state)
 	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
 	sample_for(cluster, &stuck, 11000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
-	assert_int_equal(mirror_status(cluster, 1).legs[1].fault, LEG_FAULT_NONE);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(status_on(cluster, 1).legs[1].fault, LEG_FAULT_NONE);
 	cluster_free(cluster);
 }
 
@@ -178,8 +169,8 @@ static void drained_leg_is_not_blamed_for_reads_from_the_other_disk(void **state
 	pass_ms(cluster, 10000);
 	assert_int_equal(last_plan_of(cluster, 1).legs[0].state, LEG_BUILDING);
 	sample_for(cluster, &stuck, 11000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
-	assert_int_equal(mirror_status(cluster, 1).legs[0].wait_ns, 0);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(status_on(cluster, 1).legs[0].wait_ns, 0);
 	cluster_free(cluster);
 }
 
@@ -193,7 +184,7 @@ static void idle_mirror_finds_a_hung_disk_by_its_heartbeat(void **state)
 	pass_ms(cluster, INTERVAL_MS);
 	reads_hang(cluster, 1); /* later reads of the superblock succeed */
 	pass_ms(cluster, 10000);
-	status = mirror_status(cluster, 1);
+	status = status_on(cluster, 1);
 	assert_int_equal(status.state, MIRROR_FAILED);
 	assert_int_equal(status.legs[0].fault, LEG_FAULT_NONE);
 	assert_int_equal(status.legs[1].fault, LEG_FAULT_HUNG);
@@ -209,8 +200,8 @@ static void disks_that_are_not_open_yet_have_no_errors(void **state)
 	(void)state;
 	searches_wait(cluster, true);
 	command_begins(cluster, 1, &ACTIVATION);
-	assert_int_equal(mirror_status(cluster, 1).legs[0].fault, LEG_FAULT_NONE);
-	assert_false(mirror_status(cluster, 1).io_errors);
+	assert_int_equal(status_on(cluster, 1).legs[0].fault, LEG_FAULT_NONE);
+	assert_false(status_on(cluster, 1).io_errors);
 	cluster_free(cluster);
 }
 
@@ -220,9 +211,9 @@ static void read_counts_as_failed_only_if_its_retry_fails(void **state)
 
 	(void)state;
 	reader_health_is(cluster, 1, "RA");
-	assert_false(mirror_status(cluster, 1).io_errors);
+	assert_false(status_on(cluster, 1).io_errors);
 	reader_health_is(cluster, 1, "RR");
-	assert_true(mirror_status(cluster, 1).io_errors);
+	assert_true(status_on(cluster, 1).io_errors);
 	cluster_free(cluster);
 }
 
@@ -237,12 +228,12 @@ static void last_leg_that_fails_writes_is_a_failure(void **state)
 	for (unsigned i = 0; i < 5; i++) {
 		write_fails(cluster, 1, 0);
 		pass_ms(cluster, 8000);
-		status = mirror_status(cluster, 1);
+		status = status_on(cluster, 1);
 		assert_int_equal(status.state, MIRROR_FAILED);
 		assert_contains(status.trouble.text, "I/O fails on leg 0");
 	}
 	pass_ms(cluster, 4000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_DEGRADED);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_DEGRADED);
 	cluster_free(cluster);
 }
 
@@ -254,8 +245,8 @@ static void last_leg_that_is_gone_is_a_failure_without_any_write(void **state)
 	fail_leg(cluster, 1);
 	leg_fails(cluster, 0, 1, true);
 	pass_ms(cluster, INTERVAL_MS + 100);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
-	assert_int_equal(mirror_status(cluster, 1).legs[0].fault, LEG_FAULT_ERRORS);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(status_on(cluster, 1).legs[0].fault, LEG_FAULT_ERRORS);
 	cluster_free(cluster);
 }
 
@@ -279,7 +270,7 @@ static void source_that_is_lost_during_a_leg_change_is_named(void **state)
 	tables_wait(cluster, false);
 	pass_ms(cluster, 5000);
 
-	const struct status_mirror status = mirror_status(cluster, 1);
+	const struct status_mirror status = status_on(cluster, 1);
 
 	assert_contains(status.trouble.text, "leg 0 (/dev/sda), which no node can reach");
 	assert_advice(&status, "mirrorlogctl scan");
@@ -293,7 +284,7 @@ static void failure_of_one_leg_is_only_degraded(void **state)
 	(void)state;
 	write_fails(cluster, 1, 1);
 	pass_ms(cluster, 1000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_DEGRADED);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_DEGRADED);
 	cluster_free(cluster);
 }
 
@@ -310,8 +301,8 @@ static void errors_on_both_legs_are_a_failure_while_the_leg_change_waits(void **
 	health_is(cluster, 1, "DR");
 	pass_ms(cluster, 15000);
 	assert_true(leg_is_suspended(cluster, 1, 0));
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
-	assert_true(mirror_status(cluster, 1).io_errors);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	assert_true(status_on(cluster, 1).io_errors);
 	cluster_free(cluster);
 }
 
@@ -333,7 +324,7 @@ static void no_node_advises_re_add_for_a_rejected_disk(void **state)
 	(void)state;
 	roll_back(cluster, 1);
 	for (node_id_t node = 1; node <= 3; node++) {
-		struct status_mirror status = mirror_status(cluster, node);
+		struct status_mirror status = status_on(cluster, node);
 
 		assert_int_equal(status.state, MIRROR_DEGRADED);
 		assert_advice(&status, "mirrorlogctl replace data 1");
@@ -353,7 +344,7 @@ static void rejected_last_leg_advises_keep(void **state)
 	fail_leg(cluster, 1);
 	roll_back(cluster, 0);
 	pass_ms(cluster, 30000);
-	status = mirror_status(cluster, 1);
+	status = status_on(cluster, 1);
 	assert_int_equal(status.state, MIRROR_FAILED);
 	assert_int_equal(status.legs[0].fault, LEG_FAULT_REJECTED);
 	assert_contains(status.trouble.text, disk_fault_text(DISK_STALE));
@@ -370,7 +361,7 @@ static struct small_cluster *cluster_with_mismatch(void)
 
 	memset(data_on_disk(cluster, 1, 20), 0xab, 100);
 	assert_int_equal(command(cluster, 1, &verify, NULL), 0);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 1);
 	return cluster;
 }
 
@@ -383,10 +374,10 @@ static void mismatch_is_reported_until_a_repair_is_complete(void **state)
 	copies_wait(cluster, true);
 	command_begins(cluster, 1, &repair);
 	pass_ms(cluster, 1000);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 1);
 	copies_wait(cluster, false);
 	pass_ms(cluster, 5000);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 0);
 	cluster_free(cluster);
 }
 
@@ -398,10 +389,10 @@ static void mismatch_outlasts_re_add_but_not_replace(void **state)
 	fail_leg(cluster, 1);
 	re_add_leg(cluster, 1);
 	pass_ms(cluster, 5000);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 1);
 	fail_leg(cluster, 1);
 	replace_leg(cluster, 1);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 0);
 	cluster_free(cluster);
 }
 
@@ -416,7 +407,7 @@ static void errors_are_read_before_another_program_ends_a_table(void **state)
 	assert_true(ask(cluster, 1, ULOG_POSTSUSPEND, 0).given);
 	health_is_unannounced(cluster, 1, "AA");
 	pass_ms(cluster, 1000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
 	cluster_free(cluster);
 }
 
@@ -431,7 +422,7 @@ static void write_errors_of_the_last_leg_count_whoever_returns_them(void **state
 	health_is_unannounced(cluster, 1, "DA");
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 1000);
-	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
 	cluster_free(cluster);
 }
 
@@ -446,8 +437,8 @@ static void errors_of_an_inherited_table_show_while_a_disk_is_missing(void **sta
 	health_is_unannounced(cluster, 1, "DD");
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 1000);
-	assert_true(mirror_status(cluster, 1).active);
-	assert_true(mirror_status(cluster, 1).io_errors);
+	assert_true(status_on(cluster, 1).active);
+	assert_true(status_on(cluster, 1).io_errors);
 	cluster_free(cluster);
 }
 
@@ -460,7 +451,7 @@ static struct small_cluster *cluster_with_node_2_stopped(void)
 	leg_fails(cluster, 1, 1, true);
 	(void)ask(cluster, 1, ULOG_FLUSH, 5);
 	pass_ms(cluster, 30000);
-	assert_false(mirror_status(cluster, 2).active);
+	assert_false(status_on(cluster, 2).active);
 	return cluster;
 }
 
@@ -470,11 +461,11 @@ static void suspended_table_does_not_renew_its_errors(void **state)
 
 	(void)state;
 	health_is(cluster, 2, "DR");
-	assert_true(mirror_status(cluster, 2).io_errors);
+	assert_true(status_on(cluster, 2).io_errors);
 	pass_ms(cluster, 30000);
 	health_is(cluster, 2, "DR");
 	health_is(cluster, 2, "AA");
-	assert_false(mirror_status(cluster, 2).io_errors);
+	assert_false(status_on(cluster, 2).io_errors);
 	cluster_free(cluster);
 }
 
@@ -494,7 +485,7 @@ static void wait_continues_when_the_new_table_of_a_conversion_resumes(void **sta
 	table_is_loaded(cluster, 1);
 	loaded_table_resumes(cluster, 1);
 	sample_for(cluster, &pushed_back, PERIOD_MS);
-	assert_true(mirror_status(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
+	assert_true(status_on(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
 	cluster_free(cluster);
 }
 
@@ -507,7 +498,7 @@ static void stopped_node_retries_its_failed_writes_when_it_resumes(void **state)
 	helper_gets_stuck(cluster);
 	leg_fails(cluster, 0, 2, false);
 	pass_ms(cluster, 30000);
-	assert_true(mirror_status(cluster, 2).active);
+	assert_true(status_on(cluster, 2).active);
 	assert_true(last_plan_of(cluster, 2).replace);
 	assert_false(last_plan_of(cluster, 2).fail_held);
 	stuck_helper_ends(cluster, 2, 0);

@@ -14,15 +14,6 @@ static const struct control_request CANCEL = {.type = CONTROL_VERIFY_CANCEL, .na
 /* A run then takes 16 s. */
 static const struct control_request LIMIT = {.type = CONTROL_COPY_RATE, .rate_bytes = 4 * REGION_BYTES};
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct control_request *asked,
 			  const char *words)
 {
@@ -44,15 +35,15 @@ static void result_reaches_all_nodes_and_survives_a_reboot(void **state)
 	deactivate(cluster, 2);
 	node_crashes(cluster, 1);
 	activate(cluster, 1);
-	status = mirror_status(cluster, 1);
+	status = status_on(cluster, 1);
 	assert_int_equal(status.upkeep.verify.outcome, VERIFY_COMPLETE);
 	assert_int_equal(status.upkeep.verify.different_regions, 1);
 	assert_in_range(status.upkeep.verify.complete_s, 1700000000, 1700001000);
 	assert_int_equal(status.mismatched_regions, 1);
 	activate(cluster, 2);
 	assert_answer(cluster, 2, &repair, "1 of 64");
-	assert_int_equal(mirror_status(cluster, 1).upkeep.verify.outcome, VERIFY_REPAIRED);
-	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	assert_int_equal(status_on(cluster, 1).upkeep.verify.outcome, VERIFY_REPAIRED);
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 0);
 	cluster_free(cluster);
 }
 
@@ -64,7 +55,7 @@ static void verify_obeys_the_rate_limit(void **state)
 	assert_answer(cluster, 1, &LIMIT, "");
 	command_begins(cluster, 1, &VERIFY);
 	pass_ms(cluster, 8000);
-	assert_in_range(mirror_status(cluster, 1).verified_regions, 28, 34);
+	assert_in_range(status_on(cluster, 1).verified_regions, 28, 34);
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	cluster_free(cluster);
 }
@@ -77,7 +68,7 @@ static void scheduled_verify_runs_once_per_cluster_and_period(void **state)
 	assert_answer(cluster, 1, &LIMIT, "");
 	command_begins(cluster, 2, &SCHEDULED);
 	assert_answer(cluster, 1, &SCHEDULED, "skipped: another node");
-	assert_int_equal(mirror_status(cluster, 3).verifying_node, 2);
+	assert_int_equal(status_on(cluster, 3).verifying_node, 2);
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
 	assert_answer(cluster, 3, &SCHEDULED, "skipped: the legs were compared recently");
 	clock_is_ahead(cluster, 3, DAY_S);
@@ -135,7 +126,7 @@ static void scheduled_verify_waits_for_a_resync_of_another_node(void **state)
 	pass_ms(cluster, 2000);
 	command_begins(cluster, 2, &SCHEDULED);
 	pass_ms(cluster, 5000);
-	assert_int_equal(mirror_status(cluster, 2).verified_regions, 0);
+	assert_int_equal(status_on(cluster, 2).verified_regions, 0);
 	copies_wait(cluster, true);
 	assert_answer(cluster, 1, &resume, "");
 	pass_ms(cluster, 1000);
@@ -364,8 +355,8 @@ static void scheduled_verify_waits_as_long_as_a_resync_advances(void **state)
 	pass_ms(cluster, 2000);
 	command_begins(cluster, 2, &SCHEDULED);
 	pass_ms(cluster, 90000);
-	assert_true(mirror_status(cluster, 2).verifying);
-	assert_int_equal(mirror_status(cluster, 2).verified_regions, 0);
+	assert_true(status_on(cluster, 2).verifying);
+	assert_int_equal(status_on(cluster, 2).verified_regions, 0);
 	cluster_free(cluster);
 }
 

@@ -22,19 +22,10 @@ static struct small_cluster *two_sites(unsigned tie, bool local_reads)
 	return cluster;
 }
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static void assert_sites(struct small_cluster *cluster, enum site_state first, enum site_state second)
 {
-	assert_int_equal(mirror_status(cluster, 1).site, first);
-	assert_int_equal(mirror_status(cluster, 2).site, second);
+	assert_int_equal(status_on(cluster, 1).site, first);
+	assert_int_equal(status_on(cluster, 2).site, second);
 }
 
 static void node_without_a_slot_gets_a_warning(void **state)
@@ -74,12 +65,12 @@ static void site_state_follows_the_legs(void **state)
 
 static void assert_site_after_cut(struct small_cluster *cluster, enum site_state wanted)
 {
-	assert_int_equal(mirror_status(cluster, 1).site, wanted);
+	assert_int_equal(status_on(cluster, 1).site, wanted);
 	node_hangs(cluster, 2);
 	members_are(cluster, 5);
-	assert_int_equal(mirror_status(cluster, 1).site, wanted);
+	assert_int_equal(status_on(cluster, 1).site, wanted);
 	pass_ms(cluster, CALM_MS);
-	assert_int_equal(mirror_status(cluster, 1).site, wanted);
+	assert_int_equal(status_on(cluster, 1).site, wanted);
 }
 
 static void tie_is_lost_to_an_unreachable_site_until_it_is_fenced(void **state)
@@ -94,11 +85,11 @@ static void tie_is_lost_to_an_unreachable_site_until_it_is_fenced(void **state)
 	assert_site_after_cut(cluster, SITE_LOSES_TIE);
 	headers_wait(cluster, 1); /* so that the slot is not recovered yet */
 	node_is_dead(cluster, 2);
-	assert_int_equal(mirror_status(cluster, 1).site, SITE_IN_SYNC);
+	assert_int_equal(status_on(cluster, 1).site, SITE_IN_SYNC);
 	headers_wait(cluster, NODE_NONE);
 	headers_come(cluster);
 	pass_ms(cluster, CALM_MS);
-	assert_int_equal(mirror_status(cluster, 1).site, SITE_IN_SYNC);
+	assert_int_equal(status_on(cluster, 1).site, SITE_IN_SYNC);
 	cluster_free(cluster);
 }
 
@@ -122,7 +113,7 @@ static void tie_is_not_lost_to_a_stranded_site(void **state)
 	leg_fails(cluster, 0, 2, true);
 	leg_fails(cluster, 1, 2, true);
 	pass_ms(cluster, 60000);
-	assert_int_equal(mirror_status(cluster, 2).site, SITE_LACKS_DATA);
+	assert_int_equal(status_on(cluster, 2).site, SITE_LACKS_DATA);
 	assert_site_after_cut(cluster, SITE_IN_SYNC);
 	cluster_free(cluster);
 }
@@ -145,8 +136,8 @@ static void node_loses_remote_leg(struct small_cluster *cluster, node_id_t node)
 static void assert_only_leg(struct small_cluster *cluster, unsigned leg)
 {
 	assert_int_equal(label_on_disk(cluster, leg).legs[1 - leg].state, LEG_OUT);
-	assert_true(mirror_status(cluster, leg + 1).active);
-	assert_int_equal(mirror_status(cluster, leg + 1).site, SITE_ONLY_COPY);
+	assert_true(status_on(cluster, leg + 1).active);
+	assert_int_equal(status_on(cluster, leg + 1).site, SITE_ONLY_COPY);
 }
 
 static void storage_cut_keeps_the_leg_of_the_site_that_wins_a_tie(void **state)
@@ -247,9 +238,9 @@ static void each_node_reads_at_its_site_only_if_told(void **state)
 	assert_false(reads_locally(cluster));
 	cluster_free(cluster);
 	cluster = cluster_with_local_reads();
-	assert_int_equal(mirror_status(cluster, 1).read_leg, 0);
-	assert_int_equal(mirror_status(cluster, 2).read_leg, 1);
-	assert_int_equal(mirror_status(cluster, 2).read_reason, READ_LOCAL);
+	assert_int_equal(status_on(cluster, 1).read_leg, 0);
+	assert_int_equal(status_on(cluster, 2).read_leg, 1);
+	assert_int_equal(status_on(cluster, 2).read_reason, READ_LOCAL);
 	settings_change_set(&set.settings, SETTING_LOCAL_READS, 0);
 	assert_int_equal(command(cluster, 1, &set, NULL), 0);
 	pass_ms(cluster, 100);
@@ -268,7 +259,7 @@ static void reads_stay_on_the_source_until_a_dead_nodes_regions_are_resynced(voi
 	assert_false(reads_locally(cluster));
 	pass_ms(cluster, 3 * CALM_MS);
 	assert_false(reads_locally(cluster));
-	assert_int_equal(mirror_status(cluster, 2).read_reason, READ_MEMBERSHIP);
+	assert_int_equal(status_on(cluster, 2).read_reason, READ_MEMBERSHIP);
 	copies_wait(cluster, true);
 	node_is_dead(cluster, 1);
 	pass_ms(cluster, 3 * CALM_MS);
@@ -301,7 +292,7 @@ static void only_user_needs_quorum_and_all_reports_to_read_locally(void **state)
 		members_are(cluster, has_quorum ? 6 : 2);
 		pass_ms(cluster, CALM_MS);
 		assert_false(reads_locally(cluster));
-		assert_int_equal(mirror_status(cluster, 2).read_reason, READ_MEMBERSHIP);
+		assert_int_equal(status_on(cluster, 2).read_reason, READ_MEMBERSHIP);
 		cluster_free(cluster);
 	}
 }
@@ -372,7 +363,7 @@ static void reads_return_when_another_node_has_regions_to_resync(void **state)
 	writes(cluster, 1, 7);
 	(void)ask(cluster, 1, ULOG_DTR, 0);
 	pass_ms(cluster, 100);
-	assert_int_equal(mirror_status(cluster, 2).read_reason, READ_RESYNC);
+	assert_int_equal(status_on(cluster, 2).read_reason, READ_RESYNC);
 	assert_false(reads_locally(cluster));
 	cluster_free(cluster);
 }

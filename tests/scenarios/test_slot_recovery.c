@@ -322,11 +322,7 @@ static void what_a_node_has_left_is_copied_though_nobody_writes(void **state)
 
 static enum mirror_state state_on(struct small_cluster *cluster, node_id_t node)
 {
-	struct core_status *status = status_of(cluster, node);
-	enum mirror_state state = status->mirrors[0].state;
-
-	core_status_free(status);
-	return state;
+	return status_on(cluster, node).state;
 }
 
 static struct small_cluster *cluster_with_torn_write(void)

@@ -6,15 +6,6 @@
 #define SAMPLE_MS 400
 #define DEPTH	  32
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static void set(struct small_cluster *cluster, unsigned setting, uint32_t value)
 {
 	struct control_request request = {.type = CONTROL_SET, .name = MIRROR};
@@ -52,7 +43,7 @@ static void assert_reads(struct small_cluster *cluster, node_id_t node, unsigned
 
 static void assert_slow(struct small_cluster *cluster, node_id_t node, leg_set_t legs)
 {
-	const struct status_mirror status = mirror_status(cluster, node);
+	const struct status_mirror status = status_on(cluster, node);
 
 	for (unsigned leg = 0; leg < status.leg_count; leg++)
 		assert_int_equal(status.legs[leg].is_slow, leg_set_has(legs, leg));
@@ -336,7 +327,7 @@ static void failed_leg_can_still_be_re_added(void **state)
 	await_legs(cluster, "ggo");
 	legs_take(cluster, NODE_NONE, 10, 1);
 	assert_no_ballot_for(cluster, 60);
-	assert_true(mirror_status(cluster, 1).legs[0].is_slow);
+	assert_true(status_on(cluster, 1).legs[0].is_slow);
 	cluster_free(cluster);
 }
 
@@ -385,7 +376,7 @@ static struct small_cluster *move_awaits_node_3(void)
 	assert_true(newest_label(cluster).proposal.moves_source);
 	assert_int_equal(header_on_disk(cluster, 0, 2).vote, newest_label(cluster).generation);
 	assert_true(last_plan_of(cluster, 2).suspended);
-	assert_contains(mirror_status(cluster, 1).trouble.text, "leg 1 becomes the source");
+	assert_contains(status_on(cluster, 1).trouble.text, "leg 1 becomes the source");
 	return cluster;
 }
 
@@ -395,7 +386,7 @@ static void late_vote_ends_the_attempt_and_the_next_one_waits(void **state)
 
 	(void)state;
 	pass_ms(cluster, 5000);
-	assert_string_equal(mirror_status(cluster, 1).trouble.help, "");
+	assert_string_equal(status_on(cluster, 1).trouble.help, "");
 	pass_ms(cluster, 6000);
 	tables_wait(cluster, false);
 	assert_no_ballot_for(cluster, 25);

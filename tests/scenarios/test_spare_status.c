@@ -8,11 +8,7 @@ static const struct disk_change WHOLE = {.lost_bytes = 0};
 
 static struct status_spares spares_of(struct small_cluster *cluster)
 {
-	struct core_status *status = status_of(cluster, 1);
-	struct status_spares spares = status->mirrors[0].spares;
-
-	core_status_free(status);
-	return spares;
+	return status_on(cluster, 1).spares;
 }
 
 static unsigned expected(const struct small_cluster *cluster)

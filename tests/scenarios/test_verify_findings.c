@@ -10,15 +10,6 @@ static const struct control_request VERIFY = {.type = CONTROL_VERIFY, .name = MI
 static const struct control_request REPAIR = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
 static const struct control_request SCHEDULED = {.type = CONTROL_VERIFY, .name = MIRROR, .age_s = 86400};
 
-static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
-{
-	struct core_status *status = status_of(cluster, node);
-	struct status_mirror mirror = status->mirrors[0];
-
-	core_status_free(status);
-	return mirror;
-}
-
 static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct control_request *asked,
 			  const char *words)
 {
@@ -35,8 +26,8 @@ static void assert_findings(struct small_cluster *cluster, uint64_t different, u
 
 	pass_ms(cluster, 2000);
 	for (node_id_t node = 1; node <= 2; node++) {
-		assert_int_equal(mirror_status(cluster, node).mismatched_regions, different);
-		assert_int_equal(mirror_status(cluster, node).unreadable_regions, unreadable);
+		assert_int_equal(status_on(cluster, node).mismatched_regions, different);
+		assert_int_equal(status_on(cluster, node).unreadable_regions, unreadable);
 	}
 	recorded = label_on_disk(cluster, 0).upkeep.verify;
 	assert_int_equal(recorded.mismatched_regions, different);
@@ -86,7 +77,7 @@ static void verify_reports_an_unreadable_block_and_goes_on(void **state)
 		    "1 of 64 regions are different, and 1 unreadable on both legs, first at offset 1314816");
 		assert_answer(cluster, 2, &list, "1310720 65536 unreadable\n1376256 65536\n");
 		assert_findings(cluster, !commands[i]->repair, 1);
-		assert_contains(mirror_status(cluster, 2).trouble.help, "seek=321 ");
+		assert_contains(status_on(cluster, 2).trouble.help, "seek=321 ");
 		assert_in_range(work_of(cluster).effects[EFFECT_COPY], CLUSTER_REGIONS, CLUSTER_REGIONS + 5);
 		assert_int_equal(effects_in(cluster, EFFECT_COPY, 100000), 0);
 		assert_both_legs_in_sync(cluster);
@@ -184,11 +175,11 @@ static void verify_backs_off_from_a_lasting_lock_and_ends(void **state)
 		idle_writes = effects_in(cluster, EFFECT_WRITE, 60000);
 		command_begins(cluster, node, &VERIFY);
 		pass_ms(cluster, 20000);
-		assert_true(mirror_status(cluster, node).verifying);
+		assert_true(status_on(cluster, node).verifying);
 		assert_in_range(effects_in(cluster, EFFECT_WRITE, 60000), idle_writes, idle_writes + 60);
 		pass_ms(cluster, 230000);
 		assert_int_equal(command_ends(cluster, node, NULL), -ETIMEDOUT);
-		assert_int_equal(mirror_status(cluster, node).upkeep.verify.outcome, VERIFY_INTERRUPTED);
+		assert_int_equal(status_on(cluster, node).upkeep.verify.outcome, VERIFY_INTERRUPTED);
 		node_is_dead(cluster, 2);
 		assert_answer(cluster, node, &VERIFY, "0 of 64");
 		cluster_free(cluster);
