@@ -117,6 +117,8 @@ static void every_request_survives_encoding(void **state)
 		assert_int_equal(back.change.state, requests[i].change.state);
 		assert_true(uuid_equal(&back.change.disk, &requests[i].change.disk));
 		assert_int_equal(back.rate_bytes, requests[i].rate_bytes);
+		assert_int_equal(back.size_bytes, requests[i].size_bytes);
+		assert_int_equal(back.block, requests[i].block);
 		assert_int_equal(back.age_s, requests[i].age_s);
 		assert_memory_equal(back.settings.given, requests[i].settings.given,
 				    sizeof(back.settings.given));
