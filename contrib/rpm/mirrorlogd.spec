@@ -9,7 +9,7 @@
 %global ocf_root %{_prefix}/lib/ocf
 
 Name:           mirrorlogd
-Version:        0.6.0
+Version:        0.7.0
 Release:        1%{?dist}
 Summary:        RAID 1 across shared disks for all nodes of a cluster
 License:        GPL-2.0-or-later
@@ -150,6 +150,9 @@ fi
 %{_mandir}/man8/mirrorlog*.8*
 
 %changelog
+* Sun Jan 03 2027 mirrorlogd developers <mirrorlogd@example.org> - 0.7.0-1
+- See NEWS.
+
 * Fri Jan 01 2027 mirrorlogd developers <mirrorlogd@example.org> - 0.6.0-1
 - See NEWS.
 
