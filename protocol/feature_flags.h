@@ -35,6 +35,8 @@ struct features {
 #define FEATURE_ONE_ANSWER (UINT64_C(1) << 8)
 /* Compatible, and only in a table file: the table was given the full sync count. */
 #define FEATURE_FULL_COUNT (UINT64_C(1) << 9)
+/* Compatible: the daemon changes the source without a trial, and also when a LATENCY record names a chosen leg. */
+#define FEATURE_CHOSEN_SOURCE (UINT64_C(1) << 10)
 /* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
 #define FEATURE_FENCING_SHIFT 24
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */
@@ -58,7 +60,8 @@ struct features {
 
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
-	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURE_PROGRESS | FEATURE_ONE_ANSWER | FEATURES_OF_SETTINGS)
+	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURE_PROGRESS | FEATURE_ONE_ANSWER | FEATURE_CHOSEN_SOURCE |   \
+	 FEATURES_OF_SETTINGS)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

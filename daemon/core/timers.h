@@ -104,10 +104,13 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 /* A smaller difference between the heartbeats of two legs is ignored. Each takes about three requests. */
 #define LAG_MIN_NS (3 * NS_PER_MS)
 
-/* A source with longer heartbeats stays, because all I/O would wait for a ballot that is likely to time out. */
-#define MOVE_HEARTBEAT_MAX_NS DISK_SLOW_NS
+/* An automatic source change holds I/O for at most this long. It is aborted if the votes take half of that. */
+#define MOVE_HOLD_NS (IO_OUTAGE_NS / 2)
+#define MOVE_VOTE_NS (MOVE_HOLD_NS / 2)
+/* So none begins while a heartbeat takes longer. */
+#define MOVE_HEARTBEAT_MAX_NS (MOVE_HOLD_NS / SOURCE_CHANGE_HEARTBEATS)
 
-/* The source has moved, or a leg was only busy. The pause before the next attempt doubles from the first value to the second. */
+/* The source has changed. The pause before the next attempt for a slow one doubles from the first value to the second. */
 #define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)
 #define MOVE_PAUSE_MAX_NS (24 * FLAPPING_NS)
 

@@ -47,8 +47,8 @@ command_fn command_adopt, command_create, command_destroy, command_erase, comman
 command_fn command_check_setup;
 
 /* These prepare a disk, then the daemon takes over. */
-command_fn command_add, command_fail, command_re_add, command_remove, command_replace, command_spare_add,
-    command_spare_use;
+command_fn command_add, command_fail, command_re_add, command_remove, command_replace, command_set_source,
+    command_spare_add, command_spare_use;
 
 /* These show what the daemon knows. */
 command_fn command_status, command_check, command_check_site, command_metrics, command_events, command_dump,

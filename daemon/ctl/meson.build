@@ -99,6 +99,7 @@ command_sources = files(
   'online/replace.c',
   'online/request.c',
   'online/set.c',
+  'online/set_source.c',
   'online/spare.c',
   'online/spare_state.c',
   'online/verify.c',

@@ -37,6 +37,8 @@ static struct json_object *leg_json(const struct status_mirror *mirror, unsigned
 	text_add(object, "fault", leg_fault_name(leg->fault));
 	if (leg->is_slow)
 		flag_add(object, "slow", true);
+	if (leg->lags)
+		flag_add(object, "lags", true);
 	if (leg->odd_bytes != 0)
 		number_add(object, "odd_bytes", leg->odd_bytes);
 	if (leg->unreadable_bytes != 0)

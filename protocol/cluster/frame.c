@@ -336,6 +336,7 @@ static void write_latency(struct bytes_writer *writer, const struct record *reco
 	bytes_write_u8(writer, (uint8_t)record->latency.loaded);
 	bytes_write_u8(writer, (uint8_t)record->latency.successors);
 	bytes_write_u64(writer, record->latency.generation);
+	bytes_write_u8(writer, (uint8_t)record->latency.chosen);
 }
 
 static void read_latency(struct bytes_reader *reader, struct record *record)
@@ -346,6 +347,7 @@ static void read_latency(struct bytes_reader *reader, struct record *record)
 	record->latency.loaded = bytes_read_u8(reader) & ALL_LEGS;
 	record->latency.successors = bytes_read_u8(reader) & ALL_LEGS;
 	record->latency.generation = bytes_read_u64(reader);
+	record->latency.chosen = bytes_reader_left(reader) > 0 ? bytes_read_u8(reader) & ALL_LEGS : 0;
 }
 
 static void write_progress(struct bytes_writer *writer, const struct record *record)

@@ -213,7 +213,8 @@ struct record_latency {
 	leg_set_t behind[LEGS]; /* the legs that are several times faster than this one */
 	leg_set_t loaded;	/* by the sender's own I/O; empty unless a leg lags */
 	leg_set_t successors;	/* that it would accept as the source */
-	uint64_t generation; /* of their epoch, or of the proposal once its trial has passed; 0 without any */
+	uint64_t generation; /* of their epoch, or of the proposal that the sender follows; 0 without any */
+	leg_set_t chosen;    /* by a `set-source` that waits on the sender */
 };
 
 struct record_frozen {

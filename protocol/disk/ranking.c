@@ -66,6 +66,13 @@ bool ranking_disk_is_needed(const struct superblock *superblock, unsigned leg)
 	return are_needed_among(superblock, superblock_in_sync(superblock) | leg_bit(leg), leg_bit(leg));
 }
 
+bool ranking_source_is_irreplaceable(const struct superblock *superblock)
+{
+	return superblock->upkeep.verify.mismatched_regions > 0 &&
+	       leg_set_count(superblock_in_sync(superblock)) == LEGS_MIN &&
+	       flaws_bytes(&superblock->flaws, superblock->source, FLAW_ODD) == 0;
+}
+
 leg_set_t ranking_due_for_removal(const struct superblock *superblock)
 {
 	leg_set_t due = 0;

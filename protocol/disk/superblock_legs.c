@@ -177,6 +177,19 @@ static void remove_leg(struct superblock *superblock, unsigned leg)
 	free_number(superblock, number);
 }
 
+/* A replacement was copied from the source, so it has the same data where the other legs differ. */
+static unsigned next_source(const struct superblock *superblock, const struct superblock *before)
+{
+	leg_set_t in_sync = superblock_in_sync(superblock);
+	unsigned best = ranking_best(superblock, in_sync, superblock_site(before, before->source));
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(in_sync, leg) && leg_set_has(before->legs[leg].replaces, before->source) &&
+		    !ranking_has_worse_data(superblock, leg, best))
+			return leg;
+	return best;
+}
+
 void superblock_apply(struct superblock *superblock, const struct leg_change *change, uint64_t wall_s,
 		      bool is_forced)
 {
@@ -204,8 +217,7 @@ void superblock_apply(struct superblock *superblock, const struct leg_change *ch
 	superblock->upkeep.failed_by_error &= superblock_failed(superblock);
 	superblock_inherit_flaws(superblock, &before);
 	if (superblock->legs[superblock->source].state != LEG_GOOD)
-		superblock->source = ranking_best(superblock, superblock_in_sync(superblock),
-						  superblock_site(&before, before.source));
+		superblock->source = next_source(superblock, &before);
 }
 
 /* --- new disks --- */

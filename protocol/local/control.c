@@ -176,6 +176,7 @@ static const struct {
     [CONTROL_ACCEPT_BLOCK] = {"accept-block", NAME | BLOCK},
     [CONTROL_ACCEPT_LOSS] = {"accept-loss", NAME},
     [CONTROL_DEACTIVATE_FORCED] = {"deactivate-forced", NAME},
+    [CONTROL_SET_SOURCE] = {"set-source", NAME | LEG | DISK},
 };
 
 static const char UNKNOWN_COMMAND[] = CONTROL_UNKNOWN_COMMAND, UNKNOWN_MEMBER[] = CONTROL_UNKNOWN_MEMBER;

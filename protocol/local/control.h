@@ -11,6 +11,7 @@
  *                                adds a leg, which with "replaces": NUMBER takes that leg's place when it is in sync. With "out",
  *                                "removes": true takes the leg out of the mirror
  *   heal-leg                     as change-leg without the last two, but refused unless the leg is out because of an error
+ *   set-source                   "name", "leg", "disk": that leg, which has this disk, becomes the source
  *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
  *   verify                       "name", "repair": true or false (default)
  *   verify-due                   as verify, and "age": seconds. It is skipped if no run is due
@@ -101,6 +102,7 @@ enum control_request_type {
 	CONTROL_ACCEPT_LOSS,
 	CONTROL_ENDED,
 	CONTROL_CONFIRM_DEAD_FORCED,
+	CONTROL_SET_SOURCE,
 	CONTROL_REQUEST_END
 };
 

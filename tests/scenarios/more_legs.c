@@ -37,6 +37,24 @@ struct control_request change_of(struct small_cluster *cluster, unsigned leg, en
 	return leg_command(superblock_number_of(&label, leg), state, &label.legs[leg].disk);
 }
 
+struct control_request choice_of(struct small_cluster *cluster, unsigned leg)
+{
+	const struct superblock superblock = newest_label(cluster);
+
+	return (struct control_request){.type = CONTROL_SET_SOURCE,
+					.name = MIRROR,
+					.change = {.leg = superblock_number_of(&superblock, leg),
+						   .disk = superblock.legs[leg].disk}};
+}
+
+void set_setting(struct small_cluster *cluster, unsigned setting, uint32_t value)
+{
+	struct control_request request = command_for(CONTROL_SET, MIRROR);
+
+	settings_change_set(&request.settings, setting, value);
+	succeeds(cluster, 1, request);
+}
+
 struct control_request removal_of(struct small_cluster *cluster, unsigned leg)
 {
 	struct control_request removal = change_of(cluster, leg, LEG_OUT);

@@ -17,6 +17,12 @@ struct control_request removal_of(struct small_cluster *cluster, unsigned leg);
 struct control_request addition_of(struct small_cluster *cluster, unsigned leg);
 struct control_request replacement_of(struct small_cluster *cluster, unsigned old_leg, unsigned new_leg);
 
+/* As `set-source`. */
+struct control_request choice_of(struct small_cluster *cluster, unsigned leg);
+
+/* As `set`, on node 1. */
+void set_setting(struct small_cluster *cluster, unsigned setting, uint32_t value);
+
 /* The other nodes have learnt of it on return. */
 void succeeds(struct small_cluster *cluster, node_id_t node, struct control_request wanted);
 

@@ -93,19 +93,23 @@ static void rebuild_from_three_legs_finds_an_odd_source_itself(void **state)
 	cluster_free(cluster);
 }
 
-/* The dead node's last write, to the next block, has reached only the source. */
+/* The dead node's last write, to the next block, has reached only the source. That keeps its role, since no leg is sound. */
 static void resync_takes_from_an_odd_source_only_its_sound_blocks(void **state)
 {
-	struct small_cluster *cluster = cluster_with_odd_leg(0);
+	struct small_cluster *cluster = cluster_with_legs(3);
 
 	(void)state;
+	*data_on_disk(cluster, 1, 10) = *data_on_disk(cluster, 2, 11) = *data_on_disk(cluster, 0, 20) = ODD;
+	succeeds(cluster, 2, VERIFY);
+	restart_all(cluster);
+	assert_int_equal(newest_label(cluster).source, 0);
 	writes(cluster, 3, 20);
 	data_on_disk(cluster, 0, 20)[BLOCK_BYTES] = GOOD;
 	node_crashes(cluster, 3);
 	pass_ms(cluster, 10000);
 	assert_byte_on(cluster, 0x7, 20, 0);
 	assert_int_equal(data_on_disk(cluster, 2, 20)[BLOCK_BYTES], GOOD);
-	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(1) | leg_bit(2));
 	cluster_free(cluster);
 }
 

@@ -23,7 +23,8 @@ struct lab {
 	leg_set_t read_legs[MIRRORS];
 	unsigned queues[LEGS]; /* of all mirrors but the first */
 	unsigned switches;     /* of the legs that a mirror reads */
-	leg_set_t slow, ever_slow;
+	leg_set_t slow, ever_slow, lagging;
+	bool is_idle;
 };
 
 static unsigned queue_leg(const struct lab *lab, leg_set_t legs)
@@ -35,7 +36,7 @@ static void report_reads(struct lab *lab, const struct status_mirror *mirror)
 {
 	uint64_t now_ns = cluster_now_ns(lab->cluster);
 	uint32_t done = (uint32_t)(now_ns / 1000000);
-	struct io_sample sample = {.mirror.queues[IO_READS] = {1, done, done}};
+	struct io_sample sample = {.mirror.queues[IO_READS] = {!lab->is_idle, done, done}};
 
 	sample.legs[queue_leg(lab, mirror->read_legs)] = sample.mirror;
 	core_take_sample(core_of(lab->cluster, 2), now_ns, &mirror->mirror, &sample);
@@ -46,15 +47,17 @@ static void observe(struct lab *lab)
 	struct core_status *status = status_of(lab->cluster, 2);
 
 	memset(lab->queues, 0, sizeof(lab->queues));
-	lab->slow = 0;
+	lab->slow = lab->lagging = 0;
 	for (size_t i = 0; i < status->mirror_count; i++) {
 		const struct status_mirror *mirror = &status->mirrors[i];
 		unsigned long number = strtoul(mirror->name + strlen(MIRROR), NULL, 10);
 
 		lab->switches += lab->read_legs[number] != 0 && lab->read_legs[number] != mirror->read_legs;
 		lab->read_legs[number] = mirror->read_legs;
-		for (unsigned leg = 0; leg < mirror->leg_count; leg++)
+		for (unsigned leg = 0; leg < mirror->leg_count; leg++) {
 			lab->slow |= mirror->legs[leg].is_slow ? leg_bit(leg) : 0;
+			lab->lagging |= mirror->legs[leg].lags ? leg_bit(leg) : 0;
+		}
 		if (number == 0) {
 			report_reads(lab, mirror);
 		} else if (number < lab->busy_mirrors) {
@@ -70,7 +73,7 @@ static void observe(struct lab *lab)
 static void reads_for(struct lab *lab, unsigned seconds)
 {
 	for (unsigned ms = 0; ms < seconds * 1000; ms += TICK_MS) {
-		unsigned own = last_plan_of(lab->cluster, 2).suspended
+		unsigned own = last_plan_of(lab->cluster, 2).suspended || lab->is_idle
 				   ? LEGS
 				   : queue_leg(lab, legs_read_by(lab->cluster, 2));
 
@@ -84,14 +87,18 @@ static void reads_for(struct lab *lab, unsigned seconds)
 	}
 }
 
+static void rests_for(struct lab *lab, unsigned seconds)
+{
+	lab->is_idle = true;
+	reads_for(lab, seconds);
+	lab->is_idle = false;
+}
+
 /* --- spread reads --- */
 
 static void set(struct lab *lab, unsigned setting, uint32_t value)
 {
-	struct control_request request = command_for(CONTROL_SET, MIRROR);
-
-	settings_change_set(&request.settings, setting, value);
-	succeeds(lab->cluster, 1, request);
+	set_setting(lab->cluster, setting, value);
 	pass_ms(lab->cluster, 12000);
 }
 
@@ -115,6 +122,8 @@ static void slow_leg_is_not_read_until_it_recovers(void **state)
 
 			lab.delay_ms[slow] = 9;
 			reads_for(&lab, 60);
+			assert_int_equal(lab.lagging, leg_bit(slow));
+			rests_for(&lab, 60);
 			for (node_id_t node = 1; node <= 3; node++)
 				assert_int_equal(legs_read_by(lab.cluster, node), all & ~leg_bit(slow));
 			lab.switches = 0;
@@ -129,7 +138,7 @@ static void slow_leg_is_not_read_until_it_recovers(void **state)
 		}
 }
 
-static void hot_chunk_costs_one_trial_and_blames_no_leg(void **state)
+static void hot_chunk_changes_no_table_and_blames_no_leg(void **state)
 {
 	(void)state;
 	for (unsigned legs = 2; legs <= 3; legs++)
@@ -137,13 +146,10 @@ static void hot_chunk_costs_one_trial_and_blames_no_leg(void **state)
 			struct lab lab = spread_over(legs, hot, 20);
 
 			reads_for(&lab, 300);
-			assert_int_equal(lab.switches, 2);
+			assert_int_equal(lab.switches, 0);
 			assert_int_equal(lab.ever_slow, 0);
+			assert_int_equal(lab.lagging, leg_bit(hot));
 			assert_int_equal(newest_label(lab.cluster).source, 0);
-			/* The pause does not protect a leg that has become slow since. */
-			lab.delay_ms[hot] = 100;
-			reads_for(&lab, 40);
-			assert_false(leg_set_has(legs_read_by(lab.cluster, 2), hot));
 			cluster_free(lab.cluster);
 		}
 }
@@ -157,7 +163,7 @@ static void faster_of_two_local_legs_is_read(void **state)
 	set(&lab, SETTING_LEG2_NODES, node_bit(2));
 	set(&lab, SETTING_LOCAL_READS, 1);
 	lab.delay_ms[1] = 9;
-	reads_for(&lab, 60);
+	rests_for(&lab, 60);
 	assert_int_equal(legs_read_by(lab.cluster, 2), L2);
 	cluster_free(lab.cluster);
 }
@@ -191,25 +197,25 @@ static void idle_mirrors_stay_beside_a_busy_one(void **state)
 	cluster_free(lab.cluster);
 }
 
-/* When a fifth of the load has left, the array is no longer four times slower. */
-static void few_mirrors_leave_a_busy_array_and_none_returns(void **state)
+static void no_mirror_leaves_a_busy_array(void **state)
 {
 	struct lab lab = many_mirrors(MIRRORS, 1);
 
 	(void)state;
 	reads_for(&lab, 700);
-	assert_in_range(lab.switches, 1, MIRRORS / 5);
+	assert_int_equal(lab.lagging, L0);
+	assert_int_equal(lab.switches, 0);
 	assert_int_equal(lab.ever_slow, 0);
 	cluster_free(lab.cluster);
 }
 
-static void all_mirrors_leave_a_slow_array(void **state)
+static void idle_mirrors_leave_a_slow_array(void **state)
 {
 	struct lab lab = many_mirrors(MIRRORS / 2, 0);
 
 	(void)state;
 	lab.delay_ms[0] = 9;
-	reads_for(&lab, 60 + 3 * MIRRORS);
+	rests_for(&lab, 60 + 3 * MIRRORS);
 	for (unsigned mirror = 0; mirror < MIRRORS; mirror++)
 		assert_int_equal(lab.read_legs[mirror], L1);
 	assert_int_equal(lab.slow, L0);
@@ -220,11 +226,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(slow_leg_is_not_read_until_it_recovers),
-	    cmocka_unit_test(hot_chunk_costs_one_trial_and_blames_no_leg),
+	    cmocka_unit_test(hot_chunk_changes_no_table_and_blames_no_leg),
 	    cmocka_unit_test(faster_of_two_local_legs_is_read),
 	    cmocka_unit_test(idle_mirrors_stay_beside_a_busy_one),
-	    cmocka_unit_test(few_mirrors_leave_a_busy_array_and_none_returns),
-	    cmocka_unit_test(all_mirrors_leave_a_slow_array),
+	    cmocka_unit_test(no_mirror_leaves_a_busy_array),
+	    cmocka_unit_test(idle_mirrors_leave_a_slow_array),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

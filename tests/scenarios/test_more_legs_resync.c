@@ -134,7 +134,8 @@ static void verify_names_and_repairs_the_odd_leg(void **state)
 	(void)state;
 	*data_on_disk(cluster, 2, 20) = *data_on_disk(cluster, 2, 22) = 0xab;
 	assert_string_equal(verify_and_repair(cluster),
-			    "2 of 64 regions are different; leg 2 is outvoted in 2 regions");
+			    "2 of 64 regions are different; the repair has kept the majority, or else the "
+			    "source; leg 2 is outvoted in 2 regions");
 	status = status_of(cluster, 1);
 	for (unsigned number = 0; number < 3; number++)
 		assert_int_equal(status->mirrors[0].legs[number].odd_regions, number == 2 ? 2 : 0);
@@ -165,7 +166,9 @@ static void verify_compares_the_legs_that_remain(void **state)
 	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
 	pass_ms(cluster, 5000);
 	*data_on_disk(cluster, 1, 10) = *data_on_disk(cluster, 2, 20) = 0xab;
-	assert_string_equal(verify_and_repair(cluster), "1 of 64 regions are different");
+	assert_string_equal(
+	    verify_and_repair(cluster),
+	    "1 of 64 regions are different; the repair has kept leg 0 (/dev/sda), the source");
 	assert_byte_on(cluster, 0x5, 20, 0);
 	cluster_free(cluster);
 }

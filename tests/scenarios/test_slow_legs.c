@@ -6,14 +6,6 @@
 #define SAMPLE_MS 400
 #define DEPTH	  32
 
-static void set(struct small_cluster *cluster, unsigned setting, uint32_t value)
-{
-	struct control_request request = {.type = CONTROL_SET, .name = MIRROR};
-
-	settings_change_set(&request.settings, setting, value);
-	succeeds(cluster, 1, request);
-}
-
 static void legs_take(struct small_cluster *cluster, node_id_t node, unsigned first_ms, unsigned second_ms)
 {
 	leg_takes_ms(cluster, 0, node, first_ms);
@@ -102,28 +94,80 @@ static void slow_source_is_replaced_within_a_minute(void **state)
 	}
 }
 
-static void busy_slow_source_is_replaced_and_stays_named(void **state)
+static void busy_source_is_named_and_replaced_when_its_load_ends(void **state)
 {
 	struct small_cluster *cluster = with_slow_source(2);
+	uint64_t before = epoch(cluster);
 
 	(void)state;
-	node_2_reads(cluster, 0, 10, 10, 36);
+	node_2_reads(cluster, 0, 10, 10, 120);
+	assert_int_equal(epoch(cluster), before);
+	assert_true(status_on(cluster, 1).legs[0].lags);
+	assert_slow(cluster, 1, 0);
+	for (unsigned ms = 0; ms < 30000; ms += SAMPLE_MS) {
+		const struct uuid id = newest_label(cluster).mirror;
+
+		core_take_sample(core_of(cluster, 2), cluster_now_ns(cluster), &id, &(struct io_sample){0});
+		pass_ms(cluster, SAMPLE_MS);
+	}
 	assert_reads(cluster, 2, 1);
 	node_2_reads(cluster, 1, 1, 5, 60);
 	assert_slow(cluster, 1, leg_bit(0));
 	cluster_free(cluster);
 }
 
-static void long_heartbeats_are_tried_only_behind_a_queue(void **state)
+/* Returns the longest time for which node 2 has suspended the mirror. */
+static unsigned longest_pause_ms(unsigned request_ms, bool is_read, unsigned *ret_source)
 {
-	struct small_cluster *cluster = cluster_active_on(2);
+	struct small_cluster *cluster = cluster_active_on(3);
+	const struct uuid id = newest_label(cluster).mirror;
+	unsigned paused_ms = 0, longest_ms = 0;
+
+	legs_take(cluster, NODE_NONE, request_ms, 1);
+	for (unsigned ms = 0; ms < 400000; ms += 100) {
+		const struct table_plan plan = last_plan_of(cluster, 2);
+		struct io_sample sample = {.mirror.queues[IO_READS] = {!plan.suspended, ms / request_ms, ms}};
+
+		sample.legs[plan.source] = sample.mirror;
+		if (is_read && ms % SAMPLE_MS == 0)
+			core_take_sample(core_of(cluster, 2), cluster_now_ns(cluster), &id, &sample);
+		paused_ms = plan.suspended ? paused_ms + 100 : 0;
+		longest_ms = paused_ms > longest_ms ? paused_ms : longest_ms;
+		pass_ms(cluster, 100);
+	}
+	*ret_source = newest_label(cluster).source;
+	assert_true(status_on(cluster, 1).legs[0].lags);
+	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	cluster_free(cluster);
+	return longest_ms;
+}
+
+static void no_latency_holds_io_for_over_five_seconds(void **state)
+{
+	static const unsigned REQUEST_MS[] = {10, 100, 200, 250, 500, 900, 1500, 3000, 4500, 10000};
 
 	(void)state;
-	legs_take(cluster, NODE_NONE, 1200, 1);
+	for (size_t i = 0; i < sizeof(REQUEST_MS) / sizeof(REQUEST_MS[0]); i++) {
+		unsigned source, idle_ms = longest_pause_ms(REQUEST_MS[i], false, &source);
+
+		print_message("%u ms a request: paused for %u ms\n", REQUEST_MS[i], idle_ms);
+		assert_int_equal(source, REQUEST_MS[i] <= 200);
+		assert_in_range(idle_ms, source, source == 1 ? 5000 : 0);
+		assert_int_equal(longest_pause_ms(REQUEST_MS[i], true, &source), 0);
+	}
+}
+
+static void source_that_is_getting_much_slower_stays(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	set_setting(cluster, SETTING_KEEP_SOURCE, 1);
+	assert_no_ballot_for(cluster, 60);
+	legs_take(cluster, NODE_NONE, 500, 1);
+	set_setting(cluster, SETTING_KEEP_SOURCE, 0);
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 1, leg_bit(0));
-	node_2_reads(cluster, 0, 100, 1200, 30);
-	assert_reads(cluster, 2, 1);
 	cluster_free(cluster);
 }
 
@@ -178,10 +222,10 @@ static void setting_keeps_a_slow_source(void **state)
 	struct small_cluster *cluster = with_slow_source(2);
 
 	(void)state;
-	set(cluster, SETTING_KEEP_SOURCE, 1);
+	set_setting(cluster, SETTING_KEEP_SOURCE, 1);
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 2, leg_bit(0));
-	set(cluster, SETTING_KEEP_SOURCE, 0);
+	set_setting(cluster, SETTING_KEEP_SOURCE, 0);
 	pass_ms(cluster, 5000);
 	assert_reads(cluster, 2, 1);
 	cluster_free(cluster);
@@ -222,22 +266,39 @@ static void spikes_and_small_differences_are_ignored(void **state)
 	cluster_free(cluster);
 }
 
-static void load_of_another_node_costs_one_trial(void **state)
+static void saturated_source_causes_no_ballot(void **state)
 {
 	struct small_cluster *cluster = with_slow_source(2);
-	uint64_t before = epoch(cluster);
+	uint64_t before = newest_label(cluster).generation;
 
 	(void)state;
 	for (unsigned i = 0; i < 20; i++) {
 		node_2_reads(cluster, 0, 1, 20, 20);
-		assert_reads(cluster, 2, 0);
 		assert_slow(cluster, 1, 0);
 		assert_slow(cluster, 2, 0);
 	}
-	assert_int_equal(epoch(cluster), before + 1);
-	/* The pause does not protect a source that has become slow since. */
-	node_2_reads(cluster, 0, 10, 200, 30);
-	assert_reads(cluster, 2, 1);
+	assert_int_equal(newest_label(cluster).generation, before);
+	assert_true(status_on(cluster, 1).legs[0].lags);
+	cluster_free(cluster);
+}
+
+/* The other leg takes more requests at a time, and so is hardly ever seen busy. */
+static void writes_that_saturate_only_the_source_cause_no_ballot(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+	const struct uuid id = newest_label(cluster).mirror;
+	uint64_t before = newest_label(cluster).generation;
+
+	(void)state;
+	for (uint32_t ms = 0; ms < 120000; ms += SAMPLE_MS) {
+		struct io_sample sample = {.mirror.queues[IO_WRITES] = {DEPTH, ms, ms * DEPTH}};
+
+		sample.legs[0] = sample.mirror;
+		core_take_sample(core_of(cluster, 2), cluster_now_ns(cluster), &id, &sample);
+		pass_ms(cluster, SAMPLE_MS);
+	}
+	assert_int_equal(newest_label(cluster).generation, before);
+	assert_true(status_on(cluster, 1).legs[0].lags);
 	cluster_free(cluster);
 }
 
@@ -268,8 +329,8 @@ static void distance_is_no_slowness(void **state)
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 1, 0);
 	assert_slow(cluster, 2, 0);
-	set(cluster, SETTING_LEG0_NODES, node_bit(2));
-	set(cluster, SETTING_LEG1_NODES, node_bit(1));
+	set_setting(cluster, SETTING_LEG0_NODES, node_bit(2));
+	set_setting(cluster, SETTING_LEG1_NODES, node_bit(1));
 	deactivate(cluster, 2);
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 1, 0);
@@ -281,14 +342,14 @@ static void source_stays_at_the_chosen_site(void **state)
 	struct small_cluster *cluster = with_slow_source(1);
 
 	(void)state;
-	set(cluster, SETTING_LEG0_NODES, node_bit(1));
-	set(cluster, SETTING_LEG1_NODES, node_bit(2));
+	set_setting(cluster, SETTING_LEG0_NODES, node_bit(1));
+	set_setting(cluster, SETTING_LEG1_NODES, node_bit(2));
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 1, leg_bit(0));
-	set(cluster, SETTING_TIE_LEG, 0 + 1);
+	set_setting(cluster, SETTING_TIE_LEG, 0 + 1);
 	activate(cluster, 2);
 	assert_no_ballot_for(cluster, 60);
-	set(cluster, SETTING_TIE_LEG, 0);
+	set_setting(cluster, SETTING_TIE_LEG, 0);
 	pass_ms(cluster, 5000);
 	assert_reads(cluster, 2, 1);
 	cluster_free(cluster);
@@ -336,7 +397,7 @@ static void older_daemon_prevents_the_move(void **state)
 	struct small_cluster *cluster = with_slow_source(2);
 
 	(void)state;
-	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_LATENCY);
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_CHOSEN_SOURCE);
 	assert_no_ballot_for(cluster, 60);
 	node_announces(cluster, 3, FEATURES_COMPATIBLE);
 	pass_ms(cluster, 5000);
@@ -385,9 +446,10 @@ static void late_vote_ends_the_attempt_and_the_next_one_waits(void **state)
 	struct small_cluster *cluster = move_awaits_node_3();
 
 	(void)state;
-	pass_ms(cluster, 5000);
+	pass_ms(cluster, 1500);
 	assert_string_equal(status_on(cluster, 1).trouble.help, "");
-	pass_ms(cluster, 6000);
+	pass_ms(cluster, 1000);
+	assert_reads(cluster, 2, 0);
 	tables_wait(cluster, false);
 	assert_no_ballot_for(cluster, 25);
 	assert_reads(cluster, 3, 0);
@@ -489,6 +551,50 @@ static void restarted_voter_does_not_resume_under_a_failure(void **state)
 	cluster_free(cluster);
 }
 
+static void commands_wait_for_the_move_or_end_it(void **state)
+{
+	static const char *const LEGS_AFTER[] = {"g-g", "go", "og", "gg"};
+
+	(void)state;
+	for (unsigned i = 0; i < 4; i++) {
+		struct small_cluster *cluster = move_awaits_node_3();
+		struct control_request request = command_for(CONTROL_GROW, MIRROR);
+
+		if (i == 0)
+			request = replacement_of(cluster, 1, 2);
+		else if (i < 3)
+			request = change_of(cluster, 2 - i, LEG_OUT);
+		else
+			disks_grow(cluster);
+		assert_true(newest_label(cluster).proposal.moves_source);
+		command_begins(cluster, 2, &request);
+		pass_ms(cluster, 200);
+		tables_wait(cluster, false);
+		assert_int_equal(command_ends(cluster, 2, NULL), 0);
+		await_legs(cluster, LEGS_AFTER[i]);
+		cluster_free(cluster);
+	}
+}
+
+/* The leader has begun its ballot, and the requesting node does not know yet. */
+static void replace_succeeds_at_each_step_of_a_move(void **state)
+{
+	(void)state;
+	for (unsigned ms = 0; ms < 200; ms += 10) {
+		struct small_cluster *cluster = with_slow_source(2);
+		struct control_request allowing = command_for(CONTROL_SET, MIRROR);
+
+		set_setting(cluster, SETTING_KEEP_SOURCE, 1);
+		pass_ms(cluster, 45000);
+		settings_change_set(&allowing.settings, SETTING_KEEP_SOURCE, 0);
+		assert_int_equal(command(cluster, 1, &allowing, NULL), 0);
+		pass_ms(cluster, ms);
+		succeeds(cluster, 2, replacement_of(cluster, 0, 2));
+		await_legs(cluster, "-gg");
+		cluster_free(cluster);
+	}
+}
+
 static void activation_ends_a_move_that_a_power_cut_has_left(void **state)
 {
 	struct small_cluster *cluster = move_awaits_node_3();
@@ -579,15 +685,17 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(slow_source_is_replaced_within_a_minute),
-	    cmocka_unit_test(busy_slow_source_is_replaced_and_stays_named),
-	    cmocka_unit_test(long_heartbeats_are_tried_only_behind_a_queue),
+	    cmocka_unit_test(busy_source_is_named_and_replaced_when_its_load_ends),
+	    cmocka_unit_test(no_latency_holds_io_for_over_five_seconds),
+	    cmocka_unit_test(source_that_is_getting_much_slower_stays),
 	    cmocka_unit_test(fastest_leg_is_chosen_beside_a_failed_one),
 	    cmocka_unit_test(source_does_not_flap),
 	    cmocka_unit_test(pause_outlasts_the_restart_of_the_leader),
 	    cmocka_unit_test(setting_keeps_a_slow_source),
 	    cmocka_unit_test(other_slow_leg_is_named_without_further_messages),
 	    cmocka_unit_test(spikes_and_small_differences_are_ignored),
-	    cmocka_unit_test(load_of_another_node_costs_one_trial),
+	    cmocka_unit_test(saturated_source_causes_no_ballot),
+	    cmocka_unit_test(writes_that_saturate_only_the_source_cause_no_ballot),
 	    cmocka_unit_test(writes_that_saturate_all_legs_blame_none),
 	    cmocka_unit_test(distance_is_no_slowness),
 	    cmocka_unit_test(source_stays_at_the_chosen_site),
@@ -602,6 +710,8 @@ int main(void)
 	    cmocka_unit_test(either_leg_can_fail_after_a_vote),
 	    cmocka_unit_test(failed_log_requests_keep_the_source),
 	    cmocka_unit_test(restarted_voter_does_not_resume_under_a_failure),
+	    cmocka_unit_test(commands_wait_for_the_move_or_end_it),
+	    cmocka_unit_test(replace_succeeds_at_each_step_of_a_move),
 	    cmocka_unit_test(activation_ends_a_move_that_a_power_cut_has_left),
 	    cmocka_unit_test(leader_is_not_outbid_by_its_own_proposal),
 	    cmocka_unit_test(legs_change_on_slow_disks),

@@ -11,10 +11,7 @@ enum { L0 = 1, L1 = 2, L2 = 4, L3 = 8 };
 
 static void set(struct small_cluster *cluster, unsigned setting, uint32_t value)
 {
-	struct control_request request = command_for(CONTROL_SET, MIRROR);
-
-	settings_change_set(&request.settings, setting, value);
-	succeeds(cluster, 1, request);
+	set_setting(cluster, setting, value);
 	pass_ms(cluster, CALM_MS);
 }
 
@@ -89,7 +86,7 @@ static void failed_legs_are_left_out(void **state)
 	cluster_free(cluster);
 }
 
-static void odd_leg_is_left_out_and_an_odd_source_is_read_alone(void **state)
+static void odd_leg_is_left_out_even_if_it_was_the_source(void **state)
 {
 	(void)state;
 	for (unsigned odd = 0; odd <= 1; odd++) {
@@ -98,7 +95,7 @@ static void odd_leg_is_left_out_and_an_odd_source_is_read_alone(void **state)
 		*data_on_disk(cluster, odd, 20) = 0xdd;
 		succeeds(cluster, 1, command_for(CONTROL_VERIFY, MIRROR));
 		pass_ms(cluster, 2 * CALM_MS);
-		assert_reads(cluster, odd == 0 ? L0 : L0 | L2, odd == 0 ? READ_ERROR : READ_SPREAD);
+		assert_reads(cluster, odd == 0 ? L1 | L2 : L0 | L2, READ_SPREAD);
 		cluster_free(cluster);
 	}
 }
@@ -204,7 +201,7 @@ int main(void)
 	    cmocka_unit_test(reads_are_spread_only_while_that_is_set),
 	    cmocka_unit_test(reads_stay_on_the_source_until_a_dead_node_is_recovered),
 	    cmocka_unit_test(failed_legs_are_left_out),
-	    cmocka_unit_test(odd_leg_is_left_out_and_an_odd_source_is_read_alone),
+	    cmocka_unit_test(odd_leg_is_left_out_even_if_it_was_the_source),
 	    cmocka_unit_test(local_reads_limit_the_legs_to_the_site),
 	    cmocka_unit_test(bad_block_is_repaired_on_any_leg),
 	    cmocka_unit_test(table_with_a_rejected_leg_is_kept_only_without_a_third),

@@ -15,7 +15,8 @@ static void a_verify_counts_the_regions_that_differ(void **state)
 	memset(data_on_disk(cluster, 1, 20), 0xab, 100);
 	memset(data_on_disk(cluster, 1, 22), 0xab, 100);
 	assert_int_equal(command(cluster, 1, &verify, &text), 0);
-	assert_string_equal(text, "2 of 64 regions are different");
+	assert_string_equal(
+	    text, "2 of 64 regions are different; the repair has kept leg 0 (/dev/sda), the source");
 	pass_ms(cluster, 1000);
 	for (region_t region = 20; region <= 22; region++)
 		assert_memory_equal(data_on_disk(cluster, 0, region), data_on_disk(cluster, 1, region),

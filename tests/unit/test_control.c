@@ -93,6 +93,7 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_DEACTIVATE_FORCED, .name = "data"},
 	    {.type = CONTROL_ACCEPT_BLOCK, .name = "data", .block = 7},
 	    {.type = CONTROL_ACCEPT_LOSS, .name = "data"},
+	    {.type = CONTROL_SET_SOURCE, .name = "data", .change = {.leg = 3, .disk = {{9}}}},
 	    {.type = CONTROL_ENDED, .name = "data"},
 	    {.type = CONTROL_SET, .name = "data", .settings = {.given = {true}, .values = {600}}},
 	};

@@ -568,13 +568,14 @@ static void longest_outage_record_fits_and_stays_text(void **state)
 
 static void latency_record_keeps_only_known_legs(void **state)
 {
-	const struct record sent = {.type = RECORD_LATENCY,
-				    .latency = {MIRROR, {2, 4, 8, 1}, 0xf5, 0x16, GENERATION_FIRST_EPOCH}};
+	const struct record sent =
+	    {.type = RECORD_LATENCY,
+	     .latency = {MIRROR, {2, 4, 8, 1}, 0xf5, 0x16, GENERATION_FIRST_EPOCH, 0x34}};
 
 	(void)state;
 	frame_put(&frame, &sent);
-	/* Type 17, optional, 30 bytes. */
-	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x11\0\0\0\x1e\0", GONE_BYTES);
+	/* Type 17, optional, 31 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x11\0\0\0\x1f\0", GONE_BYTES);
 	struct frame_reader reader = open_frame();
 	const struct record received = expect_record(&reader, RECORD_LATENCY);
 
@@ -583,6 +584,21 @@ static void latency_record_keeps_only_known_legs(void **state)
 	assert_int_equal(received.latency.loaded, 5);
 	assert_int_equal(received.latency.successors, 6);
 	assert_int_equal(received.latency.generation, GENERATION_FIRST_EPOCH);
+	assert_int_equal(received.latency.chosen, 4);
+	expect_end(&reader);
+}
+
+static void latency_record_of_release_0_6_has_no_choice(void **state)
+{
+	const struct frame_extension sent = {.type = 17, .size_bytes = 30, .payload = {[21] = 2, [22] = 1}};
+
+	(void)state;
+	frame_extension_write(&frame, &sent);
+	struct frame_reader reader = open_frame();
+	const struct record received = expect_record(&reader, RECORD_LATENCY);
+
+	assert_int_equal(received.latency.successors, 2);
+	assert_int_equal(received.latency.chosen, 0);
 	expect_end(&reader);
 }
 
@@ -614,6 +630,7 @@ int main(void)
 	    TEST(invalid_wide_request_is_malformed),
 	    TEST(longest_outage_record_fits_and_stays_text),
 	    TEST(latency_record_keeps_only_known_legs),
+	    TEST(latency_record_of_release_0_6_has_no_choice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -134,6 +134,7 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 		ret->since_s = superblock->legs[leg].since_s;
 		ret->source = superblock->source == leg;
 		ret->is_slow = leg_set_has(latency_slow_legs(context), leg);
+		ret->lags = ret->state == LEG_GOOD && latency_faster_legs(context, leg) != 0;
 		ret->heartbeat_ns = ret->state == LEG_OUT ? 0 : latency_lasting_ns(context, leg);
 		ret->failed_by_error = leg_set_has(superblock->upkeep.failed_by_error, leg) &&
 				       (ret->state == LEG_OUT ||

@@ -79,6 +79,7 @@ enum read_reason {
 	READ_LEGS,
 	READ_ERROR,
 	READ_RESYNC,
+	READ_DIFFERENCE,
 };
 
 /* Of a node that reads from these legs instead of the source. */
@@ -104,8 +105,9 @@ struct status_leg {
 	bool source;
 	enum leg_fault fault;
 	bool is_slow;
-	uint64_t heartbeat_ns;		  /* how long its recent heartbeats took */
-	uint64_t wait_ns;		  /* for how long its disk has not answered */
+	bool lags;	       /* behind another leg on all nodes, perhaps only because of its load */
+	uint64_t heartbeat_ns; /* how long its recent heartbeats took */
+	uint64_t wait_ns;      /* for how long its disk has not answered */
 	char out_text[STATUS_TEXT_BYTES]; /* that it is out, and why, even if a worse trouble hides that */
 };
 

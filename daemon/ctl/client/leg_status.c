@@ -26,6 +26,8 @@ static struct leg decode_leg(struct json_object *mirror, unsigned number)
 		leg.state++;
 	leg.is_source = member_flag(object, "source");
 	leg.is_slow = member_flag(object, "slow");
+	leg.lags = member_flag(object, "lags");
+	leg.heartbeat_ms = json_object_get_uint64(element(mirror, "leg_heartbeat_ms", number));
 	/* With two legs, only the mirror has this member. */
 	leg.failed_by_error = member_flag(member(object, "failed_by_error") != NULL ? object : mirror,
 					  "failed_by_error");
@@ -64,6 +66,14 @@ const struct leg *legs_replacement_of(const struct legs *legs, unsigned number)
 {
 	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++)
 		if (leg_set_has(leg->replaces, number))
+			return leg;
+	return NULL;
+}
+
+const struct leg *legs_source(const struct legs *legs)
+{
+	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++)
+		if (leg->is_source)
 			return leg;
 	return NULL;
 }

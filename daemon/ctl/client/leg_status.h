@@ -16,9 +16,9 @@ struct leg {
 	struct uuid disk;     /* zero: it has none */
 	struct leg_word word; /* for advice */
 	enum leg_state state;
-	bool is_source, is_slow, failed_by_error;
+	bool is_source, is_slow, lags, failed_by_error;
 	leg_set_t replaces;
-	uint64_t odd_regions, odd_bytes, unreadable_bytes;
+	uint64_t odd_regions, odd_bytes, unreadable_bytes, heartbeat_ms;
 	char device[LEG_TEXT_BYTES]; /* empty if it is gone, or the daemon was started after the leg failed */
 	char device_number[32];	     /* "8:16", while the daemon has it open */
 	char wwid[LEG_TEXT_BYTES];
@@ -42,6 +42,9 @@ leg_set_t legs_in_state(const struct legs *legs, enum leg_state state);
 
 /* The leg, in whatever state, that was added to replace this one; NULL if there is none. */
 const struct leg *legs_replacement_of(const struct legs *legs, unsigned number);
+
+/* NULL if the status has none, as before a superblock is read. */
+const struct leg *legs_source(const struct legs *legs);
 
 /* --- for callers that need only one fact --- */
 

@@ -288,7 +288,7 @@ const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVIC
 {
 	const char *name = member_text(mirror, "name");
 	const struct legs legs = legs_decode(mirror);
-	const struct leg *worn = worn_leg(&legs);
+	const struct leg *worn = worn_leg(&legs), *source = legs_source(&legs);
 
 	if (member(mirror, "damaged_offset_bytes") != NULL)
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
@@ -300,6 +300,12 @@ const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVIC
 	else if (worn != NULL)
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl replace %s %s NEWDISK", name,
 			       worn->word.text);
+	else if (source != NULL && source->odd_bytes == 0 &&
+		 leg_set_count(legs_in_state(&legs, LEG_GOOD)) == LEGS_MIN)
+		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
+			       "mirrorlogctl verify %s --repair, which keeps leg %u, the source. First see "
+			       "\"Two legs differ\" in mirrorlog(7)",
+			       name, source->number);
 	else
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
 	return ret_text;
@@ -465,6 +471,31 @@ static void site_notes(struct table *table, struct json_object *mirror, const st
 		table_note(table, "sites: %s", text);
 }
 
+/* Load may be the cause of a lag, so this is no warning and no advice. */
+static void source_notes(struct table *table, struct json_object *mirror)
+{
+	const struct legs legs = legs_decode(mirror);
+	const struct leg *source = legs_source(&legs), *fastest = source;
+
+	if (source == NULL)
+		return;
+	table_note(table, "the source is leg %u%s%s", source->number, *source->device != '\0' ? " on " : "",
+		   source->device);
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++)
+		if (leg->state == LEG_GOOD && leg->heartbeat_ms < fastest->heartbeat_ms)
+			fastest = leg;
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++)
+		if (leg->lags && leg != fastest)
+			table_note(table,
+				   "leg %u lags%s: its heartbeats take %" PRIu64
+				   " ms, and those of leg %u %" PRIu64 " ms",
+				   leg->number, leg->is_slow ? "" : ", perhaps because of its load",
+				   leg->heartbeat_ms, fastest->number, fastest->heartbeat_ms);
+	if (source->lags && source != fastest && member_number(mirror, "mismatched_regions") == 0)
+		table_note(table, "to read from leg %u instead: mirrorlogctl set-source %s %s",
+			   fastest->number, member_text(mirror, "name"), fastest->word.text);
+}
+
 /* Release 0.5 reports only `read_leg`, which is the first of `read_legs`. */
 static void read_notes(struct table *table, struct json_object *mirror)
 {
@@ -531,6 +562,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	crash_note(table, mirror);
 	format_note(table, mirror);
 	site_notes(table, mirror, names);
+	source_notes(table, mirror);
 	read_notes(table, mirror);
 	if (is_narrow)
 		table_note(table, "legs: %s", legs_text(mirror, true, text));

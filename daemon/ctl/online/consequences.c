@@ -105,6 +105,14 @@ static void compare_source(const struct step *step)
 	putchar('\n');
 }
 
+static void compare_data(const struct step *step, const struct leg_change *change)
+{
+	if (change->state == LEG_OUT && step->after.source != step->before.source &&
+	    ranking_source_is_irreplaceable(&step->before))
+		printf("the legs were known to differ, and applications now read the data of %s\n",
+		       disk_of(step, step->after.source));
+}
+
 static void compare_tie(const struct step *step)
 {
 	unsigned from = tie_leg_of(&step->before), to = tie_leg_of(&step->after);
@@ -145,6 +153,7 @@ static void take_step(struct step *step, const struct leg_change *change)
 	end_replacement(&step->after, change->leg);
 	compare_numbers(step);
 	compare_source(step);
+	compare_data(step, change);
 	compare_tie(step);
 	compare_sites(step);
 	compare_redundancy(step, change);

@@ -15,6 +15,7 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
+#include "protocol/disk/ranking.h"
 
 /* The highest generation that another node is known to follow. */
 static uint64_t announced_generation(const struct context *context)
@@ -174,7 +175,9 @@ static bool voids_pledge(const struct context *context, const struct superblock 
 static void switch_to(struct follow *follow, const struct superblock *next)
 {
 	struct context *context = follow->context;
-	bool ends = context->superblock.proposal.wanted && !next->proposal.wanted;
+	/* A command waits for the end of a source change, which leaves the legs as they are. */
+	bool ends = context->superblock.proposal.wanted && !next->proposal.wanted &&
+		    !(context->superblock.proposal.moves_source && change_has_command(context));
 	node_id_t late = ends ? rules_missing_node(context) : NODE_NONE;
 
 	assert(next->generation >= context->superblock.generation);
@@ -183,6 +186,12 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		if (next->legs[leg].state != context->superblock.legs[leg].state ||
 		    !uuid_equal(&next->legs[leg].disk, &context->superblock.legs[leg].disk))
 			leg_changed(context, next, leg);
+	if (ranking_source_is_irreplaceable(&context->superblock) &&
+	    next->legs[context->superblock.source].state != LEG_GOOD)
+		log_mirror(context, LOG_ERR,
+			   "the source has left while the legs were known to differ, so applications may "
+			   "read other data "
+			   "than before. Next: see \"Two legs differ\" in mirrorlog(7)");
 	if (superblock_failed(next) == 0)
 		slot_drop_retained(context->slot);
 	if (must_schedule_growth(context, next))

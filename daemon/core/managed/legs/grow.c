@@ -47,14 +47,15 @@ const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 
 	if (grow->command != 0)
 		return "the mirror is growing already";
-	if (!context_is_active(context) || context->superblock.proposal.wanted ||
+	if (!context_is_active(context) || leg_change_legs(&context->superblock.proposal) != 0 ||
 	    !context_legs_are_in_sync(context) || !region_set_is_empty(slot_resync_bits(context->slot)))
 		return "a mirror can grow only while all legs are good and no region needs resync";
 	if (size_bytes != 0 && size_bytes <= context->superblock.size_bytes)
 		return "--size must be larger than the mirror, which cannot shrink";
 	if (size_bytes % context->superblock.region_bytes != 0)
 		return "--size must be a multiple of the region size, which `mirrorlogctl examine` shows";
-	INVARIANT(grow->command == 0 && context_is_active(context) && !context->superblock.proposal.wanted);
+	INVARIANT(grow->command == 0 && context_is_active(context) &&
+		  leg_change_legs(&context->superblock.proposal) == 0);
 	grow->command = command;
 	grow->wanted_bytes = size_bytes;
 	search_rescan(context);

@@ -493,7 +493,7 @@ static bool collect_move(struct leader *leader)
 		return abort_proposal(leader, NODE_NONE);
 	if (rules_missing_node(context) == NODE_NONE && source_move_is_confirmed(context))
 		return decide(leader);
-	return context_is_due(context, change_proposal_ns(context) + VOTE_NS) &&
+	return context_is_due(context, change_proposal_ns(context) + source_move_vote_ns(context)) &&
 	       abort_proposal(leader, rules_missing_node(context));
 }
 

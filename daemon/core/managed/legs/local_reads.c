@@ -40,7 +40,7 @@ static leg_set_t wanted_legs(const struct local_reads *reads)
 		local = candidates = local & candidates;
 	if (may_spread(reads)) {
 		/* Each leg gets an equal share, so a slow one would hold up all readers. A slow source first loses its role. */
-		leg_set_t slow = latency_avoided_legs(context) & leg_set_except(superblock->source);
+		leg_set_t slow = latency_slow_legs(context) & leg_set_except(superblock->source);
 
 		candidates &= ~(flaws_legs(&superblock->flaws, ALL_BYTES) | slow);
 		if (leg_set_count(candidates) > 1)
@@ -113,6 +113,10 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & legs) != 0 ||
 	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
+	/* A flaw only rules out its leg. But a running verify records just its first difference at once. */
+	if (verify_runs_anywhere(reads->verify) ? verify_knows_difference(reads->verify)
+						: verify_source_decides(reads->verify))
+		return READ_DIFFERENCE;
 	return rules_resync_is_pending(context) ? READ_RESYNC : READ_LOCAL;
 }
 
@@ -244,7 +248,7 @@ const char *read_reason_name(enum read_reason reason)
 	static const char *const NAMES[] = {
 	    [READ_SOURCE] = "source",	      [READ_LOCAL] = "local",	  [READ_INACTIVE] = "inactive",
 	    [READ_MEMBERSHIP] = "membership", [READ_LEGS] = "leg-change", [READ_ERROR] = "read-error",
-	    [READ_RESYNC] = "resync",	      [READ_SPREAD] = "spread",
+	    [READ_RESYNC] = "resync",	      [READ_SPREAD] = "spread",	  [READ_DIFFERENCE] = "difference",
 	};
 
 	return NAMES[reason];
@@ -263,6 +267,7 @@ void local_reads_check_waits(const struct local_reads *reads)
 			 leg_set_count(reads->legs) > 1 ? SETTING_SPREAD_READS : SETTING_LOCAL_READS));
 	INVARIANT((reads->legs & ~superblock_in_sync(&context->superblock)) == 0);
 	INVARIANT(context_is_active(context) && !host->is_stopping && !reads->has_read_error);
+	INVARIANT(!verify_source_decides(reads->verify));
 	INVARIANT(host->quorate && replica_is_complete(&host->replica));
 	INVARIANT(!context->superblock.proposal.wanted && nodes_requesting(context) == 0);
 	INVARIANT(superblock_rebuilding(&context->superblock) == 0 && disks_all_work(context));

@@ -8,6 +8,7 @@
 
 #include "daemon/core/managed/legs/rebuild_check.h"
 #include "daemon/core/managed/resync/read_repair.h"
+#include "daemon/core/managed/resync/verify.h"
 #include "daemon/core/managed/status.h"
 
 struct local_reads {
@@ -15,6 +16,7 @@ struct local_reads {
 	struct devices *devices;
 	struct rebuild_check *check;
 	struct read_repair *read_repair;
+	const struct verify *verify;
 
 	enum read_reason reason;
 	leg_set_t legs;	       /* that are read instead of the source; otherwise 0 */

@@ -74,7 +74,8 @@ static const char *refusal(const struct context *context, const struct leg_chang
 
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
-	if (context->superblock.proposal.wanted || change_request(context)->wanted)
+	/* A source change gives way to the request. */
+	if (leg_change_legs(&context->superblock.proposal) != 0 || change_request(context)->wanted)
 		return effect_text(effects, "another leg change of %s is in progress", context->name);
 	if (is_out_already && upkeep_heals(&context->superblock.upkeep) &&
 	    leg_set_has(context->superblock.upkeep.failed_by_error, change->leg))

@@ -1,29 +1,153 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/source_move.h"
 
+#include <errno.h>
 #include <syslog.h>
 
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/legs/sites.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
-#define TRIAL_ROUNDS 3
+/* --- what stands in the way of any change --- */
 
-/* --- which legs may become the source --- */
-
-/* Where the legs are known to differ, a move would change what applications read. */
-static bool may_move(const struct superblock *superblock)
+static bool all_support_it(const struct context *context)
 {
-	return superblock->upkeep.settings.values[SETTING_KEEP_SOURCE] == 0 &&
-	       generation_has_epoch(superblock->generation) && superblock_rebuilding(superblock) == 0 &&
-	       superblock->upkeep.verify.mismatched_regions == 0 &&
-	       flaws_bytes(&superblock->flaws, superblock->source, FLAW_ODD) == 0;
+	return replica_supporting(&context->host->replica, FEATURE_CHOSEN_SOURCE) == nodes_members(context) &&
+	       generation_has_epoch(context->superblock.generation);
+}
+
+/* NULL if there is nothing. */
+static const char *obstacle(const struct context *context)
+{
+	if (!context_is_active(context) || context->host->is_stopping)
+		return "the mirror is not active on this node. Next: mirrorlogctl status";
+	if (!context->host->quorate)
+		return "without quorum the source cannot be changed";
+	if (standing_nodes(context, STANDING_ABSENT) != 0)
+		return "a node is unreachable, and all I/O would wait for it. Next: mirrorlogctl status";
+	if (!all_support_it(context))
+		return "a node has an older release, which cannot do that. Next: upgrade all nodes";
+	if (!disks_all_work(context))
+		return "a disk does not work for this node. Next: mirrorlogctl status";
+	if (superblock_rebuilding(&context->superblock) != 0 || rules_resync_is_pending(context))
+		return "the source stays while regions remain to be resynced. Next: mirrorlogctl status";
+	return NULL;
+}
+
+static leg_set_t outvoted_legs(const struct source_move *move)
+{
+	return flaws_legs_with(known_flaws_get(verify_flaws(move->verify)), FLAW_ODD, ALL_BYTES);
+}
+
+static leg_set_t other_legs(const struct superblock *superblock)
+{
+	return superblock_in_sync(superblock) & leg_set_except(superblock->source) &
+	       ~ranking_due_for_removal(superblock);
+}
+
+/* --- an administrator's choice --- */
+
+static leg_set_t chosen_legs(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	NODE_FOREACH (node, nodes_using(context))
+		legs |= context_report(context, node)->latency.chosen;
+	return legs;
+}
+
+/* Applications must go on reading what a repair keeps. */
+static const char *obstacle_to_choice(const struct source_move *move, unsigned leg)
+{
+	const struct superblock *superblock = &move->context->superblock;
+
+	if (obstacle(move->context) != NULL)
+		return obstacle(move->context);
+	if (!leg_set_has(other_legs(superblock) | leg_bit(superblock->source), leg))
+		return "only a leg that is in sync, and stays, can be the source. Next: mirrorlogctl status";
+	if (verify_runs_anywhere(move->verify))
+		return "the source stays while the legs are being compared. Wait, or end that with `verify "
+		       "--cancel`";
+	if (leg_set_has(outvoted_legs(move), leg))
+		return "that leg has outvoted data. Next: mirrorlogctl status";
+	if (leg_set_count(superblock->listed) > LEGS_MIN && verify_source_decides(move->verify))
+		return "the legs differ, and with more than two a repair may not keep that one. Next: see "
+		       "\"Two legs differ\" in mirrorlog(7)";
+	return NULL;
+}
+
+const char *source_move_start(struct source_move *move, const struct leg_change *numbered, uint64_t command)
+{
+	const struct context *context = move->context;
+	unsigned leg = superblock_leg_of(&context->superblock, numbered->leg);
+
+	if (!context_is_active(context))
+		return obstacle(context);
+	if (leg == LEGS || !uuid_equal(&context->superblock.legs[leg].disk, &numbered->disk))
+		return "the legs have changed meanwhile. Next: mirrorlogctl status";
+	if (move->command != 0)
+		return "the source is being changed already";
+	move->command = command;
+	move->command_ns = context->host->now_ns;
+	move->chosen = leg;
+	return NULL;
+}
+
+/* An abort would take as long as the decision, so a slow disk gets its time. */
+static uint64_t patience_ns(const struct context *context, uint64_t timeout_ns)
+{
+	return timeout_ns + SOURCE_CHANGE_HEARTBEATS * latency_longest_ns(context);
+}
+
+/* NULL while the command can still succeed. An open proposal may have been decided, so it is awaited. */
+static const char *command_failure(const struct source_move *move)
+{
+	const struct context *context = move->context;
+	const struct move_attempt *attempt = &move->attempt;
+
+	if (attempt->state == ATTEMPT_OPEN && context_is_active(context) && context->host->quorate)
+		return NULL;
+	if (obstacle_to_choice(move, move->chosen) != NULL)
+		return obstacle_to_choice(move, move->chosen);
+	if ((attempt->state == ATTEMPT_GIVEN_UP && attempt->to == move->chosen &&
+	     move->ended_ns > move->command_ns) ||
+	    context_is_due(context, (move->ended_ns > move->command_ns ? move->ended_ns : move->command_ns) +
+					patience_ns(context, COMMAND_NS)))
+		return "not all nodes have agreed in time. Next, on each node: mirrorlogctl status";
+	return NULL;
+}
+
+static void serve_command(struct source_move *move)
+{
+	const struct context *context = move->context;
+	const char *failure;
+
+	if (context_is_active(context) && context->superblock.source == move->chosen &&
+	    move->attempt.state != ATTEMPT_OPEN) {
+		effect_answer(&context->host->effects, &move->command, 0, "");
+		return;
+	}
+	failure = command_failure(move);
+	if (failure != NULL)
+		effect_answer(&context->host->effects, &move->command, -EBUSY, failure);
+}
+
+/* --- automatic changes --- */
+
+/* A repair keeps the majority, so applications must read a leg that has it. */
+static leg_set_t successor_of_outvoted(const struct source_move *move)
+{
+	const struct superblock *superblock = &move->context->superblock;
+	leg_set_t sound = other_legs(superblock) & ~outvoted_legs(move);
+
+	if (sound == 0 || verify_is_repairing(move->verify) || verify_source_decides(move->verify))
+		return 0;
+	return leg_bit(ranking_best(superblock, sound, superblock_site(superblock, superblock->source)));
 }
 
 /* `re-add` refuses a disk that has failed before the source was in sync. */
@@ -39,65 +163,51 @@ static leg_set_t legs_that_prevent_re_add(const struct superblock *superblock)
 	return legs;
 }
 
-static leg_set_t eligible_legs(const struct context *context)
+/* Where the legs differ, a move would change what applications read and what a repair keeps. */
+static leg_set_t successors_of_slow(const struct source_move *move)
 {
+	const struct context *context = move->context;
 	const struct superblock *superblock = &context->superblock;
-	leg_set_t flawed = flaws_legs(&superblock->flaws, ALL_BYTES) | superblock->flaws.read_errors;
 
-	if (!may_move(superblock))
+	if (superblock->upkeep.settings.values[SETTING_KEEP_SOURCE] != 0 ||
+	    verify_runs_anywhere(move->verify) || verify_knows_difference(move->verify))
 		return 0;
-	return superblock_in_sync(superblock) & leg_set_except(superblock->source) &
+	return other_legs(superblock) & latency_faster_legs(context, superblock->source) &
 	       sites_possible_sources(context) &
-	       ~(flawed | ranking_due_for_removal(superblock) | legs_that_prevent_re_add(superblock));
+	       ~(flaws_legs(&superblock->flaws, ALL_BYTES) | superblock->flaws.read_errors |
+		 legs_that_prevent_re_add(superblock));
 }
 
-/* --- the trial --- */
-
-static void keep_shortest(struct heartbeat_time *shortest, struct heartbeat_time time)
+/* Once it has begun, giving it up saves no time. */
+static bool may_hold_io_for_long(const struct source_move *move)
 {
-	if (time.read_ns < shortest->read_ns)
-		shortest->read_ns = time.read_ns;
-	if (time.total_ns < shortest->total_ns)
-		shortest->total_ns = time.total_ns;
+	const struct context *context = move->context;
+
+	return move->attempt.state != ATTEMPT_OPEN &&
+	       (latency_longest_ns(context) >= MOVE_HEARTBEAT_MAX_NS ||
+		disk_io_stuck_legs(context, superblock_in_sync(&context->superblock),
+				   MOVE_HEARTBEAT_MAX_NS) != 0);
 }
 
-static bool was_timed_since(const struct context *context, unsigned leg, uint64_t since_ns)
+static leg_set_t successors(const struct source_move *move)
 {
-	return latency_of(context, leg).begun_ns >= since_ns;
-}
+	const struct context *context = move->context;
+	unsigned source = context->superblock.source;
+	leg_set_t chosen = chosen_legs(context), legs = 0;
+	bool is_pausing = move->attempt.state != ATTEMPT_OPEN &&
+			  context->host->now_ns < move->ended_ns + move->pause_ns;
 
-static void trial_advance(struct move_attempt *attempt, const struct context *context)
-{
-	if (attempt->rounds == TRIAL_ROUNDS || !context_is_active(context) ||
-	    !context->superblock.proposal.moves_source || rules_missing_nodes(context) != 0)
-		return;
-	if (attempt->round_ns != 0) {
-		if (!was_timed_since(context, attempt->from, attempt->round_ns) ||
-		    !was_timed_since(context, attempt->to, attempt->round_ns))
-			return;
-		keep_shortest(&attempt->source, latency_of(context, attempt->from));
-		keep_shortest(&attempt->target, latency_of(context, attempt->to));
-		attempt->rounds++;
-		attempt->round_ns = 0;
-	}
-	/* A heartbeat that is under way would take the place of the new one. */
-	if (attempt->rounds == TRIAL_ROUNDS || disk_io_silence_ns(context, attempt->from) != 0 ||
-	    disk_io_silence_ns(context, attempt->to) != 0)
-		return;
-	attempt->round_ns = context->host->now_ns;
-	(void)heartbeat_hurry(context);
-}
-
-/* A source whose writes alone are slow may still be the better one to read. */
-static bool trial_has_passed(const struct move_attempt *attempt)
-{
-	return attempt->rounds == TRIAL_ROUNDS && attempt->source.read_ns > attempt->target.read_ns &&
-	       latency_is_much_longer(attempt->source.total_ns, attempt->target.total_ns);
-}
-
-static bool trial_has_failed(const struct move_attempt *attempt)
-{
-	return attempt->rounds == TRIAL_ROUNDS && !trial_has_passed(attempt);
+	for (leg_set_t left = chosen & leg_set_except(source); left != 0; left &= left - 1)
+		if (obstacle_to_choice(move, leg_set_first(left)) == NULL)
+			legs |= leg_bit(leg_set_first(left));
+	if (chosen != 0)
+		return legs;
+	if (leg_set_has(outvoted_legs(move), source))
+		legs = is_pausing && move->attempt.state == ATTEMPT_GIVEN_UP ? 0
+									     : successor_of_outvoted(move);
+	else if (leg_set_has(latency_slow_legs(context), source) && !is_pausing)
+		legs = successors_of_slow(move);
+	return legs == 0 || obstacle(context) != NULL || may_hold_io_for_long(move) ? 0 : legs;
 }
 
 /* --- attempts, and the pause between them --- */
@@ -108,28 +218,28 @@ void source_move_take_turn(const struct context *context)
 	context->host->move_ns = context->host->now_ns + LEG_CHANGE_NS;
 }
 
-static void attempt_begins(struct source_move *move, const struct context *context)
+static void attempt_begins(struct source_move *move)
 {
+	const struct context *context = move->context;
 	const struct superblock *superblock = &context->superblock;
-	const struct heartbeat_time unknown = {.read_ns = NEVER_NS, .total_ns = NEVER_NS};
-	bool is_loaded = !leg_set_has(latency_slow_legs(context), superblock->source);
 
 	move->attempt = (struct move_attempt){.generation = superblock->generation,
 					      .from = superblock->source,
 					      .to = superblock->proposal.leg,
 					      .state = ATTEMPT_OPEN,
-					      .was_loaded = is_loaded,
-					      .source = unknown,
-					      .target = unknown};
+					      .cause = "which is slow"};
+	if (chosen_legs(context) != 0)
+		move->attempt.cause = "by an administrator's choice";
+	else if (leg_set_has(outvoted_legs(move), superblock->source))
+		move->attempt.cause = "which has outvoted data";
 	source_move_take_turn(context);
 	if (context->host->now_ns >= move->ended_ns + 2 * MOVE_PAUSE_MAX_NS)
-		move->pause_ns = move->tried_ns = 0;
-	if (is_loaded && latency_lasting_ns(context, superblock->source) > move->tried_ns)
-		move->tried_ns = latency_lasting_ns(context, superblock->source);
+		move->pause_ns = 0;
 }
 
-static void attempt_ends(struct source_move *move, const struct context *context)
+static void attempt_ends(struct source_move *move)
 {
+	const struct context *context = move->context;
 	struct move_attempt *attempt = &move->attempt;
 	bool has_moved = context->superblock.source == attempt->to &&
 			 context->superblock.legs[attempt->from].state == LEG_GOOD;
@@ -138,76 +248,44 @@ static void attempt_ends(struct source_move *move, const struct context *context
 	move->ended_ns = context->host->now_ns;
 	context->host->move_ns = move->ended_ns + REACTION_NS;
 	move->pause_ns = backoff_double(move->pause_ns, LEG_CHANGE_NS, MOVE_PAUSE_MAX_NS);
-	if ((has_moved || attempt->was_loaded || trial_has_failed(attempt)) && move->pause_ns < MOVE_PAUSE_NS)
-		move->pause_ns = MOVE_PAUSE_NS;
 	if (!has_moved) {
 		log_mirror(context, LOG_INFO, "the attempt to make leg %u the source was given up",
 			   context_number(context, attempt->to));
 		return;
 	}
-	move->tried_ns = 0;
-	if (trial_has_passed(attempt))
-		latency_note_slow(context, attempt->from, attempt->target.total_ns);
-	log_mirror(context, LOG_NOTICE, "leg %u is now the source, because leg %u is slow",
-		   context_number(context, attempt->to), context_number(context, attempt->from));
+	if (move->pause_ns < MOVE_PAUSE_NS)
+		move->pause_ns = MOVE_PAUSE_NS;
+	log_mirror(context, LOG_NOTICE, "leg %u is now the source instead of leg %u, %s",
+		   context_number(context, attempt->to), context_number(context, attempt->from),
+		   attempt->cause);
 }
 
-/* A source that was only busy may have become slow since. */
-static bool is_pausing(const struct source_move *move, const struct context *context)
+/* An automatic change needs no timer, because each heartbeat steps the mirror. */
+void source_move_advance(struct source_move *move)
 {
-	unsigned source = context->superblock.source;
-
-	if (move->attempt.was_loaded && move->attempt.state != ATTEMPT_MOVED &&
-	    (leg_set_has(latency_slow_legs(context), source) ||
-	     latency_is_much_longer(latency_lasting_ns(context, source), move->tried_ns)))
-		return context->host->now_ns < move->ended_ns + LEG_CHANGE_NS;
-	return context->host->now_ns < move->ended_ns + move->pause_ns;
-}
-
-/* Without load, the source is about to be found slow, or its lag is ending. */
-static bool is_worth_trying(const struct source_move *move, const struct context *context)
-{
-	unsigned source = context->superblock.source;
-	/* A queue delays only the drain, and not the rest of the ballot. */
-	uint64_t max_ns = leg_set_has(latency_loaded_legs(context), source) ? VOTE_NS : MOVE_HEARTBEAT_MAX_NS;
-
-	return leg_set_has(latency_slow_legs(context) | latency_loaded_legs(context), source) &&
-	       latency_lasting_ns(context, source) < max_ns && !is_pausing(move, context);
-}
-
-static leg_set_t successors(const struct source_move *move, const struct context *context)
-{
-	const struct move_attempt *attempt = &move->attempt;
-	leg_set_t faster = latency_faster_legs(context, context->superblock.source);
-
-	if (faster == 0 || !disks_all_work(context) || context->host->is_stopping)
-		return 0;
-	if (attempt->state == ATTEMPT_OPEN)
-		return trial_has_failed(attempt) ? 0 : move->successors;
-	return is_worth_trying(move, context) ? faster & eligible_legs(context) : 0;
-}
-
-/* It needs no timer, because each heartbeat steps the mirror. */
-void source_move_advance(struct source_move *move, const struct context *context)
-{
+	const struct context *context = move->context;
 	struct move_attempt *attempt = &move->attempt;
 
-	if (attempt->state == ATTEMPT_OPEN && !context_shares_epoch(context, attempt->generation))
-		attempt_ends(move, context);
-	if (attempt->state != ATTEMPT_OPEN && context->superblock.proposal.moves_source)
-		attempt_begins(move, context);
-	if (attempt->state == ATTEMPT_OPEN)
-		trial_advance(attempt, context);
-	move->successors = successors(move, context);
+	if (context_is_in_use(context)) {
+		if (attempt->state == ATTEMPT_OPEN && !context_shares_epoch(context, attempt->generation))
+			attempt_ends(move);
+		if (attempt->state != ATTEMPT_OPEN && context->superblock.proposal.moves_source)
+			attempt_begins(move);
+		move->successors = successors(move);
+	}
+	if (move->command != 0)
+		serve_command(move);
 }
 
-struct record_latency source_move_record(const struct source_move *move, const struct context *context)
+struct record_latency source_move_record(const struct source_move *move)
 {
+	const struct context *context = move->context;
 	struct record_latency record = latency_record(context);
 
+	record.chosen = move->command != 0 ? leg_bit(move->chosen) : 0;
 	record.successors = move->successors;
 	if (move->successors != 0)
-		record.generation = move->attempt.state == ATTEMPT_OPEN && trial_has_passed(&move->attempt)
+		record.generation = move->attempt.state == ATTEMPT_OPEN
 					? move->attempt.generation
 					: generation_decided(context->superblock.generation);
 	return record;
@@ -215,17 +293,15 @@ struct record_latency source_move_record(const struct source_move *move, const s
 
 /* --- for the leader --- */
 
-/* An older daemon would vote without holding its reads. */
 static bool all_can_vote(const struct context *context)
 {
-	return replica_supporting(&context->host->replica, FEATURE_LATENCY) == nodes_members(context) &&
-	       rules_slots_are_accounted_for(context) && !rules_resync_is_pending(context) &&
-	       nodes_requesting(context) == 0;
+	return all_support_it(context) && rules_slots_are_accounted_for(context) &&
+	       !rules_resync_is_pending(context) && nodes_requesting(context) == 0;
 }
 
 static leg_set_t common_successors(const struct context *context)
 {
-	leg_set_t legs = nodes_using(context) != 0 ? ALL_LEGS : 0;
+	leg_set_t legs = nodes_using(context) != 0 ? other_legs(&context->superblock) : 0;
 
 	NODE_FOREACH (node, nodes_using(context)) {
 		const struct record_latency *report = &context_report(context, node)->latency;
@@ -234,26 +310,32 @@ static leg_set_t common_successors(const struct context *context)
 		if (legs == 0)
 			return 0;
 	}
-	return all_can_vote(context) ? legs & eligible_legs(context) : 0;
+	return all_can_vote(context) ? legs : 0;
 }
 
 struct leg_change source_move_due(const struct context *context)
 {
+	const struct superblock *superblock = &context->superblock;
 	leg_set_t legs = common_successors(context);
+	bool is_for_speed = legs != 0 && chosen_legs(context) == 0 &&
+			    flaws_bytes(&superblock->flaws, superblock->source, FLAW_ODD) == 0;
 	unsigned best;
 
-	if (legs == 0 || context->host->now_ns < context->host->move_ns || !disks_all_work(context) ||
-	    !superblock_is_spread(context))
+	if (legs == 0 || !disks_all_work(context) || !superblock_is_spread(context))
 		return (struct leg_change){.wanted = false};
 	best = leg_set_first(legs);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(legs, leg) &&
 		    latency_lasting_ns(context, leg) < latency_lasting_ns(context, best))
 			best = leg;
+	/* A source whose writes alone are slow may still be the better one to read. */
+	if (is_for_speed && (context->host->now_ns < context->host->move_ns ||
+			     !latency_reads_faster(context, best, superblock->source)))
+		return (struct leg_change){.wanted = false};
 	return (struct leg_change){.wanted = true,
 				   .leg = best,
 				   .state = LEG_GOOD,
-				   .disk = context->superblock.legs[best].disk,
+				   .disk = superblock->legs[best].disk,
 				   .moves_source = true};
 }
 
@@ -268,4 +350,11 @@ bool source_move_is_confirmed(const struct context *context)
 		if (context_report(context, node)->latency.generation != context->superblock.generation)
 			return false;
 	return true;
+}
+
+uint64_t source_move_vote_ns(const struct context *context)
+{
+	return leg_set_has(chosen_legs(context), context->superblock.proposal.leg)
+		   ? patience_ns(context, VOTE_NS)
+		   : MOVE_VOTE_NS;
 }

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides when a slow source gives its role to another leg (protocol/LEG-CHANGES 8; protocol/model/source_move.pml).
+ * Decides when the source gives its role to another leg (protocol/LEG-CHANGES 8; source_move.pml and difference.pml in
+ * protocol/model): because an administrator has chosen that leg, because the source is outvoted, or because it is slow.
  *
- * Each node broadcasts the successors that it would accept. Once all have voted, the mirror has no load, and each node times the two
- * legs again. That trial tells a slow source from a busy one.
+ * Each node broadcasts the successors that it would accept, and confirms them under the proposal. The leader needs all of them, so
+ * what one node knows of a verify or a difference is enough to keep the source.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_SOURCE_MOVE_H
 #define DAEMON_CORE_MANAGED_LEGS_SOURCE_MOVE_H
 
 #include "daemon/core/managed/metadata/latency.h"
+#include "daemon/core/managed/resync/verify.h"
 
-/* Begins as zeroes. */
 struct source_move {
+	const struct context *context;
+	const struct verify *verify;
 	leg_set_t successors;
 
 	/* The last proposal that this node has seen. */
@@ -19,18 +22,19 @@ struct source_move {
 		uint64_t generation;
 		unsigned from, to;
 		enum { ATTEMPT_NONE, ATTEMPT_OPEN, ATTEMPT_MOVED, ATTEMPT_GIVEN_UP } state;
-		bool was_loaded;
-		unsigned rounds;		      /* of the trial */
-		uint64_t round_ns;		      /* when the present one began; 0: none has */
-		struct heartbeat_time source, target; /* the shortest in the trial */
+		const char *cause;
 	} attempt;
-
 	uint64_t pause_ns, ended_ns;
-	uint64_t tried_ns; /* the longest heartbeat of a loaded source that has led to an attempt */
+
+	uint64_t command, command_ns; /* of `set-source`; 0: none */
+	unsigned chosen;
 };
 
-void source_move_advance(struct source_move *move, const struct context *context);
-struct record_latency source_move_record(const struct source_move *move, const struct context *context);
+/* `mirrorlogctl set-source`, with the leg's number and disk. Returns NULL if the command will be answered, or why it is refused. */
+const char *source_move_start(struct source_move *move, const struct leg_change *numbered, uint64_t command);
+
+void source_move_advance(struct source_move *move);
+struct record_latency source_move_record(const struct source_move *move);
 
 /* --- for the leader --- */
 
@@ -40,8 +44,9 @@ struct leg_change source_move_due(const struct context *context);
 /* It has been proposed. */
 void source_move_take_turn(const struct context *context);
 
-/* For the open proposal: they still want it, and all their trials support it. */
+/* For the open proposal: they still want it; they have all said so since they saw it; and how long its votes may take. */
 bool source_move_is_wanted(const struct context *context);
 bool source_move_is_confirmed(const struct context *context);
+uint64_t source_move_vote_ns(const struct context *context);
 
 #endif

@@ -22,7 +22,7 @@ void change_set_command(const struct context *context, uint64_t command)
 {
 	INVARIANT(context->change->command == 0);
 	INVARIANT(context_is_active(context) && context->host->quorate &&
-		  !context->superblock.proposal.wanted);
+		  leg_change_legs(&context->superblock.proposal) == 0);
 	context->change->command = command;
 }
 

@@ -10,6 +10,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/node/records.h"
+#include "protocol/disk/ranking.h"
 
 leg_set_t evidence_legs(const struct context *context)
 {
@@ -187,6 +188,8 @@ static bool is_flawed(const struct context *context, leg_set_t judged)
 {
 	const struct superblock *superblock = &context->superblock;
 
+	if (!leg_set_has(judged, superblock->source) && ranking_source_is_irreplaceable(superblock))
+		return true;
 	if (!leg_set_has(judged, superblock->source) &&
 	    (peers_reconnect_open(context->peers) || peers_all_unreadable(context->peers) != 0))
 		return true;

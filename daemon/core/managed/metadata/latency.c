@@ -2,14 +2,13 @@
 #include "daemon/core/managed/metadata/latency.h"
 
 #include "common/bit_count.h"
-#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
 #define LAG_FACTOR	   4
 #define LOADED_SAMPLES_MIN (64 / LAG_FACTOR)
 
-bool latency_is_much_longer(uint64_t time_ns, uint64_t other_ns)
+static bool is_much_longer(uint64_t time_ns, uint64_t other_ns)
 {
 	return time_ns >= LAG_FACTOR * other_ns && time_ns >= other_ns + LAG_MIN_NS;
 }
@@ -44,8 +43,8 @@ leg_set_t latency_faster_legs(const struct context *context, unsigned leg)
 	return faster;
 }
 
-/* An older daemon does not report its load. */
-leg_set_t latency_loaded_legs(const struct context *context)
+/* The legs whose queue may explain a lag. That is known only while all nodes report one, and an older daemon does not. */
+static leg_set_t loaded_legs(const struct context *context)
 {
 	leg_set_t legs = context->latency->loaded;
 
@@ -96,7 +95,10 @@ struct record_latency latency_record(const struct context *context)
 
 /* --- load --- */
 
-/* Writes queue on the slowest leg, however small the difference. But then they keep the others busy, too. */
+/*
+ * Writes queue on the slowest leg, however small the difference. But then they normally keep the others busy, too. That is not
+ * certain enough for the source, whose change holds all I/O.
+ */
 void latency_sample(const struct context *context, const struct io_sample *sample)
 {
 	leg_set_t written = 0;
@@ -108,9 +110,10 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 							slot_header(context->slot)->lock.count > 0);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint64_t *history = &context->latency->legs[leg].load_history;
-		bool is_read = sample->legs[leg].queues[IO_READS].in_flight > 0;
+		bool is_busy = sample->legs[leg].queues[IO_READS].in_flight > 0 ||
+			       (leg == context->superblock.source && leg_set_has(written, leg));
 
-		*history = *history << 1 | (is_read || all_are_loaded);
+		*history = *history << 1 | (is_busy || all_are_loaded);
 	}
 }
 
@@ -121,46 +124,10 @@ static bool lags_now(const struct context *context, unsigned leg, unsigned other
 {
 	const struct leg_latency *own = &context->latency->legs[leg];
 
-	return latency_is_much_longer(own->last.total_ns, latency_of(context, other).total_ns) ||
-	       (leg_set_has(latency_avoided_legs(context), leg) &&
-		leg_set_has(own->behind & latency_loaded_legs(context), other) &&
-		latency_is_much_longer(own->last.total_ns, own->normal_ns));
-}
-
-/*
- * Spread reads queue on a slow leg, but also on one that has the chunks in demand. So the leg is relieved of them, which ends either
- * its lag or the doubt. The source has a trial instead.
- */
-static void judge(const struct context *context, unsigned leg, uint64_t other_ns)
-{
-	struct latency *latency = context->latency;
-	struct leg_latency *own = &latency->legs[leg];
-
-	if (!leg_set_has(latency->relieved, leg))
-		own->normal_ns = other_ns;
-	if (!leg_set_has(latency_loaded_legs(context), leg)) {
-		latency_note_slow(context, leg, own->normal_ns);
-	} else if (context->superblock.upkeep.settings.values[SETTING_SPREAD_READS] != 0 &&
-		   leg != context->superblock.source &&
-		   (context->host->now_ns >= own->next_relief_ns ||
-		    latency_is_much_longer(latency_lasting_ns(context, leg), own->queued_ns))) {
-		latency->relieved |= leg_bit(leg);
-		own->queued_ns = latency_lasting_ns(context, leg);
-	}
-}
-
-static void check_relief(const struct context *context, unsigned leg)
-{
-	struct leg_latency *own = &context->latency->legs[leg];
-
-	if (!leg_set_has(context->latency->relieved, leg) ||
-	    (own->behind != 0 && latency_is_much_longer(latency_lasting_ns(context, leg), own->normal_ns)))
-		return;
-	context->latency->relieved &= ~leg_bit(leg);
-	if (context->host->now_ns >= own->next_relief_ns + MOVE_PAUSE_MAX_NS)
-		own->relief_pause_ns = 0;
-	own->relief_pause_ns = backoff_double(own->relief_pause_ns, MOVE_PAUSE_NS, MOVE_PAUSE_MAX_NS);
-	own->next_relief_ns = context->host->now_ns + own->relief_pause_ns;
+	return is_much_longer(own->last_ns, context->latency->legs[other].last_ns) ||
+	       (leg_set_has(context->latency->slow, leg) &&
+		leg_set_has(own->behind & loaded_legs(context), other) &&
+		is_much_longer(own->last_ns, own->normal_ns));
 }
 
 /* A lag begins with seven eighths of the last rounds, and ends with half of them. */
@@ -185,8 +152,11 @@ static void compare(const struct context *context, unsigned leg, unsigned other)
 	/* By then, other mirrors have reported a lag that has the same cause. */
 	if (context->latency->rounds >= own->behind_round + rounds / 8 &&
 	    leg_set_has(latency_faster_legs(context, leg), other) &&
-	    !leg_set_has(context->latency->slow, leg))
-		judge(context, leg, latency_of(context, other).total_ns);
+	    !leg_set_has(context->latency->slow | loaded_legs(context), leg) &&
+	    !another_mirror_has_queue(context)) {
+		context->latency->slow |= leg_bit(leg);
+		own->normal_ns = context->latency->legs[other].last_ns;
+	}
 }
 
 static void end_round(const struct context *context)
@@ -200,13 +170,11 @@ static void end_round(const struct context *context)
 		if (bit_count(latency->legs[leg].load_history) >= LOADED_SAMPLES_MIN)
 			latency->loaded |= leg_bit(leg);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		latency->legs[leg].recent_ns[latency->rounds % RECENT_ROUNDS] = latency->legs[leg]
-										    .last.total_ns;
+		latency->legs[leg].recent_ns[latency->rounds % RECENT_ROUNDS] = latency->legs[leg].last_ns;
 		for (unsigned other = 0; other < LEGS; other++)
 			compare(context, leg, other);
 		if (latency->legs[leg].behind == 0)
 			latency->slow &= ~leg_bit(leg);
-		check_relief(context, leg);
 	}
 }
 
@@ -221,9 +189,8 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 		own->read_begun_ns = request->begun_ns;
 	if (request->legs == 0 || TOKEN_PURPOSE(request->token) != FOR_HEARTBEAT || error != 0)
 		return;
-	own->last = (struct heartbeat_time){.begun_ns = own->read_begun_ns,
-					    .read_ns = request->begun_ns - own->read_begun_ns,
-					    .total_ns = now_ns - own->read_begun_ns};
+	own->read_ns = request->begun_ns - own->read_begun_ns;
+	own->last_ns = now_ns - own->read_begun_ns;
 	latency->timed |= request->legs;
 	if ((compared_legs(context) & ~latency->timed) != 0)
 		return;
@@ -235,27 +202,30 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 
 /* --- results --- */
 
-void latency_note_slow(const struct context *context, unsigned leg, uint64_t normal_ns)
-{
-	if (another_mirror_has_queue(context))
-		return;
-	context->latency->slow |= leg_bit(leg);
-	context->latency->legs[leg].normal_ns = normal_ns;
-}
-
 leg_set_t latency_slow_legs(const struct context *context)
 {
 	return context->latency->slow & compared_legs(context);
 }
 
-leg_set_t latency_avoided_legs(const struct context *context)
+bool latency_reads_faster(const struct context *context, unsigned leg, unsigned other)
 {
-	return context->latency->slow | context->latency->relieved;
+	return context->latency->legs[leg].read_ns < context->latency->legs[other].read_ns;
 }
 
-struct heartbeat_time latency_of(const struct context *context, unsigned leg)
+uint64_t latency_longest_ns(const struct context *context)
 {
-	return context->latency->legs[leg].last;
+	uint64_t longest_ns = 0;
+
+	for (leg_set_t legs = compared_legs(context); legs != 0; legs &= legs - 1) {
+		const struct leg_latency *own = &context->latency->legs[leg_set_first(legs)];
+
+		for (unsigned i = 0; i <= RECENT_ROUNDS; i++) {
+			uint64_t time_ns = i < RECENT_ROUNDS ? own->recent_ns[i] : own->last_ns;
+
+			longest_ns = time_ns > longest_ns ? time_ns : longest_ns;
+		}
+	}
+	return longest_ns;
 }
 
 uint64_t latency_lasting_ns(const struct context *context, unsigned leg)

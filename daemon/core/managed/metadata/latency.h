@@ -14,28 +14,21 @@
 #define LAG_ROUNDS    16 /* by default, and at most */
 #define RECENT_ROUNDS 5
 
-/* Of one heartbeat: its read alone, and together with its write. */
-struct heartbeat_time {
-	uint64_t begun_ns, read_ns, total_ns;
-};
-
 /* Begins as zeroes. Each history has the newest entry in bit 0. */
 struct latency {
 	struct leg_latency {
 		uint64_t read_begun_ns;
-		struct heartbeat_time last;
+		uint64_t read_ns,
+		    last_ns; /* of the last heartbeat: its read alone, and together with its write */
 		uint64_t recent_ns[RECENT_ROUNDS];
 		uint32_t lag_history[LEGS]; /* by the other leg; a bit for each round */
 		uint64_t load_history;	    /* a bit for each sample of the kernel's statistics */
 		leg_set_t behind;
 		uint64_t behind_round; /* in which that began */
-		uint64_t next_relief_ns, relief_pause_ns;
-		uint64_t
-		    queued_ns; /* what it took before the last relief; a much longer time ends the pause */
-		uint64_t normal_ns; /* what a faster leg took when this one was found slow */
+		uint64_t normal_ns;    /* what a faster leg took when this one was found slow */
 	} legs[LEGS];
 	leg_set_t timed; /* in this round */
-	leg_set_t loaded, relieved, slow;
+	leg_set_t loaded, slow;
 	uint64_t round_ns, rounds;
 };
 
@@ -44,28 +37,20 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 
 void latency_sample(const struct context *context, const struct io_sample *sample);
 
-/* The leg lags without this mirror's load, where another took `normal_ns`. It is slow, unless another mirror may be the cause. */
-void latency_note_slow(const struct context *context, unsigned leg, uint64_t normal_ns);
-
 /* The legs in sync that this node has found slow. */
 leg_set_t latency_slow_legs(const struct context *context);
-
-/* Those, and the ones that must get no spread reads so that they can be timed without load. */
-leg_set_t latency_avoided_legs(const struct context *context);
 
 /* The legs behind which this one lags on all nodes that measure it, and not just by distance. Load may be the cause. */
 leg_set_t latency_faster_legs(const struct context *context, unsigned leg);
 
-/* The legs whose queue may explain a lag. It is known only while all nodes report some lag. */
-leg_set_t latency_loaded_legs(const struct context *context);
+/* In the last heartbeats. */
+bool latency_reads_faster(const struct context *context, unsigned leg, unsigned other);
 
-/* The last heartbeat; zeroes if there is none. */
-struct heartbeat_time latency_of(const struct context *context, unsigned leg);
+/* The longest recent heartbeat of any leg in sync. */
+uint64_t latency_longest_ns(const struct context *context);
 
 /* The median of the recent rounds, which a spike does not change. */
 uint64_t latency_lasting_ns(const struct context *context, unsigned leg);
-
-bool latency_is_much_longer(uint64_t time_ns, uint64_t other_ns);
 
 /* Without the fields about a move of the source. */
 struct record_latency latency_record(const struct context *context);

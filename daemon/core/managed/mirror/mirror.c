@@ -104,7 +104,9 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	mirror->local_reads = (struct local_reads){.context = context,
 						   .devices = &mirror->devices,
 						   .check = &mirror->rebuild_check,
-						   .read_repair = &mirror->copier.read_repair};
+						   .read_repair = &mirror->copier.read_repair,
+						   .verify = &mirror->copier.verify};
+	mirror->source_move = (struct source_move){.context = context, .verify = &mirror->copier.verify};
 	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier, &mirror->visibility);
 	survivor_init(&mirror->survivor, context);
 	ballot_init(&mirror->ballot, context);
@@ -340,6 +342,7 @@ static bool step_legs(struct mirror *mirror)
 		follow_poll(&mirror->follow);
 		superblock_advance(context);
 	}
+	source_move_advance(&mirror->source_move);
 	if (!context_is_in_use(context))
 		return false;
 	recording_advance(context);
@@ -348,7 +351,6 @@ static bool step_legs(struct mirror *mirror)
 	if (change_pending_failures(context) != 0)
 		cleared_invalidate(context, change_pending_failures(context));
 	leg_request_check(context);
-	source_move_advance(&mirror->source_move, context);
 	failed_disk_advance(&mirror->failed_disk, context);
 	failure_request_change(&mirror->failure);
 	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
@@ -661,6 +663,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 			return "it is not active here";
 		return leg_request_start(&mirror->context, &command->change,
 					 command->type == CONTROL_HEAL_LEG, token);
+	case CONTROL_SET_SOURCE: return source_move_start(&mirror->source_move, &command->change, token);
 	case CONTROL_GROW:
 	case CONTROL_GROW_TO: return grow_start(&mirror->grow, command->size_bytes, token);
 	case CONTROL_RESERVE:
@@ -804,5 +807,5 @@ struct record_visibility mirror_visibility_record(const struct mirror *mirror)
 
 struct record_latency mirror_latency_record(const struct mirror *mirror)
 {
-	return source_move_record(&mirror->source_move, &mirror->context);
+	return source_move_record(&mirror->source_move);
 }

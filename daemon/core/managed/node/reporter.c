@@ -198,7 +198,7 @@ static bool latency_matches(const struct record *record, const struct report *re
 	const struct record_latency *a = &record->latency, *b = &report->latency;
 
 	return memcmp(a->behind, b->behind, sizeof(a->behind)) == 0 && a->loaded == b->loaded &&
-	       a->successors == b->successors && a->generation == b->generation;
+	       a->successors == b->successors && a->generation == b->generation && a->chosen == b->chosen;
 }
 
 enum section {

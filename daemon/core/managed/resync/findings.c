@@ -38,7 +38,8 @@ void findings_adopt(struct findings *findings, uint64_t count, bool keep_located
 static void drop_regions(struct findings *findings, const struct region_set *regions, uint64_t all)
 {
 	region_set_subtract(&findings->located, regions);
-	if (region_set_count(regions) >= all)
+	/* The bits of a `grow` precede its size. */
+	if (region_set_count_range(regions, 0, all) == all)
 		findings->recorded = 0;
 }
 

@@ -69,6 +69,47 @@ uint64_t verify_unreadable_regions(const struct verify *verify)
 	return findings_count(&verify->findings.unreadable);
 }
 
+/* Another node's request to record its findings arrives before the superblock that has them. */
+static uint64_t known_differences(const struct verify *verify)
+{
+	const struct context *context = verify->context;
+	uint64_t count = findings_count(&verify->findings.different);
+
+	NODE_FOREACH (node, nodes_using(context)) {
+		uint64_t reported = context_report(context, node)->upkeep.verify.mismatched_regions;
+
+		count = reported > count ? reported : count;
+	}
+	return count > context->superblock.upkeep.verify.mismatched_regions
+		   ? count
+		   : context->superblock.upkeep.verify.mismatched_regions;
+}
+
+bool verify_knows_difference(const struct verify *verify)
+{
+	return known_differences(verify) > 0;
+}
+
+/* A full list has joined its ranges, and no longer shows how many regions it covers. */
+bool verify_source_decides(const struct verify *verify)
+{
+	return known_differences(verify) > known_flaws_regions(verify->flaws) &&
+	       known_flaws_get(verify->flaws)->count < FLAWS_MAX;
+}
+
+bool verify_runs_anywhere(const struct verify *verify)
+{
+	NODE_FOREACH (node, nodes_using(verify->context))
+		if (context_report(verify->context, node)->upkeep.claims[TASK_VERIFY])
+			return true;
+	return verify->progress.running;
+}
+
+bool verify_is_repairing(const struct verify *verify)
+{
+	return verify->progress.running && verify->repair;
+}
+
 /* --- the job --- */
 
 static bool has_work(const struct job *job)

@@ -72,6 +72,16 @@ struct verify_findings *verify_findings(struct verify *verify);
 uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max);
 uint64_t verify_unreadable_regions(const struct verify *verify);
 
+/* A verify on any node has found the legs different, and that is not repaired yet. */
+bool verify_knows_difference(const struct verify *verify);
+
+/* Some such difference is no known flaw of a leg, so the choice of the source decides what a repair keeps. */
+bool verify_source_decides(const struct verify *verify);
+
+/* On any node, until its result is recorded; and on this one. */
+bool verify_runs_anywhere(const struct verify *verify);
+bool verify_is_repairing(const struct verify *verify);
+
 void verify_check_invariants(const struct verify *verify);
 
 #endif

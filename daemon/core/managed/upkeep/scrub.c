@@ -10,6 +10,7 @@
 #include "common/invariant.h"
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
@@ -40,6 +41,7 @@ struct scrub {
 	bool has_stalled;
 	uint64_t damaged_bytes; /* known_flaws_find_damage() when the run began; UINT64_MAX: none */
 	leg_set_t compared;	/* the legs that have been in sync since the run began */
+	bool takes_vote;	/* there were more than two then, or a vote had gone against the source */
 
 	uint64_t cancel_command, cancel_begun_ns;
 
@@ -95,13 +97,15 @@ static uint64_t lower(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-/* A count that has fallen since it was recorded is recorded again. */
+/* A count that has fallen since it was recorded is recorded again, but not after each region of a repair. */
 struct verify_result scrub_result(const struct scrub *scrub)
 {
 	const struct verify_findings *findings = verify_findings(scrub->verify);
 	struct verify_result result = scrub->is_unrecorded ? scrub->last
 							   : scrub->context->superblock.upkeep.verify;
 
+	if (verify_progress(scrub->verify)->running)
+		return result;
 	result.mismatched_regions = lower(result.mismatched_regions, findings_count(&findings->different));
 	result.unreadable_regions = lower(result.unreadable_regions, findings_count(&findings->unreadable));
 	return result;
@@ -145,14 +149,11 @@ static void follow_superblock(struct scrub *scrub)
 	findings_drop_resynced(&findings->different, scrub->context);
 }
 
-static bool finish(struct scrub *scrub, enum verify_outcome outcome)
+static void request_record(struct scrub *scrub, enum verify_outcome outcome)
 {
 	const struct context *context = scrub->context;
 	bool is_complete = outcome == VERIFY_COMPLETE || outcome == VERIFY_REPAIRED;
 
-	verify_stop(scrub->verify);
-	if (!is_complete)
-		log_mirror(context, LOG_NOTICE, "the verify was %s", verify_outcome_name(outcome));
 	scrub->last = (struct verify_result){
 	    .outcome = outcome,
 	    .ended_s = context->host->wall_s,
@@ -161,7 +162,15 @@ static bool finish(struct scrub *scrub, enum verify_outcome outcome)
 	    .mismatched_regions = findings_count(&verify_findings(scrub->verify)->different),
 	    .unreadable_regions = findings_count(&verify_findings(scrub->verify)->unreadable)};
 	scrub->is_unrecorded = true;
-	scrub->recording_ns = context->host->now_ns;
+}
+
+static bool finish(struct scrub *scrub, enum verify_outcome outcome)
+{
+	verify_stop(scrub->verify);
+	if (outcome != VERIFY_COMPLETE && outcome != VERIFY_REPAIRED)
+		log_mirror(scrub->context, LOG_NOTICE, "the verify was %s", verify_outcome_name(outcome));
+	request_record(scrub, outcome);
+	scrub->recording_ns = scrub->context->host->now_ns;
 	return move(scrub, SCRUB_RECORDING);
 }
 
@@ -191,13 +200,28 @@ static const char *odd_legs_text(const struct scrub *scrub)
 		    "%s. Leg %u is the source, and was not repaired where a resync may be pending. Next: "
 		    "mirrorlogctl wait %s, and repeat the command",
 		    text, source, context->name);
-	if (odd_regions[context->superblock.source] == 0 || scrub->repair)
+	if (scrub->repair || flaws_bytes(known_flaws_get(verify_flaws(scrub->verify)),
+					 context->superblock.source, FLAW_ODD) == 0)
 		return text;
 	return effect_text(
 	    effects,
-	    "%s. Leg %u is the source, so applications read its outvoted data. Next: mirrorlogctl "
+	    "%s. Applications read outvoted data while leg %u is the source. Next: mirrorlogctl "
 	    "verify %s --repair",
 	    text, source, context->name);
+}
+
+static const char *kept_copy_text(const struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	const char *keeps = scrub->repair ? "the repair has kept" : "a repair keeps";
+	unsigned source = context->superblock.source;
+
+	if (verify_progress(scrub->verify)->different_regions == 0)
+		return "";
+	if (scrub->takes_vote)
+		return effect_text(&context->host->effects, "; %s the majority, or else the source", keeps);
+	return effect_text(&context->host->effects, "; %s leg %u (%s), the source", keeps,
+			   context_number(context, source), disks_get(context, source)->path);
 }
 
 static const char *summary(const struct scrub *scrub)
@@ -222,7 +246,7 @@ static const char *summary(const struct scrub *scrub)
 				   "%s; no leg was known to be sound at offset %" PRIu64
 				   ", so check the data there",
 				   text, scrub->damaged_bytes);
-	return effect_text(effects, "%s%s", text, odd_legs_text(scrub));
+	return effect_text(effects, "%s%s%s", text, kept_copy_text(scrub), odd_legs_text(scrub));
 }
 
 /* The request stays after the answer, until a leader has recorded it. */
@@ -285,6 +309,9 @@ static bool run(struct scrub *scrub)
 	if (!known_flaws_find_damage(verify_flaws(scrub->verify), &scrub->damaged_bytes))
 		scrub->damaged_bytes = UINT64_MAX;
 	scrub->compared = superblock_in_sync(&scrub->context->superblock);
+	scrub->takes_vote = leg_set_count(scrub->compared) > LEGS_MIN ||
+			    flaws_bytes(known_flaws_get(verify_flaws(scrub->verify)),
+					scrub->context->superblock.source, FLAW_ODD) > 0;
 	return move(scrub, SCRUB_RUNNING);
 }
 
@@ -383,6 +410,12 @@ static bool watch(struct scrub *scrub)
 		return finish(scrub, VERIFY_INTERRUPTED);
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);
+	/* All nodes must know of the first difference at once, and still if this daemon ends before the run does. */
+	if (scrub_result(scrub).mismatched_regions == 0 &&
+	    findings_count(&verify_findings(scrub->verify)->different) > 0) {
+		request_record(scrub, VERIFY_INTERRUPTED);
+		return true;
+	}
 	note_progress(scrub);
 	scrub->has_stalled = is_overdue(context, scrub->verified_ns, STALL_NS);
 	if (scrub->has_stalled)

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* From the moment that the legs are known to differ, nodes read what a repair keeps, and nothing automatic changes that. */
+#include <errno.h>
+
+#include "protocol/node_set.h"
+#include "tests/scenarios/safe_start.h"
+
+#define DAMAGE	0xdd
+#define EARLY	3 /* a region that spread reads take from leg 1 */
+#define LATE	1000
+#define CALM_MS 12000
+
+static const struct control_request VERIFY = {.type = CONTROL_VERIFY, .name = MIRROR};
+static const struct control_request REPAIR = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
+
+static void assert_all_read(struct small_cluster *cluster, leg_set_t legs)
+{
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		assert_int_equal(legs_read_by(cluster, node), legs);
+}
+
+static void source_slows(struct small_cluster *cluster)
+{
+	leg_takes_ms(cluster, 0, NODE_NONE, 10);
+	leg_takes_ms(cluster, 1, NODE_NONE, 1);
+}
+
+static struct small_cluster *with_known_damage(unsigned legs, unsigned damaged)
+{
+	struct small_cluster *cluster = cluster_with_legs(legs);
+
+	*data_on_disk(cluster, damaged, EARLY) = DAMAGE;
+	succeeds(cluster, 2, VERIFY);
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
+	return cluster;
+}
+
+/* A run takes over two minutes. */
+static struct small_cluster *large_cluster(unsigned legs)
+{
+	const struct cluster_shape shape = {.nodes = 3,
+					    .mirrors = 1,
+					    .legs = legs,
+					    .regions = 1024,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	succeeds(cluster, 1,
+		 (struct control_request){.type = CONTROL_COPY_RATE, .rate_bytes = 8 * REGION_BYTES});
+	return cluster;
+}
+
+static void node_2_finds_a_difference(struct small_cluster *cluster)
+{
+	command_begins(cluster, 2, &VERIFY);
+	for (unsigned i = 0; i < 600 && status_on(cluster, 2).mismatched_regions == 0; i++)
+		pass_ms(cluster, 100);
+	assert_int_equal(status_on(cluster, 2).mismatched_regions, 1);
+	assert_true(status_on(cluster, 2).verifying);
+}
+
+/* --- two legs --- */
+
+static void spread_and_local_reads_end_until_the_repair(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 4; i++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+		leg_set_t before = i < 2 ? FIRST_LEGS : leg_bit(1);
+		uint8_t checked;
+
+		set_setting(cluster, SETTING_LEG1_NODES, node_set_up_to(CLUSTER_NODES));
+		set_setting(cluster, i < 2 ? SETTING_SPREAD_READS : SETTING_LOCAL_READS, 1);
+		pass_ms(cluster, CALM_MS);
+		assert_all_read(cluster, before);
+		*data_on_disk(cluster, i % 2, EARLY) = DAMAGE;
+		succeeds(cluster, 1, VERIFY);
+		assert_contains(last_answer_of(cluster, 1), "a repair keeps leg 0 (/dev/sda), the source");
+		pass_ms(cluster, 60000);
+		assert_all_read(cluster, leg_bit(0));
+		assert_int_equal(status_on(cluster, 2).read_reason, READ_DIFFERENCE);
+		checked = *data_read_by(cluster, 2, EARLY);
+		succeeds(cluster, 3, REPAIR);
+		assert_byte_on(cluster, FIRST_LEGS, EARLY, checked);
+		pass_ms(cluster, 2 * CALM_MS);
+		assert_all_read(cluster, before);
+		cluster_free(cluster);
+	}
+}
+
+static void first_finding_of_a_run_holds_across_restarts(void **state)
+{
+	struct small_cluster *cluster = large_cluster(2);
+
+	(void)state;
+	set_setting(cluster, SETTING_SPREAD_READS, 1);
+	pass_ms(cluster, CALM_MS);
+	assert_all_read(cluster, FIRST_LEGS);
+	*data_on_disk(cluster, 1, EARLY) = DAMAGE;
+	node_2_finds_a_difference(cluster);
+	assert_all_read(cluster, leg_bit(0));
+	power_fails(cluster, FIRST_LEGS);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	source_slows(cluster);
+	pass_ms(cluster, 120000);
+	assert_true(status_on(cluster, 3).legs[0].is_slow);
+	assert_int_equal(status_on(cluster, 3).mismatched_regions, 1);
+	assert_int_equal(status_on(cluster, 3).upkeep.verify.outcome, VERIFY_INTERRUPTED);
+	assert_all_read(cluster, leg_bit(0));
+	cluster_free(cluster);
+}
+
+static void slow_source_stays_during_a_verify_and_after_it(void **state)
+{
+	struct small_cluster *cluster = large_cluster(2);
+
+	(void)state;
+	*data_on_disk(cluster, 1, EARLY) = DAMAGE;
+	node_2_finds_a_difference(cluster);
+	source_slows(cluster);
+	pass_ms(cluster, 400000);
+	assert_contains(last_answer_of(cluster, 2), "1 of 1024");
+	assert_true(status_on(cluster, 1).legs[0].is_slow);
+	assert_all_read(cluster, leg_bit(0));
+	cluster_free(cluster);
+}
+
+/* It has found nothing yet when the source becomes slow. */
+static void repair_keeps_its_direction(void **state)
+{
+	struct small_cluster *cluster = large_cluster(2);
+
+	(void)state;
+	*data_on_disk(cluster, 1, LATE) = DAMAGE;
+	command_begins(cluster, 2, &REPAIR);
+	source_slows(cluster);
+	pass_ms(cluster, 400000);
+	assert_contains(last_answer_of(cluster, 2), "the repair has kept leg 0");
+	assert_byte_on(cluster, FIRST_LEGS, LATE, 0);
+	assert_all_read(cluster, leg_bit(1));
+	cluster_free(cluster);
+}
+
+static void repair_of_many_regions_takes_two_ballots(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	uint64_t before = generation_epoch(newest_label(cluster).generation);
+
+	(void)state;
+	for (region_t region = 0; region < CLUSTER_REGIONS; region += 2)
+		*data_on_disk(cluster, 1, region) = DAMAGE;
+	succeeds(cluster, 2, REPAIR);
+	assert_int_equal(generation_epoch(newest_label(cluster).generation), before + 2);
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 0);
+	cluster_free(cluster);
+}
+
+/* --- other features --- */
+
+static void replacement_of_the_source_becomes_the_source(void **state)
+{
+	struct small_cluster *cluster = with_known_damage(2, 1);
+
+	(void)state;
+	succeeds(cluster, 1, replacement_of(cluster, 0, 2));
+	await_legs(cluster, "-gg");
+	pass_ms(cluster, 1000);
+	assert_all_read(cluster, leg_bit(2));
+	assert_int_equal(status_on(cluster, 1).mismatched_regions, 1);
+	succeeds(cluster, 1, REPAIR);
+	assert_byte_on(cluster, leg_bit(1) | leg_bit(2), EARLY, 0);
+	cluster_free(cluster);
+}
+
+/* The new regions are as many as the old ones, which is not a full resync. */
+static void grow_does_not_end_the_count(void **state)
+{
+	struct small_cluster *cluster = with_known_damage(2, 1);
+
+	(void)state;
+	disks_grow(cluster);
+	succeeds(cluster, 1, command_for(CONTROL_GROW, MIRROR));
+	pass_ms(cluster, 10000);
+	assert_int_equal(status_on(cluster, 3).regions, 2 * CLUSTER_REGIONS);
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
+	cluster_free(cluster);
+}
+
+static void safe_start_needs_the_source(void **state)
+{
+	(void)state;
+	for (unsigned left = 0; left <= 1; left++) {
+		struct small_cluster *cluster = with_setting(with_known_damage(2, 1));
+
+		assert_int_equal(status_on(cluster, 1).safe_start.obstacle, OBSTACLE_LEGS);
+		power_fails(cluster, leg_bit(left));
+		if (left == 0)
+			assert_starts(cluster, 1);
+		else
+			assert_waits_for_person(cluster, 1, "another disk may be better");
+		cluster_free(cluster);
+	}
+}
+
+static void loss_of_the_source_is_logged_with_its_consequence(void **state)
+{
+	struct small_cluster *cluster = with_known_damage(2, 1);
+
+	(void)state;
+	first_disk_dies(cluster);
+	await_legs(cluster, "og");
+	assert_contains(warnings_of(cluster, 3), "applications may read other data");
+	cluster_free(cluster);
+}
+
+/* --- more legs --- */
+
+static void outvoted_source_loses_its_role_during_the_run(void **state)
+{
+	struct small_cluster *cluster = large_cluster(3);
+
+	(void)state;
+	set_setting(cluster, SETTING_KEEP_SOURCE, 1);
+	pass_ms(cluster, CALM_MS);
+	*data_on_disk(cluster, 0, EARLY) = DAMAGE;
+	node_2_finds_a_difference(cluster);
+	pass_ms(cluster, 1000);
+	assert_all_read(cluster, leg_bit(1));
+	assert_true(status_on(cluster, 2).verifying);
+	cluster_free(cluster);
+}
+
+static void repair_right_after_the_verify_succeeds(void **state)
+{
+	(void)state;
+	for (unsigned ms = 0; ms < 300; ms += 20) {
+		struct small_cluster *cluster = cluster_with_legs(3);
+
+		for (unsigned leg = 0; leg < 3; leg++)
+			leg_takes_ms(cluster, leg, NODE_NONE, 10);
+		*data_on_disk(cluster, 0, CLUSTER_REGIONS - 1) = DAMAGE;
+		assert_int_equal(command(cluster, 2, &VERIFY, NULL), 0);
+		pass_ms(cluster, ms);
+		succeeds(cluster, 2, REPAIR);
+		assert_byte_on(cluster, 0x7, CLUSTER_REGIONS - 1, 0);
+		cluster_free(cluster);
+	}
+}
+
+/* All three differ in one block, of which a repair keeps the source's copy. */
+static void outvoted_source_stays_if_it_decides_a_tie(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct control_request choice = choice_of(cluster, 1);
+
+	(void)state;
+	set_setting(cluster, SETTING_SPREAD_READS, 1);
+	*data_on_disk(cluster, 1, EARLY) = 1;
+	*data_on_disk(cluster, 2, EARLY) = 2;
+	*data_on_disk(cluster, 0, 40) = DAMAGE;
+	succeeds(cluster, 2, VERIFY);
+	pass_ms(cluster, 60000);
+	assert_int_equal(status_on(cluster, 1).legs[0].odd_bytes, BLOCK_BYTES);
+	assert_all_read(cluster, leg_bit(0));
+	assert_int_equal(command(cluster, 1, &choice, NULL), -EBUSY);
+	assert_contains(last_answer_of(cluster, 1), "a repair may not keep that one");
+	succeeds(cluster, 1, REPAIR);
+	assert_byte_on(cluster, 0x7, EARLY, 0);
+	assert_byte_on(cluster, 0x7, 40, 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(spread_and_local_reads_end_until_the_repair),
+	    cmocka_unit_test(first_finding_of_a_run_holds_across_restarts),
+	    cmocka_unit_test(slow_source_stays_during_a_verify_and_after_it),
+	    cmocka_unit_test(repair_keeps_its_direction),
+	    cmocka_unit_test(repair_of_many_regions_takes_two_ballots),
+	    cmocka_unit_test(replacement_of_the_source_becomes_the_source),
+	    cmocka_unit_test(grow_does_not_end_the_count),
+	    cmocka_unit_test(safe_start_needs_the_source),
+	    cmocka_unit_test(loss_of_the_source_is_logged_with_its_consequence),
+	    cmocka_unit_test(outvoted_source_loses_its_role_during_the_run),
+	    cmocka_unit_test(repair_right_after_the_verify_succeeds),
+	    cmocka_unit_test(outvoted_source_stays_if_it_decides_a_tie),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
