@@ -10,12 +10,13 @@
  * rule KEEPS_MARKS  the next incarnation keeps those marks until its table has drained
  * rule NEW_LIFE     the legs resume only in a new incarnation, even after a restart of the daemon
  * rule AWAITS_EPOCH ... and only with the tables of the newest epoch, while no proposal is open
+ * rule NO_DRAIN     a node that has voted does not resume its legs to drain them
  */
 #define EPOCHS 7
 #define LIVES  3
 #define NO     2 /* leg */
 
-mtype = { GOOD, BUILDING, OUT, RUNNING, FROZEN, ENTERED };
+mtype = { GOOD, BUILDING, OUT, RUNNING, VOTED, FROZEN, ENTERED };
 
 mtype legs[2] = GOOD, table[2] = GOOD, node = RUNNING;
 byte epoch, proposal = NO, life = 1, reported;
@@ -44,11 +45,13 @@ end:	do
 	:: d_step { node == RUNNING && !submitted -> submitted = true; marked = true; held[0] = true; held[1] = true }
 	:: d_step { submitted && !held[0] && !held[1] -> acknowledged = true; marked = false }
 
+	:: d_step { node == RUNNING && proposal != NO -> printf("the node votes\n"); node = VOTED; voted = true }
+	:: d_step { node == VOTED && !NO_DRAIN -> printf("the node drains\n"); node = RUNNING }
 	:: d_step { node != FROZEN -> printf("the node freezes\n"); node = FROZEN }
 	:: d_step { node == FROZEN -> reported = life }
 	:: d_step { node == FROZEN && life < LIVES -> node = ENTERED; life = life + NEW_LIFE; marked = marked && KEEPS_MARKS }
 	:: d_step { node == ENTERED && proposal != NO -> voted = true }
-	:: d_step { node == ENTERED && (proposal == NO || !AWAITS_EPOCH) ->
+	:: d_step { (node == VOTED || node == ENTERED) && (proposal == NO || !AWAITS_EPOCH) ->
 		printf("the legs resume\n"); node = RUNNING; table[0] = legs[0]; table[1] = legs[1] }
 	od
 }

@@ -147,33 +147,6 @@ static void rebuilding_leg_is_not_blamed_for_reads_from_the_source(void **state)
 	cluster_free(cluster);
 }
 
-static void drained_leg_is_not_blamed_for_reads_from_the_other_disk(void **state)
-{
-	const struct io_sample stuck = {.mirror.queues[IO_READS].in_flight = 1,
-					.legs[0].queues[IO_READS].in_flight = 1};
-	struct small_cluster *cluster = cluster_new(true);
-
-	(void)state;
-	activate(cluster, 1);
-	activate(cluster, 2);
-
-	const struct superblock label = label_on_disk(cluster, 0);
-	const struct control_request fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
-
-	labels_wait(cluster, 2);
-	command_begins(cluster, 1, &fail);
-	pass_ms(cluster, 100);
-	assert_true(leg_is_suspended(cluster, 1, 0));
-	tables_wait(cluster, true);
-	leg_fails(cluster, 1, 1, true);
-	pass_ms(cluster, 10000);
-	assert_int_equal(last_plan_of(cluster, 1).legs[0].state, LEG_BUILDING);
-	sample_for(cluster, &stuck, 11000);
-	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
-	assert_int_equal(status_on(cluster, 1).legs[0].wait_ns, 0);
-	cluster_free(cluster);
-}
-
 static void idle_mirror_finds_a_hung_disk_by_its_heartbeat(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -538,7 +511,6 @@ int main(void)
 	    cmocka_unit_test(leg_that_holds_a_write_is_named),
 	    cmocka_unit_test(inherited_leg_is_named_before_the_slot_is_loaded),
 	    cmocka_unit_test(rebuilding_leg_is_not_blamed_for_reads_from_the_source),
-	    cmocka_unit_test(drained_leg_is_not_blamed_for_reads_from_the_other_disk),
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
 	    cmocka_unit_test(disks_that_are_not_open_yet_have_no_errors),
 	    cmocka_unit_test(read_counts_as_failed_only_if_its_retry_fails),

@@ -60,7 +60,7 @@ static void node_with_a_range_lock_on_a_dead_source_does_not_stop(void **state)
 	cluster_free(cluster);
 }
 
-/* The first plan has leg 0 read from a kept disk, which the kernel cannot open. A suspended leg keeps its table. */
+/* The first plan fails if the kernel has to open a dead disk. A suspended leg keeps its table. */
 static void node_stops_with_its_old_tables_if_its_disks_are_dead(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);

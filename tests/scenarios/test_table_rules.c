@@ -240,18 +240,22 @@ static void stopping_node_reads_no_leg_that_others_may_have_left(void **state)
 	static const struct situation CASES[] = {
 	    {"suspend ggg 0", .stops = true},
 	    {"wait", .stops = true, .devices = ABSENT},
-	    {"suspend bgg 1", .stops = true, .failing = L0},
-	    {"suspend bgg 2", .stops = true, .failing = L0, .dead = L1},
-	    {"suspend bgb 1", .stops = true, .failing = L2, .vote = EARLIER_VOTE, .given_up = L0},
-	    {"suspend bbg 2", .stops = true, .failing = L0 | L1, .vote = EARLIER_VOTE, .given_up = L2},
-	    {"suspend bgg 1", .stops = true, .failing = L0, .peer = LEADS, .degraded = true},
-	    {"suspend bgg 1", .stops = true, .failing = L0, .peer = LEADS, .peer_keeps = L1},
-	    {"suspend bgg 1", .stops = true, .failing = L0, .peer = LEADS_DEGRADED, .peer_keeps = L0},
+	    /* No leg can have changed without its vote. */
+	    {"suspend ggg 0", .stops = true, .failing = L0},
+	    {"suspend ggg 0", .stops = true, .failing = L0, .dead = L1 | L2},
+	    /* It has voted, or may have. */
+	    {"freeze", .stops = true, .failing = L0, .vote = ACKNOWLEDGED, .given_up = L0},
+	    {"freeze", .stops = true, .failing = L0, .vote = ACKNOWLEDGED, .given_up = L0, .dead = L1 | L2},
+	    {"freeze", .stops = true, .failing = L2, .vote = EARLIER_VOTE, .given_up = L0},
+	    {"freeze", .stops = true, .failing = L0, .unproven = L0},
+	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS, .degraded = true},
+	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS, .peer_keeps = L1},
+	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS_DEGRADED, .peer_keeps = L0},
 	    /* Nobody writes without the leg. */
-	    {"suspend ggg 0", .stops = true, .failing = L0, .peer = LEADS, .peer_keeps = L0},
-	    {"suspend ggg 0", .stops = true, .failing = L0, .peer = WAITS_TO_LEAD},
-	    {"suspend ggg 0", .stops = true, .failing = L0, .degraded = true},
-	    {"suspend ggg 0", .stops = true, .demoting = L1},
+	    {"suspend ggg 0", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS, .peer_keeps = L0},
+	    {"suspend ggg 0", .stops = true, .failing = L0, .given_up = L0, .peer = WAITS_TO_LEAD},
+	    {"suspend ggg 0", .stops = true, .failing = L0, .given_up = L0, .degraded = true},
+	    {"suspend ggg 0", .stops = true, .demoting = L1, .vote = ACKNOWLEDGED},
 	};
 
 	(void)state;
@@ -265,8 +269,8 @@ static void dead_disk_keeps_its_table_unless_the_node_may_have_voted(void **stat
 	    {"suspend Ggg 1", .stops = true, .dead = L0, .failures = 1},
 	    {"suspend ggG 1", .stops = true, .dead = L2, .failures = 1, .source = 1},
 	    {"suspend ggo 0", .stops = true, .dead = L2, .failures = 1, .legs = "ggb"},
-	    {"suspend bgg 1", .stops = true, .dead = L0, .failures = 1, .failing = L0, .vote = EARLIER_VOTE},
-	    {"suspend bgg 1", .stops = true, .dead = L0, .failures = 1, .failing = L0, .unproven = L0},
+	    {"freeze", .stops = true, .dead = L0, .failures = 1, .failing = L0, .vote = EARLIER_VOTE},
+	    {"freeze", .stops = true, .dead = L0, .failures = 1, .failing = L0, .unproven = L0},
 	};
 
 	(void)state;

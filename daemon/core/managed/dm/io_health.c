@@ -19,13 +19,6 @@ static uint64_t age_ns(uint64_t since_ns, uint64_t now_ns)
 
 /* --- events --- */
 
-/* Such reads say nothing about the leg's own disk. A node that stops during a leg change plans that for a leg in sync, too. */
-static bool reads_from_source(const struct io_health *health, unsigned leg)
-{
-	return health->context->superblock.legs[leg].state != LEG_GOOD ||
-	       devices_last_plan(health->devices)->legs[leg].state != LEG_GOOD;
-}
-
 bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample)
 {
 	struct io_counters counters = sample->mirror;
@@ -39,7 +32,8 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 		/* The daemon suspends a leg device for a leg change, which is no fault of its disk. */
 		counters = sample->legs[leg];
 		counters.suspended = false;
-		if (reads_from_source(health, leg))
+		/* A leg that is not in sync reads from the source, which says nothing about its own disk. */
+		if (health->context->superblock.legs[leg].state != LEG_GOOD)
 			counters.queues[IO_READS].in_flight = 0;
 		io_wait_update(&health->legs[leg], now_ns, &counters);
 	}

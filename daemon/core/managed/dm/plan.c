@@ -133,24 +133,6 @@ static uint64_t usable_bytes(const struct context *context)
 }
 
 /*
- * The mirror cannot be suspended while a leg holds I/O, and other nodes may already continue without that leg. So its queued
- * writes still go to its disk, but reads go to a kept leg.
- */
-static void drain_legs(const struct context *context, struct table_plan *plan)
-{
-	leg_set_t kept = superblock_kept(&context->superblock, &context->superblock.proposal), readable;
-
-	if ((kept & pledge_voted(context)) != 0)
-		kept &= pledge_voted(context);
-	readable = (kept & disks_working(context)) != 0 ? kept & disks_working(context) : kept;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (plan->legs[leg].state == LEG_GOOD && !leg_set_has(kept, leg))
-			plan->legs[leg].state = LEG_BUILDING;
-	if (!leg_set_has(readable, plan->source))
-		plan->source = ranking_best(&context->superblock, readable, RANKING_ANY_SITE);
-}
-
-/*
  * Nobody writes without the leg: all have stopped, or a later ballot keeps it, whose leader knows that the proposal was not decided.
  * The kernel may be unable to open the other disk for a new table.
  */
@@ -171,6 +153,16 @@ static bool has_given_up_nothing(const struct context *context)
 {
 	return !plan_has_voted(context) &&
 	       (superblock_in_sync(&context->superblock) & ~pledge_legs(context)) == 0;
+}
+
+/*
+ * A drain resumes all legs, but other nodes may already write without one that this node has voted to fail. To redirect its reads
+ * to a kept leg would fail them, and flushes too, if that disk is lost. So such a node freezes instead.
+ */
+static bool may_drain(const struct context *context)
+{
+	return !service_is_frozen(context) && (!leg_change_is_failure(&context->superblock.proposal) ||
+					       has_given_up_nothing(context) || leg_stays_current(context));
 }
 
 /*
@@ -293,7 +285,7 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 		return true;
 	if (phase != PHASE_ACTIVE && phase != PHASE_HOLDING)
 		return false;
-	if (phase == PHASE_HOLDING && (!context_devices_exist(context) || service_is_frozen(context)))
+	if (phase == PHASE_HOLDING && (!context_devices_exist(context) || !may_drain(context)))
 		return false;
 	if (phase == PHASE_ACTIVE && waits_for_superblock(context, applied))
 		return rejected && stop_rejected_legs(context, applied, ret_plan);
@@ -321,9 +313,6 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	}
 	if (ret_plan->suspended && last_failed && has_given_up_nothing(context))
 		avoid_dead_disks(context, ret_plan);
-	else if (ret_plan->suspended && superblock->proposal.wanted &&
-		 superblock->proposal.state == LEG_OUT && !leg_stays_current(context))
-		drain_legs(context, ret_plan);
 	if (ret_plan->suspended && rejected)
 		cut_off_rejected_disks(context, ret_plan);
 	return disks_are_available(context, ret_plan);
@@ -367,8 +356,7 @@ static void check_leg(const struct context *context, const struct table_plan *pl
 	const struct leg_disk *disk = disks_get(context, leg);
 
 	/* Only a leg in sync is read. While the mirror runs, each member gets the writes. */
-	INVARIANT(IMPLIES(state == LEG_GOOD, recorded == LEG_GOOD));
-	INVARIANT(plan->suspended || state == recorded);
+	INVARIANT(state == recorded || (plan->suspended && state == LEG_OUT && recorded == LEG_BUILDING));
 	if (state == LEG_OUT || table_plan_fails_io(plan, leg))
 		return;
 	INVARIANT(leg_set_has(plan->listed, leg) && !disks_is_rejected(context, leg));
