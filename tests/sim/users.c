@@ -205,43 +205,13 @@ static bool is_stray(const struct sim_node *node, const struct kernel_output *ou
 	return is_gone || info.live_luid != out->luid || info.default_leg || info.leg_status[0] != 'A';
 }
 
-/* A later ballot may keep the source, but cannot release a node that has voted against it in this epoch. */
-static bool source_is_being_failed(struct sim *sim, unsigned node, unsigned mirror)
-{
-	const struct superblock *label = truth_label(sim, mirror);
-
-	for (unsigned leg = 0; leg < LEGS && label->proposal.wanted; leg++) {
-		struct sim_disk *disk = truth_disk(sim, mirror, leg);
-		uint64_t vote = disk == NULL ? 0 : disk_header(disk, sim->nodes[node].node_id)->vote;
-
-		if (generation_has_epoch(vote) &&
-		    generation_decided(vote) == generation_decided(label->generation) &&
-		    !leg_set_has(generation_kept(vote), label->source))
-			return true;
-	}
-	return leg_set_has(leg_change_failing(&label->proposal), label->source);
-}
-
-/* So does a node that stops while the source is being failed: the others may already write without that disk. */
-static bool is_draining_source(struct sim *sim, unsigned node, unsigned mirror, const struct sim_disk *source)
-{
-	const struct superblock *label = truth_label(sim, mirror);
-	int leg = sim->nodes[node].devices[mirror].legs[label->source];
-	struct kernel_device info;
-
-	return source_is_being_failed(sim, node, mirror) && leg >= 0 &&
-	       !kernel_device_info(sim->nodes[node].kernel, (unsigned)leg, &info) &&
-	       info.linear.writes == source->number && info.linear.reads != source->number;
-}
-
 /* What was never acknowledged may also be lost with the source that has it. */
 static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 		     const struct kernel_output *out)
 {
 	struct expected *expected = bio_expected(sim, bio);
 	const struct sim_disk *disk = truth_disk(sim, bio->mirror, truth_label(sim, bio->mirror)->source);
-	bool from_source = disk && !bio->is_excused_local && !is_stray(&sim->nodes[node], out) &&
-			   !is_draining_source(sim, node, bio->mirror, disk);
+	bool from_source = disk && !bio->is_excused_local && !is_stray(&sim->nodes[node], out);
 	uint32_t source = from_source ? disk->number : 0;
 	uint64_t value = out->bio.tag, oldest = expected->acknowledged;
 
