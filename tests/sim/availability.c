@@ -65,6 +65,26 @@ static bool reload_awaits_reconnect(struct sim *sim, unsigned node, unsigned mir
 	       (kept & reached_legs(sim, node, mirror)) == 0;
 }
 
+static bool owes_vote_for_failure(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk != NULL && disk_header(disk, sim->nodes[node].node_id)->vote == label->generation)
+			return false;
+	}
+	return leg_change_is_failure(&label->proposal);
+}
+
+/* A node halts only when its I/O has ended, and its daemon makes that fail only if another leg can serve (LEG-CHANGES 6.5). */
+static bool halt_awaits_hanging_io(struct sim *sim, unsigned node, unsigned mirror)
+{
+	return reached_complete_legs(sim, node, mirror) == 0 && owes_vote_for_failure(sim, node, mirror) &&
+	       disk_holds_data_io(sim, node, mirror);
+}
+
 static struct status_mirror status_of(const struct sim *sim, unsigned node, unsigned mirror)
 {
 	struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
@@ -141,6 +161,7 @@ static unsigned count_blockers(struct sim *sim, unsigned waiter, unsigned mirror
 		count += node->up &&
 			 (!runs(sim, node) || (sim->nodes[waiter].group >> node->id & 1 &&
 					       (reload_awaits_reconnect(sim, node->id, mirror) ||
+						halt_awaits_hanging_io(sim, node->id, mirror) ||
 						header_stays_locked(sim, waiter, node->id, mirror))));
 	return count;
 }

@@ -412,19 +412,26 @@ static struct sim_disk *first_hanging_disk(struct sim *sim, const struct disk_io
 	return NULL;
 }
 
+/* The disk whose answer ends the event; NULL if there is none. */
+static struct sim_disk *awaited_disk(struct sim *sim, const struct sim_event *event)
+{
+	const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
+
+	if (event->type == SIM_LEG)
+		return &sim->disks[((const struct kernel_io *)event->data)->leg.disk];
+	if (event->type != SIM_IO)
+		return NULL;
+	return io->plan ? first_hanging_disk(sim, io)
+			: io->disks[io->type == EFFECT_COPY ? io->has_value : event->b];
+}
+
 /* The hang may end early, by EFFECT_FAIL_QUEUED. */
 uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 {
 	const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
-	struct sim_disk *disk = NULL;
+	struct sim_disk *disk = awaited_disk(sim, event);
 	uint64_t look_ns = sim->now_ns - sim->now_ns % (250 * MS) + 250 * MS;
 
-	if (event->type == SIM_LEG)
-		disk = &sim->disks[((const struct kernel_io *)event->data)->leg.disk];
-	else if (event->type == SIM_IO && io->plan)
-		disk = first_hanging_disk(sim, io);
-	else if (event->type == SIM_IO)
-		disk = io->disks[io->type == EFFECT_COPY ? io->has_value : event->b];
 	/* The hang has ended, but an earlier part of this request has not seen that yet. */
 	if (event->type == SIM_IO && event->c && io->early_parts[event->b] > 0)
 		return look_ns;
@@ -434,6 +441,25 @@ uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 	if (disk->hang_ns[event->node] == disk->hung_until_ns)
 		request_rate_note_change(sim, 0);
 	return disk->hang_ns[event->node];
+}
+
+/* A request of the node's kernel, or a copy of its daemon, waits in a disk of the mirror that hangs. */
+bool disk_holds_data_io(struct sim *sim, unsigned node, unsigned mirror)
+{
+	for (size_t i = 0; i < sim->heap_count; i++) {
+		const struct sim_event *event = sim->heap[i];
+		const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
+		const struct sim_disk *disk;
+
+		if ((event->type != SIM_LEG && event->type != SIM_IO) || event->node != node ||
+		    event->life != sim->nodes[node].life ||
+		    (event->type == SIM_IO && io->type != EFFECT_COPY))
+			continue;
+		disk = awaited_disk(sim, event);
+		if (disk != NULL && disk->mirror == mirror && disk_hangs(sim, disk, node))
+			return true;
+	}
+	return false;
 }
 
 /* As daemon/tables/multipath.c: a multipath map that hangs has no paths. */

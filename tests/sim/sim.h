@@ -850,6 +850,7 @@ bool disk_io_uses(const struct disk_io *io, const struct sim_disk *disk);
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out);
 uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event); /* at least; 0: it does not */
 bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned node);
+bool disk_holds_data_io(struct sim *sim, unsigned node, unsigned mirror);
 void disk_fail_queued(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_kernel_land(struct sim *sim, const struct sim_event *event);
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect);
