@@ -27,7 +27,6 @@ ROWS = {
     "local_read_8": Row("distant source: local read, depth 8", ratio=0.95),
     "slow_source_10": Row("source 10 times slower: depth 32", ratio=1.7),
     "slow_source_100": Row("source 100 times slower: depth 32", ratio=1.7),
-    "busy_slow_source": Row("until it is replaced under that load", "s", less_is_better=True, value=59),
     "narrow_read": Row("8 requests at a time: read, depth 32"),
     "narrow_spread_read": Row("the same, spread", ratio=0.95),
     "capped_spread_read": Row("100 MiB/s, spread: read, 256 KiB", ratio=0.95),

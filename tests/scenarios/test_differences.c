@@ -205,14 +205,17 @@ static void safe_start_needs_the_source(void **state)
 	}
 }
 
-static void loss_of_the_source_is_logged_with_its_consequence(void **state)
+static void loss_of_the_source_is_logged_and_repairs_nothing(void **state)
 {
 	struct small_cluster *cluster = with_known_damage(2, 1);
 
 	(void)state;
+	writes(cluster, 2, EARLY);
 	first_disk_dies(cluster);
 	await_legs(cluster, "og");
 	assert_contains(warnings_of(cluster, 3), "applications may read other data");
+	assert_true(dirty_on_disk(cluster, 1, 2, EARLY));
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
 	cluster_free(cluster);
 }
 
@@ -284,7 +287,7 @@ int main(void)
 	    cmocka_unit_test(replacement_of_the_source_becomes_the_source),
 	    cmocka_unit_test(grow_does_not_end_the_count),
 	    cmocka_unit_test(safe_start_needs_the_source),
-	    cmocka_unit_test(loss_of_the_source_is_logged_with_its_consequence),
+	    cmocka_unit_test(loss_of_the_source_is_logged_and_repairs_nothing),
 	    cmocka_unit_test(outvoted_source_loses_its_role_during_the_run),
 	    cmocka_unit_test(repair_right_after_the_verify_succeeds),
 	    cmocka_unit_test(outvoted_source_stays_if_it_decides_a_tie),

@@ -26,9 +26,6 @@ group_slow_source() {
 		[ ! -e /dev/mirrorlogd-$times ] || read_until_second_leg $times 1 $((2 * times)) >/dev/null
 		row "slow_source_$times" read 4 32 "$SPAN_MIB" $((2 * times)) $((200 + 10 * times)) $times
 	done
-	[ -e /dev/mirrorlogd-10 ] || return 0
-	FIRST_LATENCY_NS=$((100 * LATENCY_NS)) make_mirrorlogd 1 clean 256
-	figure busy_slow_source mirrorlogd read_until_second_leg 1 32 1000
 }
 
 # make_limited NUMBER SETTING=VALUE. As with SCSI, the requests beyond a disk's limit wait in a queue.

@@ -111,7 +111,7 @@ class Generator:
         name, view = self._name, self._session.now.view
         out, good = list(view.states.values()).count("out"), len(view.legs("good"))
         weights = {"replace": 8, "add": 12 if good < 2 else 3, "remove": good, "fail": good, "re-add": 0.3 + 8 * out,
-                   "spare": 2 + 3 * out, "set": 1.5, "die": good, "offline": 3, "misplaced": 0.5}
+                   "spare": 2 + 3 * out, "set": 1.5, "set-source": good, "die": good, "offline": 3, "misplaced": 0.5}
         [kind] = self._random.choices(list(weights), list(weights.values()))
         force = self._maybe(0.05, " --force")
         match kind:
@@ -121,6 +121,8 @@ class Generator:
                 yield from self._bring_disk(f"add {name}")
             case "remove" | "fail":
                 yield from self._try(f"{kind} {name} {self._leg_word()}{force}")
+            case "set-source":
+                yield from self._try(f"set-source {name} {self._leg_word()}")
             case "re-add":
                 yield from self._revive()
                 yield from self._try(f"re-add {name} {self._leg_word('out')}")

@@ -14,7 +14,7 @@ from .snapshot import ADOPTED_ORDER, CREATED_ORDER, MIRROR_BLOCKS, ON_LEG, REGIO
 
 GEOMETRY = [f"--size={MIRROR_BLOCKS * BLOCK_BYTES}", f"--region-size={REGION_BLOCKS * BLOCK_BYTES}", f"--nodes={SLOTS}"]
 VERIFY_RESULT = re.compile(r"\d+ of \d+ regions")
-CHANGING_COMMANDS = {"add", "replace", "remove", "fail", "re-add", "spare", "keep", "rename", "release", "destroy"}
+CHANGING_COMMANDS = {"add", "replace", "remove", "fail", "re-add", "set-source", "spare", "keep", "rename", "release", "destroy"}
 READ_RETRY_SECONDS = 15
 LEGS_MAX = 4
 

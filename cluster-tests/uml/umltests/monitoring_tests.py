@@ -120,7 +120,7 @@ def findings_and_restart(lab):
     region_bytes = mirror.label.region_bytes
     for key, region in (("unreadable_ranges", 3), ("ranges", 9)):
         expect_equal(key, report[key], [{"offset_bytes": region * region_bytes, "length_bytes": region_bytes}])
-    expect_equal("the block in the text", report["text"].endswith(f"offset {bad * 4096}"), True)
+    expect_equal("the block in the text", f"offset {bad * 4096}; a repair keeps leg 0" in report["text"], True)
     expect_check(node, CHECK_WARNING, "neither leg in 1 region", f"seek={bad} ")
     expect_alerts(node, "Mismatch", "Unreadable")
 

@@ -6,6 +6,7 @@
 void findings_fini(struct findings *findings)
 {
 	region_set_fini(&findings->located);
+	region_set_fini(&findings->resyncing);
 }
 
 uint64_t findings_count(const struct findings *findings)
@@ -17,6 +18,7 @@ uint64_t findings_count(const struct findings *findings)
 
 void findings_update(struct findings *findings, struct window window, bool is_faulty)
 {
+	region_set_remove_range(&findings->resyncing, window.first, window_limit(window));
 	if (is_faulty)
 		region_set_add_range(&findings->located, window.first, window_limit(window));
 	else
@@ -31,27 +33,36 @@ void findings_complete(struct findings *findings)
 void findings_adopt(struct findings *findings, uint64_t count, bool keep_located)
 {
 	findings->recorded = count;
+	region_set_clear(&findings->resyncing);
 	if (!keep_located)
 		region_set_clear(&findings->located);
 }
 
-static void drop_regions(struct findings *findings, const struct region_set *regions, uint64_t all)
+/* Returns true if there are any. */
+static bool note_resync_bits(struct findings *findings, const struct region_set *bits)
 {
-	region_set_subtract(&findings->located, regions);
-	/* The bits of a `grow` precede its size. */
-	if (region_set_count_range(regions, 0, all) == all)
-		findings->recorded = 0;
+	region_set_union_with(&findings->resyncing, bits);
+	return !region_set_is_empty(bits);
 }
 
 void findings_drop_resynced(struct findings *findings, const struct context *context)
 {
+	bool is_redundant = context_is_redundant(context), is_pending;
+
 	/* A rebuild does not write to the legs in sync. */
 	if (findings_count(findings) == 0 ||
-	    (context_is_redundant(context) &&
-	     (context->superblock.proposal.wanted ||
-	      superblock_members(&context->superblock) != superblock_in_sync(&context->superblock))))
+	    (is_redundant &&
+	     (context->superblock.proposal.wanted || superblock_rebuilding(&context->superblock) != 0)))
 		return;
-	drop_regions(findings, slot_resync_bits(context->slot), context_regions(context));
+	is_pending = note_resync_bits(findings, slot_resync_bits(context->slot));
 	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
-		drop_regions(findings, &context_report(context, node)->resync_bits, context_regions(context));
+		is_pending |= note_resync_bits(findings, &context_report(context, node)->resync_bits);
+	if (is_pending || !is_redundant)
+		return;
+	region_set_subtract(&findings->located, &findings->resyncing);
+	/* The bits of a `grow` precede its size. */
+	if (region_set_count_range(&findings->resyncing, 0, context_regions(context)) ==
+	    context_regions(context))
+		findings->recorded = 0;
+	region_set_clear(&findings->resyncing);
 }

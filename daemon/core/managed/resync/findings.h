@@ -13,6 +13,7 @@
 /* Begins as zeroes. */
 struct findings {
 	struct region_set located;
+	struct region_set resyncing; /* seen in a resync bitmap since the last resync has ended */
 	uint64_t
 	    recorded; /* by a verify whose regions this daemon does not know; they may be among `located` */
 };
@@ -29,7 +30,7 @@ void findings_complete(struct findings *findings);
 /* Take the count from the superblock. A verify that is running here needs `keep_located`. */
 void findings_adopt(struct findings *findings, uint64_t count, bool keep_located);
 
-/* Forget the regions that are in a resync bitmap, because they will be overwritten. */
+/* Forget the regions that a resync has overwritten, once it has ended. Until then the other copy may still be needed. */
 void findings_drop_resynced(struct findings *findings, const struct context *context);
 
 #endif
