@@ -309,13 +309,22 @@ static void a_kernel_copy_that_ends_during_the_restatement_counts(void **state)
 
 static void the_daemon_copies_for_the_waiting_write_of_a_failed_table(void **state)
 {
+	uint64_t repaired;
+
 	(void)state;
 	lone_begin(NULL);
 	lone.failing = IO(WRITE_LOG);
-	activate(1, ON_DISK " sync");
+	activate(1, ON_DISK);
+	ask_about(1, ULOG_MARK_REGION, 9);
+	ask(1, ULOG_FLUSH);
+	pass_ms(5000);
+	assert_int_equal(table_status(1)->failures, EXTERNAL_FAILED_LOG_DEVICE);
+	ask(1, ULOG_POSTSUSPEND);
+	assert_int_equal(ask(1, ULOG_RESUME), 0);
+	repaired = node_status()->logs->repaired_regions;
 	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 1);
 	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 0);
-	assert_int_equal(node_status()->logs->repaired_regions, 1);
+	assert_int_equal(node_status()->logs->repaired_regions, repaired + 1);
 }
 
 static void the_hint_is_the_first_uncopied_region_until_a_suspend_drains(void **state)
