@@ -3,7 +3,7 @@
 
 from umlcluster.alerts import expect_alerts, expect_no_alerts
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
-from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.external.testbed import Testbed
 from umlcluster.lab import wait_until
 from umlcluster.outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
@@ -62,6 +62,26 @@ def log_device_unreadable_at_activation(testbed):
     wait_until("the log device shows as D", lambda: mirror.status().log.endswith(" D"))
     expect(not mirror.status().complete or not mirror.differing_regions(), "differing legs are not reported as in sync")
     mirror.reload("core")
+    mirror.finish()
+
+
+@FAULTS.case("removal", "crash")
+def sync_outlasts_failed_log_device(testbed: Testbed, end: str) -> None:
+    """The log device keeps its clean bits, and the next table has no `sync`. The new leg is still copied."""
+    mirror = ExternalMirror(testbed, "disk nosync", regions=SLOW_REGIONS).start_synced()
+    mirror.remove()
+    testbed.allow(LOG_FAILED)
+    mirror.log.fail_writes(testbed.nodes)
+    mirror.change("disk sync").slow_down().create()
+    if end == "crash":
+        testbed.node.kill()
+        testbed.reboot(testbed.node)
+    else:
+        mirror.remove()
+        mirror.log.restore(testbed.nodes)
+        mirror.speed_up()
+    expect(mirror.differing_regions() and not mirror.dirty_regions(), "the legs differ under clean bits")
+    mirror.change("disk").create()
     mirror.finish()
 
 

@@ -8,6 +8,7 @@ import traceback
 from umlcluster.checks import CheckError
 from umlcluster.external.testbed import Testbed
 from umlcluster.lab import test
+from umlcluster.machines import STATE_DIR
 
 
 class Suite:
@@ -69,7 +70,8 @@ class Suite:
 
 SYNC = Suite("external_sync", "External tables on one node: resync, status, and the format of the log device.")
 RELOAD = Suite("external_reload", "External tables on one node: reloads, suspends, and tables that are refused.")
-FAULTS = Suite("external_faults", "External tables on one node: the daemon, a leg or the log device fails.")
+FAULTS = Suite("external_faults", "External tables on one node: the daemon, a leg or the log device fails.",
+               options=[f"--state-dir={STATE_DIR}"])  # fmt: skip
 ALONE = Suite("external_alone", "External tables with --cluster=none.", cluster_kind="none")
 RELEASE = Suite("external_release", "A log device that release 0.1 left dirty is resynced.", cluster_kind="none")
 LVM = Suite("external_lvm", "The operations of LVM 2.02 on one node, replayed with dmsetup.")
