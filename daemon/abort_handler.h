@@ -5,8 +5,8 @@
 
 #include "daemon/options.h"
 
-/* From now on each abort of this process is logged, and added to the abort file. Without this call, as in a table helper, failed
- * assertions go to syslog. `options` must outlive the daemon's work. */
+/* From now on each abort of this process is logged, and a failed assertion is added to the abort file. Without this call, as in a
+ * table helper, failed assertions go to syslog. `options` must outlive the daemon's work. */
 void abort_handler_install(const struct options *options);
 
 #endif

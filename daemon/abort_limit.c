@@ -37,7 +37,7 @@ static void restore_refusal(const struct options *options, struct abort_file *ab
 		(void)pthread_detach(thread);
 	} else if (abort_file_has_refusal(stored)) {
 		*aborts = *(struct abort_file *)stored;
-		abort_file_append(options->run_dir, aborts->last_line);
+		abort_file_append(options->run_dir, aborts->last_text);
 	}
 }
 
@@ -56,7 +56,7 @@ static void refuse(const char *run_dir, const char *refusal)
 /* The command removes the stored file first, because a start in between would restore the other from it. */
 static void give_up(const struct options *options, const struct abort_file *aborts)
 {
-	char refusal[ABORT_LINE_BYTES];
+	char refusal[ABORT_TEXT_BYTES], line[ABORT_LINE_BYTES];
 	int error;
 
 	(void)snprintf(refusal, sizeof(refusal),
@@ -64,11 +64,12 @@ static void give_up(const struct options *options, const struct abort_file *abor
 		       " after %u aborts, so writes to its mirrors wait. Last cause: %.200s. "
 		       "Next: rm -f %.300s/" ABORT_FILE " %.200s/" ABORT_FILE
 		       "; then pcs resource cleanup, or without Pacemaker: systemctl start mirrorlogd",
-		       aborts->lines, aborts->last_line, shell_word(options->state_dir, "STATE-DIR").text,
+		       aborts->lines, aborts->last_text, shell_word(options->state_dir, "STATE-DIR").text,
 		       shell_word(options->run_dir, "RUN-DIR").text);
 	refuse(options->run_dir, refusal);
 	abort_file_append(options->run_dir, refusal);
-	error = state_file_write(options->state_dir, ABORT_FILE, refusal, strlen(refusal));
+	abort_file_format(refusal, line);
+	error = state_file_write(options->state_dir, ABORT_FILE, line, strlen(line));
 	if (error != 0)
 		log_write(LOG_WARNING,
 			  "cannot write %s/" ABORT_FILE ", so the daemon may start after a reboot: %s",
@@ -82,17 +83,18 @@ bool abort_limit_admit(const struct options *options)
 	if (!abort_file_read(options->run_dir, &aborts))
 		restore_refusal(options, &aborts);
 	if (abort_file_has_refusal(&aborts)) {
-		refuse(options->run_dir, aborts.last_line);
+		refuse(options->run_dir, aborts.last_text);
 		return false;
 	}
 	if (aborts.lines >= ABORTS_MAX) {
 		give_up(options, &aborts);
 		return false;
 	}
-	abort_file_reserve(options->run_dir);
+	abort_file_prepare(options->run_dir);
 	if (aborts.lines > 0)
-		log_write(LOG_WARNING,
-			  "aborts since boot: %u. After %d the daemon refuses to start. Last cause: %s",
-			  aborts.lines, ABORTS_MAX, aborts.last_line);
+		log_write(
+		    LOG_WARNING,
+		    "aborts in the last %d minutes: %u. After %d the daemon refuses to start. Last cause: %s",
+		    ABORT_WINDOW_MIN, aborts.lines, ABORTS_MAX, aborts.last_text);
 	return true;
 }

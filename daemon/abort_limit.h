@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * After five aborts in one boot, the daemon refuses to start until the administrator removes its abort files. The rule is here
- * because systemd and the resource agent restart it without a limit, which is right after a kill.
+ * After five failed assertions within ten minutes, the daemon refuses to start until the administrator removes its abort files or
+ * installs another version. The rule is here because systemd and the resource agent restart it without a limit, which is right
+ * after a kill or a lack of memory.
  *
  * Aborts are counted in the run directory, so a restart waits for no disk. The refusal is also stored in the state directory:
  * Pacemaker fences a node whose daemon does not start, and would otherwise do so again after each reboot.

@@ -129,6 +129,12 @@ static void log_defaults_fault(void *context, unsigned line, const char *text)
 	log_write(LOG_WARNING, "%s", text);
 }
 
+/* systemd does not restart the daemon after STATUS_HOPELESS, but a lack of memory may end. */
+static int status_after(int error)
+{
+	return error == -ENOMEM ? STATUS_FAILED : STATUS_HOPELESS;
+}
+
 static int serve(const struct options *options)
 {
 	struct core_config config = {
@@ -147,9 +153,11 @@ static int serve(const struct options *options)
 	    {[LOOP_STOPPED] = STATUS_GOOD, [LOOP_RELOADS] = STATUS_RELOAD, [LOOP_GAVE_UP] = STATUS_FAILED};
 	struct loop *loop = NULL;
 	enum loop_end end;
+	int error;
 
-	if (identity_read(&config) != 0)
-		return STATUS_HOPELESS;
+	error = identity_read(&config);
+	if (error != 0)
+		return status_after(error);
 	if (loop_open(options, &config, &loop) != 0)
 		return STATUS_FAILED;
 	log_write(LOG_DEBUG, "mirrorlogd " MIRRORLOGD_VERSION " started as process %d%s", (int)getpid(),
@@ -173,7 +181,7 @@ static int run(const struct options *options)
 	if (error != 0) {
 		log_write(LOG_ERR, "run directory %s: %s", options->run_dir,
 			  error == -EPERM ? "only root may own it and write to it" : strerror(-error));
-		return STATUS_HOPELESS;
+		return status_after(error);
 	}
 	locks_name(options, locks);
 	while (taken < LOCKS && (status = lock_take(&locks[taken])) == STATUS_GOOD)

@@ -91,13 +91,13 @@ static void check_aborts(void)
 	FILE *emptied;
 
 	(void)abort_file_read(DIRECTORY, &stored);
-	FUZZ_CHECK((stored.lines == 0) == (*stored.last_line == '\0'));
+	FUZZ_CHECK((stored.lines == 0) == (*stored.last_text == '\0'));
 	emptied = fopen(ABORT_FILE, "we");
 	FUZZ_CHECK(emptied != NULL);
 	(void)fclose(emptied);
-	abort_file_append(DIRECTORY, stored.last_line);
+	abort_file_append(DIRECTORY, stored.last_text);
 	FUZZ_CHECK(abort_file_read(DIRECTORY, &copy) && copy.lines == (stored.lines > 0));
-	FUZZ_CHECK(strcmp(copy.last_line, stored.last_line) == 0);
+	FUZZ_CHECK(strcmp(copy.last_text, stored.last_text) == 0);
 	FUZZ_CHECK(!abort_file_has_refusal(&copy) || strstr(files_text(ABORT_FILE), ABORT_REFUSAL) != NULL);
 }
 

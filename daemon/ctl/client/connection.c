@@ -205,7 +205,7 @@ static struct answer explain_absence(const char *run_dir)
 	answer.is_absent = true;
 	answer.has_given_up = abort_file_read(run_dir, &aborts) && abort_file_has_refusal(&aborts);
 	if (answer.has_given_up)
-		(void)printable(aborts.last_line, answer.error, sizeof(answer.error));
+		(void)printable(aborts.last_text, answer.error, sizeof(answer.error));
 	return answer;
 }
 
