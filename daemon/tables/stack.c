@@ -194,17 +194,23 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	return error;
 }
 
+/* False if the flag cannot be read. */
+static bool stable_writes_is(struct device_number number, bool value)
+{
+	uint64_t flag;
+
+	return sysfs_read_number(makedev(number.major, number.minor), "queue/stable_writes", &flag) &&
+	       flag == value;
+}
+
 /*
  * Tables that are loaded on top of the device inherit the flag (hazard K27, stable pages). Writing it pauses the device's I/O, so
  * it is read first.
  */
-static void request_stable_pages(struct device_number number)
+static void stable_writes_set(struct device_number number, bool value)
 {
-	dev_t device = makedev(number.major, number.minor);
-	uint64_t flag;
-
-	if (sysfs_read_number(device, "queue/stable_writes", &flag) && flag == 0)
-		(void)sysfs_write_number(device, "queue/stable_writes", 1);
+	if (stable_writes_is(number, !value))
+		(void)sysfs_write_number(makedev(number.major, number.minor), "queue/stable_writes", value);
 }
 
 /* On a host without loop devices the mirror runs without an anchor. */
@@ -216,7 +222,10 @@ static int reload_with_anchor(const struct table_plan *plan, const struct device
 
 	if (!cache_anchor_expose(plan, &anchor))
 		return reload_mirrors(plan, legs, stack);
-	request_stable_pages(anchor.number);
+	/* Release 0.5 has set the flag nowhere, so its absence from NAME is then no choice of the administrator. */
+	if (stack->top.device.live && !stack->is_displaced && stable_writes_is(anchor.number, false))
+		stable_writes_set(stack->top.device.number, true);
+	stable_writes_set(anchor.number, true);
 	stack->logged.spec.tail[0] = anchor.line;
 	stack->logged.spec.tail_count = 1;
 	error = reload_mirrors(plan, legs, stack);
@@ -244,6 +253,7 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 	struct layer *top = &stack->top;
 	bool is_new = !top->device.live;
 	bool is_kept = !is_new && !is_unconverted(stack) && plan->restack_s == 0;
+	bool was_cleared = !is_new && !is_kept && stable_writes_is(top->device.number, false);
 	struct device_number writer = stack->logged.device.number;
 	int error = plan->shortcut && !is_kept ? shortcut_reset_route(plan, &writer) : 0;
 	struct table_line lines[SEGMENTS_MAX] = {{0}};
@@ -264,9 +274,12 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 	}
 	/* Without an anchor, NAME:logged loses the flag with each reload. */
 	if (!is_kept)
-		request_stable_pages(stack->logged.device.number);
+		stable_writes_set(stack->logged.device.number, true);
 	if (error == 0)
 		error = spec_apply(&top->spec, &top->device);
+	/* The new table has inherited the flag that the administrator had cleared. */
+	if (was_cleared)
+		stable_writes_set(top->device.number, false);
 	if (error == 0 && !is_kept && !plan->shortcut)
 		error = shortcut_remove(plan);
 	if (error != 0)
