@@ -8,6 +8,9 @@
 #include "common/rate.h"
 #include "daemon/ctl/client/setting_text.h"
 
+/* One extent of LVM. A smaller number without a unit was probably meant as MiB or KiB, as in LVM and mdadm. */
+#define SMALL_SIZE_BYTES (4 << 20)
+
 static enum exit_status run_dir_take(const char *path, struct arguments *arguments)
 {
 	arguments->run_dir = path;
@@ -179,6 +182,9 @@ enum exit_status options_finish(struct arguments *arguments)
 		return complain_usage("--size %s: must be %s, as in 100G", text,
 				      adopts ? "the disk's exact former size, a multiple of 512"
 					     : "a multiple of 4K");
+	if (!adopts && bytes < SMALL_SIZE_BYTES && text[strspn(text, "0123456789")] == '\0')
+		(void)complain("warning: --size %s is in bytes. A unit may be missing, as in %sM", text,
+			       text);
 	arguments->size_bytes = (uint64_t)bytes;
 	return STATUS_GOOD;
 }
