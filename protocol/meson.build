@@ -32,6 +32,7 @@ protocol_sources = files(
   'local/table_file.c',
   'local/table_plan.c',
   'horizon.c',
+  'namesake.c',
   'node_record.c',
   'settings.c',
 )

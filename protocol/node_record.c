@@ -3,8 +3,19 @@
 
 #include <assert.h>
 #include <string.h>
+#include <xxhash.h>
 
 #define TITLE "mirrorlogd node "
+
+uint32_t node_record_hash_name(const char *name)
+{
+	return (uint32_t)XXH3_64bits(name, strlen(name)) | 2;
+}
+
+struct recorded_name node_record_given_name(const char *name)
+{
+	return (struct recorded_name){.hash = node_record_hash_name(name), .is_given = true};
+}
 
 const struct recorded_disk *node_record_disk(const struct node_record *record, const struct uuid *id)
 {
@@ -89,6 +100,9 @@ static void write_appendix(struct bytes_writer *writer, const struct node_record
 	bytes_write_u64(writer, record->horizon.generation);
 	for (unsigned i = 0; i < LEGS; i++)
 		bytes_write_u32(writer, record->horizon.disks[i]);
+	bytes_write_u32(writer, record->name.hash);
+	write_bool(writer, record->name.is_given);
+	bytes_write_u32(writer, record->name.disks);
 }
 
 static void read_appendix(struct bytes_reader *reader, struct node_record *record)
@@ -102,6 +116,11 @@ static void read_appendix(struct bytes_reader *reader, struct node_record *recor
 	record->horizon.generation = bytes_read_u64(reader);
 	for (unsigned i = 0; i < LEGS; i++)
 		record->horizon.disks[i] = bytes_read_u32(reader);
+	if (bytes_reader_left(reader) == 0)
+		return;
+	record->name.hash = bytes_read_u32(reader);
+	record->name.is_given = read_bool(reader);
+	record->name.disks = bytes_read_u32(reader);
 }
 
 void write_node_record(struct bytes_writer *writer, const struct node_record *record)
@@ -198,7 +217,7 @@ bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint
 
 	if (!read_file(sector, &file))
 		return false;
-	if (file.node == node && file.machine == machine)
+	if (file.node == NODE_NONE || (file.node == node && file.machine == machine))
 		*ret_record = file.record;
 	else if (horizon_is_ended(&file.record.horizon))
 		*ret_record = (struct node_record){.mirror = file.record.mirror, .horizon = HORIZON_ENDED};
@@ -207,12 +226,37 @@ bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint
 	return true;
 }
 
-void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror)
+bool node_record_decode_any(const uint8_t sector[SECTOR_BYTES], struct node_record *ret_record)
+{
+	struct owned_record file;
+
+	if (!read_file(sector, &file))
+		return false;
+	*ret_record = file.record;
+	return true;
+}
+
+static struct owned_record file_of(const uint8_t sector[SECTOR_BYTES], const struct uuid *mirror)
 {
 	struct owned_record file;
 
 	if (!read_file(sector, &file) || !uuid_equal(&file.record.mirror, mirror))
-		file = (struct owned_record){.record.mirror = *mirror};
+		file = (struct owned_record){.node = NODE_NONE, .record.mirror = *mirror};
+	return file;
+}
+
+void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror)
+{
+	struct owned_record file = file_of(sector, mirror);
+
 	file.record.horizon = HORIZON_ENDED;
+	node_record_encode(&file.record, file.node, file.machine, sector);
+}
+
+void node_record_name(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror, const char *name)
+{
+	struct owned_record file = file_of(sector, mirror);
+
+	file.record.name = node_record_given_name(name);
 	node_record_encode(&file.record, file.node, file.machine, sector);
 }

@@ -14,6 +14,10 @@
 /* In a heartbeat: no record covers it. */
 #define STAMP_FOREIGN UINT64_MAX
 
+/* In place of the hash of a name. */
+#define NAME_UNRECORDED 0
+#define NAME_LOST	1 /* the node has since used another mirror under that name */
+
 struct recorded_disk {
 	struct uuid id;
 	bool is_in_sync;
@@ -45,7 +49,19 @@ struct node_record {
 	node_set_t cluster;	       /* the nodes of this cluster at the last stamp */
 	uint32_t outside_counts[LEGS]; /* node_record_outside_count() of each leg at that time */
 	struct horizon horizon;
+
+	/* Release 0.6 has no name either. */
+	struct recorded_name {
+		uint32_t hash;
+		bool is_given;	/* by `create` or `rename` on this node */
+		uint32_t disks; /* namesake_hash_disks() of the members when the node last used them */
+	} name;
 };
+
+uint32_t node_record_hash_name(const char *name);
+
+/* What `create` and `rename` record. */
+struct recorded_name node_record_given_name(const char *name);
 
 /* The record's node has written this heartbeat, and has forgotten nothing since. `record` may be NULL. */
 bool node_record_covers(const struct node_record *record, const struct heartbeat *heartbeat);
@@ -66,13 +82,20 @@ struct recorded_disk *node_record_add_disk(struct node_record *record, const str
 void write_node_record(struct bytes_writer *writer, const struct node_record *record);
 void read_node_record(struct bytes_reader *reader, struct node_record *ret_record);
 
-/* The file. That of another node or machine does not decode, except for the fact that the mirror has ended. */
+/*
+ * The file. That of another node or machine does not decode, except for the fact that the mirror has ended. One that mirrorlogctl
+ * has created belongs to any node.
+ */
 void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,
 			uint8_t ret_sector[SECTOR_BYTES]);
 bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint64_t machine,
 			struct node_record *ret_record);
 
-/* Notes in a file that the mirror has ended. If it is no record of that mirror, it becomes one. */
+/* For mirrorlogctl, which knows no node ID. */
+bool node_record_decode_any(const uint8_t sector[SECTOR_BYTES], struct node_record *ret_record);
+
+/* These note in a file that the mirror has ended, or was given a name. If it is no record of that mirror, it becomes one. */
 void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror);
+void node_record_name(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror, const char *name);
 
 #endif

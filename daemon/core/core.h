@@ -24,6 +24,7 @@
 #include "protocol/local/control.h"
 #include "protocol/local/route_plan.h"
 #include "protocol/local/table_plan.h"
+#include "protocol/namesake.h"
 
 #define CORE_NS_PER_S UINT64_C(1000000000)
 
@@ -176,6 +177,8 @@ struct event {
 			size_t count;
 			leg_set_t
 			    overwritten; /* those of `mapped` that are readable, but have no superblock of the mirror */
+			const struct other_disk *others; /* only after a search by name */
+			size_t other_count;
 		} found;
 		/* `errors` are 0 or negative errnos, in the order of the effect's disks. */
 		struct {

@@ -64,9 +64,9 @@ setup_sources = files(
 )
 command_sources = files(
   'client/connection.c',
-  'client/ending.c',
   'client/name.c',
   'client/old_answer.c',
+  'client/records.c',
   'client/reserve.c',
   'disks/copies.c',
   'disks/guard.c',

@@ -155,6 +155,7 @@ static const struct {
     [CONTROL_COPY_RESUME] = {"copy-resume", 0},
     [CONTROL_COPY_RATE] = {"copy-rate", RATE},
     [CONTROL_ENDED] = {"ended", NAME},
+    [CONTROL_NAMED] = {"named", NAME | UUID},
     [CONTROL_CONFIRM_DEAD] = {"confirm-dead", NODE},
     [CONTROL_CONFIRM_DEAD_FORCED] = {"confirm-dead-forced", NODE},
     [CONTROL_FAIL_KEPT] = {"fail-kept", UUID},

@@ -27,6 +27,7 @@
  *                                node wants or has the reservation
  *   check-unused                 "name": a UUID. Refused if a member of the group uses or joins that mirror
  *   ended                        "name": the UUID of a mirror that is being destroyed or released. Refused until that is stored
+ *   named                        "name", "uuid": that mirror was created or renamed
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   accept-block                 "name", "block": NUMBER
  *   accept-loss                  "name"
@@ -103,6 +104,7 @@ enum control_request_type {
 	CONTROL_ENDED,
 	CONTROL_CONFIRM_DEAD_FORCED,
 	CONTROL_SET_SOURCE,
+	CONTROL_NAMED,
 	CONTROL_REQUEST_END
 };
 

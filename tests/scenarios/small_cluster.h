@@ -233,6 +233,10 @@ struct superblock label_on_disk(const struct small_cluster *cluster, unsigned le
 uint8_t *metadata_on_disk(struct small_cluster *cluster, unsigned leg);
 uint8_t *data_on_disk(struct small_cluster *cluster, unsigned leg, region_t region);
 
+/* On its disks. A search by name finds the first mirror with that name that is not hidden, and also sees mirror 0 unless it is. */
+void mirror_is_renamed(struct small_cluster *cluster, unsigned index, const char *name);
+void mirror_is_hidden(struct small_cluster *cluster, unsigned index, bool is_hidden);
+
 /* As mirrorlogctl writes it to a blank superblock area. */
 void label_write(const struct superblock *label, uint8_t *disk);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "daemon/core/managed/status.h"
+#include "tests/scenarios/disk_incidents.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define OWN	"00000000-1111-1111-1111-111111111111"
@@ -182,6 +183,212 @@ static void interrupted_activation_continues_beside_a_foreign_disk(void **state)
 	core_status_free(status);
 }
 
+/* --- the mirror that a node knows by the name --- */
+
+#define KNOWS "knows " MIRROR " as the mirror "
+
+static void use(struct small_cluster *cluster, node_id_t node, const char *word, const char *expected_id)
+{
+	const struct control_request request = command_for(CONTROL_ACTIVATE, word);
+	struct status_mirror mirror;
+	struct core_status *status;
+	struct uuid expected;
+
+	assert_int_equal(command(cluster, node, &request, NULL), 0);
+	pass_ms(cluster, 5000);
+	mirror = status_on(cluster, node);
+	assert_true(uuid_from_text(expected_id, &expected));
+	assert_true(mirror.active && uuid_equal(&mirror.mirror, &expected));
+	status = status_of(cluster, node);
+	assert_int_equal(status->refusal_count, 0);
+	core_status_free(status);
+	assert_int_equal(command(cluster, node,
+				 &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR}, NULL),
+			 0);
+}
+
+static void only_the_second_is_visible(struct small_cluster *cluster)
+{
+	mirror_is_hidden(cluster, 0, true);
+	mirror_is_renamed(cluster, 1, MIRROR);
+}
+
+static void assert_refused(struct small_cluster *cluster, const char *known, const char *advice)
+{
+	uint64_t writes_before = work_of(cluster).effects[EFFECT_WRITE];
+	struct core_status *status;
+
+	assert_contains(refusal(cluster, 1), known);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), -EINVAL);
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], writes_before);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirror_count, 0);
+	assert_int_equal(status->refusal_count, 1);
+	assert_string_equal(status->refusals[0].name, MIRROR);
+	assert_contains(status->refusals[0].text, known);
+	assert_string_equal(strstr(status->refusals[0].text, "mirrorlogctl activate ") +
+				strlen("mirrorlogctl activate "),
+			    advice);
+	core_status_free(status);
+}
+
+static void reboot(struct small_cluster *cluster, node_id_t node)
+{
+	node_start(cluster, node, true);
+	pass_ms(cluster, 100);
+}
+
+static void name_is_given(struct small_cluster *cluster, node_id_t node, const char *id)
+{
+	struct control_request request = command_for(CONTROL_NAMED, MIRROR);
+
+	(void)snprintf(request.uuid, sizeof(request.uuid), "%s", id);
+	assert_int_equal(command(cluster, node, &request, NULL), 0);
+	pass_ms(cluster, 100);
+}
+
+static void namesake_is_refused_until_the_own_disks_appear(void **state)
+{
+	use(*state, 1, MIRROR, OWN);
+	node_kill_daemon(*state, 1);
+	reboot(*state, 1);
+	only_the_second_is_visible(*state);
+	assert_refused(*state, KNOWS OWN, SECOND);
+	mirror_is_hidden(*state, 0, false);
+	use(*state, 1, MIRROR, OWN);
+}
+
+static void use_by_another_node_is_no_consent(void **state)
+{
+	use(*state, 1, MIRROR, OWN);
+	only_the_second_is_visible(*state);
+	use(*state, 2, MIRROR, SECOND);
+	assert_refused(*state, KNOWS OWN, SECOND);
+}
+
+/* Node 2 has created the first mirror, which must not win the name back. */
+static void activation_by_uuid_passes_the_name_on(void **state)
+{
+	name_is_given(*state, 2, OWN);
+	use(*state, 1, MIRROR, OWN);
+	only_the_second_is_visible(*state);
+	assert_refused(*state, KNOWS OWN, SECOND);
+	use(*state, 1, SECOND, SECOND);
+	use(*state, 1, MIRROR, SECOND);
+	mirror_is_hidden(*state, 0, false);
+	assert_refused(*state, KNOWS SECOND, OWN);
+}
+
+static void mirror_that_was_destroyed_during_an_absence_frees_its_name(void **state)
+{
+	const struct control_request ended = command_for(CONTROL_ENDED, OWN);
+
+	use(*state, 1, MIRROR, OWN);
+	node_kill_daemon(*state, 1);
+	(void)command(*state, 2, &ended, NULL);
+	pass_ms(*state, 100);
+	assert_int_equal(command(*state, 2, &ended, NULL), 0);
+	only_the_second_is_visible(*state);
+	reboot(*state, 1);
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void mirror_that_a_member_has_created_takes_the_name(void **state)
+{
+	use(*state, 1, MIRROR, OWN);
+	node_kill_daemon(*state, 1);
+	only_the_second_is_visible(*state);
+	name_is_given(*state, 2, SECOND);
+	use(*state, 2, MIRROR, SECOND);
+	reboot(*state, 1);
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void mirror_on_the_same_disks_takes_the_name(void **state)
+{
+	leg_has_wwid(*state, 0, "naa.1");
+	leg_has_wwid(*state, 1, "naa.2");
+	use(*state, 1, MIRROR, OWN);
+	only_the_second_is_visible(*state);
+	leg_has_wwid(*state, 0, "naa.2");
+	leg_has_wwid(*state, 1, "naa.3");
+	assert_refused(*state, KNOWS OWN, SECOND);
+	leg_has_wwid(*state, 1, "naa.1");
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void mirror_that_was_only_created_holds_no_name(void **state)
+{
+	name_is_given(*state, 1, OWN);
+	only_the_second_is_visible(*state);
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void renamed_mirror_frees_its_name(void **state)
+{
+	use(*state, 1, MIRROR, OWN);
+	mirror_is_renamed(*state, 0, "other");
+	mirror_is_renamed(*state, 1, MIRROR);
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void advice_for_an_ambiguous_name_activates_the_known_mirror(void **state)
+{
+	foreign_disk_is_made(*state);
+	use(*state, 1, MIRROR, OWN);
+	snapshot_appears(*state, 0);
+	leg_fails(*state, 1, NODE_NONE, true);
+	assert_refused(*state, FOREIGN " on /dev/snapshot", OWN);
+}
+
+static void record_is_of_release_0_6(struct small_cluster *cluster)
+{
+	struct record_file *file = record_file_of(cluster, 1);
+	struct node_record record;
+
+	node_kill_daemon(cluster, 1);
+	assert_true(node_record_decode(file->sector, 1, 1, &record));
+	record.name = (struct recorded_name){.hash = NAME_UNRECORDED};
+	node_record_encode(&record, 1, 1, file->sector);
+}
+
+/* The harness stores no record of the second mirror, so after a power cut nobody knows of its use. */
+static void record_without_a_name_refuses_a_mirror_from_outside(void **state)
+{
+	use(*state, 1, MIRROR, OWN);
+	only_the_second_is_visible(*state);
+	use(*state, 2, MIRROR, SECOND);
+	record_is_of_release_0_6(*state);
+	node_kill_daemon(*state, 2);
+	node_kill_daemon(*state, 3);
+	for (node_id_t node = 1; node <= 3; node++)
+		reboot(*state, node);
+	assert_refused(*state, "may have known " MIRROR " as the mirror " OWN, SECOND);
+	use(*state, 2, MIRROR, SECOND);
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void record_without_a_name_lets_a_new_mirror_start(void **state)
+{
+	use(*state, 1, MIRROR, OWN);
+	record_is_of_release_0_6(*state);
+	reboot(*state, 1);
+	only_the_second_is_visible(*state);
+	use(*state, 1, MIRROR, SECOND);
+}
+
+static void upgrade_of_an_active_node_records_the_name(void **state)
+{
+	activate(*state, 1);
+	pass_ms(*state, 5000);
+	record_is_of_release_0_6(*state);
+	node_start(*state, 1, false);
+	pass_ms(*state, 10000);
+	deactivate(*state, 1);
+	only_the_second_is_visible(*state);
+	assert_refused(*state, KNOWS OWN, SECOND);
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -195,6 +402,18 @@ int main(void)
 	    TEST(interrupted_rename_of_a_converted_mirror_is_decided_too),
 	    TEST(restarted_daemon_keeps_the_name_of_the_devices),
 	    TEST(interrupted_activation_continues_beside_a_foreign_disk),
+	    TEST(namesake_is_refused_until_the_own_disks_appear),
+	    TEST(use_by_another_node_is_no_consent),
+	    TEST(activation_by_uuid_passes_the_name_on),
+	    TEST(mirror_that_was_destroyed_during_an_absence_frees_its_name),
+	    TEST(mirror_that_a_member_has_created_takes_the_name),
+	    TEST(mirror_on_the_same_disks_takes_the_name),
+	    TEST(mirror_that_was_only_created_holds_no_name),
+	    TEST(renamed_mirror_frees_its_name),
+	    TEST(advice_for_an_ambiguous_name_activates_the_known_mirror),
+	    TEST(record_without_a_name_refuses_a_mirror_from_outside),
+	    TEST(record_without_a_name_lets_a_new_mirror_start),
+	    TEST(upgrade_of_an_active_node_records_the_name),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -65,7 +65,7 @@ const char *search_finds(unsigned device_set)
 	search_hurry(here);
 	(void)search_start(here, "");
 	if (here->phase == PHASE_FINDING)
-		return search_choose(here, found, count);
+		return search_choose(here, &(struct event){.found = {.disks = found, .count = count}});
 	search_ended(here, found, count);
 	return NULL;
 }

@@ -95,6 +95,7 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_ACCEPT_LOSS, .name = "data"},
 	    {.type = CONTROL_SET_SOURCE, .name = "data", .change = {.leg = 3, .disk = {{9}}}},
 	    {.type = CONTROL_ENDED, .name = "data"},
+	    {.type = CONTROL_NAMED, .name = "data", .uuid = "77777777-7777-7777-7777-777777777777"},
 	    {.type = CONTROL_SET, .name = "data", .settings = {.given = {true}, .values = {600}}},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};

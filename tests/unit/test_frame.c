@@ -334,6 +334,27 @@ static void test_names(void **state)
 	assert_string_equal(record_name(RECORD_END), "unknown");
 }
 
+static void test_node_record_of_release_0_6(void **state)
+{
+	const struct node_record record = {.horizon.generation = 7, .name = {6, true, 5}};
+	const size_t name_bytes = 9;
+	uint8_t bytes[SECTOR_BYTES];
+	struct bytes_writer writer;
+	struct bytes_reader reader;
+	struct node_record read;
+
+	(void)state;
+	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
+	write_node_record(&writer, &record);
+	for (size_t cut = 0; cut <= name_bytes; cut += name_bytes) {
+		bytes_reader_init(&reader, bytes, writer.size - cut);
+		read_node_record(&reader, &read);
+		assert_false(reader.failed);
+		assert_int_equal(read.horizon.generation, 7);
+		assert_int_equal(read.name.hash, cut == 0 ? 6 : NAME_UNRECORDED);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -348,6 +369,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_members_out_of_order, begin, end),
 	    cmocka_unit_test_setup_teardown(test_frame_of_most_regions, begin, end),
 	    cmocka_unit_test(test_names),
+	    cmocka_unit_test(test_node_record_of_release_0_6),
 	};
 
 	return cmocka_run_group_tests_name("frame", tests, NULL, NULL);

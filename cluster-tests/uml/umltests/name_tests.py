@@ -5,12 +5,13 @@ import json
 import os
 import shutil
 
-from umlcluster.daemon import Daemon
+from umlcluster.daemon import Daemon, daemons_start
 from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD
-from umlcluster.lab import test
+from umlcluster.lab import Lab, test
 from umlcluster.mirror import Mirror
 from umlcluster.mixed import RELEASE_0_2, RELEASE_0_3, RELEASE_0_4
+from umlcluster.node import Node
 from umlcluster.release import build_release
 from umlcluster.single_node import single_node_mirror
 
@@ -92,6 +93,81 @@ def foreign_mirror_of_one_name(lab):
     expect_equal("the data under the new name", checksum(node, "other"), written)
     mirror.tell(node, "deactivate", "other")
     expect_in("no disk of this node belongs", refusal(node, "activate", "data"))
+
+
+@test
+def guest_mirror_of_one_name(lab: Lab) -> None:
+    """A host whose own disks are late neither starts nor changes the mirror `data` of a guest, unless it is given the UUID."""
+    cluster = lab.cluster(2, corosync=False, leg_mib=32)
+    host, guest = cluster.nodes
+    daemons, mirror = daemons_start(cluster, cluster_kind="none", fencing="none"), Mirror(cluster)
+    daemon = daemons[host]
+
+    def attach(node: Node, owner: str) -> list[str]:
+        """Each owner has two LUNs, which are parts of the shared disks."""
+        for disk in "leg0", "leg1":
+            offset = 2048 if owner == "host" else 32768
+            node.run("dmsetup", "create", f"{owner}-{disk}", "--table", f"0 24576 linear {cluster.disk_number(disk)} {offset}")
+        return [f"--leg=/dev/mapper/{owner}-{disk}" for disk in ("leg0", "leg1")]
+
+    def detach(owner: str) -> None:
+        host.run("dmsetup", "remove", f"{owner}-leg0", f"{owner}-leg1")
+
+    def use(node: Node, word: str = "data") -> str:
+        mirror.tell(node, "activate", word)
+        written = checksum(node, "data")
+        mirror.deactivate(node)
+        return written
+
+    ids, sums = {}, {}
+    for node, owner in (host, "host"), (guest, "guest"):
+        mirror.tell(node, "create", "data", *attach(node, owner), "--assume-clean")
+        mirror.activate(node)
+        node.shell(FILL)
+        ids[owner], sums[owner] = daemons[node].mirror_status("data")["uuid"], checksum(node, "data")
+        mirror.deactivate(node)
+    daemons[guest].stop()
+    daemon.stop()
+    detach("host")
+    attach(host, "guest")
+    daemon.start()
+    daemon.ready_wait()
+
+    for words in ("destroy",), ("rename", "other"), ("keep", "0"), ("erase", "1"), ("release", "0"), ("activate", "--degraded"), (
+            "activate",):
+        said = refusal(host, words[0], "data", *words[1:])
+        expect_in(f"knows data as the mirror {ids['host']}, but sees only another one of that name: {ids['guest']}", said)
+    expect_in(f"mirrorlogctl activate {ids['guest']}", said)
+    expect_in(ids["host"], mirror.tell(host, "status"))
+    expect_in("CRITICAL", host.shell(f"{CTL} check data || [ $? = 2 ]"))
+
+    attach(host, "host")
+    expect_in(f"mirrorlogctl activate {ids['host']}", refusal(host, "activate", "data"))
+    detach("guest")
+    expect_equal("the data once the host's disks are there", use(host), sums["host"])
+    expect_equal("the refusals", daemon.status()["refused"], [])
+
+    detach("host")
+    attach(host, "guest")
+    expect_equal("the data by UUID", use(host, ids["guest"]), sums["guest"])
+    expect_equal("the data by name from then on", use(host), sums["guest"])
+
+    # Without a daemon, another mirror is created while the disks of that one are absent.
+    daemon.stop()
+    detach("guest")
+    mirror.tell(host, "create", "data", *attach(host, "host"), "--assume-clean", "--wipe")
+    daemon.start()
+    daemon.ready_wait()
+    use(host)
+
+    # The guest renames its mirror, which the host has used last, and creates another with the old name.
+    detach("host")
+    attach(host, "guest")
+    use(host, ids["guest"])
+    mirror.tell(guest, "rename", "data", "other", "--assume-inactive")
+    mirror.tell(guest, "create", "data", *attach(guest, "host"), "--assume-clean", "--wipe")
+    attach(host, "host")
+    use(host)
 
 
 @test

@@ -176,7 +176,7 @@ struct status_mirror {
 	unsigned active_count;
 };
 
-/* An activation that was refused for lack of a disk. */
+/* An activation that was refused for lack of a disk, or for its name. */
 struct status_refusal {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;

@@ -11,7 +11,7 @@
 #include "daemon/ctl/adoption/relocation.h"
 #include "daemon/ctl/adoption/restoration.h"
 #include "daemon/ctl/adoption/stranding.h"
-#include "daemon/ctl/client/ending.h"
+#include "daemon/ctl/client/records.h"
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/guard.h"
 #include "protocol/disk/salvage.h"
@@ -134,7 +134,7 @@ static bool begin(struct guard *guard, const struct restoration *restoration)
 /* The end of an alias leaves the mirror as it is. */
 static bool finish(const struct restoration *restoration, bool *ret_is_lacking)
 {
-	ending_record(restoration->arguments, &restoration->transit.mirror);
+	records_note_end(restoration->arguments, &restoration->transit.mirror);
 	if (!restoration_finish(restoration, ret_is_lacking))
 		return false;
 	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,
@@ -209,8 +209,8 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	struct guard guard;
 	bool good;
 
-	if (mirror == NULL || !is_supported(found, mirror) || !inventory_is_unique(found, leg) ||
-	    !is_releasable(mirror, leg))
+	if (mirror == NULL || !inventory_is_expected(arguments, found, mirror) ||
+	    !is_supported(found, mirror) || !inventory_is_unique(found, leg) || !is_releasable(mirror, leg))
 		return false;
 	good = guard_begin_departure(&guard, arguments, mirror, leg) && copy_review(mirror, leg, &review) &&
 	       is_accepted(arguments, &review) && guard_excludes_late_writes(&guard) &&

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/client/records.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/reuse.h"
@@ -396,6 +397,7 @@ enum exit_status create_end(const struct arguments *arguments, struct new_disks 
 		disk_close(&disks->items[leg]);
 	if (label == NULL)
 		return STATUS_FAILED;
+	records_note_name(arguments, &label->mirror, label->name);
 	if (!can_be_activated(arguments, label))
 		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
 			       label->name);

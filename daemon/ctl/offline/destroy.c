@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl destroy: the disks of a mirror belong to nobody any more. */
 #include "daemon/ctl/adoption/stranding.h"
-#include "daemon/ctl/client/ending.h"
+#include "daemon/ctl/client/records.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
 
@@ -10,7 +10,7 @@ static bool erase_claimed(const struct guard *guard)
 {
 	bool good = true;
 
-	ending_record(guard->arguments, &guard->mirror->current->label.mirror);
+	records_note_end(guard->arguments, &guard->mirror->current->label.mirror);
 	for (size_t i = 0; i < guard->claimed_count; i++)
 		good = metadata_clear_label(&guard->disks[i].disk) && good;
 	if (!good)
@@ -43,7 +43,8 @@ enum exit_status command_destroy(const struct arguments *arguments)
 	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	mirror = inventory_mirror(&found, arguments->words[0]);
-	good = mirror != NULL && destroy(arguments, mirror);
+	good = mirror != NULL && inventory_is_expected(arguments, &found, mirror) &&
+	       destroy(arguments, mirror);
 	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }

@@ -81,6 +81,8 @@ enum exit_status command_erase(const struct arguments *arguments)
 		   ? inventory_named_disk(&found, arguments->words[0], arguments->words[1])
 		   : NULL;
 	mirror = inventory_mirror_of(&found, disk);
+	if (mirror != NULL && !inventory_is_expected(arguments, &found, mirror))
+		mirror = NULL;
 	if (mirror != NULL && inventory_role(mirror, disk) == ROLE_SPARE)
 		status = remove_spare(*arguments, disk);
 	else if (mirror != NULL && inventory_is_unique(&found, disk) && has_left(mirror, disk) &&

@@ -37,8 +37,11 @@ static const struct labelled_disk *find_kept(const struct arguments *arguments,
 	const struct labelled_disk *disk = inventory_is_supported(found, name)
 					       ? inventory_named_disk(found, name, arguments->words[1])
 					       : NULL;
+	const struct found_mirror *mirror = inventory_mirror_of(found, disk);
 
-	return disk != NULL && is_complete(inventory_mirror_of(found, disk), disk) ? disk : NULL;
+	return mirror != NULL && inventory_is_expected(arguments, found, mirror) && is_complete(mirror, disk)
+		   ? disk
+		   : NULL;
 }
 
 /* --- the change --- */

@@ -11,6 +11,7 @@
 
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/client/records.h"
 #include "daemon/ctl/disks/slots.h"
 
 /* --- checks --- */
@@ -155,9 +156,12 @@ enum exit_status command_rename(const struct arguments *arguments)
 	if (!name_is_usable(name) || !inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	mirror = inventory_mirror(&found, arguments->words[0]);
-	good = mirror != NULL && new_name_is_free(&found, mirror, name) && rename_mirror(arguments, mirror);
-	if (good)
+	good = mirror != NULL && inventory_is_expected(arguments, &found, mirror) &&
+	       new_name_is_free(&found, mirror, name) && rename_mirror(arguments, mirror);
+	if (good) {
+		records_note_name(arguments, &mirror->current->label.mirror, name);
 		print_result(mirror, name);
+	}
 	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }

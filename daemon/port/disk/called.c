@@ -30,3 +30,16 @@ bool called_selects(const struct find_wanted *wanted, const struct labelled_disk
 			return true;
 	return false;
 }
+
+size_t called_others(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count,
+		     struct other_disk *ret_others)
+{
+	size_t other_count = 0;
+
+	for (const struct labelled_disk *disk = disks; disk < disks + count; disk++)
+		if (disk->error == 0 && disk->verdict == SUPERBLOCK_GOOD &&
+		    !called_selects(wanted, disk, disks, count))
+			ret_others[other_count++] = (struct other_disk){disk->label.mirror,
+									disk->label.generation};
+	return other_count;
+}

@@ -4,6 +4,7 @@
 #define DAEMON_PORT_CALLED_H
 
 #include "daemon/port/disk/find.h"
+#include "protocol/namesake.h"
 
 /*
  * True if `disk`, one of `disks`, belongs to a wanted mirror, whatever name the disk itself has. A disk that has missed a rename
@@ -11,5 +12,9 @@
  */
 bool called_selects(const struct find_wanted *wanted, const struct labelled_disk *disk,
 		    const struct labelled_disk *disks, size_t count);
+
+/* The disks of all other mirrors. `ret_others` has room for `count`. Returns their number. */
+size_t called_others(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count,
+		     struct other_disk *ret_others);
 
 #endif

@@ -44,6 +44,8 @@ struct search {
 	struct labelled_disk *labelled; /* the disks of the mirror */
 	enum udev_state *udev_states;	/* of each of them */
 	size_t count;
+	struct other_disk *others;
+	size_t other_count;
 	bool large_sectors; /* one of them has more than 512 bytes */
 	bool waited;
 	char waits_for[FIND_PATH_BYTES]; /* a disk; empty: it did not wait */
@@ -56,6 +58,7 @@ static void search_free(struct search *search)
 {
 	LIST_REMOVE(search, entry);
 	free(search->opened);
+	free(search->others);
 	free(search->udev_states);
 	find_free(search->labelled, search->count);
 	free(search);
@@ -211,7 +214,10 @@ static void search_answer(struct search *search)
 	struct found_disk *found = port_alloc((search->opened_count + 1) * sizeof(*found));
 	struct event event = {.type = EVENT_FOUND,
 			      .token = search->token,
-			      .found = {.disks = found, .overwritten = search->overwritten}};
+			      .found = {.disks = found,
+					.overwritten = search->overwritten,
+					.others = search->others,
+					.other_count = search->other_count}};
 	struct disks *disks = search->disks;
 
 	for (size_t i = 0; i < search->opened_count; i++) {
@@ -352,6 +358,12 @@ static void matches_take(struct search *search, const struct label_scan *scan)
 		own->bytes = port_alloc(SUPERBLOCK_AREA_BYTES);
 		memcpy(own->bytes, scan->labelled[i].bytes, SUPERBLOCK_AREA_BYTES);
 		search->count++;
+	}
+	if (search->name[0] != '\0') {
+		free(search->others);
+		search->others = port_alloc((scan->count + 1) * sizeof(*search->others));
+		search->other_count = called_others(&search->wanted, scan->labelled, scan->count,
+						    search->others);
 	}
 	search->overwritten = overwritten_legs(search, scan);
 	search->stage = SEARCH_OPENS;

@@ -1,7 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/discovery/naming.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/node/records.h"
+#include "daemon/core/managed/node/refusals.h"
+
+/* A member has created or renamed that mirror. This no longer counts once this node has passed the name on to another one. */
+static bool was_named_in_cluster(const struct context *context, const struct uuid *mirror)
+{
+	const struct node_record *own = records_of(context->host, context->node, mirror);
+
+	if (own != NULL && own->name.hash == NAME_LOST)
+		return false;
+	NODE_FOREACH (node, nodes_members(context)) {
+		const struct node_record *record = records_of(context->host, node, mirror);
+
+		if (namesake_is_expected(record, context->name) && record->name.is_given)
+			return true;
+	}
+	return false;
+}
+
+static bool is_expected(const struct context *context, const struct screened_disk *disk)
+{
+	const struct uuid *mirror = &disk->superblock.mirror;
+
+	return namesake_is_expected(records_of(context->host, context->node, mirror), context->name) ||
+	       was_named_in_cluster(context, mirror);
+}
 
 /* How incomplete the mirror is by this superblock: 2 for each disk that is needed and absent, 1 for a leg that is out. */
 static unsigned deficit(const struct screened_disk *disk, const struct screened_disk *disks, unsigned count)
@@ -20,15 +49,26 @@ static unsigned deficit(const struct screened_disk *disk, const struct screened_
 	return sum;
 }
 
-/* The advice names the most complete mirror, because a stray disk cannot be activated by itself. */
-const char *naming_ambiguity(const struct context *context, const struct screened_disk *disks, unsigned count)
+/* A disk of the mirror that this node expects, or else of the most complete one: a stray disk cannot be activated by itself. */
+static const struct screened_disk *likeliest(const struct context *context, const struct screened_disk *disks,
+					     unsigned count)
 {
-	const struct screened_disk *best = disks, *other = NULL;
+	const struct screened_disk *best = disks;
+
+	for (const struct screened_disk *disk = disks + 1; disk < disks + count; disk++)
+		if (is_expected(context, disk) == is_expected(context, best)
+			? deficit(disk, disks, count) < deficit(best, disks, count)
+			: is_expected(context, disk))
+			best = disk;
+	return best;
+}
+
+static const char *ambiguity(const struct context *context, const struct screened_disk *best,
+			     const struct screened_disk *disks, unsigned count)
+{
+	const struct screened_disk *other = NULL;
 	char best_id[UUID_TEXT_BYTES], other_id[UUID_TEXT_BYTES];
 
-	for (unsigned i = 1; i < count; i++)
-		if (deficit(&disks[i], disks, count) < deficit(best, disks, count))
-			best = &disks[i];
 	for (unsigned i = 0; i < count && other == NULL; i++)
 		if (!uuid_equal(&disks[i].superblock.mirror, &best->superblock.mirror))
 			other = &disks[i];
@@ -41,6 +81,53 @@ const char *naming_ambiguity(const struct context *context, const struct screene
 	    "two mirrors have the name %s: %s is on %s, and %s on %s. To change one name, see "
 	    "`rename` in mirrorlogctl(8). Next, if you mean the first: mirrorlogctl activate %s",
 	    context->name, best_id, best->disk->path, other_id, other->disk->path, best_id);
+}
+
+static const char *conflict(const struct context *context, const struct screened_disk *best,
+			    const struct screened_disk *disks, unsigned count, const struct event *event)
+{
+	const struct uuid *mirror = &best->superblock.mirror;
+	struct namesake found = {.name = context->name,
+				 .superblock = &best->superblock,
+				 .record = records_of(context->host, context->node, mirror),
+				 .others = event->found.others,
+				 .other_count = event->found.other_count};
+	char text[NAMESAKE_TEXT_BYTES], id[UUID_TEXT_BYTES];
+	const struct node_record *known;
+	const char *wwids[FOUND_MAX];
+
+	for (unsigned i = 0; i < count; i++)
+		wwids[i] = disks[i].disk->wwid;
+	found.disks = namesake_hash_disks(wwids, count);
+	known = records_conflict(context->host, &found);
+	if (known == NULL || was_named_in_cluster(context, mirror))
+		return NULL;
+	uuid_format(mirror, id);
+	return effect_text(&context->host->effects,
+			   "%s. To use the second under that name from now on: mirrorlogctl activate %s",
+			   namesake_describe(&found, best->disk->path, known, text), id);
+}
+
+const char *naming_check(const struct context *context, const struct screened_disk *disks, unsigned count,
+			 const struct event *event)
+{
+	struct status_refusal refusal = {.at_s = context->host->wall_s, .visible_data = "unknown"};
+	const struct screened_disk *best;
+	const char *why;
+
+	if (count == 0 || context_is_identified(context))
+		return NULL;
+	best = likeliest(context, disks, count);
+	why = ambiguity(context, best, disks, count);
+	if (why == NULL)
+		why = conflict(context, best, disks, count, event);
+	if (why == NULL)
+		return NULL;
+	refusal.mirror = best->superblock.mirror;
+	(void)snprintf(refusal.name, sizeof(refusal.name), "%s", context->name);
+	(void)snprintf(refusal.text, sizeof(refusal.text), "%s", why);
+	refusals_note(context->host, &refusal, 0);
+	return why;
 }
 
 const char *naming_choose(const struct context *context, const struct superblock *chosen,

@@ -5,9 +5,12 @@
 
 #include "daemon/core/managed/discovery/screening.h"
 
-/* NULL if all disks belong to one mirror. Otherwise the refusal, which lives as long as the effects of this step. */
-const char *naming_ambiguity(const struct context *context, const struct screened_disk *disks,
-			     unsigned count);
+/*
+ * NULL if all disks of the search in `event` belong to one mirror, and this node knows no other by that name. Otherwise the refusal,
+ * which is recorded for the status, and lives as long as the effects of this step.
+ */
+const char *naming_check(const struct context *context, const struct screened_disk *disks, unsigned count,
+			 const struct event *event);
 
 /*
  * The name among the superblocks with the generation of `chosen`: the one that the command gave, or else that on the source. A

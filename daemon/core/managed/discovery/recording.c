@@ -101,6 +101,17 @@ static void record_leg(const struct superblock *superblock, unsigned leg, struct
 		disk->since_s = superblock->legs[leg].since_s;
 }
 
+static void take_name(const struct context *context)
+{
+	const char *wwids[LEGS];
+	unsigned count = 0;
+
+	for (leg_set_t legs = superblock_members(&context->superblock); legs != 0; legs &= legs - 1)
+		wwids[count++] = disks_get(context, leg_set_first(legs))->wwid;
+	records_take_name(context->host, context->recording->own, context->superblock.name,
+			  namesake_hash_disks(wwids, count));
+}
+
 static void check_epoch(const struct superblock *superblock, const struct node_record *record)
 {
 	unsigned in_sync = 0;
@@ -135,6 +146,7 @@ static void record_epoch(const struct context *context)
 			record_leg(superblock, leg, record);
 	record_receipts(context, record);
 	record_cluster(context, record);
+	take_name(context);
 	record->horizon = node_record_own_horizon(record);
 	*recording = (struct recording){.own = recording->own,
 					.generation = superblock->generation,

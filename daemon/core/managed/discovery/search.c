@@ -267,8 +267,10 @@ const char *search_conclude(const struct context *context, struct evidence evide
 	return refusal;
 }
 
-static const char *choose(struct context *context, const struct found_disk *found, size_t found_count)
+static const char *choose(struct context *context, const struct event *event)
 {
+	const struct found_disk *found = event->found.disks;
+	size_t found_count = event->found.count;
 	struct screened_disk disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
 	const struct superblock *superblock;
@@ -278,7 +280,7 @@ static const char *choose(struct context *context, const struct found_disk *foun
 		return "reading its disks again";
 	refusal = selection_check_format(context, found, found_count);
 	if (refusal == NULL)
-		refusal = naming_ambiguity(context, disks, count);
+		refusal = naming_check(context, disks, count, event);
 	if (refusal != NULL)
 		return refusal;
 	refusal = selection_choose_superblock(context, disks, count, &superblock);
@@ -292,16 +294,16 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	return open_legs(context, disks, count);
 }
 
-const char *search_choose(const struct context *context, const struct found_disk *found, size_t count)
+const char *search_choose(const struct context *context, const struct event *event)
 {
 	const char *refusal;
 
 	search_close_all(context); /* an earlier search may have gone by an outdated superblock */
-	refusal = choose(context->search->context, found, count);
+	refusal = choose(context->search->context, event);
 	back_off(context->search);
 	if (screening_is_pending(context))
 		search_hurry(context);
-	close_unused(context, found, count);
+	close_unused(context, event->found.disks, event->found.count);
 	return refusal;
 }
 

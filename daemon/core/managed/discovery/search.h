@@ -33,7 +33,7 @@ bool search_rescan_is_pending(const struct context *context);
  * A search for an activation has ended. Choose the superblock and open the disks. Returns NULL, or why not; that text lives as
  * long as the effects of this step.
  */
-const char *search_choose(const struct context *context, const struct found_disk *found, size_t count);
+const char *search_choose(const struct context *context, const struct event *event);
 
 /* After that has succeeded: NULL, or why the open disks do not suffice. */
 const char *search_conclude(const struct context *context, struct evidence evidence);

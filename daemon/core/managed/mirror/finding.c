@@ -60,7 +60,7 @@ static bool begin_loading(struct mirror *mirror)
 	INVARIANT(context->inherited || degraded_is_allowed(context) ||
 		  (superblock_members(&context->superblock) & ~disks_present(context)) == 0);
 	INVARIANT((superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
-	refusals_forget(context->host, &context->id);
+	refusals_forget(context->host, &context->id, context->superblock.name);
 	search_hurry(context);
 	degraded_note_disks(context);
 	heartbeat_remember(context, true);
@@ -69,9 +69,11 @@ static bool begin_loading(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_LOADING);
 }
 
-bool finding_search_ended(struct mirror *mirror, const struct found_disk *disks, size_t count)
+bool finding_search_ended(struct mirror *mirror, const struct event *event)
 {
 	const struct context *context = &mirror->context;
+	const struct found_disk *disks = event->found.disks;
+	size_t count = event->found.count;
 	bool is_first = !context_is_identified(context);
 	const char *refusal, *clash = is_first ? rival_has_disks(mirror, disks, count) : NULL;
 
@@ -79,7 +81,7 @@ bool finding_search_ended(struct mirror *mirror, const struct found_disk *disks,
 		lifecycle_refuse(mirror, clash);
 		return false;
 	}
-	refusal = search_choose(context, disks, count);
+	refusal = search_choose(context, event);
 	if (screening_is_pending(context))
 		return true;
 	recording_note_found(context);

@@ -8,6 +8,6 @@
 bool finding_advance(struct mirror *mirror);
 
 /* Returns false if the caller must close the disks. */
-bool finding_search_ended(struct mirror *mirror, const struct found_disk *disks, size_t count);
+bool finding_search_ended(struct mirror *mirror, const struct event *event);
 
 #endif

@@ -612,7 +612,7 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 	}
 	if (context_phase(&mirror->context) != PHASE_FINDING)
 		search_ended(&mirror->context, event->found.disks, event->found.count);
-	else if (!finding_search_ended(mirror, event->found.disks, event->found.count))
+	else if (!finding_search_ended(mirror, event))
 		return false;
 	search_check_inherited(&mirror->context, event);
 	return true;

@@ -128,6 +128,19 @@ static void note_end(struct core *core, const struct event *event)
 		answer(core, event->token, -EAGAIN, "the daemon has not stored its record");
 }
 
+static void note_name(struct core *core, const struct event *event)
+{
+	struct uuid id;
+
+	if (!uuid_from_text(event->command.uuid, &id)) {
+		answer(core, event->token, -EINVAL, "the mirror must be given by its UUID");
+		return;
+	}
+	records_change(&core->host, records_open(&core->host, &id))
+	    ->name = node_record_given_name(event->command.name);
+	answer(core, event->token, 0, "");
+}
+
 void commands_handle(struct core *core, const struct event *event)
 {
 	const struct control_request *command = &event->command;
@@ -143,6 +156,7 @@ void commands_handle(struct core *core, const struct event *event)
 	case CONTROL_CONFIRM_DEAD_FORCED: confirmation_begin(core, event); return;
 	case CONTROL_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
 	case CONTROL_ENDED: note_end(core, event); return;
+	case CONTROL_NAMED: note_name(core, event); return;
 	case CONTROL_CHECK_UNUSED: check_unused(core, event); return;
 	default: break;
 	}

@@ -134,6 +134,32 @@ bool records_end(struct host *host, const struct uuid *mirror)
 	return records_is_stored(own);
 }
 
+/* --- names --- */
+
+void records_take_name(struct host *host, struct own_record *own, const char *name, uint32_t disks)
+{
+	struct recorded_name *known = &records_change(host, own)->name;
+	uint32_t hash = node_record_hash_name(name);
+	struct own_record *other;
+
+	*known = (struct recorded_name){hash, known->is_given && known->hash == hash, disks};
+	LIST_FOREACH (other, &host->records.list, entry)
+		if (other != own && other->record.name.hash == hash)
+			records_change(host, other)->name = (struct recorded_name){.hash = NAME_LOST};
+}
+
+const struct node_record *records_conflict(const struct host *host, const struct namesake *found)
+{
+	const struct node_record *conflict = NULL;
+	const struct own_record *own;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		if (namesake_conflicts(found, &own->record) &&
+		    (conflict == NULL || conflict->name.hash == NAME_UNRECORDED))
+			conflict = &own->record;
+	return conflict;
+}
+
 /* --- storing --- */
 
 bool records_is_stored(const struct own_record *own)

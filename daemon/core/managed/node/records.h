@@ -32,6 +32,14 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 /* The mirror is being destroyed or released. Returns true once that is stored. */
 bool records_end(struct host *host, const struct uuid *mirror);
 
+/* --- names --- */
+
+/* This node uses that mirror under the name, so every other mirror loses it. */
+void records_take_name(struct host *host, struct own_record *own, const char *name, uint32_t disks);
+
+/* A record of this node that conflicts with that mirror, or NULL. */
+const struct node_record *records_conflict(const struct host *host, const struct namesake *found);
+
 /* --- storing --- */
 
 bool records_is_stored(const struct own_record *own);

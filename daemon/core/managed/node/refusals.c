@@ -2,6 +2,7 @@
 #include "daemon/core/managed/node/refusals.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/memory.h"
 #include "daemon/core/timers.h"
@@ -48,10 +49,20 @@ uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg
 	return refusal->since_ns;
 }
 
+static void withdraw_named(struct host *host, const char *name)
+{
+	struct refusal *refusal;
+
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		if (strcmp(refusal->status.name, name) == 0)
+			refusal->status.text[0] = '\0';
+}
+
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in)
 {
 	struct refusal *refusal = find_or_add(host, &status->mirror);
 
+	withdraw_named(host, status->name);
 	refusal->status = *status;
 	refusal->current_in = current_in;
 }
@@ -71,10 +82,11 @@ void refusals_check(struct host *host, const struct node_record *record, bool is
 	}
 }
 
-void refusals_forget(struct host *host, const struct uuid *mirror)
+void refusals_forget(struct host *host, const struct uuid *mirror, const char *name)
 {
 	struct refusal *refusal = find_or_add(host, mirror);
 
+	withdraw_named(host, name);
 	LIST_REMOVE(refusal, entry);
 	free(refusal);
 }

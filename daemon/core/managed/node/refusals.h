@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The mirrors whose last activation on this node was refused for lack of a disk, or waits for one. */
+/* The mirrors whose last activation on this node was refused for lack of a disk or for its name, or waits for a disk. */
 #ifndef DAEMON_CORE_MANAGED_NODE_REFUSALS_H
 #define DAEMON_CORE_MANAGED_NODE_REFUSALS_H
 
@@ -15,13 +15,14 @@ void refusals_fini(struct host *host);
 uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg_set_t missing,
 			       bool is_new_attempt);
 
-/* `current_in` is the generation of the visible disks if they have all writes, and otherwise 0. */
+/* Replaces any refusal with that name. `current_in` is the generation of the visible disks if they have all writes, and otherwise 0. */
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
 
 /* Withdraws a refusal that calls the visible data current, if the record goes beyond the generation that was visible. */
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal);
 
-void refusals_forget(struct host *host, const struct uuid *mirror);
+/* Also withdraws the refusal of another mirror with that name. */
+void refusals_forget(struct host *host, const struct uuid *mirror, const char *name);
 
 void refusals_describe(const struct host *host, struct core_status *status);
 

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* This node's records of mirrors (protocol/RECORDS), with or without a daemon. */
+#ifndef DAEMON_CTL_RECORDS_H
+#define DAEMON_CTL_RECORDS_H
+
+#include "daemon/ctl/commands.h"
+#include "protocol/namesake.h"
+
+/* Keeps the remaining disks of a destroyed or released mirror from starting by themselves. A failure is only a warning. */
+void records_note_end(const struct arguments *arguments, const struct uuid *mirror);
+
+/* Lets the mirror start under the name that a command has given it. After a failure it may need an activation by its UUID. */
+void records_note_name(const struct arguments *arguments, const struct uuid *mirror, const char *name);
+
+/* Returns true if a record conflicts with that mirror, whose `record` is ignored. */
+bool records_find_conflict(const struct arguments *arguments, struct namesake found,
+			   struct node_record *ret_other);
+
+#endif
