@@ -71,6 +71,26 @@ static void slow_leg_is_named_and_stays_up(void **state)
 	assert_string_equal(node_events(node), "");
 }
 
+static void lagging_source_is_named_with_the_command_but_no_warning(void **state)
+{
+	struct monitored_node *node = with_legs(state, 2);
+
+	assert_contains(node_text(node), "  the source is leg 0 on /dev/a\n");
+	assert_null(strstr(node->printed, "set-source"));
+	mirror.legs[0].lags = true;
+	mirror.legs[0].heartbeat_ns = 240000000;
+	mirror.legs[1].heartbeat_ns = 2000000;
+	assert_contains(node_text(node),
+			"leg 0 lags, perhaps because of its load: its heartbeats take 240 ms");
+	assert_contains(node->printed, "to read from leg 1 instead: mirrorlogctl set-source data 1\n");
+	assert_null(strstr(node->printed, "Next:"));
+	(void)node_check(node, NULL);
+	assert_int_equal(node->health, HEALTH_OK);
+	mirror.mismatched_regions = 1;
+	assert_null(strstr(node_text(node), "set-source"));
+	assert_contains(node->printed, "--repair, which keeps leg 0, the source");
+}
+
 static void replacement_and_index_are_told(void **state)
 {
 	struct monitored_node *node = with_legs(state, 3);
@@ -154,6 +174,7 @@ int main(void)
 	    WITH_NODE(two_legs_get_no_new_members),
 	    WITH_NODE(third_leg_has_a_site_and_metrics),
 	    WITH_NODE(slow_leg_is_named_and_stays_up),
+	    WITH_NODE(lagging_source_is_named_with_the_command_but_no_warning),
 	    WITH_NODE(replacement_and_index_are_told),
 	    WITH_NODE(advice_follows_the_flaws),
 	    WITH_NODE(verify_is_advised_only_with_two_legs_in_sync),
