@@ -333,7 +333,9 @@ static void update_upkeep(const struct context *context, const struct leg_change
 		upkeep->recent_failures++;
 	if (rules_is_new_disk(context, change))
 		upkeep->recent_failures = 0;
-	if (rules_is_new_disk(context, change) && !context_is_redundant(context))
+	/* A failed leg that keeps its disk may bring a difference back. */
+	if (rules_is_new_disk(context, change) &&
+	    leg_set_count(context->superblock.listed | leg_bit(change->leg)) == LEGS_MIN)
 		upkeep->verify.mismatched_regions = 0;
 }
 

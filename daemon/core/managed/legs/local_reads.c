@@ -99,7 +99,7 @@ static bool legs_are_changing(struct local_reads *reads, leg_set_t legs)
 static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
-	const struct flaws *flaws = &context->superblock.flaws;
+	const struct flaws *flaws = known_flaws_get(verify_flaws(reads->verify));
 	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads, legs);
 
 	if (!context_is_active(context) || context->host->is_stopping)

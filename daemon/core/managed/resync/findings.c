@@ -38,26 +38,53 @@ void findings_adopt(struct findings *findings, uint64_t count, bool keep_located
 		region_set_clear(&findings->located);
 }
 
-/* Returns true if there are any. */
-static bool note_resync_bits(struct findings *findings, const struct region_set *bits)
+static bool any_node_has_resync_bits(const struct context *context)
 {
-	region_set_union_with(&findings->resyncing, bits);
-	return !region_set_is_empty(bits);
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
+		if (!region_set_is_empty(&context_report(context, node)->resync_bits))
+			return true;
+	return !region_set_is_empty(slot_resync_bits(context->slot));
+}
+
+/* A node that joins may bring bits for a leg that has gone. Its resync scope leaves them out. */
+static void note_bits_of(struct findings *findings, const struct context *context, node_id_t node)
+{
+	struct region_set bits = REGION_SET_EMPTY, outside = REGION_SET_EMPTY;
+
+	region_set_copy(&bits, &context_report(context, node)->resync_bits);
+	if (context_is_redundant(context))
+		resync_scope_split(&peers_header(context->peers, node)->scope, &bits, &outside);
+	region_set_union_with(&findings->resyncing, &bits);
+	region_set_fini(&bits);
+	region_set_fini(&outside);
+}
+
+/* The bits for a further leg cause no copy between the others. They can outlast that leg, and the slot headers lag behind. */
+static void note_resync_bits(struct findings *findings, const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+
+	if (context_is_redundant(context)
+		? !findings->bits_are_for_all || superblock->proposal.wanted
+		: leg_set_count(superblock->listed | leg_change_legs(&superblock->proposal)) > LEGS_MIN)
+		return;
+	region_set_union_with(&findings->resyncing, slot_resync_bits(context->slot));
+	/* A node that is ahead may have its bits for a leg that is about to join. */
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
+		if (context_report(context, node)->record.generation == superblock->generation)
+			note_bits_of(findings, context, node);
 }
 
 void findings_drop_resynced(struct findings *findings, const struct context *context)
 {
-	bool is_redundant = context_is_redundant(context), is_pending;
+	bool is_whole = context_is_active(context) && context_legs_are_in_sync(context);
+	bool is_clean = is_whole && !any_node_has_resync_bits(context);
 
-	/* A rebuild does not write to the legs in sync. */
-	if (findings_count(findings) == 0 ||
-	    (is_redundant &&
-	     (context->superblock.proposal.wanted || superblock_rebuilding(&context->superblock) != 0)))
+	findings->bits_are_for_all = is_clean || (is_whole && findings->bits_are_for_all);
+	if (findings_count(findings) == 0)
 		return;
-	is_pending = note_resync_bits(findings, slot_resync_bits(context->slot));
-	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
-		is_pending |= note_resync_bits(findings, &context_report(context, node)->resync_bits);
-	if (is_pending || !is_redundant)
+	note_resync_bits(findings, context);
+	if (!is_clean || context->superblock.proposal.wanted)
 		return;
 	region_set_subtract(&findings->located, &findings->resyncing);
 	/* The bits of a `grow` precede its size. */

@@ -16,6 +16,7 @@ struct findings {
 	struct region_set resyncing; /* seen in a resync bitmap since the last resync has ended */
 	uint64_t
 	    recorded; /* by a verify whose regions this daemon does not know; they may be among `located` */
+	bool bits_are_for_all; /* the resync bitmaps have been empty since all legs are in sync */
 };
 
 void findings_fini(struct findings *findings);
