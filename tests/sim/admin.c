@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
@@ -41,6 +42,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	    [CONTROL_RESERVE] = "reserve",
 	    [CONTROL_ACCEPT_BLOCK] = "accept block",
 	    [CONTROL_CONFIRM_DEAD_FORCED] = "confirm dead by force",
+	    [CONTROL_SET_SOURCE] = "set source",
 	};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;
@@ -62,6 +64,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 		sim_trace(sim, number, "leg number %u %s%s, replaces %#x", command.change.leg,
 			  leg_change_name(command.change.state), command.change.removes ? " for good" : "",
 			  command.change.replaces);
+	differences_note_command(sim, mirror, &command);
 	if (command.type == CONTROL_ACTIVATE)
 		writers_note_activation(sim, number, mirror);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);
@@ -128,6 +131,7 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 		node->reply = (struct admin_reply){.error = effect->answer.error};
 		snprintf(node->reply.text, sizeof(node->reply.text), "%s", effect->answer.text);
 	}
+	differences_note_answer(sim, number, &node->commands[i], effect);
 	node->commands[i].token = 0;
 	tool_answer(sim, number, node->commands[i].mirror, effect);
 }

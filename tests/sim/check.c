@@ -18,6 +18,7 @@
 
 #include "protocol/cluster/frame.h"
 #include "tests/sim/causes.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
@@ -495,11 +496,12 @@ static void check_waits(struct sim *sim, unsigned mirror)
 /* --- guarantee 6 --- */
 
 static const char LEGS_DIFFER[] = "has legs that differ", WRONG_DISK[] = "still uses a wrong disk";
+static const char OUTVOTED[] = "still reads a source that is outvoted";
 static const char NO_ALARM[] = "has lost writes with a cache, and not every node reports that";
 
 static enum failure_class class_of(const char *trouble)
 {
-	if (trouble == LEGS_DIFFER || trouble == WRONG_DISK)
+	if (trouble == LEGS_DIFFER || trouble == WRONG_DISK || trouble == OUTVOTED)
 		return FAILURE_DATA;
 	return trouble == NO_ALARM ? FAILURE_STATUS : FAILURE_HANG;
 }
@@ -601,6 +603,8 @@ static void check_well(struct sim *sim)
 		trouble = mirror_trouble(&truth);
 		if (!trouble && alarm_is_missing(sim, i))
 			trouble = NO_ALARM;
+		if (!trouble && differences_source_must_move(sim, i))
+			trouble = OUTVOTED;
 	}
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
 		if (!sim_has_faults_in_force(sim))
@@ -627,6 +631,7 @@ void check_look(struct sim *sim)
 	if (sim->options.sites || sim->options.spread)
 		sites_look(sim);
 	slow_legs_look(sim);
+	damage_look(sim);
 	if (sim->settling && sim->lasting.stage != LASTING_NOW && sim->changes.remaining == 0)
 		check_well(sim);
 }

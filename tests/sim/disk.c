@@ -13,6 +13,7 @@
 #include "protocol/disk/superblock_v1.h"
 #include "tests/sim/causes.h"
 #include "tests/sim/areas.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
@@ -66,6 +67,7 @@ void disk_blank(struct sim *sim, struct sim_disk *disk)
 {
 	disk_clear_metadata(disk);
 	disk->wrong = disk->was_listed = disk->was_in_sync = disk->may_leave = false;
+	disk->was_damaged = disk->was_outvoted = false;
 	disk->replaces = (struct uuid){0};
 	random_uuid(sim, &disk->uuid);
 	for (unsigned i = 0; i < SIM_WATCHED; i++)
@@ -255,13 +257,15 @@ bool disk_has_lost(const struct sim_disk *disk)
 /* --- blocks of data --- */
 
 static void block_write(struct sim *sim, struct sim_disk *disk, struct block *block, uint64_t value,
-			unsigned node, bool durable)
+			uint64_t damage, unsigned node, bool durable)
 {
 	block->value = value;
+	block->damage = damage;
 	block->unreadable = block->skipped_by_vote = false;
 	block->cached = disk->cache && !durable ? block->cached | mask_of(node) : 0;
 	if (!block->cached) {
 		block->durable = value;
+		block->durable_damage = damage;
 		block->lost = false;
 	}
 	sim->mirrors[disk->mirror].touched = true;
@@ -296,11 +300,13 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node, uin
 		if (loses) {
 			block->lost |= block->value != block->durable;
 			block->value = block->durable;
+			block->damage = block->durable_damage;
 			block->cached = 0;
 		}
 		if (fails)
 			continue;
 		block->durable = block->value;
+		block->durable_damage = block->damage;
 		block->cached = 0;
 		block->lost = block->skipped_by_vote = false;
 	}
@@ -372,6 +378,9 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 	block = &disk->blocks[io->watched][io->leg.block];
 	if (disk_is_broken(disk, node) || (io->type == KERNEL_LEG_READ && block->unreadable))
 		return note_error(sim, disk, node, -EIO);
+	if (io->type != KERNEL_LEG_READ)
+		differences_block_written(sim, io->mirror,
+					  (unsigned)io->watched * SIM_BLOCKS + io->leg.block);
 	switch (io->type) {
 	case KERNEL_LEG_READ:
 		sim->mirrors[io->mirror].expected[io->watched][io->leg.block].misread |= disk->wrong ||
@@ -382,11 +391,11 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 		break;
 	case KERNEL_LEG_WRITE:
 		wrong_disk_data_written(sim, node, disk);
-		block_write(sim, disk, block, io->leg.tag, node, io->leg.fua);
+		block_write(sim, disk, block, io->leg.tag, 0, node, io->leg.fua);
 		break;
 	/* Each leg may read differently afterwards (hazard B15). */
 	case KERNEL_LEG_DISCARD:
-		block_write(sim, disk, block, sim_number(sim) | SIM_DISCARDED, node, false);
+		block_write(sim, disk, block, sim_number(sim) | SIM_DISCARDED, 0, node, false);
 		break;
 	default: break;
 	}
@@ -653,7 +662,7 @@ static void copy_begin(struct sim *sim, struct disk_io *io, const struct effect 
 		  io->disks[0]->number, io->disks[1]->number);
 }
 
-static uint64_t block_offset(const struct sim_mirror *mirror, unsigned watched, unsigned block)
+uint64_t disk_block_offset(const struct sim_mirror *mirror, unsigned watched, unsigned block)
 {
 	return mirror->label.data_offset_bytes + (uint64_t)mirror->watched[watched] * REGION_BYTES +
 	       block * (REGION_BYTES / SIM_BLOCKS);
@@ -661,7 +670,7 @@ static uint64_t block_offset(const struct sim_mirror *mirror, unsigned watched, 
 
 static bool copy_covers(const struct sim *sim, const struct disk_io *io, unsigned watched, unsigned block)
 {
-	uint64_t byte = block_offset(&sim->mirrors[io->mirror], watched, block);
+	uint64_t byte = disk_block_offset(&sim->mirrors[io->mirror], watched, block);
 
 	return byte >= io->first_byte && byte < io->end_byte;
 }
@@ -792,6 +801,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	request_rate_count(sim, node, io->mirror);
 	if (io->type == EFFECT_COPY) {
 		copy_begin(sim, io, effect);
+		differences_copy_begins(sim, io);
 		copy_count(sim, io, 1);
 		count_requests(sim, node, 1, 0);
 		io_plan(sim, io, 0, io_latency(sim) + transfer_ns(sim, io), true);
@@ -1063,6 +1073,9 @@ static void io_end(struct sim *sim, struct disk_io *io)
 					: sim_latency(sim, 10 * US);
 
 		note_delay(sim, io->node, delay_ns);
+		for (unsigned i = 0; i < LEGS && io->type != EFFECT_COPY; i++)
+			if (io->disks[i] != NULL && sim->now_ns + delay_ns > io->begun_ns + 2 * MS)
+				io->disks[i]->delayed_ns = sim->now_ns + delay_ns;
 		host_post(sim, io->node, input, NULL, delay_ns);
 	}
 	io_free(sim, io);
@@ -1073,14 +1086,16 @@ static struct block *current_block(const struct disk_io *io, unsigned which)
 	return &io->disks[which]->blocks[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
 }
 
-static void copy_block(struct sim *sim, struct disk_io *io, unsigned from, unsigned to, uint64_t value)
+static void copy_block(struct sim *sim, struct disk_io *io, unsigned from, unsigned to, uint64_t value,
+		       uint64_t damage)
 {
 	struct expected *expected = &sim->mirrors[io->mirror]
 					 .expected[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
 
 	if (excuse_if(sim, EXCUSE_WRONG_SOURCE, io->disks[from]->wrong))
 		expected->forfeit = expected->discarded = true;
-	block_write(sim, io->disks[to], current_block(io, to), value, io->node, false);
+	differences_block_copied(sim, io, io->disks[to], damage);
+	block_write(sim, io->disks[to], current_block(io, to), value, damage, io->node, false);
 }
 
 struct merging {
@@ -1096,6 +1111,7 @@ static int merge_read(void *context, unsigned leg, uint8_t *ret_bytes, size_t si
 	if (disk_is_broken(io->disks[leg], io->node) || (block->unreadable && offset_bytes >= io->first_byte))
 		return -EIO;
 	memcpy(memset(ret_bytes, 0, size), &block->value, sizeof(block->value));
+	memcpy(ret_bytes + sizeof(block->value), &block->damage, sizeof(block->damage));
 	return 0;
 }
 
@@ -1111,11 +1127,12 @@ static int merge_write(void *context, unsigned leg, const uint8_t *bytes, size_t
 		unsigned from = io->plan->order[i];
 		const struct block *origin = current_block(io, from);
 
-		if (origin->unreadable || memcmp(&origin->value, bytes, sizeof(origin->value)) != 0)
+		if (origin->unreadable || memcmp(&origin->value, bytes, sizeof(origin->value)) != 0 ||
+		    memcmp(&origin->damage, bytes + sizeof(origin->value), sizeof(origin->damage)) != 0)
 			continue;
 		if (origin->lost)
 			cache_lost_block_copied(sim, io->disks[from], io);
-		copy_block(sim, io, from, leg, origin->value);
+		copy_block(sim, io, from, leg, origin->value, origin->damage);
 		return 0;
 	}
 	sim_fail(sim, 3, "node %u merges a value that no leg in sync has", io->node);
@@ -1134,12 +1151,15 @@ static bool merge_step(struct sim *sim, struct disk_io *io)
 	const struct merge_io disks = {merge_read,    merge_write,
 				       merge_clock_s, &(struct merging){sim, io},
 				       buffer,	      0};
-	uint64_t byte = block_offset(&sim->mirrors[io->mirror], io->at / SIM_BLOCKS, io->at % SIM_BLOCKS);
+	uint64_t byte = disk_block_offset(&sim->mirrors[io->mirror], io->at / SIM_BLOCKS,
+					  io->at % SIM_BLOCKS);
 	struct merge_result *result = (void *)io->bytes;
 	bool goes_on = merge_range(io->plan, &disks,
 				   (struct byte_range){byte, byte + REGION_BYTES / SIM_BLOCKS}, result);
 
 	memcpy(io->errors, result->errors, sizeof(io->errors));
+	if (goes_on)
+		differences_block_merged(sim, io);
 	io->at++;
 	return goes_on;
 }
@@ -1160,6 +1180,7 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 	if (!io->has_value) {
 		io->errors[0] = disk_is_broken(io->disks[0], io->node) || source->unreadable ? -EIO : 0;
 		io->value = source->value;
+		io->damage = source->damage;
 		if (source->lost)
 			cache_lost_block_copied(sim, io->disks[0], io);
 		io->has_value = true;
@@ -1169,9 +1190,11 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 	if (io->errors[1])
 		return false;
 	if (io->kind == COPY_ALL)
-		copy_block(sim, io, 0, 1, io->value);
-	else if (target->unreadable || target->value != io->value)
+		copy_block(sim, io, 0, 1, io->value, io->damage);
+	else if (target->unreadable || target->value != io->value || target->damage != io->damage)
 		io->different_bytes += REGION_BYTES / SIM_BLOCKS;
+	if (io->kind == COPY_COMPARE && target->damage != io->damage)
+		differences_block_differs(sim, io);
 	io->has_value = false;
 	io->at++;
 	return true;
@@ -1469,9 +1492,12 @@ void disk_power_cut(struct sim *sim)
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++) {
 			struct block *block = &sim->disks[i].blocks[k / SIM_BLOCKS][k % SIM_BLOCKS];
 
-			if (block->cached && sim_chance(sim, 50))
+			if (block->cached && sim_chance(sim, 50)) {
 				block->value = block->durable;
+				block->damage = block->durable_damage;
+			}
 			block->durable = block->value;
+			block->durable_damage = block->damage;
 			block->cached = 0;
 		}
 	for (unsigned i = 0; i < sim->mirror_count; i++)

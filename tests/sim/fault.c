@@ -6,11 +6,11 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static const char *const names[FAULT_KINDS] = {"kill",	  "pause",    "node",	"partition", "corosync",
-					       "power",	  "disk",     "sector", "metadata",  "hang",
-					       "slow",	  "clock",    "cache",	"ballot",    "table",
-					       "helper",  "socket",   "life",	"record",    "lag",
-					       "mistake", "rollback", "clone",	"overwrite"};
+static const char *const names[FAULT_KINDS] = {"kill",	 "pause",   "node",	"partition", "corosync",
+					       "power",	 "disk",    "sector",	"metadata",  "hang",
+					       "slow",	 "clock",   "cache",	"ballot",    "table",
+					       "helper", "socket",  "life",	"record",    "lag",
+					       "damage", "mistake", "rollback", "clone",     "overwrite"};
 
 #define PATHS_LOST_NS (240 * SECOND)
 #define HOUR_S	      3600

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "tests/sim/changes.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/script.h"
 
@@ -550,7 +551,8 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		sim->nodes[node].script_block = argument % SIM_BLOCKS;
 	else if (!command_event(sim, verb, node, argument) && !disk_event(sim, verb, node, argument) &&
 		 !cluster_event(sim, verb, node, argument) && !expectation(sim, verb, node, argument) &&
-		 !machine_verbs_run(sim, verb, node, argument))
+		 !machine_verbs_run(sim, verb, node, argument) &&
+		 !damage_verbs_run(sim, verb, node, argument))
 		sim_fail(sim, 0, "script: %s", words);
 }
 

@@ -15,7 +15,7 @@
 struct progress {
 	uint64_t seed, done, steps, failed;
 	uint64_t failures[FAILURE_CLASSES];
-	uint64_t reached[SEEDS_SITUATIONS_MAX];
+	uint64_t reached[SEEDS_SITUATIONS_MAX], crossed[SEEDS_CROSSINGS_MAX];
 	uint64_t excuse_uses[SEEDS_EXCUSES_MAX], excused_seeds[SEEDS_EXCUSES_MAX];
 };
 
@@ -62,6 +62,8 @@ static pid_t worker_start(const struct seeds *seeds, struct progress *progress)
 		progress->steps += result.steps;
 		for (unsigned i = 0; i < SEEDS_SITUATIONS_MAX; i++)
 			progress->reached[i] += result.reached[i];
+		for (unsigned i = 0; i < seeds->crossing_count; i++)
+			progress->crossed[i] += result.crossings >> i & 1;
 		for (unsigned i = 0; i < seeds->excuse_count; i++) {
 			progress->excuse_uses[i] += result.excuses[i];
 			progress->excused_seeds[i] += result.excuses[i] > 0;
@@ -92,6 +94,19 @@ static void print_situations(const struct seeds *seeds, const struct progress *p
 		for (unsigned job = 0; job < seeds->jobs; job++)
 			count += progress[job].reached[i];
 		printf("%" PRIu64 " %s, ", count, seeds->situations[i]);
+	}
+}
+
+static void print_crossings(const struct seeds *seeds, const struct progress *progress)
+{
+	for (unsigned i = 0; i < seeds->crossing_count; i++) {
+		uint64_t count = 0;
+
+		for (unsigned job = 0; job < seeds->jobs; job++)
+			count += progress[job].crossed[i];
+		if (i == 0 && count == 0)
+			return;
+		printf("%7" PRIu64 " seeds: %s\n", count, seeds->crossings[i]);
 	}
 }
 
@@ -162,6 +177,7 @@ int seeds_run(const struct seeds *seeds)
 		failed += progress[i].failed;
 	}
 	print_excuses(seeds, progress);
+	print_crossings(seeds, progress);
 	printf("%" PRIu64 " seeds, ", done);
 	print_situations(seeds, progress);
 	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed", steps,

@@ -8,6 +8,7 @@
 
 #define SEEDS_JOBS_MAX	     64
 #define SEEDS_SITUATIONS_MAX 6
+#define SEEDS_CROSSINGS_MAX  32
 #define SEEDS_EXCUSES_MAX    64
 
 /* A case in which a check declines to judge. */
@@ -29,6 +30,7 @@ struct seed_result {
 	enum failure_class failure; /* if the seed has failed */
 	uint64_t steps;
 	bool reached[SEEDS_SITUATIONS_MAX];
+	uint32_t crossings;		     /* by bit */
 	uint64_t excuses[SEEDS_EXCUSES_MAX]; /* how often each was used */
 };
 
@@ -41,6 +43,9 @@ struct seeds {
 	const void *context;
 	/* The summary counts the seeds that have reached each of these. Unused entries are NULL. */
 	const char *situations[SEEDS_SITUATIONS_MAX];
+	/* The same for a table of its own, which is printed if a seed has reached the first. */
+	const char *const *crossings;
+	unsigned crossing_count;
 	const struct seed_excuse *excuses;
 	unsigned excuse_count;
 };

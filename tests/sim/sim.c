@@ -207,7 +207,8 @@ static enum failure_class class_of(int guarantee)
 	case 13:
 	case 16:
 	case 17:
-	case 18: return FAILURE_DATA;
+	case 18:
+	case 20: return FAILURE_DATA;
 	case 5:
 	case 6:
 	case 9: return FAILURE_HANG;

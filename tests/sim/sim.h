@@ -110,8 +110,9 @@ struct block {
 	uint64_t durable;   /* what is left when power fails */
 	node_mask_t cached; /* nodes whose flush makes `value` durable (hazard B7); 0: it is */
 	bool unreadable;
-	bool skipped_by_vote; /* its writer has voted to keep only this leg, without flushing it */
-	bool lost;	      /* a write that the leg lacks since a flush failed */
+	bool skipped_by_vote;		 /* its writer has voted to keep only this leg, without flushing it */
+	bool lost;			 /* a write that the leg lacks since a flush failed */
+	uint64_t damage, durable_damage; /* which fault has changed the content; 0: none. See damage.h */
 };
 
 /* cache.c */
@@ -182,6 +183,10 @@ struct sim_disk {
 	node_mask_t slow_for; /* nodes whose I/O takes longer ... */
 	uint64_t slow_ns;     /* ... by this much */
 	bool was_slow;
+	uint64_t delayed_ns;	    /* when a request of a daemon last ended after more than 2 ms */
+	bool was_damaged;	    /* by the fault itself, since it was blank */
+	bool was_outvoted;	    /* in a merge, and the superblock does not show that yet */
+	uint64_t chosen_ns;	    /* when a command last named it as the source; 0: none has */
 	node_mask_t failed_writers; /* nodes for which a write, flush or discard has failed */
 	uint64_t behind_ns;	    /* when it was last not in sync, or only the source was reliable */
 	uint64_t salvaged_ns;	    /* when a read of a daemon last met an unreadable metadata block */
@@ -243,7 +248,7 @@ struct disk_io {
 	uint64_t first_byte, end_byte;
 	unsigned at;	/* next block: watched region * SIM_BLOCKS + block */
 	bool has_value; /* it was read */
-	uint64_t value, different_bytes;
+	uint64_t value, damage, different_bytes;
 	struct merge_plan *plan; /* COPY_MERGE; `disks` go by leg, and `bytes` is the result */
 };
 TAILQ_HEAD(disk_ios, disk_io);
@@ -293,6 +298,21 @@ struct alarm_record {
 	bool has_loss; /* an acknowledged write is gone from all legs in sync */
 };
 
+/* differences.c: of one block */
+struct difference {
+	enum { DIFFERENCE_NONE, DIFFERENCE_SHOWN, DIFFERENCE_KNOWN } stage;
+	unsigned finder; /* the node whose verify has shown it */
+	uint64_t daemon, known_ns;
+	uint64_t kept; /* the `damage` of the copy that a repair must keep */
+	unsigned calm_s;
+	bool is_lasting; /* the superblock has it, or must have it by now */
+	bool is_chosen, was_read_elsewhere;
+	struct uuid lost_source;     /* has failed with the copy that was to be kept ... */
+	uint64_t lost_in_epoch;	     /* ... then */
+	uint64_t unwritten_until_ns; /* damage.c: users do not write it until then ... */
+	bool spares_region;	     /* ... nor the rest of its region. The first region always gets writes */
+};
+
 struct sim_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct superblock label; /* as it was created */
@@ -310,6 +330,9 @@ struct sim_mirror {
 	} accepts[SIM_NODES + 1];
 	struct alarm_record alarm;
 	struct superblock last_epoch; /* slow_legs.c */
+	struct difference differences[SIM_WATCHED * SIM_BLOCKS];
+	bool has_voted;	      /* a merge has met a majority and a minority */
+	uint64_t degraded_ns; /* when `activate --degraded` last began or ended */
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
 	const struct superblock *truth; /* the last results of truth_label() and truth_disk() */
@@ -623,6 +646,7 @@ enum fault_kind {
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
 	FAULT_RECORD,	 /* no event: see node_records.c */
 	FAULT_LAG,	 /* no event: see slow_legs.c */
+	FAULT_DAMAGE,	 /* no event: see damage.c */
 	FAULT_MISTAKE,	 /* a node that lives is confirmed dead */
 	/* wrong_disk.c */
 	FAULT_ROLLBACK,
@@ -753,6 +777,7 @@ struct sim {
 	uint64_t writes, routed_writes, degraded_routed_writes; /* of users, that have succeeded */
 	bool ends_with_alarm, ends_with_needless_alarm;
 	uint64_t local_reads;
+	uint32_t crossings;		/* by bit of enum crossing */
 	uint64_t move_proposals, moves; /* of the source: writes of the former, and decisions */
 	uint64_t excuses[EXCUSES];	/* how often each was used */
 };
@@ -844,6 +869,7 @@ void disk_break_block(struct sim_disk *disk, uint64_t block);
 void disk_clear_metadata(struct sim_disk *disk);
 void disk_blank(struct sim *sim, struct sim_disk *disk);
 int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not watched */
+uint64_t disk_block_offset(const struct sim_mirror *mirror, unsigned watched, unsigned block);
 bool disk_is_broken(const struct sim_disk *disk, unsigned node);
 bool disk_has_lost(const struct sim_disk *disk); /* see struct block */
 bool disk_io_uses(const struct disk_io *io, const struct sim_disk *disk);

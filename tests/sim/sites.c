@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* With --sites or --spread: the administrator's settings, and guarantee 4 for reads from other legs than the source. */
+#include "tests/sim/damage.h"
 #include "tests/sim/sim.h"
 
 /* The time that a node has to return to the source: the silence of the group, and a table reload. */
@@ -80,6 +81,9 @@ static bool judge_read(struct sim *sim, unsigned node, const struct sim_disk *di
 	if (source == NULL || source == disk || source->wrong || disk->wrong)
 		return false;
 	sim->local_reads++;
+	if (own->damage != source->blocks[watched][block].damage)
+		differences_judge_read(sim, node, disk, watched * SIM_BLOCKS + block,
+				       cannot_return(sim, node, disk->mirror));
 	if (own->value == source->blocks[watched][block].value || expected->locked || expected->discarded ||
 	    own->lost || own->unreadable || source->blocks[watched][block].lost)
 		return false;

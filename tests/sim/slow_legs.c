@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The fault `lag`: disks that are slow for a long time. And the checks of each epoch in which the source moves. */
+#include "tests/sim/damage.h"
 #include "tests/sim/sim.h"
 
 static bool is_enabled(const struct sim *sim)
@@ -50,12 +51,18 @@ uint64_t slow_legs_delay_ns(const struct sim_disk *disk, unsigned node)
 
 /* --- a move --- */
 
+/* Daemons that judge by so few heartbeats take the random delay of a request for a lag. */
+static bool has_lagged_by_chance(const struct sim *sim, const struct sim_disk *disk)
+{
+	return sim->limits.lag_rounds != 0 && disk->delayed_ns >= sim_before(sim->now_ns, 5 * SECOND);
+}
+
 static void check_choice(struct sim *sim, const struct superblock *before, const struct sim_disk *from,
 			 unsigned to)
 {
 	uint32_t tie = before->upkeep.settings.values[SETTING_TIE_LEG];
 
-	if (!from->was_slow)
+	if (!from->was_slow && !excuse_if(sim, EXCUSE_CHANCE_LAG, has_lagged_by_chance(sim, from)))
 		sim_fail(sim, 0, "%s: the source leaves disk %u, which was never slow", before->name,
 			 from->number);
 	if (leg_set_has(flaws_legs(&before->flaws, ALL_BYTES), to))
@@ -131,10 +138,12 @@ void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superb
 		sim->moves++;
 		check_readers(sim, mirror);
 		if (from != NULL && to != NULL) {
-			check_choice(sim, before, from, written->source);
+			if (!differences_is_chosen(sim, to) && !differences_is_outvoted(sim, from, before))
+				check_choice(sim, before, from, written->source);
 			hand_over_reads(sim, from, to);
 		}
 	}
+	differences_epoch_lands(sim, mirror, before, written);
 	forget_reads(sim, mirror, written);
 	*before = *written;
 }

@@ -10,7 +10,9 @@
 #include <string.h>
 
 #include "common/disk_name.h"
+#include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
 
 #define AWAITS_TOOL UINT64_MAX /* in place of the token of a command */
@@ -162,6 +164,15 @@ static bool may_return(struct sim *sim, const struct tool *tool, const struct st
 	return true;
 }
 
+/* As in daemon/ctl/online/re_add.c, without --force. */
+static bool may_be_overwritten(struct sim *sim, const struct status_leg *leg, const struct superblock *own)
+{
+	if (!leg->failed_by_error || own->source != own->self || !ranking_source_is_irreplaceable(own))
+		return true;
+	differences_count(sim, CROSSING_RE_ADD_REFUSED);
+	return false;
+}
+
 static bool is_another_leg(const struct tool *tool, const struct status_mirror *status,
 			   const struct sim_disk *disk)
 {
@@ -290,7 +301,9 @@ static bool choose_disk(struct sim *sim, struct tool *tool)
 
 	if (leg == LEGS || leg_set_has(tool->label.listed, leg) != is_listed)
 		return false;
-	if (tool->job == TOOL_RE_ADD && failed != NULL && may_return(sim, tool, &status, failed)) {
+	if (tool->job == TOOL_RE_ADD && failed != NULL && may_return(sim, tool, &status, failed) &&
+	    may_be_overwritten(sim, &status.legs[tool->number], &old)) {
+		differences_disk_returns(sim, failed);
 		tool->disk = failed;
 		make_returning_label(&tool->label, &old);
 		return true;

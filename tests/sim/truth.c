@@ -373,13 +373,15 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	struct superblock written;
 
 	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD ||
-	    generation_epoch(written.generation) <= 1)
+	    !generation_has_epoch(written.generation))
+		return;
+	slow_legs_write_lands(sim, mirror, &written);
+	if (generation_epoch(written.generation) <= 1)
 		return;
 	uint64_t epoch = generation_epoch(written.generation);
 	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
 
 	history_write_lands(sim, mirror, &written);
-	slow_legs_write_lands(sim, mirror, &written);
 	written = superblock_decided(&written);
 	written.self = leg_set_first(written.listed);
 	written.upkeep.failed_by_error = 0; /* a proposal has its own */

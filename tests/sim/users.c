@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/sim/causes.h"
+#include "tests/sim/damage.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -71,7 +72,8 @@ static bool begin_io(struct sim *sim, unsigned number, unsigned mirror, region_t
 
 	if (!bio || device->number < 0 || !tables_have_region(sim, number, mirror, submit.region) ||
 	    (type != KERNEL_FLUSH && found >= 0 &&
-	     (expected->locked || (changes(type) && expected->readers))))
+	     (expected->locked ||
+	      (changes(type) && (expected->readers || damage_is_left_alone(sim, mirror, watched, block))))))
 		return false;
 	submit.id = submit.tag = users_value(watched, block, sim_number(sim));
 	submit.fua = type == KERNEL_WRITE && sim_chance(sim, 10);
