@@ -69,6 +69,7 @@ command_sources = files(
   'client/records.c',
   'client/reserve.c',
   'disks/copies.c',
+  'disks/expected.c',
   'disks/guard.c',
   'disks/reuse.c',
   'input/command_line.c',

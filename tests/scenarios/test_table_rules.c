@@ -250,7 +250,8 @@ static void stopping_node_reads_no_leg_that_others_may_have_left(void **state)
 	    {"freeze", .stops = true, .failing = L0, .unproven = L0},
 	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS, .degraded = true},
 	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS, .peer_keeps = L1},
-	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS_DEGRADED, .peer_keeps = L0},
+	    {"freeze", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS_DEGRADED,
+	     .peer_keeps = L0},
 	    /* Nobody writes without the leg. */
 	    {"suspend ggg 0", .stops = true, .failing = L0, .given_up = L0, .peer = LEADS, .peer_keeps = L0},
 	    {"suspend ggg 0", .stops = true, .failing = L0, .given_up = L0, .peer = WAITS_TO_LEAD},

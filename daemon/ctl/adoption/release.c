@@ -13,6 +13,7 @@
 #include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/client/records.h"
 #include "daemon/ctl/disks/copies.h"
+#include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
 #include "protocol/disk/salvage.h"
 
@@ -209,8 +210,8 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	struct guard guard;
 	bool good;
 
-	if (mirror == NULL || !inventory_is_expected(arguments, found, mirror) ||
-	    !is_supported(found, mirror) || !inventory_is_unique(found, leg) || !is_releasable(mirror, leg))
+	if (mirror == NULL || !mirror_is_expected(arguments, found, mirror) || !is_supported(found, mirror) ||
+	    !inventory_is_unique(found, leg) || !is_releasable(mirror, leg))
 		return false;
 	good = guard_begin_departure(&guard, arguments, mirror, leg) && copy_review(mirror, leg, &review) &&
 	       is_accepted(arguments, &review) && guard_excludes_late_writes(&guard) &&

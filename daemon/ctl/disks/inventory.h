@@ -118,8 +118,4 @@ bool inventory_is_supported(const struct found_disks *found, const char *name);
 /* NULL, with a complaint, unless there is exactly one such mirror, which is supported and has no leg twice. */
 const struct found_mirror *inventory_mirror(const struct found_disks *found, const char *name);
 
-/* Complains if the command's first word is a name by which this node knows another mirror, which it does not see. */
-bool inventory_is_expected(const struct arguments *arguments, const struct found_disks *found,
-			   const struct found_mirror *mirror);
-
 #endif

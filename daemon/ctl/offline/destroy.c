@@ -2,6 +2,7 @@
 /* mirrorlogctl destroy: the disks of a mirror belong to nobody any more. */
 #include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/client/records.h"
+#include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
 
@@ -43,8 +44,7 @@ enum exit_status command_destroy(const struct arguments *arguments)
 	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	mirror = inventory_mirror(&found, arguments->words[0]);
-	good = mirror != NULL && inventory_is_expected(arguments, &found, mirror) &&
-	       destroy(arguments, mirror);
+	good = mirror != NULL && mirror_is_expected(arguments, &found, mirror) && destroy(arguments, mirror);
 	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }

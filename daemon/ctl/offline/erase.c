@@ -4,6 +4,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/disks/copies.h"
+#include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
 
@@ -81,7 +82,7 @@ enum exit_status command_erase(const struct arguments *arguments)
 		   ? inventory_named_disk(&found, arguments->words[0], arguments->words[1])
 		   : NULL;
 	mirror = inventory_mirror_of(&found, disk);
-	if (mirror != NULL && !inventory_is_expected(arguments, &found, mirror))
+	if (mirror != NULL && !mirror_is_expected(arguments, &found, mirror))
 		mirror = NULL;
 	if (mirror != NULL && inventory_role(mirror, disk) == ROLE_SPARE)
 		status = remove_spare(*arguments, disk);

@@ -7,6 +7,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/copies.h"
+#include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/slots.h"
@@ -39,7 +40,7 @@ static const struct labelled_disk *find_kept(const struct arguments *arguments,
 					       : NULL;
 	const struct found_mirror *mirror = inventory_mirror_of(found, disk);
 
-	return mirror != NULL && inventory_is_expected(arguments, found, mirror) && is_complete(mirror, disk)
+	return mirror != NULL && mirror_is_expected(arguments, found, mirror) && is_complete(mirror, disk)
 		   ? disk
 		   : NULL;
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/client/records.h"
@@ -156,7 +157,7 @@ enum exit_status command_rename(const struct arguments *arguments)
 	if (!name_is_usable(name) || !inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	mirror = inventory_mirror(&found, arguments->words[0]);
-	good = mirror != NULL && inventory_is_expected(arguments, &found, mirror) &&
+	good = mirror != NULL && mirror_is_expected(arguments, &found, mirror) &&
 	       new_name_is_free(&found, mirror, name) && rename_mirror(arguments, mirror);
 	if (good) {
 		records_note_name(arguments, &mirror->current->label.mirror, name);
