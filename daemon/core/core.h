@@ -24,9 +24,10 @@
 #include "protocol/local/control.h"
 #include "protocol/local/route_plan.h"
 #include "protocol/local/table_plan.h"
-#include "protocol/namesake.h"
 
 #define CORE_NS_PER_S UINT64_C(1000000000)
+
+struct other_disk; /* protocol/namesake.h */
 
 /* Of the core for external tables; see external/external.h. */
 struct external_start;

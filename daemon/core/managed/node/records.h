@@ -4,6 +4,7 @@
 #define DAEMON_CORE_MANAGED_NODE_RECORDS_H
 
 #include "daemon/core/managed/node/host.h"
+#include "protocol/namesake.h"
 
 void records_fini(struct host *host);
 
