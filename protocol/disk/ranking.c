@@ -66,11 +66,20 @@ bool ranking_disk_is_needed(const struct superblock *superblock, unsigned leg)
 	return are_needed_among(superblock, superblock_in_sync(superblock) | leg_bit(leg), leg_bit(leg));
 }
 
+/* A verify also counts a bad block that stays. With two legs, only the source's own flaws speak against it. */
 bool ranking_source_is_irreplaceable(const struct superblock *superblock)
 {
-	return superblock->upkeep.verify.mismatched_regions > 0 &&
-	       leg_set_count(superblock_in_sync(superblock)) == LEGS_MIN &&
-	       flaws_bytes(&superblock->flaws, superblock->source, FLAW_ODD) == 0;
+	leg_set_t legs = superblock_in_sync(superblock);
+	uint64_t bad_blocks = 0;
+
+	if (leg_set_count(legs) <= LEGS_MIN)
+		legs &= leg_bit(superblock->source);
+	for (leg_set_t left = legs; left != 0; left &= left - 1)
+		bad_blocks += flaws_bytes(&superblock->flaws, leg_set_first(left), FLAW_UNREADABLE) /
+			      BLOCK_BYTES;
+	return superblock->upkeep.verify.mismatched_regions > bad_blocks &&
+	       leg_set_count(superblock_in_sync(superblock)) > 1 &&
+	       (flaws_legs_with(&superblock->flaws, FLAW_ODD, ALL_BYTES) & legs) == 0;
 }
 
 leg_set_t ranking_due_for_removal(const struct superblock *superblock)

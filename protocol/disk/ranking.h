@@ -24,7 +24,7 @@ bool ranking_are_needed(const struct superblock *superblock, leg_set_t leaving);
 /* The same for the disk of a leg in any state. One that has failed, or is being re-added, still has its older blocks. */
 bool ranking_disk_is_needed(const struct superblock *superblock, unsigned leg);
 
-/* The two legs in sync are known to differ, and nothing speaks against the source. So it may have the only good copy of a block. */
+/* The legs in sync are known to differ, and no flaw explains that. So the source may have the only good copy of a block. */
 bool ranking_source_is_irreplaceable(const struct superblock *superblock);
 
 /* The replaced legs that the daemons remove: those that have failed, and those whose replacement is in sync, unless they are needed. */

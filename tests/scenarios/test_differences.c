@@ -219,6 +219,55 @@ static void loss_of_the_source_is_logged_and_repairs_nothing(void **state)
 	cluster_free(cluster);
 }
 
+static void source_gets_a_bad_block(struct small_cluster *cluster)
+{
+	block_is_bad(cluster, 0, newest_label(cluster).data_offset_bytes + 50 * REGION_BYTES);
+	(void)ask(cluster, 2, ULOG_IN_SYNC, 50);
+	health_is(cluster, 2, "RA");
+	pass_ms(cluster, 1000);
+	health_is(cluster, 2, "AA");
+	assert_int_equal(status_on(cluster, 3).legs[0].unreadable_bytes, BLOCK_BYTES);
+}
+
+static void bad_block_elsewhere_does_not_explain_a_difference(void **state)
+{
+	struct small_cluster *cluster = with_known_damage(2, 1);
+
+	(void)state;
+	set_setting(cluster, SETTING_LEG1_NODES, node_set_up_to(CLUSTER_NODES));
+	set_setting(cluster, SETTING_LOCAL_READS, 1);
+	source_gets_a_bad_block(cluster);
+	pass_ms(cluster, 60000);
+	assert_all_read(cluster, leg_bit(0));
+	cluster_free(cluster);
+}
+
+static void safe_start_needs_no_source_that_is_only_worn(void **state)
+{
+	struct small_cluster *cluster = with_setting(cluster_with_legs(2));
+
+	(void)state;
+	source_gets_a_bad_block(cluster);
+	succeeds(cluster, 1, VERIFY);
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	power_fails(cluster, leg_bit(1));
+	assert_starts(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void source_wins_between_opposite_failures(void **state)
+{
+	struct small_cluster *cluster = with_known_damage(2, 0);
+
+	(void)state;
+	succeeds(cluster, 1, choice_of(cluster, 1));
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 3, true);
+	await_legs(cluster, "og");
+	cluster_free(cluster);
+}
+
 /* --- more legs --- */
 
 static void outvoted_source_loses_its_role_during_the_run(void **state)
@@ -288,6 +337,9 @@ int main(void)
 	    cmocka_unit_test(grow_does_not_end_the_count),
 	    cmocka_unit_test(safe_start_needs_the_source),
 	    cmocka_unit_test(loss_of_the_source_is_logged_and_repairs_nothing),
+	    cmocka_unit_test(bad_block_elsewhere_does_not_explain_a_difference),
+	    cmocka_unit_test(safe_start_needs_no_source_that_is_only_worn),
+	    cmocka_unit_test(source_wins_between_opposite_failures),
 	    cmocka_unit_test(outvoted_source_loses_its_role_during_the_run),
 	    cmocka_unit_test(repair_right_after_the_verify_succeeds),
 	    cmocka_unit_test(outvoted_source_stays_if_it_decides_a_tie),

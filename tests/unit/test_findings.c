@@ -109,14 +109,22 @@ static void a_difference_stays_until_a_resync_of_the_legs_in_sync(void **state)
 	begin();
 	merge(WINDOW(0, 1), DIFFERENT);
 	findings_adopt(different, 0, true);
+	mirror.other.record.generation = superblock->generation;
 	superblock_list_legs(superblock, 3);
 	superblock->legs[2].state = LEG_BUILDING;
 	add_window(&mirror.other.resync_bits, WINDOW(0, 1));
 	findings_drop_resynced(different, &mirror.context);
 	assert_int_equal(findings_count(different), 1);
 	superblock->legs[2].state = LEG_GOOD;
-	findings_drop_resynced(different, &mirror.context);
-	assert_int_equal(findings_count(different), 0);
+	/* The bits of the rebuild end, and then those of a resync. */
+	for (unsigned left = 2; left > 0; left--) {
+		add_window(&mirror.other.resync_bits, WINDOW(0, 1));
+		findings_drop_resynced(different, &mirror.context);
+		assert_int_equal(findings_count(different), 1);
+		region_set_clear(&mirror.other.resync_bits);
+		findings_drop_resynced(different, &mirror.context);
+		assert_int_equal(findings_count(different), left - 1);
+	}
 }
 
 static void the_list_of_differences_is_limited(void **state)

@@ -89,6 +89,9 @@ static void lagging_source_is_named_with_the_command_but_no_warning(void **state
 	mirror.mismatched_regions = 1;
 	assert_null(strstr(node_text(node), "set-source"));
 	assert_contains(node->printed, "--repair, which keeps leg 0, the source");
+	mirror.verifying_node = 2;
+	assert_null(strstr(node_text(node), "--repair"));
+	assert_contains(node_check(node, NULL), "when the verify has ended");
 }
 
 static void replacement_and_index_are_told(void **state)

@@ -297,6 +297,9 @@ const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVIC
 			       member_number(mirror, "damaged_offset_bytes"), name);
 	else if (strcmp(member_text(mirror, "state"), "copying") == 0)
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl wait %s", name);
+	else if (member(mirror, "verifying_node") != NULL)
+		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
+			       "when the verify has ended: mirrorlogctl status %s", name);
 	else if (worn != NULL)
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl replace %s %s NEWDISK", name,
 			       worn->word.text);

@@ -54,13 +54,30 @@ static void advise(const char *name, const struct legs *legs, const struct leg *
 			       name);
 }
 
+/* Only the disk's own superblock still shows that it was the source. An administrator who has failed it has chosen the other. */
+bool last_copy_lets_source_go(const struct arguments *arguments, const struct found_disks *found,
+			      const struct leg *leg)
+{
+	const struct labelled_disk *disk = inventory_disk_by_uuid(found, &leg->disk, NULL);
+	bool is_refused = leg->failed_by_error && !arguments->force;
+
+	if (leg->state != LEG_OUT || disk == NULL || disk->label.source != disk->label.self ||
+	    !ranking_source_is_irreplaceable(&disk->label))
+		return true;
+	(void)complain(
+	    "%s%s was the source while the legs differed, so it may have the only good copy of a block%s",
+	    is_refused ? "" : "warning: ", disk->path,
+	    is_refused ? ". Next: see \"Two legs differ\" in mirrorlog(7), and then use --force" : "");
+	return !is_refused;
+}
+
 bool last_copy_lets_go(const struct arguments *arguments, const struct found_disks *found,
 		       const struct legs *legs, const struct leg *leg)
 {
 	const char *name = arguments->words[0];
 
 	if (!last_copy_is_on(found, legs, leg))
-		return true;
+		return last_copy_lets_source_go(arguments, found, leg);
 	(void)complain(
 	    "%sleg %u of %s may have the only good copy of blocks that are unreadable or wrong on the other "
 	    "legs%s",

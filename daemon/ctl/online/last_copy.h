@@ -12,6 +12,10 @@ bool last_copy_is_on(const struct found_disks *found, const struct legs *legs, c
 bool last_copy_lets_go(const struct arguments *arguments, const struct found_disks *found,
 		       const struct legs *legs, const struct leg *leg);
 
+/* The same, or a warning, for a failed disk that was the source while the legs differed. last_copy_lets_go() includes it. */
+bool last_copy_lets_source_go(const struct arguments *arguments, const struct found_disks *found,
+			      const struct leg *leg);
+
 /* For a `replace` of this leg: warn if another one has worse data. */
 void last_copy_warn_of_worse(const char *name, const struct legs *legs, const struct leg *leg);
 

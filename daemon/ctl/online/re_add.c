@@ -8,8 +8,8 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/client/reserve.h"
 #include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/legs.h"
-#include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
@@ -71,22 +71,6 @@ static bool may_return(const struct legs *legs, const struct labelled_disk *disk
 		    !agrees_with(disk, other->in_use, leg))
 			return false;
 	return agrees_with(disk, source, leg);
-}
-
-/* The resync copies whole regions from the other leg. An administrator who has failed this one has chosen that. */
-static bool may_be_overwritten(const struct arguments *arguments, const struct labelled_disk *disk,
-			       const struct leg *leg)
-{
-	bool is_refused = leg->failed_by_error && !arguments->force;
-
-	if (disk->label.source != disk->label.self || !ranking_source_is_irreplaceable(&disk->label))
-		return true;
-	(void)complain("%s%s was the source while the legs differed, so the resync may overwrite the only "
-		       "good copy of a block%s",
-		       is_refused ? "" : "warning: ", disk->path,
-		       is_refused ? ". Next: see \"Two legs differ\" in mirrorlog(7), and then use --force"
-				  : "");
-	return !is_refused;
 }
 
 /* Nothing records that a failed disk was too small, and once it is enlarged again its lost end looks like data. */
@@ -188,7 +172,7 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 		return STATUS_FAILED;
 	disk = find_returning(arguments, found, leg);
 	if (disk == NULL || !legs_agree_with(&legs, disk, number) || !may_return(&legs, disk, source, leg) ||
-	    !may_be_overwritten(arguments, disk, leg) || !still_fits(disk, source, leg) ||
+	    !last_copy_lets_source_go(arguments, found, leg) || !still_fits(disk, source, leg) ||
 	    !legs_fencing_covers(&legs, number, disk->path))
 		return STATUS_FAILED;
 	status = leg_check_visibility(arguments, name_of_disk(disk), &leg->disk);

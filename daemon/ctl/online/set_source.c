@@ -32,7 +32,7 @@ static void print_consequences(const char *name, const struct legs *legs, const 
 	const struct superblock before = legs_superblock(legs);
 
 	printf("leg %u (%s) is the source of %s\n", leg->number, leg->device, name);
-	if (ranking_source_is_irreplaceable(&before))
+	if (legs->count == LEGS_MIN && ranking_source_is_irreplaceable(&before))
 		printf(
 		    "The legs differ, and a repair keeps this one. Next: mirrorlogctl verify %s --repair\n",
 		    name);

@@ -187,7 +187,8 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		    !uuid_equal(&next->legs[leg].disk, &context->superblock.legs[leg].disk))
 			leg_changed(context, next, leg);
 	if (ranking_source_is_irreplaceable(&context->superblock) &&
-	    next->legs[context->superblock.source].state != LEG_GOOD)
+	    next->legs[context->superblock.source].state != LEG_GOOD &&
+	    context->superblock.legs[next->source].replaces == 0)
 		log_mirror(context, LOG_ERR,
 			   "the source has left while the legs were known to differ, so applications may "
 			   "read other data "

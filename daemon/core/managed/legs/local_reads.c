@@ -113,7 +113,7 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & legs) != 0 ||
 	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
-	/* A flaw only rules out its leg. But a running verify records just its first difference at once. */
+	/* An outvoted block only rules out its leg. But a running verify records just its first difference at once. */
 	if (verify_runs_anywhere(reads->verify) ? verify_knows_difference(reads->verify)
 						: verify_source_decides(reads->verify))
 		return READ_DIFFERENCE;

@@ -164,9 +164,12 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 /* The leader can only keep a leg that it reaches. */
 static bool wins_tie(const struct context *context, unsigned challenger, unsigned best)
 {
+	const struct superblock *superblock = &context->superblock;
+
 	return !disks_works(context, best) ||
 	       (disks_works(context, challenger) &&
-		ranking_has_worse_data(&context->superblock, best, challenger));
+		(ranking_has_worse_data(superblock, best, challenger) ||
+		 (challenger == superblock->source && ranking_source_is_irreplaceable(superblock))));
 }
 
 /* One that no node wants to fail, or else the one that works on most nodes that can lead. */

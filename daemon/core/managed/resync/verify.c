@@ -90,11 +90,15 @@ bool verify_knows_difference(const struct verify *verify)
 	return known_differences(verify) > 0;
 }
 
-/* A full list has joined its ranges, and no longer shows how many regions it covers. */
+/* Only counts are recorded, and a read finds bad blocks too. A full list has joined its ranges, and no longer gives a count. */
 bool verify_source_decides(const struct verify *verify)
 {
-	return known_differences(verify) > known_flaws_regions(verify->flaws) &&
-	       known_flaws_get(verify->flaws)->count < FLAWS_MAX;
+	const struct flaws *flaws = known_flaws_get(verify->flaws);
+
+	if ((flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES) &
+	     superblock_in_sync(&verify->context->superblock)) == 0)
+		return verify_knows_difference(verify);
+	return known_differences(verify) > known_flaws_regions(verify->flaws) && flaws->count < FLAWS_MAX;
 }
 
 bool verify_runs_anywhere(const struct verify *verify)

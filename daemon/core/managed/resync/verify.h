@@ -75,7 +75,7 @@ uint64_t verify_unreadable_regions(const struct verify *verify);
 /* A verify on any node has found the legs different, and that is not repaired yet. */
 bool verify_knows_difference(const struct verify *verify);
 
-/* Some such difference is no known flaw of a leg, so the choice of the source decides what a repair keeps. */
+/* No vote explains some such difference, so the choice of the source decides what a repair keeps. */
 bool verify_source_decides(const struct verify *verify);
 
 /* On any node, until its result is recorded; and on this one. */

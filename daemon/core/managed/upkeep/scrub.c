@@ -412,10 +412,8 @@ static bool watch(struct scrub *scrub)
 		return finish(scrub, VERIFY_CANCELLED);
 	/* All nodes must know of the first difference at once, and still if this daemon ends before the run does. */
 	if (scrub_result(scrub).mismatched_regions == 0 &&
-	    findings_count(&verify_findings(scrub->verify)->different) > 0) {
+	    findings_count(&verify_findings(scrub->verify)->different) > 0)
 		request_record(scrub, VERIFY_INTERRUPTED);
-		return true;
-	}
 	note_progress(scrub);
 	scrub->has_stalled = is_overdue(context, scrub->verified_ns, STALL_NS);
 	if (scrub->has_stalled)
