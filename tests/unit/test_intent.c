@@ -229,9 +229,9 @@ static void a_lock_on_any_region_blocks_a_write(void **state)
 		mirror.peers.headers[1].lock = WINDOW(locked, 1);
 		arrive(ULOG_FLUSH, 10, 20);
 		assert_false(is_admitted());
-		assert_true(active_has_blocked_write(&active));
+		assert_true(active_has_marking_write(&active));
 		writes_restart(&writes);
-		assert_false(active_has_blocked_write(&active));
+		assert_false(active_has_marking_write(&active));
 	}
 }
 
@@ -341,8 +341,9 @@ static void a_region_that_stays_active_in_a_basic_window_forces_a_reload(void **
 	}
 	mirror.peers.headers[1].lock = WINDOW(10, 1);
 	arrive(ULOG_FLUSH, 10, 10);
-	assert_false(write_admit(&writes, &pending, &table));
 	assert_true(yield_needs_reload(&yield));
+	assert_false(write_admit(&writes, &pending, &table));
+	assert_false(yield_needs_reload(&yield));
 	assert_false(is_admitted());
 	assert_false(yield_needs_reload(&yield));
 }

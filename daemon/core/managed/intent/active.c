@@ -77,12 +77,12 @@ void active_add_logged(const struct active *active, struct region_set *regions)
 			region_set_union_with(regions, &holder->regions);
 }
 
-bool active_has_blocked_write(const struct active *active)
+bool active_has_marking_write(const struct active *active)
 {
 	const struct pending_write *write;
 
 	TAILQ_FOREACH (write, &active->writes, entry)
-		if (write->stage.now != WRITE_ARRIVED && write->blocked_by != NODE_NONE)
+		if (write->stage.now != WRITE_ARRIVED)
 			return true;
 	return false;
 }

@@ -60,8 +60,8 @@ bool active_contains(const struct active *active, region_t region);
 /* A write waits for its turn, its mark or a range lock. */
 bool active_has_waiting_write(const struct active *active);
 
-/* A write has met another node's range lock, and still waits. */
-bool active_has_blocked_write(const struct active *active);
+/* A write has set its marks, and waits for the disks or for another node's range lock. */
+bool active_has_marking_write(const struct active *active);
 
 /* The active ones among `regions`. */
 void active_among(const struct active *active, const struct region_set *regions,

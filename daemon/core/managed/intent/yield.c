@@ -130,8 +130,8 @@ bool yield_needs_reload(struct yield *yield)
 			request->active_ns = context->host->now_ns;
 		needed |= context_is_due(context, request->active_ns + 2 * RESYNC_SLICE_NS);
 	}
-	/* A write that waits for a lock would return after each reload, and mark all its regions again. */
-	return needed && !active_has_blocked_write(yield->active);
+	/* A write that waits for a lock or a slow disk would return after each reload, and mark all its regions again. */
+	return needed && !active_has_marking_write(yield->active);
 }
 
 void yield_reload_begins(struct yield *yield)
