@@ -30,6 +30,8 @@
 
 /* --- a disk that does not answer; managed/metadata/disk_io.h measures the wait --- */
 
+/* A disk whose heartbeats take this long gets more time from the timeouts that wait for it. */
+#define PACE_MIN_NS (REACTION_NS / 2)
 /* Whatever can do without its answer continues. */
 #define DISK_SLOW_NS HEARTBEAT_NS
 /* Load no longer explains the wait, so the disk is blamed and not relied on. */

@@ -91,6 +91,7 @@ int command(struct small_cluster *cluster, node_id_t node, const struct control_
 	    const char **ret_text);
 void command_begins(struct small_cluster *cluster, node_id_t node,
 		    const struct control_request *command); /* and nobody waits for its answer */
+bool command_is_answered(struct small_cluster *cluster, node_id_t node);
 int command_ends(struct small_cluster *cluster, node_id_t node, const char **ret_text); /* wait for it */
 
 /* As command_begins(), but nothing happens yet. */
@@ -146,8 +147,9 @@ void disk_is_attached(struct small_cluster *cluster, unsigned leg);
 /* Disks fail for one node, or (NODE_NONE) for all. */
 void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t node, bool fails);
 
-/* The daemon's reads and writes of that disk take so long, likewise. */
+/* The daemon's reads, writes and flushes of that disk take so long, likewise. */
 void leg_takes_ms(struct small_cluster *cluster, unsigned leg, node_id_t node, unsigned ms);
+void reads_after_writes_take_time(struct small_cluster *cluster); /* too, as in the port */
 
 /* A SCSI reservation rejects the node's writes to that disk. Its reads still work. */
 void key_is_revoked(struct small_cluster *cluster, unsigned leg, node_id_t node);

@@ -94,7 +94,9 @@ static bool is_own_delay(const struct context *context, uint64_t waited_ns)
 static bool own_disk_hangs(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (stays_and_works(context, leg) && is_own_delay(context, disk_io_silence_ns(context, leg)))
+		if (stays_and_works(context, leg) &&
+		    is_own_delay(context, disk_io_silence_ns(context, leg)) &&
+		    disk_io_silence_ns(context, leg) > disk_io_pace_ns(context, leg_bit(leg)))
 			return true;
 	return false;
 }
@@ -145,8 +147,10 @@ static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 	const struct context *context = blocker->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (by_lock || !proposal->wanted)
+	if (by_lock)
 		return 0;
+	if (!proposal->wanted)
+		return node_bit(blocker->node);
 	return proposal->state == LEG_OUT ? node_bit(blocker->node) : nodes_members(context);
 }
 

@@ -527,6 +527,11 @@ bool ballot_is_own(const struct ballot *ballot, uint64_t generation)
 	return generation == ballot->generation;
 }
 
+uint64_t ballot_last_generation(const struct ballot *ballot)
+{
+	return ballot->generation;
+}
+
 bool ballot_has_accepted(const struct ballot *ballot)
 {
 	return ballot->state.now >= BALLOT_ACCEPTING;

@@ -51,6 +51,9 @@ bool ballot_is_collecting(const struct ballot *ballot);
 /* What an earlier ballot may have decided, which this one must then decide too; NULL if it is free to choose. */
 const struct superblock *ballot_adopted(const struct ballot *ballot);
 
+/* Of the last ballot that this node has proposed. */
+uint64_t ballot_last_generation(const struct ballot *ballot);
+
 /* The generation with which the next epoch begins, if the ballot is free to choose. */
 uint64_t ballot_next_generation(const struct ballot *ballot);
 

@@ -167,6 +167,16 @@ struct leg_change participant_objection(const struct context *context, const str
 	return failure;
 }
 
+bool participant_is_awaited(const struct context *context)
+{
+	bool is_entering = context_phase(context) == PHASE_ENTERING ||
+			   context_phase(context) == PHASE_SURVEYING;
+
+	return (context_participates(context) || is_entering) &&
+	       (nodes_are_ahead(context) ||
+		(context->superblock.proposal.wanted && !rules_has_acknowledged(context, context->node)));
+}
+
 void participant_flushed(struct participant *participant, bool success)
 {
 	if (participant->flush_generation != participant->generation)

@@ -43,6 +43,9 @@ struct leg_change participant_objection(const struct context *context, const str
 bool participant_advance(struct participant *participant);
 void participant_flushed(struct participant *participant, bool success);
 
+/* This node has yet to read a newer superblock, or to vote. */
+bool participant_is_awaited(const struct context *context);
+
 void participant_check_invariants(const struct participant *participant);
 void participant_check_waits(const struct participant *participant);
 

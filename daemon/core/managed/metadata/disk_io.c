@@ -104,11 +104,26 @@ static void note_conflicts(const struct context *context, const struct disk_requ
 			disks_note_conflict(context, leg);
 }
 
+static void note_pace(const struct context *context, const struct disk_request *request, int error)
+{
+	struct pace *pace = &context->disk_io->paces[leg_set_first(request->legs)];
+	uint64_t taken_ns = error == 0 ? context->host->now_ns - request->begun_ns : 0;
+
+	if (TOKEN_PURPOSE(request->token) == FOR_HEARTBEAT)
+		*pace = (struct pace){.read_ns = pace->read_ns, .write_ns = taken_ns, .has_written = true};
+	if (TOKEN_PURPOSE(request->token) != FOR_HEARTBEATS)
+		return;
+	/* A disk may take no heartbeats for long, so one slow write must not count for ever. */
+	*pace = (struct pace){.read_ns = taken_ns,
+			      .write_ns = pace->has_written ? pace->write_ns : 2 * taken_ns};
+}
+
 struct disk_request disk_io_ended(const struct context *context, const struct event *event)
 {
 	REQUEST_FOREACH (request, context->disk_io)
 		if (request->token == event->token) {
 			note_conflicts(context, request, event->io.errors);
+			note_pace(context, request, event->io.errors[0]);
 			return take(context->disk_io, request);
 		}
 	return (struct disk_request){.token = event->token};
@@ -148,6 +163,7 @@ void disk_io_disk_opened(const struct context *context, unsigned leg)
 	if (uuid_equal(&io->opened[leg], &disks_get(context, leg)->id))
 		return;
 	io->opened[leg] = disks_get(context, leg)->id;
+	io->paces[leg] = (struct pace){0};
 	for (unsigned i = io->count; i-- > 0;) {
 		io->requests[i].replaced |= leg_bit(leg);
 		if (TOKEN_PURPOSE(io->requests[i].token) == FOR_HEARTBEAT &&
@@ -211,6 +227,21 @@ static bool holds_up_ballots(const struct disk_request *request)
 {
 	return is_probe(request) || TOKEN_PURPOSE(request->token) == FOR_SLOT_WRITE ||
 	       TOKEN_PURPOSE(request->token) == FOR_HEADERS;
+}
+
+uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs)
+{
+	uint64_t slowest_ns = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t pace_ns = context->disk_io->paces[leg].read_ns +
+				   context->disk_io->paces[leg].write_ns;
+
+		if (leg_set_has(legs, leg) && pace_ns >= PACE_MIN_NS && pace_ns > slowest_ns &&
+		    disk_io_silence_ns(context, leg) <= 2 * pace_ns)
+			slowest_ns = pace_ns;
+	}
+	return slowest_ns;
 }
 
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg)

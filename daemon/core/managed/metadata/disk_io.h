@@ -20,6 +20,10 @@ struct disk_io {
 	struct disk_request requests[PURPOSES_END * LEGS];
 	unsigned count;
 	struct uuid opened[LEGS]; /* the disk that each leg has had open last */
+	struct pace {
+		uint64_t read_ns, write_ns;
+		bool has_written; /* since that read */
+	} paces[LEGS];		  /* of the last heartbeat cycle on that disk */
 };
 
 /* --- requests --- */
@@ -69,6 +73,12 @@ static inline bool disk_io_is_pending(const struct context *context, enum purpos
 bool disk_io_is_flushing(const struct context *context);
 
 /* --- does the disk hang? It is slow, silent or hung after the times in timers.h --- */
+
+/*
+ * What the last heartbeat, of about three requests, has taken on the slowest of these legs. A wait that is no longer than that
+ * shows neither a hanging disk nor a stuck node. A disk counts as 0 if it is quick, or has been silent for twice that time.
+ */
+uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs);
 
 /*
  * For how long the open disk has not answered the heartbeat cycle; 0 only if that has nothing in flight. The cycle never rests for

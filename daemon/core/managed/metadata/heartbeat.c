@@ -234,13 +234,20 @@ bool heartbeat_is_settled(const struct context *context)
 	return !disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS) && context->heartbeat->rounds_owed == 0;
 }
 
+/* Each round would discard that read, so a very slow disk could never pass. */
+static bool is_read_at_its_pace(const struct context *context, unsigned leg)
+{
+	return disk_io_is_pending(context, FOR_HEARTBEATS, leg_bit(leg)) &&
+	       disk_io_pace_ns(context, leg_bit(leg)) != 0;
+}
+
 /* A disk that takes no heartbeats can get data or the slot at any moment, so its check continues. */
 static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!context_needs_upgrade(context) && context->heartbeat->legs[leg].open &&
-		    !takes_heartbeats(context, leg))
+		    !takes_heartbeats(context, leg) && !is_read_at_its_pace(context, leg))
 			heartbeat_verify(context, leg);
 }
 

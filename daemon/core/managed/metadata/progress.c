@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/progress.h"
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
@@ -9,6 +10,9 @@
  * whatever this node waits for, and must not keep the other nodes waiting for ever.
  */
 #define REFILLS_MAX 8
+
+/* A node's part in one round of a ballot takes at most as long as this many heartbeats. After that, the disk is not the cause. */
+#define BALLOT_HEARTBEATS 12
 
 bool progress_is_credible(const struct context *context)
 {
@@ -30,6 +34,35 @@ void progress_sample(const struct context *context, uint64_t now_ns, const struc
 	progress->last = *writes;
 	if (is_flowing && progress_is_credible(context) && now_ns >= drain->begun_ns + REACTION_NS)
 		progress->count++;
+}
+
+uint64_t progress_pace_ns(const struct context *context)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+	leg_set_t legs = superblock_members(&context->superblock) | leg_change_legs(proposal);
+
+	return disk_io_pace_ns(context, legs & ~leg_change_failing(proposal) & disks_working(context));
+}
+
+void progress_note_ballot(const struct context *context, bool is_in_ballot, uint64_t own_ballot)
+{
+	struct own_part *part = &context->progress->part;
+	uint64_t generation = own_ballot > context->superblock.generation ? own_ballot
+									  : context->superblock.generation;
+	uint64_t now_ns = context->host->now_ns;
+
+	if (is_in_ballot != part->is_open || generation != part->generation)
+		*part = (struct own_part){.is_open = is_in_ballot,
+					  .generation = generation,
+					  .begun_ns = now_ns,
+					  .counted_ns = now_ns};
+	if (!is_in_ballot ||
+	    part->counted_ns + REACTION_NS > part->begun_ns + BALLOT_HEARTBEATS * progress_pace_ns(context) ||
+	    !context_is_due(context, part->counted_ns + REACTION_NS))
+		return;
+	part->counted_ns = now_ns;
+	context->progress->count++;
+	context_wake(context, now_ns + REACTION_NS);
 }
 
 void progress_advance(const struct context *context, bool helper_runs)

@@ -2,7 +2,7 @@
 /*
  * Timeouts that allow for a drain. Before a node can change its tables or vote, its kernel must complete the writes that it has
  * queued, which can take minutes (hazard K24). The node broadcasts a counter that advances while they complete. A timeout that waits
- * for the node then runs from its last progress.
+ * for the node then runs from its last progress. The counter also advances while a very slow disk holds up the node's part in a ballot.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_PROGRESS_H
 #define DAEMON_CORE_MANAGED_METADATA_PROGRESS_H
@@ -19,6 +19,10 @@ struct progress {
 		uint64_t generation, begun_ns;
 		uint64_t passed, most_in_flight; /* writes since then */
 	} drain;
+	struct own_part {
+		bool is_open;
+		uint64_t generation, begun_ns, counted_ns;
+	} part;
 	/* By node ID - 1. */
 	uint32_t seen_counts[SLOTS_MAX];
 	uint64_t seen_ns[SLOTS_MAX];
@@ -31,8 +35,14 @@ void progress_sample(const struct context *context, uint64_t now_ns, const struc
 /* Notes the reports of all nodes, and whether this one drains. `helper_runs`: a table helper may be waiting for I/O. */
 void progress_advance(const struct context *context, bool helper_runs);
 
+/* `is_in_ballot`: this node leads one, or owes its vote. `own_ballot`: the last one that it has led, which may be an abort. */
+void progress_note_ballot(const struct context *context, bool is_in_ballot, uint64_t own_ballot);
+
 /* This node drains, and the writes that complete may still be those that it waits for. */
 bool progress_is_credible(const struct context *context);
+
+/* That of the slowest disk that a ballot needs now (disk_io.h). */
+uint64_t progress_pace_ns(const struct context *context);
 
 struct record_progress progress_record(const struct context *context);
 

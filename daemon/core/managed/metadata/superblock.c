@@ -206,7 +206,8 @@ static uint64_t late_from_ns(const struct context *context, unsigned leg)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SUPERBLOCKS, leg_bit(leg));
 
-	return (begun_ns == NEVER_NS ? context->host->now_ns : begun_ns) + DISK_SLOW_NS;
+	return (begun_ns == NEVER_NS ? context->host->now_ns : begun_ns) + DISK_SLOW_NS +
+	       disk_io_pace_ns(context, leg_bit(leg));
 }
 
 static enum superblock_result leg_result(const struct context *context, uint64_t ticket, unsigned leg)

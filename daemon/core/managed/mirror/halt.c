@@ -75,7 +75,8 @@ static bool track_wait(struct mirror *mirror)
 	bool runs = context_is_in_use(context) && context_phase(context) != PHASE_STOPPED;
 	bool owes = runs && owes_slot_write(mirror), lacks_leg = owes && !reaches_kept_leg(context);
 	bool is_isolated = context_has_lasted(context, &halt->isolated_ns,
-					      lacks_leg || (runs && is_left_out(mirror)), ISOLATION_NS);
+					      lacks_leg || (runs && is_left_out(mirror)),
+					      ISOLATION_NS + (lacks_leg ? 0 : progress_pace_ns(context)));
 
 	return is_late(mirror, owes, !lacks_leg && !is_last_to_vote(context)) || is_isolated;
 }

@@ -426,6 +426,9 @@ void mirror_advance(struct mirror *mirror)
 		return;
 	hang_advance(&mirror->hang);
 	progress_advance(&mirror->context, devices_applying(&mirror->devices) != NULL);
+	progress_note_ballot(&mirror->context,
+			     !ballot_is_idle(&mirror->ballot) || participant_is_awaited(&mirror->context),
+			     ballot_last_generation(&mirror->ballot));
 	own_standing_update(mirror);
 	if (context_phase(&mirror->context) != PHASE_ABANDONING)
 		note_if_stranded(mirror);

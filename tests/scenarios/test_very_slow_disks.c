@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One disk takes seconds for each request. Commands still succeed, ballots end, and only a stuck node is expelled. */
+#include "tests/scenarios/more_legs.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define TICK_MS	  100
+#define BOTH_LEGS 3U
+#define REGION	  5
+
+struct trial {
+	struct small_cluster *cluster;
+	unsigned slow, other; /* legs; 0 is the source */
+	unsigned request_ms;
+	node_id_t node; /* for which the disk is slow; NODE_NONE: all */
+};
+
+/* Reads here sample the disk when they begin. One node alone cannot use a disk whose answers are 5 s old (protocol/LIMITS). */
+static void at_each_latency(void (*run)(const struct trial *trial))
+{
+	static const struct trial TRIALS[] = {
+	    {.slow = 0, .request_ms = 1500},
+	    {.slow = 1, .request_ms = 1500},
+	    {.slow = 0, .request_ms = 4500},
+	    {.slow = 1, .request_ms = 4500},
+	    {.slow = 0, .request_ms = 4500, .node = 1},
+	    {.slow = 1, .request_ms = 4500, .node = 2},
+	    {.slow = 0, .request_ms = 9500},
+	    {.slow = 1, .request_ms = 9500},
+	};
+
+	for (size_t i = 0; i < sizeof(TRIALS) / sizeof(TRIALS[0]); i++) {
+		struct trial trial = TRIALS[i];
+
+		trial.cluster = cluster_active_on(3);
+		trial.other = 1 - trial.slow;
+		reads_after_writes_take_time(trial.cluster);
+		run(&trial);
+		cluster_free(trial.cluster);
+	}
+}
+
+static void slow_down(const struct trial *trial)
+{
+	leg_takes_ms(trial->cluster, trial->slow, trial->node, trial->request_ms);
+	pass_ms(trial->cluster, 4 * trial->request_ms);
+}
+
+static uint64_t expulsions(const struct trial *trial)
+{
+	return work_of(trial->cluster).effects[EFFECT_EXPEL];
+}
+
+/* One step of a poll, which fails once it has taken as long as that many requests. */
+static void tick(const struct trial *trial, unsigned ticks, unsigned requests, const char *awaited)
+{
+	if (ticks * TICK_MS > requests * trial->request_ms)
+		fail_msg("leg %u takes %u ms (node %u): still waiting for %s", trial->slow, trial->request_ms,
+			 trial->node, awaited);
+	pass_ms(trial->cluster, TICK_MS);
+}
+
+static void await_success(const struct trial *trial, node_id_t node, unsigned requests)
+{
+	const char *text;
+
+	for (unsigned i = 0; !command_is_answered(trial->cluster, node); i++)
+		tick(trial, i, requests, "an answer");
+	if (command_ends(trial->cluster, node, &text) != 0)
+		fail_msg("leg %u takes %u ms (node %u): %s", trial->slow, trial->request_ms, trial->node,
+			 text);
+}
+
+static void completes(const struct trial *trial, node_id_t node, struct control_request request)
+{
+	command_begins(trial->cluster, node, &request);
+	await_success(trial, node, 50);
+}
+
+static bool is_at_rest(const struct trial *trial, leg_set_t in_sync, node_id_t nodes)
+{
+	const struct superblock label = newest_label(trial->cluster);
+
+	if (label.proposal.wanted || superblock_in_sync(&label) != in_sync ||
+	    superblock_members(&label) != in_sync)
+		return false;
+	for (node_id_t node = 1; node <= nodes; node++) {
+		const struct status_mirror status = status_on(trial->cluster, node);
+
+		if (!status.active || status.generation != label.generation || status.dirty_regions != 0 ||
+		    last_plan_of(trial->cluster, node).suspended)
+			return false;
+	}
+	return true;
+}
+
+/* On nodes 1 to `nodes`, none of which has halted. */
+static void comes_to_rest(const struct trial *trial, leg_set_t in_sync, node_id_t nodes)
+{
+	for (unsigned i = 0; i % 10 != 0 || !is_at_rest(trial, in_sync, nodes); i++)
+		tick(trial, i, 150, "the mirror to come to rest");
+	assert_int_equal(expulsions(trial), 0);
+	for (node_id_t node = 1; node <= nodes; node++)
+		assert_null(strstr(warnings_of(trial->cluster, node), "I/O is suspended"));
+}
+
+#define AT_EACH_LATENCY(name)                                                                                \
+	static void name##_once(const struct trial *trial);                                                  \
+	static void name(void **state)                                                                       \
+	{                                                                                                    \
+		(void)state;                                                                                 \
+		at_each_latency(name##_once);                                                                \
+	}                                                                                                    \
+	static void name##_once(const struct trial *trial)
+
+/* --- legs --- */
+
+AT_EACH_LATENCY(the_slow_leg_is_failed_without_waiting_for_it)
+{
+	const struct control_request failure = change_of(trial->cluster, trial->slow, LEG_OUT);
+
+	slow_down(trial);
+	command_begins(trial->cluster, 2, &failure);
+	await_success(trial, 2, 4);
+	comes_to_rest(trial, leg_bit(trial->other), 3);
+}
+
+AT_EACH_LATENCY(the_other_leg_is_failed)
+{
+	slow_down(trial);
+	completes(trial, 2, change_of(trial->cluster, trial->other, LEG_OUT));
+	comes_to_rest(trial, leg_bit(trial->slow), 3);
+}
+
+AT_EACH_LATENCY(the_other_disk_dies)
+{
+	slow_down(trial);
+	leg_fails(trial->cluster, trial->other, NODE_NONE, true);
+	comes_to_rest(trial, leg_bit(trial->slow), 3);
+}
+
+static void re_add(const struct trial *trial, unsigned leg)
+{
+	fail_leg(trial->cluster, leg);
+	writes_byte(trial->cluster, 2, REGION, 0x5a);
+	slow_down(trial);
+	completes(trial, 2, change_of(trial->cluster, leg, LEG_BUILDING));
+	comes_to_rest(trial, BOTH_LEGS, 3);
+	assert_byte_on(trial->cluster, BOTH_LEGS, REGION, 0x5a);
+}
+
+AT_EACH_LATENCY(the_slow_leg_is_re_added)
+{
+	re_add(trial, trial->slow);
+}
+
+AT_EACH_LATENCY(the_other_leg_is_re_added)
+{
+	re_add(trial, trial->other);
+}
+
+AT_EACH_LATENCY(the_slow_leg_is_replaced)
+{
+	slow_down(trial);
+	completes(trial, 2, command_for(CONTROL_RESERVE, MIRROR));
+	completes(trial, 2, replacement_of(trial->cluster, trial->slow, 2));
+	comes_to_rest(trial, leg_bit(trial->other) | leg_bit(2), 3);
+}
+
+/* The wait for that vote has used up all the time that the slow disk explains. */
+AT_EACH_LATENCY(the_leader_of_a_late_abort_is_not_expelled)
+{
+	struct control_request re_addition;
+
+	fail_leg(trial->cluster, trial->other);
+	re_addition = change_of(trial->cluster, trial->other, LEG_BUILDING);
+	leg_fails(trial->cluster, trial->other, 3, true);
+	slow_down(trial);
+	command_begins(trial->cluster, 2, &re_addition);
+	for (unsigned i = 0; !command_is_answered(trial->cluster, 2); i++)
+		tick(trial, i, 100, "the abort");
+	assert_contains(last_answer_of(trial->cluster, 2), "node 3 has not agreed in time");
+	comes_to_rest(trial, leg_bit(trial->slow), 3);
+}
+
+AT_EACH_LATENCY(a_disk_that_is_quick_again_gets_no_more_time)
+{
+	struct control_request re_addition;
+
+	slow_down(trial);
+	completes(trial, 1, change_of(trial->cluster, trial->slow, LEG_OUT));
+	leg_takes_ms(trial->cluster, trial->slow, NODE_NONE, 0);
+	pass_ms(trial->cluster, 30000);
+	re_addition = change_of(trial->cluster, trial->slow, LEG_BUILDING);
+	leg_fails(trial->cluster, trial->slow, 3, true);
+	command_begins(trial->cluster, 2, &re_addition);
+	pass_ms(trial->cluster, 12000);
+	assert_true(command_is_answered(trial->cluster, 2));
+	assert_contains(last_answer_of(trial->cluster, 2), "node 3 has not agreed in time");
+}
+
+static void a_ballot_waits_for_a_node_that_is_activating(void **state)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
+						    .other = 1,
+						    .request_ms = 5500};
+
+	(void)state;
+	fail_leg(trial->cluster, trial->other);
+	deactivate(trial->cluster, 3);
+	leg_takes_ms(trial->cluster, trial->slow, 3, trial->request_ms);
+	leg_takes_ms(trial->cluster, trial->other, 3, trial->request_ms);
+	command_begins(trial->cluster, 3, &ACTIVATION);
+	for (unsigned i = 0; header_on_disk(trial->cluster, trial->slow, 3).state != SLOT_IN_USE; i++)
+		tick(trial, i, 50, "the slot of node 3");
+	completes(trial, 1, change_of(trial->cluster, trial->other, LEG_BUILDING));
+	await_success(trial, 3, 150);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+	cluster_free(trial->cluster);
+}
+
+static void a_leader_is_not_expelled_before_it_has_stored_its_proposal(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 3,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .fence_timeout_ns = UINT64_C(20000000000)};
+	const struct trial trial = {.cluster = cluster_new_of(&shape), .other = 1, .request_ms = 7000};
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(trial.cluster, node);
+	reads_after_writes_take_time(trial.cluster);
+	the_other_disk_dies_once(&trial);
+	cluster_free(trial.cluster);
+}
+
+/* --- the source --- */
+
+AT_EACH_LATENCY(an_administrator_changes_the_source)
+{
+	slow_down(trial);
+	completes(trial, 2, choice_of(trial->cluster, 1));
+	comes_to_rest(trial, BOTH_LEGS, 3);
+	assert_int_equal(newest_label(trial->cluster).source, 1);
+}
+
+static void await_proposal(const struct trial *trial)
+{
+	for (unsigned ms = 0; ms < 120000 && !newest_label(trial->cluster).proposal.wanted; ms += 10)
+		pass_ms(trial->cluster, 10);
+	assert_true(newest_label(trial->cluster).proposal.wanted);
+}
+
+AT_EACH_LATENCY(a_disk_becomes_very_slow_during_an_automatic_change)
+{
+	leg_takes_ms(trial->cluster, 0, NODE_NONE, 20);
+	await_proposal(trial);
+	assert_true(newest_label(trial->cluster).proposal.moves_source);
+	slow_down(trial);
+	for (unsigned i = 0; newest_label(trial->cluster).proposal.wanted; i++)
+		tick(trial, i, 50, "the end of the ballot");
+	pass_ms(trial->cluster, 20 * trial->request_ms);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+}
+
+/* --- other commands and events --- */
+
+AT_EACH_LATENCY(a_setting_is_recorded)
+{
+	struct control_request request = command_for(CONTROL_SET, MIRROR);
+
+	settings_change_set(&request.settings, SETTING_KEEP_SOURCE, 1);
+	slow_down(trial);
+	completes(trial, 2, request);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+}
+
+AT_EACH_LATENCY(the_mirror_grows)
+{
+	slow_down(trial);
+	disks_grow(trial->cluster);
+	completes(trial, 2, command_for(CONTROL_GROW, MIRROR));
+	comes_to_rest(trial, BOTH_LEGS, 3);
+}
+
+AT_EACH_LATENCY(a_node_leaves_and_joins)
+{
+	slow_down(trial);
+	completes(trial, 2, command_for(CONTROL_DEACTIVATE, MIRROR));
+	completes(trial, 2, ACTIVATION);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+}
+
+AT_EACH_LATENCY(the_first_node_activates)
+{
+	for (node_id_t node = 1; node <= 3; node++)
+		deactivate(trial->cluster, node);
+	slow_down(trial);
+	completes(trial, 1, ACTIVATION);
+	comes_to_rest(trial, BOTH_LEGS, 1);
+}
+
+AT_EACH_LATENCY(a_dead_node_is_recovered)
+{
+	writes(trial->cluster, 3, REGION);
+	*data_on_disk(trial->cluster, 0, REGION) = 0x5a;
+	slow_down(trial);
+	node_kill_daemon(trial->cluster, 3);
+	node_is_dead(trial->cluster, 3);
+	for (unsigned i = 0; *data_on_disk(trial->cluster, 1, REGION) != 0x5a; i++)
+		tick(trial, i, 50, "the resync");
+	comes_to_rest(trial, BOTH_LEGS, 2);
+}
+
+/* The kernel repeats a write whose log request a table reload has failed. */
+static void write_is_admitted(const struct trial *trial, region_t region)
+{
+	struct answer answer = ask(trial->cluster, 2, ULOG_FLUSH, region);
+
+	for (unsigned i = 0; !answer.given || answer.error != 0; i++) {
+		tick(trial, i, 30, "a write");
+		answer = answer_of(trial->cluster, 2);
+		if (answer.given && answer.error != 0)
+			answer = ask(trial->cluster, 2, ULOG_FLUSH, region);
+	}
+}
+
+/* The region is never released, so its writer has to reload its table for the verify. */
+AT_EACH_LATENCY(writes_get_past_a_verify)
+{
+	const struct control_request verify = command_for(CONTROL_VERIFY, MIRROR);
+
+	writes(trial->cluster, 2, 0);
+	slow_down(trial);
+	command_begins(trial->cluster, 1, &verify);
+	for (unsigned i = 0; i < 20; i++) {
+		write_is_admitted(trial, 0);
+		pass_ms(trial->cluster, trial->request_ms);
+	}
+	clears(trial->cluster, 2, 0);
+	await_success(trial, 1, 600);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+}
+
+/* --- a node that is stuck --- */
+
+/* Node 1 leads, and gets stuck once it has proposed. */
+static void is_expelled(const struct trial *trial, node_id_t stuck, struct control_request request)
+{
+	slow_down(trial);
+	if (stuck != 1)
+		node_hangs(trial->cluster, stuck);
+	command_begins(trial->cluster, 2, &request);
+	await_proposal(trial);
+	node_hangs(trial->cluster, stuck);
+	pass_ms(trial->cluster, 55000);
+	assert_int_equal(expulsions(trial), 0);
+	for (unsigned i = 0; expulsions(trial) == 0; i++)
+		tick(trial, i, 20, "the expulsion");
+}
+
+AT_EACH_LATENCY(a_stuck_leader_of_a_source_change_is_expelled)
+{
+	is_expelled(trial, 1, choice_of(trial->cluster, 1));
+}
+
+AT_EACH_LATENCY(a_stuck_leader_of_a_failure_is_expelled)
+{
+	is_expelled(trial, 1, change_of(trial->cluster, trial->other, LEG_OUT));
+}
+
+AT_EACH_LATENCY(a_stuck_voter_is_expelled)
+{
+	is_expelled(trial, 3, change_of(trial->cluster, trial->other, LEG_OUT));
+}
+
+/* Its daemon runs, and its disk is slow. But that explains only so much time. */
+AT_EACH_LATENCY(a_stuck_table_helper_does_not_block_for_ever)
+{
+	const struct control_request failure = change_of(trial->cluster, trial->other, LEG_OUT);
+
+	slow_down(trial);
+	tables_of_node_wait(trial->cluster, 3);
+	command_begins(trial->cluster, 2, &failure);
+	pass_ms(trial->cluster, 60000);
+	for (unsigned i = 0; expulsions(trial) == 0 && !command_is_answered(trial->cluster, 2); i++)
+		tick(trial, i, 70, "an expulsion or a halt");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(the_slow_leg_is_failed_without_waiting_for_it),
+	    cmocka_unit_test(the_other_leg_is_failed),
+	    cmocka_unit_test(the_other_disk_dies),
+	    cmocka_unit_test(the_slow_leg_is_re_added),
+	    cmocka_unit_test(the_other_leg_is_re_added),
+	    cmocka_unit_test(the_slow_leg_is_replaced),
+	    cmocka_unit_test(the_leader_of_a_late_abort_is_not_expelled),
+	    cmocka_unit_test(a_disk_that_is_quick_again_gets_no_more_time),
+	    cmocka_unit_test(a_ballot_waits_for_a_node_that_is_activating),
+	    cmocka_unit_test(a_leader_is_not_expelled_before_it_has_stored_its_proposal),
+	    cmocka_unit_test(an_administrator_changes_the_source),
+	    cmocka_unit_test(a_disk_becomes_very_slow_during_an_automatic_change),
+	    cmocka_unit_test(a_setting_is_recorded),
+	    cmocka_unit_test(the_mirror_grows),
+	    cmocka_unit_test(a_node_leaves_and_joins),
+	    cmocka_unit_test(the_first_node_activates),
+	    cmocka_unit_test(a_dead_node_is_recovered),
+	    cmocka_unit_test(writes_get_past_a_verify),
+	    cmocka_unit_test(a_stuck_leader_of_a_source_change_is_expelled),
+	    cmocka_unit_test(a_stuck_leader_of_a_failure_is_expelled),
+	    cmocka_unit_test(a_stuck_voter_is_expelled),
+	    cmocka_unit_test(a_stuck_table_helper_does_not_block_for_ever),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
