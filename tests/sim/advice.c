@@ -427,6 +427,11 @@ void advice_look(struct sim *sim)
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (sim->nodes[node].hung_until_ns > sim->now_ns)
 			return;
+	/* On a very slow disk, an earlier mirrorlogctl may still be at work. */
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (slow_legs_lag_ns(sim, mirror, sim->changed_ns) > SECOND &&
+		    tool_runs_anywhere(sim, mirror))
+			return;
 	sim->advice_ns = sim->now_ns;
 	advice.complaint = mmap(NULL, sizeof(complaint), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
 				-1, 0);

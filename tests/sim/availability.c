@@ -366,7 +366,7 @@ static void count_second(struct sim *sim, unsigned node, struct user_bio *bio)
 static void judge_stall(struct sim *sim, unsigned node, struct user_bio *bio)
 {
 	count_second(sim, node, bio);
-	if (bio->stalled_ns > RESUME_NS + bio->blockers * BLOCKER_NS)
+	if (bio->stalled_ns > RESUME_NS + bio->blockers * BLOCKER_NS + slow_legs_resume_ns(sim, bio))
 		sim_fail(sim, 9, "node %u: I/O on %s does not resume: %s", node,
 			 sim->mirrors[bio->mirror].name, status_of(sim, node, bio->mirror).trouble.text);
 	if (bio->owed_ns > RESUME_NS && bio->stalled_ns < bio->owed_ns)

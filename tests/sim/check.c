@@ -345,6 +345,9 @@ void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watch
 #define CALM_NS	    (3 * SECOND) /* after a fault of a disk, or the start of a daemon */
 #define WAIT_MAX_NS (20 * SECOND)
 
+/* In sequence, on a disk that lags: for the marks and writes that are queued before it, and for its own. */
+#define WAIT_REQUESTS 16
+
 /* An unreadable slot header locks every region, and only its node can rewrite it. */
 static bool awaits_slow_rewrite(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
@@ -484,7 +487,8 @@ static void check_waits(struct sim *sim, unsigned mirror)
 			if (!bio->id || bio->mirror != mirror || is_excused(&truth, &sim->nodes[number], bio))
 				continue;
 			bio->waited_ns += SECOND;
-			if (bio->waited_ns > WAIT_MAX_NS)
+			if (bio->waited_ns >
+			    WAIT_MAX_NS + WAIT_REQUESTS * slow_legs_lag_ns(sim, mirror, bio->begun_ns))
 				sim_fail(
 				    sim, 5,
 				    "node %u: request %llu to region %u of %s waits, and nothing excuses it",
@@ -494,6 +498,11 @@ static void check_waits(struct sim *sim, unsigned mirror)
 }
 
 /* --- guarantee 6 --- */
+
+/* In sequence, on a disk that lags. */
+#define SETTLE_REQUESTS 600 /* for several leg changes and activations */
+#define REGION_REQUESTS 12  /* more for each region, while copies go on */
+#define FOLLOW_REQUESTS 12  /* until all disks and nodes have the last superblock */
 
 static const char LEGS_DIFFER[] = "has legs that differ", WRONG_DISK[] = "still uses a wrong disk";
 static const char OUTVOTED[] = "still reads a source that is outvoted";
@@ -589,6 +598,19 @@ static const char *mirror_trouble(const struct truth *truth)
 	return NULL;
 }
 
+static uint64_t settle_deadline_ns(const struct sim *sim)
+{
+	uint64_t deadline_ns = sim->settle_until_ns + slow_legs_time_ns(sim, SETTLE_REQUESTS);
+
+	for (unsigned i = 0; i < sim->mirror_count; i++) {
+		uint64_t lag_ns = slow_legs_lag_ns(sim, i, sim->now_ns);
+
+		if (sim->now_ns < sim->mirrors[i].copied_ns + SETTLE_REQUESTS * lag_ns)
+			deadline_ns += sim->mirrors[i].regions * REGION_REQUESTS * lag_ns;
+	}
+	return deadline_ns;
+}
+
 static void check_well(struct sim *sim)
 {
 	const char *trouble = NULL, *what = "node";
@@ -606,15 +628,18 @@ static void check_well(struct sim *sim)
 		if (!trouble && differences_source_must_move(sim, i))
 			trouble = OUTVOTED;
 	}
+	if (trouble)
+		sim->well_since_ns = sim->now_ns;
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
-		if (!sim_has_faults_in_force(sim))
+		if (!sim_has_faults_in_force(sim) &&
+		    sim->now_ns >= sim->well_since_ns + slow_legs_time_ns(sim, FOLLOW_REQUESTS))
 			lasting_begin(sim);
 		return;
 	}
 	sim->finished = !trouble;
 	if (sim->finished)
 		alarm_run_ends(sim);
-	if (trouble && sim->now_ns > sim->settle_until_ns)
+	if (trouble && sim->now_ns > settle_deadline_ns(sim))
 		sim_fail_as(sim, class_of(trouble), 6, "%s %u %s", what, which, trouble);
 }
 
@@ -625,6 +650,7 @@ void check_look(struct sim *sim)
 		causes_look(sim, i);
 		check_waits(sim, i);
 		availability_look(sim, i);
+		move_pause_look(sim, i);
 	}
 	alarm_look(sim);
 	advice_look(sim);

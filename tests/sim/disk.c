@@ -600,20 +600,35 @@ static uint64_t io_latency(struct sim *sim)
 	       (sim_below(sim, 1000) == 1 && !sim->is_trial ? sim_between(sim, MS, 10 * SECOND) : 0);
 }
 
-static void note_delay(struct sim *sim, unsigned node, uint64_t delay_ns)
+/* A lag lasts, so it would excuse everything for ever if it counted as a hang. */
+static void note_delay(struct sim *sim, unsigned node, uint64_t delay_ns, uint64_t lag_ns)
 {
 	wrong_disk_io_delayed(sim, node, delay_ns);
-	if (delay_ns > SECOND)
-		request_rate_note_slow_io(sim, node, delay_ns);
-	if (delay_ns > SECOND && sim->nodes[node].hung_until_ns < sim->now_ns + delay_ns)
+	if (lag_ns != 0 && delay_ns > SECOND)
+		request_rate_note_lag(sim, node, delay_ns);
+	if (delay_ns <= SECOND + lag_ns)
+		return;
+	request_rate_note_slow_io(sim, node, delay_ns);
+	if (sim->nodes[node].hung_until_ns < sim->now_ns + delay_ns)
 		sim->nodes[node].hung_until_ns = sim->now_ns + delay_ns;
+}
+
+/* A copy reads and writes its blocks in parallel, so it meets the lag once. */
+static uint64_t lag_of(const struct disk_io *io, unsigned disk)
+{
+	uint64_t lag_ns = 0;
+
+	for (unsigned i = 0; i < LEGS; i++)
+		if (io->disks[i] != NULL && (i == disk || io->type == EFFECT_COPY))
+			lag_ns += slow_legs_delay_ns(io->disks[i], io->node);
+	return lag_ns;
 }
 
 static void io_plan(struct sim *sim, struct disk_io *io, unsigned disk, uint64_t delay_ns, bool last)
 {
 	struct sim_event *event = sim_plan(sim, SIM_IO, io->node, delay_ns);
 
-	note_delay(sim, io->node, delay_ns);
+	note_delay(sim, io->node, delay_ns, lag_of(io, disk));
 	event->a = (uintptr_t)io;
 	event->b = disk;
 	event->c = last;
@@ -804,7 +819,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		differences_copy_begins(sim, io);
 		copy_count(sim, io, 1);
 		count_requests(sim, node, 1, 0);
-		io_plan(sim, io, 0, io_latency(sim) + transfer_ns(sim, io), true);
+		io_plan(sim, io, 0, io_latency(sim) + transfer_ns(sim, io) + lag_of(io, 0), true);
 		return;
 	}
 	if (io->type == EFFECT_READ || io->type == EFFECT_WRITE) {
@@ -1011,7 +1026,7 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 	allocate_buffer(io);
 	io->waiting = 1;
 	count_requests(sim, io->node, 1, io->size);
-	io_plan(sim, io, 0, io_latency(sim), true);
+	io_plan(sim, io, 0, io_latency(sim) + lag_of(io, 0), true);
 }
 
 /* Metadata is written with FUA. To a node that can read the disk again, that error is just like the report of a lost cache. */
@@ -1044,8 +1059,11 @@ static void io_end(struct sim *sim, struct disk_io *io)
 			note_result(sim, io, io->disks[i], io->errors[i]);
 	if (io->salvaged && io->type == EFFECT_READ)
 		io->disks[0]->salvaged_ns = sim->now_ns;
-	if (io->type == EFFECT_COPY && !has_error(io) && !(io->plan && io->input->event.io.merge->lost_bytes))
+	if (io->type == EFFECT_COPY && !has_error(io) &&
+	    !(io->plan && io->input->event.io.merge->lost_bytes)) {
 		request_rate_note_change(sim, io->node);
+		sim->mirrors[io->mirror].copied_ns = sim->now_ns;
+	}
 	if (io->type == EFFECT_WRITE && io->after.size_bytes && !has_error(io)) {
 		after_begin(sim, io);
 		return;
@@ -1072,7 +1090,7 @@ static void io_end(struct sim *sim, struct disk_io *io)
 					? io_latency(sim)
 					: sim_latency(sim, 10 * US);
 
-		note_delay(sim, io->node, delay_ns);
+		note_delay(sim, io->node, delay_ns, 0);
 		for (unsigned i = 0; i < LEGS && io->type != EFFECT_COPY; i++)
 			if (io->disks[i] != NULL && sim->now_ns + delay_ns > io->begun_ns + 2 * MS)
 				io->disks[i]->delayed_ns = sim->now_ns + delay_ns;
@@ -1414,6 +1432,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 			hangs = true;
 			continue;
 		}
+		if (delay_ns < slow_legs_delay_ns(disk, event->node))
+			delay_ns = slow_legs_delay_ns(disk, event->node);
 		if (labels == NULL)
 			labels = areas_add(&input->areas, disk->owned_bytes);
 		if (area_read(disk, input) != 0)

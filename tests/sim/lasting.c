@@ -221,7 +221,8 @@ void lasting_bio_done(struct sim *sim, unsigned node, const struct user_bio *bio
 	if (sim->lasting.stage != LASTING_NOW || !(sim->lasting.near >> node & 1))
 		return;
 	if (waited_ns >
-	    (kind->pause_s + kind->blocker_s * (unsigned)__builtin_popcountll(sim->lasting.far)) * SECOND)
+	    (kind->pause_s + kind->blocker_s * (unsigned)__builtin_popcountll(sim->lasting.far)) * SECOND +
+		slow_legs_resume_ns(sim, bio))
 		sim_fail(sim, 9, "node %u: request %llu has waited for %llu s", node,
 			 (unsigned long long)bio->id, (unsigned long long)(waited_ns / SECOND));
 	if (error && bio->type != KERNEL_DISCARD && !kind->gives_errors)

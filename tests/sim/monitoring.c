@@ -11,6 +11,9 @@
 #define BUSY_SAMPLES 4		  /* about 2 s */
 #define BUSY_GAP_NS  (5 * SECOND)
 
+/* In sequence, on a disk that lags: for the marks and the reconnect that come before a table reload. */
+#define RELOAD_REQUESTS 16
+
 static const char HAS_WAITED[] = "has waited for 11 s";
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)
@@ -42,6 +45,8 @@ static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspende
 	is_suspended |= device->helpers && (device->helpers->reloads || device->helpers->plan.suspended);
 	if (is_suspended)
 		device->suspend_ns = at_ns;
+	if (device->helpers != NULL)
+		device->draining_ns = at_ns;
 	inherited_ns = device->suspend_ns >= device->sampled_ns ? device->earliest_ns : 0;
 	device->sampled_ns = at_ns;
 	device->earliest_ns = is_suspended ? earlier(inherited_ns, at_ns) : 0;
@@ -130,7 +135,8 @@ static bool must_report_read(struct sim *sim, const struct sim_node *node, unsig
 	uint64_t read_ns = node->devices[mirror].lost_read_ns;
 
 	return read_ns != 0 &&
-	       at_ns >= later(later(read_ns, node->hung_until_ns), watching_since_ns(node)) + NOTICE_NS &&
+	       at_ns >= later(later(read_ns, node->hung_until_ns), watching_since_ns(node)) + NOTICE_NS +
+			    3 * slow_legs_lag_ns(sim, mirror, read_ns) &&
 	       !excuse_if(sim, EXCUSE_INHERITED_ERROR, has_inherited_table(node, mirror));
 }
 
@@ -148,9 +154,13 @@ static const char *find_outage(struct sim *sim, const struct sim_node *node, uns
 	since_ns = later(since_ns, node->devices[mirror].false_drain_ns);
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++) {
 		uint64_t due_ns = later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS;
+		uint64_t lag_ns = slow_legs_lag_ns(sim, mirror, bio->begun_ns);
 
 		if (bio->id && bio->mirror == mirror && at_ns >= due_ns &&
-		    !excuse_if(sim, EXCUSE_BUSY_LEG, at_ns < due_ns + bio->hidden_ns))
+		    !excuse_if(sim, EXCUSE_BUSY_LEG, at_ns < due_ns + bio->hidden_ns) &&
+		    !excuse_if(sim, EXCUSE_SLOW_DRAIN,
+			       node->devices[mirror].draining_ns >= bio->begun_ns &&
+				   at_ns < due_ns + bio->hidden_ns + 2 * lag_ns))
 			return HAS_WAITED;
 	}
 	return NULL;
@@ -169,11 +179,18 @@ static struct status_mirror status_of(const struct sim *sim, const struct sim_no
 	return found;
 }
 
+/* A write of metadata is followed by a read, and the daemon sees the two as one request. */
+static bool lags_into_outage(const struct sim *sim, unsigned mirror, uint64_t at_ns)
+{
+	return 2 * slow_legs_lag_ns(sim, mirror, sim_before(at_ns, IO_OUTAGE_NS)) + SECOND >= IO_OUTAGE_NS;
+}
+
 static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint64_t at_ns)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (uuid_equal(&sim->disks[i].uuid, disk))
-			return sim->disks[i].hung_until_ns > at_ns - SECOND;
+			return sim->disks[i].hung_until_ns > at_ns - SECOND ||
+			       (sim->disks[i].was_slow && lags_into_outage(sim, sim->disks[i].mirror, at_ns));
 	return true; /* the daemon does not know it yet, or it has been prepared for another use since */
 }
 
@@ -217,6 +234,9 @@ static bool cluster_is_healthy(struct sim *sim, uint64_t since_ns)
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (sim->nodes[node].cluster != CLUSTER_SPARE && disturbance_of_node(sim, node, since_ns))
 			return false;
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (slow_legs_lag_ns(sim, mirror, since_ns) > SECOND)
+			return false;
 	return sim->group_fault_ns < since_ns && sim->broken_disk_ns < since_ns;
 }
 
@@ -233,11 +253,13 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 			   truth_label(sim, mirror)->proposal.wanted;
 
 	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&
+	    !lags_into_outage(sim, mirror, at_ns) &&
 	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
 		return true;
 	if (status->state == MIRROR_FAILED && status->oldest_wait_ns < IO_OUTAGE_NS && !status->io_errors)
 		return !is_changing && cluster_is_healthy(sim, lately_ns) &&
 		       !writers_has_orphan(sim, node->id, mirror);
+	lately_ns = sim_before(lately_ns, RELOAD_REQUESTS * slow_legs_lag_ns(sim, mirror, lately_ns));
 	return status->io_errors && device->error_ns < lately_ns && device->reported_error_ns < lately_ns &&
 	       !(is_changing &&
 		 disturbance_of_mirror(sim, mirror, node->id, sim_before(device->served_ns, 0)));
@@ -292,7 +314,8 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 			 status.trouble.text);
 	for (unsigned leg = 0; leg < status.leg_count; leg++)
 		if (status.legs[leg].fault == LEG_FAULT_HUNG && at_ns > node->paused_until_ns + SECOND &&
-		    at_ns > node->hung_until_ns + SECOND &&
+		    at_ns >
+			node->hung_until_ns + SECOND + slow_legs_lag_ns(sim, mirror, node->hung_until_ns) &&
 		    !has_hung_lately(sim, &status.legs[leg].disk, at_ns))
 			sim_fail(sim, 8, "node %u blames leg %u of %s, which answers", node->id, leg,
 				 status.name);

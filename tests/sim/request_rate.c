@@ -37,6 +37,13 @@ void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns
 			sim->nodes[i].changed_ns = sim->now_ns + delay_ns;
 }
 
+/* Nodes poll the other legs for as long as a ballot takes. */
+void request_rate_note_lag(struct sim *sim, unsigned node, uint64_t delay_ns)
+{
+	if (has_proposal(sim))
+		request_rate_note_slow_io(sim, node, delay_ns);
+}
+
 /* Searches back off, so a node may learn of a repair much later. */
 void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk)
 {

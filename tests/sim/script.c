@@ -371,9 +371,7 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 	} else if (!strcmp(verb, "disk-hangs")) {
 		fault_hang(sim, number, nodes_of(argument));
 	} else if (!strcmp(verb, "disk-lags")) {
-		disk->slow_for = EVERY_NODE;
-		disk->slow_ns = argument * MS;
-		disk->was_slow = true;
+		slow_legs_set(sim, disk, EVERY_NODE, argument * MS);
 	} else if (!strcmp(verb, "bad-metadata-block")) {
 		disk_break_block(disk, argument);
 	} else if (!strcmp(verb, "has-cache")) {

@@ -333,6 +333,9 @@ struct sim_mirror {
 	struct difference differences[SIM_WATCHED * SIM_BLOCKS];
 	bool has_voted;	      /* a merge has met a majority and a minority */
 	uint64_t degraded_ns; /* when `activate --degraded` last began or ended */
+	uint64_t lag_ns, lag_changed_ns;
+	uint64_t former_lag_ns;	    /* the longest one so far */
+	uint64_t source_command_ns; /* move_pause.c: when a `set-source` was last seen waiting */
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;
 	const struct superblock *truth; /* the last results of truth_label() and truth_disk() */
@@ -341,6 +344,7 @@ struct sim_mirror {
 		struct uuid disk, replaces;
 	} tasks[LEGS]; /* replacement.c: of the last disk of each leg, which may have been wiped since */
 	uint64_t wronged_ns; /* when one of its disks was last rolled back or overwritten; 0: never */
+	uint64_t copied_ns;  /* when a copy last succeeded */
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
 	uint64_t fault_ns;   /* when a disk was not well, or a leg change was under way */
@@ -437,6 +441,8 @@ struct sim_device {
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	uint64_t suspend_ns;	 /* when it was last seen suspended, or on the way there */
 	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
+	uint64_t move_pause_ns;		 /* when a source change suspended it; 0: none has; NEVER: excused */
+	uint64_t draining_ns;		 /* when a sample last found a table helper at work */
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	uint64_t kept_ns;     /* the same for what is left of an inherited wait */
@@ -968,13 +974,25 @@ void sites_read_lands(struct sim *sim, unsigned node, const struct sim_disk *dis
 /* slow_legs.c */
 void slow_legs_start(struct sim *sim);
 void slow_legs_look(struct sim *sim);
+void slow_legs_set(struct sim *sim, struct sim_disk *disk, node_mask_t nodes, uint64_t lag_ns);
+/* The most by which `lag` can have delayed one request for the mirror that has ended since then. */
+uint64_t slow_legs_lag_ns(const struct sim *sim, unsigned mirror, uint64_t since_ns);
+uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio); /* for guarantee 9 */
+/* What the lag adds to that many requests in sequence, for each mirror in turn. */
+uint64_t slow_legs_time_ns(const struct sim *sim, unsigned requests);
 uint64_t slow_legs_delay_ns(const struct sim_disk *disk, unsigned node);
 void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superblock *written);
+
+/* move_pause.c */
+void move_pause_helper_runs(struct sim *sim, struct sim_device *device, unsigned mirror);
+void move_pause_resumed(struct sim *sim, unsigned node, unsigned mirror);
+void move_pause_look(struct sim *sim, unsigned mirror);
 
 /* tool.c */
 /* Returns false if another one runs for that mirror on the node. */
 bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum tool_job job,
 		uint64_t healer);
+bool tool_runs_anywhere(struct sim *sim, unsigned mirror);
 void tool_kill(struct sim *sim, unsigned node, unsigned mirror);
 void tool_event(struct sim *sim, const struct sim_event *event);
 void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct effect *effect);
@@ -1022,6 +1040,7 @@ void advice_look(struct sim *sim);
 /* request_rate.c */
 void request_rate_note_change(struct sim *sim, unsigned node); /* 0: for all nodes */
 void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns);
+void request_rate_note_lag(struct sim *sim, unsigned node, uint64_t delay_ns);
 void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk);
 void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *disk); /* of all superblocks */
 void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);

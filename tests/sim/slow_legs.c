@@ -3,6 +3,9 @@
 #include "tests/sim/damage.h"
 #include "tests/sim/sim.h"
 
+/* In sequence: for the rest of one leg change, another one, and the write that waits. */
+#define RESUME_REQUESTS 80
+
 static bool is_enabled(const struct sim *sim)
 {
 	return (sim->options.faults >> FAULT_LAG & 1) != 0;
@@ -10,21 +13,42 @@ static bool is_enabled(const struct sim *sim)
 
 /* --- the fault --- */
 
+void slow_legs_set(struct sim *sim, struct sim_disk *disk, node_mask_t nodes, uint64_t lag_ns)
+{
+	struct sim_mirror *mirror = &sim->mirrors[disk->mirror];
+
+	disk->slow_for = nodes;
+	disk->slow_ns = lag_ns;
+	disk->was_slow = true;
+	if (mirror->lag_ns > mirror->former_lag_ns)
+		mirror->former_lag_ns = mirror->lag_ns;
+	mirror->lag_ns = lag_ns;
+	mirror->lag_changed_ns = sim->now_ns;
+	sim_trace(sim, 0, "only disk %u is slow, by %.3f s (nodes %x)", disk->number, (double)lag_ns / 1e9,
+		  (unsigned)(nodes >> 1));
+}
+
+/* The source moves by itself only at the shorter ones. */
+static uint64_t draw_lag_ns(struct sim *sim)
+{
+	static const uint64_t longest_ms[] = {20, 20, 20, 20, 100, 200, 1000, 3000, 10000, 10000};
+	uint64_t longest_ns = longest_ms[sim_below(sim, sizeof(longest_ms) / sizeof(*longest_ms))] * MS;
+
+	return sim_between(sim, longest_ns / 10, longest_ns);
+}
+
 /* Most often the source, and for all nodes. */
 static void slow_down(struct sim *sim, unsigned mirror)
 {
 	unsigned leg = sim_chance(sim, 85) ? truth_label(sim, mirror)->source : truth_random_leg(sim, mirror);
 	struct sim_disk *disk = truth_disk(sim, mirror, leg);
+	node_mask_t nodes = sim_chance(sim, 90) ? EVERY_NODE : sim_random(sim);
 
-	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
-		sim->disks[i].slow_for = 0;
 	if (disk == NULL)
 		return;
-	disk->slow_for = sim_chance(sim, 90) ? EVERY_NODE : sim_random(sim);
-	disk->slow_ns = sim_between(sim, 2 * MS, sim_chance(sim, 80) ? 20 * MS : 100 * MS);
-	disk->was_slow = true;
-	sim_trace(sim, 0, "only disk %u is slow, by %.3f s (nodes %x)", disk->number,
-		  (double)disk->slow_ns / 1e9, (unsigned)(disk->slow_for >> 1));
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		sim->disks[i].slow_for = 0;
+	slow_legs_set(sim, disk, nodes, draw_lag_ns(sim));
 }
 
 /* By default, most runs would be past their other faults before the daemons act. */
@@ -47,6 +71,30 @@ void slow_legs_look(struct sim *sim)
 uint64_t slow_legs_delay_ns(const struct sim_disk *disk, unsigned node)
 {
 	return (disk->slow_for & mask_of(node)) != 0 ? disk->slow_ns : 0;
+}
+
+uint64_t slow_legs_lag_ns(const struct sim *sim, unsigned number, uint64_t since_ns)
+{
+	const struct sim_mirror *mirror = &sim->mirrors[number];
+
+	return mirror->former_lag_ns > mirror->lag_ns &&
+		       mirror->lag_changed_ns + mirror->former_lag_ns >= since_ns
+		   ? mirror->former_lag_ns
+		   : mirror->lag_ns;
+}
+
+uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio)
+{
+	return RESUME_REQUESTS * slow_legs_lag_ns(sim, bio->mirror, bio->begun_ns);
+}
+
+uint64_t slow_legs_time_ns(const struct sim *sim, unsigned requests)
+{
+	uint64_t ns = 0;
+
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		ns += requests * slow_legs_lag_ns(sim, mirror, sim->now_ns);
+	return ns;
 }
 
 /* --- a move --- */

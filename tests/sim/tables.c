@@ -535,6 +535,8 @@ static void helper_end(const struct work *work, int error)
 	if (error == 0)
 		note_unread_legs(device, helper);
 	device->is_held = helper->plan.suspended && error == 0;
+	if (!helper->plan.suspended && helper->route == NULL && error == 0)
+		move_pause_resumed(work->sim, work->node->id, work->mirror);
 	if (helper->daemon == work->node->daemon) {
 		struct input *input = host_input(EVENT_TABLES, helper->token, sizeof(helper->result));
 
@@ -578,6 +580,7 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 	work.plan = &helper->plan;
 	work.helper = helper;
 	device->is_held = false;
+	move_pause_helper_runs(sim, device, mirror);
 	if (helper->reloads || helper->plan.suspended)
 		device->suspend_ns = sim->now_ns;
 	if (helper->thread_command == 0 && is_killed(&work)) {

@@ -463,6 +463,14 @@ bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned number
 	return true;
 }
 
+bool tool_runs_anywhere(struct sim *sim, unsigned mirror)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (is_running(sim, node, mirror))
+			return true;
+	return false;
+}
+
 /* The daemon continues with a command whose sender has exited. */
 void tool_kill(struct sim *sim, unsigned node, unsigned mirror)
 {
