@@ -123,8 +123,9 @@ static unsigned longest_pause_ms(unsigned request_ms, bool is_read, unsigned *re
 	const struct uuid id = newest_label(cluster).mirror;
 	unsigned paused_ms = 0, longest_ms = 0;
 
+	reads_after_writes_take_time(cluster);
 	legs_take(cluster, NODE_NONE, request_ms, 1);
-	for (unsigned ms = 0; ms < 400000; ms += 100) {
+	for (unsigned ms = 0; ms < 600000; ms += 100) {
 		const struct table_plan plan = last_plan_of(cluster, 2);
 		struct io_sample sample = {.mirror.queues[IO_READS] = {!plan.suspended, ms / request_ms, ms}};
 
@@ -144,14 +145,14 @@ static unsigned longest_pause_ms(unsigned request_ms, bool is_read, unsigned *re
 
 static void no_latency_holds_io_for_over_five_seconds(void **state)
 {
-	static const unsigned REQUEST_MS[] = {10, 100, 200, 250, 500, 900, 1500, 3000, 4500, 10000};
+	static const unsigned REQUEST_MS[] = {10, 100, 135, 200, 500, 900, 1500, 3000, 4500, 10000};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(REQUEST_MS) / sizeof(REQUEST_MS[0]); i++) {
 		unsigned source, idle_ms = longest_pause_ms(REQUEST_MS[i], false, &source);
 
 		print_message("%u ms a request: paused for %u ms\n", REQUEST_MS[i], idle_ms);
-		assert_int_equal(source, REQUEST_MS[i] <= 200);
+		assert_int_equal(source, REQUEST_MS[i] <= 135);
 		assert_in_range(idle_ms, source, source == 1 ? 5000 : 0);
 		assert_int_equal(longest_pause_ms(REQUEST_MS[i], true, &source), 0);
 	}
@@ -168,6 +169,20 @@ static void source_that_is_getting_much_slower_stays(void **state)
 	set_setting(cluster, SETTING_KEEP_SOURCE, 0);
 	assert_no_ballot_for(cluster, 60);
 	assert_slow(cluster, 1, leg_bit(0));
+	cluster_free(cluster);
+}
+
+/* No heartbeat has shown that yet, but the first read of the ballot does. */
+static void source_that_becomes_much_slower_just_before_the_ballot_stays(void **state)
+{
+	struct small_cluster *cluster = with_slow_source(2);
+
+	(void)state;
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_CHOSEN_SOURCE);
+	assert_no_ballot_for(cluster, 45);
+	legs_take(cluster, NODE_NONE, 3000, 1);
+	node_announces(cluster, 3, FEATURES_COMPATIBLE);
+	assert_no_ballot_for(cluster, 120);
 	cluster_free(cluster);
 }
 
@@ -688,6 +703,7 @@ int main(void)
 	    cmocka_unit_test(busy_source_is_named_and_replaced_when_its_load_ends),
 	    cmocka_unit_test(no_latency_holds_io_for_over_five_seconds),
 	    cmocka_unit_test(source_that_is_getting_much_slower_stays),
+	    cmocka_unit_test(source_that_becomes_much_slower_just_before_the_ballot_stays),
 	    cmocka_unit_test(fastest_leg_is_chosen_beside_a_failed_one),
 	    cmocka_unit_test(source_does_not_flap),
 	    cmocka_unit_test(pause_outlasts_the_restart_of_the_leader),

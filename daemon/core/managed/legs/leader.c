@@ -492,12 +492,23 @@ static bool collect_move(struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	if (!source_move_is_wanted(context))
+	if (!source_move_is_wanted(context, &context->superblock.proposal))
 		return abort_proposal(leader, NODE_NONE);
 	if (rules_missing_node(context) == NODE_NONE && source_move_is_confirmed(context))
 		return decide(leader);
 	return context_is_due(context, change_proposal_ns(context) + source_move_vote_ns(context)) &&
 	       abort_proposal(leader, rules_missing_node(context));
+}
+
+/* Until its proposal is written, a move costs nothing to give up. Its first read may just have shown the disk to be much slower. */
+static bool move_is_needless(const struct leader *leader)
+{
+	const struct context *context = leader->context;
+	const struct superblock *wanted = ballot_wanted(leader->ballot);
+
+	return wanted != NULL && wanted->proposal.moves_source && !context->superblock.proposal.wanted &&
+	       ballot_last_generation(leader->ballot) < context->superblock.generation &&
+	       !source_move_is_wanted(context, &wanted->proposal);
 }
 
 static bool collect(struct leader *leader)
@@ -648,7 +659,7 @@ bool leg_leader_advance(struct leader *leader)
 	failure = urgent_failure(leader);
 	if (failure.wanted && pursue_failure(leader, &failure))
 		return true;
-	if (ballot_is_collecting(leader->ballot) && objects(leader))
+	if ((ballot_is_collecting(leader->ballot) && objects(leader)) || move_is_needless(leader))
 		ballot_abandon(leader->ballot);
 	if (!ballot_is_idle(leader->ballot) && !ballot_wanted(leader->ballot)->proposal.wanted &&
 	    abort_would_hang(context))

@@ -339,9 +339,9 @@ struct leg_change source_move_due(const struct context *context)
 				   .moves_source = true};
 }
 
-bool source_move_is_wanted(const struct context *context)
+bool source_move_is_wanted(const struct context *context, const struct leg_change *move)
 {
-	return leg_set_has(common_successors(context), context->superblock.proposal.leg);
+	return leg_set_has(common_successors(context), move->leg);
 }
 
 bool source_move_is_confirmed(const struct context *context)
