@@ -19,7 +19,7 @@ MOVE_SECONDS = 120  # twice what is promised, for a busy host
 
 def source_wait(busy: Busy, leg: int) -> None:
     for node in busy.nodes:
-        status = busy.mirror.status_wait(busy.daemons[node], "the source has moved", lambda now: now["read_leg"] == leg, MOVE_SECONDS)
+        status = busy.mirror.status_wait(busy.daemons[node], "the source moves", lambda now: now["read_leg"] == leg, MOVE_SECONDS)
         checks.expect("the legs", [each["state"] for each in status["legs"]], ["good", "good"])
         expect_disk(busy, node, busy.mirror.free_block(3), f"leg{leg}")
 

@@ -2,7 +2,6 @@
 /* mirrorlogctl set-source: another leg in sync serves the reads, and is the one that a repair keeps. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/online/legs.h"
@@ -58,7 +57,7 @@ static enum exit_status set_source(const struct arguments *arguments, const stru
 				arguments->words[0], leg_state_name(leg->state));
 	if (!leg->is_source && !pause_is_acceptable(arguments, &legs))
 		return STATUS_FAILED;
-	(void)strcpy(request.name, arguments->words[0]); /* a valid name fits */
+	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
 	request.change.disk = leg->disk;
 	json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
 	if (status == STATUS_GOOD)
