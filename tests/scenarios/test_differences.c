@@ -128,6 +128,33 @@ static void slow_source_stays_during_a_verify_and_after_it(void **state)
 	cluster_free(cluster);
 }
 
+/* One node has passed the block before its damage. Both results wait for the leader, and the empty one seems to be the later. */
+static void overlapping_run_does_not_hide_a_finding(void **state)
+{
+	(void)state;
+	for (node_id_t finder = 2; finder <= 3; finder++) {
+		struct small_cluster *cluster = large_cluster(2);
+		const struct control_request cancel = command_for(CONTROL_VERIFY_CANCEL, MIRROR);
+
+		clock_is_ahead(cluster, 5 - finder, 60);
+		command_begins(cluster, 5 - finder, &VERIFY);
+		pass_ms(cluster, 40000);
+		*data_on_disk(cluster, 1, EARLY) = DAMAGE;
+		writes_wait_from_superblock(cluster, 1);
+		command_begins(cluster, finder, &VERIFY);
+		for (unsigned i = 0; i < 600 && status_on(cluster, finder).mismatched_regions == 0; i++)
+			pass_ms(cluster, 100);
+		command_begins(cluster, 1, &cancel);
+		pass_ms(cluster, 100);
+		assert_false(status_on(cluster, 2).verifying || status_on(cluster, 3).verifying);
+		assert_int_not_equal(newest_label(cluster).upkeep.verify.outcome, VERIFY_CANCELLED);
+		writes_wait(cluster, false);
+		pass_ms(cluster, 10000);
+		assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
+		cluster_free(cluster);
+	}
+}
+
 /* It has found nothing yet when the source becomes slow. */
 static void repair_keeps_its_direction(void **state)
 {
@@ -331,6 +358,7 @@ int main(void)
 	    cmocka_unit_test(spread_and_local_reads_end_until_the_repair),
 	    cmocka_unit_test(first_finding_of_a_run_holds_across_restarts),
 	    cmocka_unit_test(slow_source_stays_during_a_verify_and_after_it),
+	    cmocka_unit_test(overlapping_run_does_not_hide_a_finding),
 	    cmocka_unit_test(repair_keeps_its_direction),
 	    cmocka_unit_test(repair_of_many_regions_takes_two_ballots),
 	    cmocka_unit_test(replacement_of_the_source_becomes_the_source),

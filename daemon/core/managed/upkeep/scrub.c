@@ -130,6 +130,15 @@ static void follow_count(const struct scrub *scrub, struct findings *findings, u
 		findings_adopt(findings, count, verify_progress(scrub->verify)->running);
 }
 
+/* Two runs have overlapped. Only a repair can have ended a difference that the other one has found. */
+static bool supersedes(const struct verify_result *result, const struct verify_result *other)
+{
+	if (result->mismatched_regions == other->mismatched_regions || result->outcome == VERIFY_REPAIRED ||
+	    other->outcome == VERIFY_REPAIRED)
+		return result->ended_s > other->ended_s;
+	return result->mismatched_regions > other->mismatched_regions;
+}
+
 /* The counts follow the superblock, unless this node knows more. */
 static void follow_superblock(struct scrub *scrub)
 {
@@ -140,7 +149,7 @@ static void follow_superblock(struct scrub *scrub)
 	bool is_new_run = !is_own && !verify_runs_are_equal(recorded, &scrub->seen);
 
 	scrub->seen = *recorded;
-	if (is_own || (is_new_run && recorded->ended_s > scrub->last.ended_s))
+	if (is_own || (is_new_run && supersedes(recorded, &scrub->last)))
 		scrub->is_unrecorded = false;
 	if (has_changed && !scrub->is_unrecorded) {
 		follow_count(scrub, &findings->different, recorded->mismatched_regions, is_new_run);
