@@ -392,6 +392,9 @@ void differences_block_copied(struct sim *sim, const struct disk_io *io, const s
 
 	if (damage == previous || truth_state_of(place.label, target) != LEG_GOOD || !is_known(&place))
 		return;
+	/* A node acts on its vote before the superblock has it, even after one of the voters has left. */
+	if (damage == 0 && target->was_outvoted)
+		place.difference->kept = 0;
 	if (damage == place.difference->kept) {
 		if (damage == 0 && is_repair(io))
 			differences_count(sim, CROSSING_REPAIR);
@@ -555,6 +558,15 @@ static void judge_move(const struct place *before, const struct place *after)
 	}
 }
 
+/* The vote of a leg that has left or joined since the finding is recorded late. It may save the intact copy, but never cost it. */
+static void follow_vote(const struct place *place)
+{
+	leg_set_t holders = holders_of(place, place->difference->kept);
+
+	if (place->difference->kept != 0 && holders != 0 && (holders & ~recorded_as_outvoted(place)) == 0)
+		choose_copy(place);
+}
+
 void differences_epoch_lands(struct sim *sim, unsigned mirror, const struct superblock *previous,
 			     const struct superblock *written)
 {
@@ -581,6 +593,7 @@ void differences_epoch_lands(struct sim *sim, unsigned mirror, const struct supe
 			judge_loss(&before, &after, lost_legs(&before, &after));
 		else if (written->source != previous->source)
 			judge_move(&before, &after);
+		follow_vote(&after);
 	}
 }
 
