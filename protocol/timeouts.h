@@ -19,7 +19,7 @@
 /* It also waits for udev, so that a disk can be used right after it was attached. */
 #define UDEV_WAIT_S 2
 
-/* A source change holds I/O for less time than so many heartbeats take on the slowest leg. */
-#define SOURCE_CHANGE_HEARTBEATS 12
+/* One round of a ballot, and so the pause of a source change, takes less time than so many heartbeats on the slowest leg. */
+#define BALLOT_HEARTBEATS 12
 
 #endif

@@ -110,7 +110,7 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 #define MOVE_HOLD_NS (IO_OUTAGE_NS / 2)
 #define MOVE_VOTE_NS (MOVE_HOLD_NS / 2)
 /* So none begins while a heartbeat takes longer. */
-#define MOVE_HEARTBEAT_MAX_NS (MOVE_HOLD_NS / SOURCE_CHANGE_HEARTBEATS)
+#define MOVE_HEARTBEAT_MAX_NS (MOVE_HOLD_NS / BALLOT_HEARTBEATS)
 
 /* The source has changed. The pause before the next attempt for a slow one doubles from the first value to the second. */
 #define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)

@@ -12,7 +12,7 @@
 static bool pause_is_acceptable(const struct arguments *arguments, const struct legs *legs)
 {
 	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++) {
-		uint64_t pause_s = leg->heartbeat_ms * SOURCE_CHANGE_HEARTBEATS / 1000;
+		uint64_t pause_s = leg->heartbeat_ms * BALLOT_HEARTBEATS / 1000;
 
 		if (pause_s < IO_OUTAGE_S || arguments->force)
 			continue;

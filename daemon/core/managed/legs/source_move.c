@@ -101,7 +101,7 @@ const char *source_move_start(struct source_move *move, const struct leg_change 
 /* An abort would take as long as the decision, so a slow disk gets its time. */
 static uint64_t patience_ns(const struct context *context, uint64_t timeout_ns)
 {
-	return timeout_ns + SOURCE_CHANGE_HEARTBEATS * latency_longest_ns(context);
+	return timeout_ns + BALLOT_HEARTBEATS * latency_longest_ns(context);
 }
 
 /* NULL while the command can still succeed. An open proposal may have been decided, so it is awaited. */

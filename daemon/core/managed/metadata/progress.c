@@ -11,9 +11,6 @@
  */
 #define REFILLS_MAX 8
 
-/* A node's part in one round of a ballot takes at most as long as this many heartbeats. After that, the disk is not the cause. */
-#define BALLOT_HEARTBEATS 12
-
 bool progress_is_credible(const struct context *context)
 {
 	const struct own_drain *drain = &context->progress->drain;
