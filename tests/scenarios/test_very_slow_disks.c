@@ -166,6 +166,75 @@ AT_EACH_LATENCY(the_slow_leg_is_replaced)
 	comes_to_rest(trial, leg_bit(trial->other) | leg_bit(2), 3);
 }
 
+/* The searches that run end after one request. */
+static void searches_take_a_request(const struct trial *trial)
+{
+	pass_ms(trial->cluster, trial->request_ms);
+	assert_true(newest_label(trial->cluster).proposal.wanted);
+	searches_end(trial->cluster);
+}
+
+/* The pace of the disk is known only after the search and the first read, which together outlast the time for a vote. */
+AT_EACH_LATENCY(the_slow_leg_is_re_added_after_a_slow_search)
+{
+	struct control_request re_addition;
+
+	fail_leg(trial->cluster, trial->slow);
+	re_addition = change_of(trial->cluster, trial->slow, LEG_BUILDING);
+	slow_down(trial);
+	searches_wait(trial->cluster, true);
+	command_begins(trial->cluster, 2, &re_addition);
+	searches_take_a_request(trial);
+	searches_wait(trial->cluster, false);
+	await_success(trial, 2, 50);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+}
+
+/* The searches for an attempt that was aborted are still running, and have missed the disk. */
+static void a_second_attempt_waits_for_two_slow_searches(void **state)
+{
+	const struct trial trial = {.cluster = cluster_active_on(3), .slow = 1, .request_ms = 7000};
+	struct control_request re_addition;
+
+	(void)state;
+	fail_leg(trial.cluster, trial.slow);
+	re_addition = change_of(trial.cluster, trial.slow, LEG_BUILDING);
+	leg_fails(trial.cluster, trial.slow, NODE_NONE, true);
+	searches_wait(trial.cluster, true);
+	command_begins(trial.cluster, 2, &re_addition);
+	pass_ms(trial.cluster, 11000);
+	assert_contains(last_answer_of(trial.cluster, 2), "has not agreed in time");
+	leg_fails(trial.cluster, trial.slow, NODE_NONE, false);
+	command_begins(trial.cluster, 2, &re_addition);
+	searches_take_a_request(&trial);
+	searches_take_a_request(&trial);
+	searches_wait(trial.cluster, false);
+	await_success(&trial, 2, 1);
+	comes_to_rest(&trial, BOTH_LEGS, 3);
+	cluster_free(trial.cluster);
+}
+
+/* Writes wait for that vote, so searches that find nothing must not prolong it. */
+static void slow_searches_without_a_result_get_no_more_time(void **state)
+{
+	const struct trial trial = {.cluster = cluster_active_on(3), .slow = 1, .request_ms = 4000};
+	struct control_request re_addition;
+
+	(void)state;
+	fail_leg(trial.cluster, trial.slow);
+	re_addition = change_of(trial.cluster, trial.slow, LEG_BUILDING);
+	leg_fails(trial.cluster, trial.slow, NODE_NONE, true);
+	searches_wait(trial.cluster, true);
+	command_begins(trial.cluster, 2, &re_addition);
+	searches_take_a_request(&trial);
+	searches_take_a_request(&trial);
+	pass_ms(trial.cluster, 3000);
+	assert_true(command_is_answered(trial.cluster, 2));
+	assert_contains(last_answer_of(trial.cluster, 2), "has not agreed in time");
+	searches_wait(trial.cluster, false);
+	cluster_free(trial.cluster);
+}
+
 /* The wait for that vote has used up all the time that the slow disk explains. */
 AT_EACH_LATENCY(the_leader_of_a_late_abort_is_not_expelled)
 {
@@ -397,6 +466,9 @@ int main(void)
 	    cmocka_unit_test(the_slow_leg_is_re_added),
 	    cmocka_unit_test(the_other_leg_is_re_added),
 	    cmocka_unit_test(the_slow_leg_is_replaced),
+	    cmocka_unit_test(the_slow_leg_is_re_added_after_a_slow_search),
+	    cmocka_unit_test(a_second_attempt_waits_for_two_slow_searches),
+	    cmocka_unit_test(slow_searches_without_a_result_get_no_more_time),
 	    cmocka_unit_test(the_leader_of_a_late_abort_is_not_expelled),
 	    cmocka_unit_test(a_disk_that_is_quick_again_gets_no_more_time),
 	    cmocka_unit_test(a_ballot_waits_for_a_node_that_is_activating),

@@ -15,6 +15,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
@@ -352,11 +353,20 @@ static void repeat_for_new_disks(const struct context *context)
 			search_hurry(context);
 }
 
+static bool lacks_joiner(const struct context *context)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	return proposal->wanted && proposal->state == LEG_BUILDING &&
+	       search_disk_is_missing(context, proposal->leg);
+}
+
 void search_ended(const struct context *context, const struct found_disk *found, size_t found_count)
 {
 	struct screened_disk disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
 	bool retries_failed = needs_failed_disk(context), forgives = disks_lack_usable_data(context);
+	bool lacked_joiner = lacks_joiner(context);
 	const char *conflict;
 
 	if (selection_conflict(context, disks, count) != NULL)
@@ -390,6 +400,9 @@ void search_ended(const struct context *context, const struct found_disk *found,
 		}
 	}
 	repeat_for_new_disks(context);
+	/* This search has found that disk, or began too early and is repeated at once. */
+	if (lacked_joiner && (!lacks_joiner(context) || context->search->next_ns == 0))
+		progress_note_search(context);
 	close_unused(context, found, found_count);
 }
 

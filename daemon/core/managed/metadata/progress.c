@@ -62,6 +62,14 @@ void progress_note_ballot(const struct context *context, bool is_in_ballot, uint
 	context_wake(context, now_ns + REACTION_NS);
 }
 
+void progress_note_search(const struct context *context)
+{
+	const struct own_part *part = &context->progress->part;
+	uint64_t taken_ns = context->host->now_ns - part->begun_ns;
+
+	context->progress->count += part->is_open && taken_ns >= PACE_MIN_NS && taken_ns < LEG_CHANGE_NS;
+}
+
 void progress_advance(const struct context *context, bool helper_runs)
 {
 	struct progress *progress = context->progress;

@@ -38,6 +38,9 @@ void progress_advance(const struct context *context, bool helper_runs);
 /* `is_in_ballot`: this node leads one, or owes its vote. `own_ballot`: the last one that it has led, which may be an abort. */
 void progress_note_ballot(const struct context *context, bool is_in_ballot, uint64_t own_ballot);
 
+/* A search has brought this node closer to a joining disk. The pace of that disk is unknown until it has been read once more. */
+void progress_note_search(const struct context *context);
+
 /* This node drains, and the writes that complete may still be those that it waits for. */
 bool progress_is_credible(const struct context *context);
 
