@@ -259,6 +259,22 @@ static void read_waits_for_the_queue_only_if_it_is_diverted(void **state)
 	}
 }
 
+/* Its own tables are ready, so the read waits for the vote of another node. */
+static void read_does_not_wait_for_the_queue_after_the_drain(void **state)
+{
+	struct backlog backlog = backlog_on(1, LONG_QUEUE);
+	const struct control_request failure = change_of(backlog.cluster, 1, LEG_OUT);
+
+	(void)state;
+	tables_of_node_wait(backlog.cluster, 3);
+	command_begins(backlog.cluster, 1, &failure);
+	backlog.sample.mirror.queues[IO_READS].in_flight = 1;
+	run_for(&backlog, 12, ALL_LEGS);
+	assert_true(newest_label(backlog.cluster).proposal.wanted);
+	assert_true(status_under(&backlog).oldest_wait_ns >= IO_OUTAGE_NS);
+	cluster_free(backlog.cluster);
+}
+
 static void node_halts_only_when_its_drain_has_stopped(void **state)
 {
 	struct backlog backlog = backlog_on(3, LONG_QUEUE);
@@ -288,6 +304,7 @@ int main(void)
 	    cmocka_unit_test(writes_that_bypass_a_stuck_helper_do_not_save_its_node),
 	    cmocka_unit_test(drain_of_one_node_does_not_save_a_stuck_one),
 	    cmocka_unit_test(read_waits_for_the_queue_only_if_it_is_diverted),
+	    cmocka_unit_test(read_does_not_wait_for_the_queue_after_the_drain),
 	    cmocka_unit_test(node_halts_only_when_its_drain_has_stopped),
 	};
 
