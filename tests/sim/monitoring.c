@@ -185,11 +185,13 @@ static bool lags_into_outage(const struct sim *sim, unsigned mirror, uint64_t at
 	return 2 * slow_legs_lag_ns(sim, mirror, sim_before(at_ns, IO_OUTAGE_NS)) + SECOND >= IO_OUTAGE_NS;
 }
 
-static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint64_t at_ns)
+/* If a hang has held the write, that read only begins when the hang ends. */
+static bool has_hung_lately(const struct sim *sim, unsigned node, const struct uuid *disk, uint64_t at_ns)
 {
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (uuid_equal(&sim->disks[i].uuid, disk))
-			return sim->disks[i].hung_until_ns > at_ns - SECOND ||
+			return sim->disks[i].hung_until_ns >
+				   sim_before(at_ns, SECOND + slow_legs_delay_ns(&sim->disks[i], node)) ||
 			       (sim->disks[i].was_slow && lags_into_outage(sim, sim->disks[i].mirror, at_ns));
 	return true; /* the daemon does not know it yet, or it has been prepared for another use since */
 }
@@ -316,7 +318,7 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 		if (status.legs[leg].fault == LEG_FAULT_HUNG && at_ns > node->paused_until_ns + SECOND &&
 		    at_ns >
 			node->hung_until_ns + SECOND + slow_legs_lag_ns(sim, mirror, node->hung_until_ns) &&
-		    !has_hung_lately(sim, &status.legs[leg].disk, at_ns))
+		    !has_hung_lately(sim, node->id, &status.legs[leg].disk, at_ns))
 			sim_fail(sim, 8, "node %u blames leg %u of %s, which answers", node->id, leg,
 				 status.name);
 }
