@@ -62,13 +62,15 @@ static leg_set_t failed_legs(const struct failure *failure)
 	return legs;
 }
 
-/* This node may have lost all its disks while the others have lost none. */
-static bool all_are_being_probed(const struct context *context, leg_set_t legs)
+/* This node may have lost all its disks while the others have lost none. On a slow disk, the probes can overlap for ever. */
+static bool all_are_being_probed(const struct failure *failure, leg_set_t legs)
 {
+	const struct context *context = failure->context;
+
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg))
 			return false;
-	return true;
+	return !context_is_due(context, failure->failed_ns + TURN_NS);
 }
 
 /*
@@ -167,10 +169,13 @@ void failure_request_change(struct failure *failure)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!leg_set_has(failed, leg))
 			failure->probe_ns[leg] = 0;
+	if (failed != failure->failed)
+		failure->failed_ns = context->host->now_ns;
+	failure->failed = failed;
 	if (failed == 0 || kept == 0)
 		return;
 	legs = legs_to_request(failure, failed, kept);
-	if (legs == 0 || all_are_being_probed(context, kept) || is_requested(context, legs))
+	if (legs == 0 || all_are_being_probed(failure, kept) || is_requested(context, legs))
 		return;
 	out = rules_failure_of(context, legs);
 	if (!rules_allow(context, &out))
