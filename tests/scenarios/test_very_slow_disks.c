@@ -251,6 +251,32 @@ AT_EACH_LATENCY(the_leader_of_a_late_abort_is_not_expelled)
 	comes_to_rest(trial, leg_bit(trial->slow), 3);
 }
 
+/* A log reconnect needs the source (hazard K2). The abort keeps that disk, and must not take its pace for a hang. */
+static void the_failure_of_a_slow_source_is_aborted(void **state)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
+						    .other = 1,
+						    .request_ms = 4500};
+	const struct control_request failure = change_of(trial->cluster, 0, LEG_OUT);
+
+	(void)state;
+	reads_after_writes_take_time(trial->cluster);
+	slow_down(trial);
+	tables_of_node_wait(trial->cluster, 3);
+	command_begins(trial->cluster, 1, &failure);
+	for (unsigned i = 0; !newest_label(trial->cluster).proposal.wanted; i++)
+		tick(trial, i, 20, "the proposal");
+	node_kill_daemon(trial->cluster, 2);
+	node_start(trial->cluster, 2, false);
+	table_begins_to_reconnect(trial->cluster, 2);
+	for (unsigned i = 0; !header_on_disk(trial->cluster, 1, 2).reconnect_open; i++)
+		tick(trial, i, 50, "the reconnect");
+	for (unsigned i = 0; newest_label(trial->cluster).proposal.wanted; i++)
+		tick(trial, i, 60, "the abort");
+	assert_int_equal(newest_label(trial->cluster).legs[0].state, LEG_GOOD);
+	cluster_free(trial->cluster);
+}
+
 AT_EACH_LATENCY(a_disk_that_is_quick_again_gets_no_more_time)
 {
 	struct control_request re_addition;
@@ -470,6 +496,7 @@ int main(void)
 	    cmocka_unit_test(a_second_attempt_waits_for_two_slow_searches),
 	    cmocka_unit_test(slow_searches_without_a_result_get_no_more_time),
 	    cmocka_unit_test(the_leader_of_a_late_abort_is_not_expelled),
+	    cmocka_unit_test(the_failure_of_a_slow_source_is_aborted),
 	    cmocka_unit_test(a_disk_that_is_quick_again_gets_no_more_time),
 	    cmocka_unit_test(a_ballot_waits_for_a_node_that_is_activating),
 	    cmocka_unit_test(a_leader_is_not_expelled_before_it_has_stored_its_proposal),

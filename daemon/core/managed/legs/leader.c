@@ -184,7 +184,7 @@ static bool abort_would_hang(const struct context *context)
 {
 	leg_set_t failing = leg_change_failing(&context->superblock.proposal);
 
-	return disk_io_stuck_legs(context, failing, DISK_SLOW_NS) != 0;
+	return disk_io_stuck_legs(context, failing, DISK_SLOW_NS + disk_io_pace_ns(context, failing)) != 0;
 }
 
 /* Ends the epoch without a change, unless an earlier ballot may have decided one. */
