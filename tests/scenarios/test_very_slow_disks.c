@@ -396,6 +396,17 @@ AT_EACH_LATENCY(the_first_node_activates)
 	comes_to_rest(trial, BOTH_LEGS, 1);
 }
 
+AT_EACH_LATENCY(a_node_activates_with_an_unreadable_bitmap_on_the_source)
+{
+	const struct superblock label = newest_label(trial->cluster);
+
+	for (node_id_t node = 1; node <= 3; node++)
+		deactivate(trial->cluster, node);
+	block_becomes_unreadable(trial->cluster, 0, superblock_marks_offset(&label, 1));
+	slow_down(trial);
+	completes(trial, 1, ACTIVATION);
+}
+
 AT_EACH_LATENCY(a_dead_node_is_recovered)
 {
 	writes(trial->cluster, 3, REGION);
@@ -506,6 +517,7 @@ int main(void)
 	    cmocka_unit_test(the_mirror_grows),
 	    cmocka_unit_test(a_node_leaves_and_joins),
 	    cmocka_unit_test(the_first_node_activates),
+	    cmocka_unit_test(a_node_activates_with_an_unreadable_bitmap_on_the_source),
 	    cmocka_unit_test(a_dead_node_is_recovered),
 	    cmocka_unit_test(writes_get_past_a_verify),
 	    cmocka_unit_test(a_stuck_leader_of_a_source_change_is_expelled),

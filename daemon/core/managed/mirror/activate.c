@@ -416,9 +416,12 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 	uint64_t since_ns = peers_failing_since_ns(context->peers) != 0
 				? peers_failing_since_ns(context->peers)
 				: mirror->lifecycle.own_bitmaps.failing_since_ns;
+	/* The leg that takes over may be very slow, and its pace still unknown. */
+	uint64_t slow_ns = 3 * disk_io_pace_ns(context, ALL_LEGS) +
+			   (mirror->lifecycle.own_bitmaps.reading ? DISK_HUNG_NS : 0);
 
 	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||
-	    !context_is_due(context, since_ns + ISOLATION_NS))
+	    !context_is_due(context, since_ns + ISOLATION_NS + slow_ns))
 		return false;
 	lifecycle_answer(mirror, -EIO,
 			 effect_text(&context->host->effects,
