@@ -419,6 +419,48 @@ AT_EACH_LATENCY(a_dead_node_is_recovered)
 	comes_to_rest(trial, BOTH_LEGS, 2);
 }
 
+static void resync_the_same_region(unsigned offset_ms)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
+						    .other = 1,
+						    .request_ms = 8000};
+	const struct control_request pause = command_for(CONTROL_COPY_PAUSE, MIRROR);
+	const struct control_request resume = command_for(CONTROL_COPY_RESUME, MIRROR);
+
+	reads_after_writes_take_time(trial->cluster);
+	for (node_id_t node = 1; node <= 3; node++) {
+		writes(trial->cluster, node, REGION);
+		completes(trial, node, pause);
+	}
+	for (node_id_t node = 1; node <= 3; node++) {
+		node_kill_daemon(trial->cluster, node);
+		node_start(trial->cluster, node, false);
+		completes(trial, node, pause);
+		table_reconnects(trial->cluster, node);
+	}
+	pass_ms(trial->cluster, 60000);
+	slow_down(trial);
+	copies_wait(trial->cluster, true);
+	for (node_id_t node = 1; node <= 3; node++) {
+		assert_true(dirty_on_disk(trial->cluster, 0, node, REGION));
+		completes(trial, node, resume);
+		pass_ms(trial->cluster, node == 1 ? 10 * trial->request_ms : offset_ms);
+	}
+	assert_int_not_equal(header_on_disk(trial->cluster, 0, 1).lock.count, 0);
+	pass_ms(trial->cluster, 100 * trial->request_ms);
+	copies_wait(trial->cluster, false);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+	cluster_free(trial->cluster);
+}
+
+/* After a long wait for the range lock of node 1, both others give way at once. They must not do so in step for ever. */
+static void three_nodes_resync_the_same_region(void **state)
+{
+	(void)state;
+	for (unsigned offset_ms = 0; offset_ms <= 8000; offset_ms += 4000)
+		resync_the_same_region(offset_ms);
+}
+
 /* The kernel repeats a write whose log request a table reload has failed. */
 static void write_is_admitted(const struct trial *trial, region_t region)
 {
@@ -519,6 +561,7 @@ int main(void)
 	    cmocka_unit_test(the_first_node_activates),
 	    cmocka_unit_test(a_node_activates_with_an_unreadable_bitmap_on_the_source),
 	    cmocka_unit_test(a_dead_node_is_recovered),
+	    cmocka_unit_test(three_nodes_resync_the_same_region),
 	    cmocka_unit_test(writes_get_past_a_verify),
 	    cmocka_unit_test(a_stuck_leader_of_a_source_change_is_expelled),
 	    cmocka_unit_test(a_stuck_leader_of_a_failure_is_expelled),

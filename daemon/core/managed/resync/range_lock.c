@@ -8,6 +8,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
 #define RIVAL_WAITS 5 /* for the lock of another node, then this one moves on */
@@ -188,6 +189,9 @@ static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 	if (lock->context->node > rival || ++lock->rival_waits > RIVAL_WAITS ||
 	    schedule_is_blocked(lock->schedule)) {
 		schedule_window_was_busy(lock->schedule, lock->window);
+		/* On a very slow disk, the usual pause is over before the rival can see that the lock is gone. */
+		if (lock->context->node > rival && progress_pace_ns(lock->context) != 0)
+			schedule_delay(lock->schedule, RETRY_REGION_NS + 2 * progress_pace_ns(lock->context));
 		range_lock_release(lock);
 		return;
 	}
