@@ -400,6 +400,15 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 		   : "does not serve";
 }
 
+bool availability_have_halted(const struct sim *sim, node_mask_t nodes, unsigned mirror)
+{
+	MASK_FOREACH (node, nodes)
+		if (sim->nodes[node].core == NULL || status_of(sim, node, mirror).active ||
+		    !has_stopped(&sim->nodes[node], mirror))
+			return false;
+	return true;
+}
+
 void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {

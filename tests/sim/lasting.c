@@ -4,13 +4,15 @@
  * one of two, and some legs are "far".
  *
  * The near nodes have quorum and a good leg, so they must be served in time, without errors and without an
- * administrator. After five minutes everything returns, and the run ends as usual. README describes the kinds.
+ * administrator. After five minutes, or later with a very slow disk, everything returns, and the run ends as usual. README describes
+ * the kinds.
  */
 #include <string.h>
 
 #include "tests/sim/sim.h"
 
-#define LASTS_NS (300 * SECOND)
+#define LASTS_NS       (300 * SECOND)
+#define LASTS_REQUESTS 160 /* to a slow disk: for the failure of a leg, and the administrator's replacement */
 
 enum step { BEGINS, FAILS, HANGS, RETURNS, SPLITS, STICKS, RESTARTS, DIES, ENDS };
 
@@ -34,6 +36,13 @@ static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned si
 	event->a = step;
 	event->b = side;
 	event->c = nodes;
+}
+
+static uint64_t lasts_ns(const struct sim *sim)
+{
+	uint64_t slow_ns = slow_legs_time_ns(sim, LASTS_REQUESTS);
+
+	return slow_ns > LASTS_NS ? slow_ns : LASTS_NS;
 }
 
 static leg_set_t legs_of(struct sim *sim, unsigned mirror, unsigned side)
@@ -273,13 +282,13 @@ void lasting_begin(struct sim *sim)
 		lasting->far |= mask_of((unsigned)sim_between(sim, 1, sim->node_count));
 	lasting->near = (mask_of(sim->node_count + 1) - 2) & ~lasting->far;
 	sim->token_ns = sim_between(sim, SECOND, 8 * SECOND);
-	sim->users_until_ns = lasting->begun_ns + LASTS_NS;
+	sim->users_until_ns = lasting->begun_ns + lasts_ns(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		sim->nodes[node].pace_ns = sim_between(sim, 20 * MS, 200 * MS);
 		sim_plan(sim, SIM_USER, node, 0);
 	}
 	plan(sim, delay_ns, BEGINS, 0, 0);
-	plan(sim, delay_ns + LASTS_NS, ENDS, 0, 0);
+	plan(sim, delay_ns + lasts_ns(sim), ENDS, 0, 0);
 }
 
 static void change_disks(struct sim *sim, enum step step, unsigned side, node_mask_t nodes)
@@ -309,18 +318,38 @@ static void strike_node(struct sim *sim, enum step step, unsigned node)
 {
 	if (step == DIES) {
 		host_die(sim, node);
-		sim_plan(sim, SIM_NODE_BOOT, node, LASTS_NS);
+		sim_plan(sim, SIM_NODE_BOOT, node, lasts_ns(sim));
 	} else if (step == RESTARTS) {
 		restart_daemon(sim, node);
 	} else if (sim_chance(sim, 40)) {
-		sim->nodes[node].paused_until_ns = sim->now_ns + LASTS_NS;
+		sim->nodes[node].paused_until_ns = sim->now_ns + lasts_ns(sim);
 	} else if (sim_chance(sim, 30)) {
 		host_daemon_kill(sim, node);
-		sim_plan(sim, SIM_DAEMON_START, node, LASTS_NS);
+		sim_plan(sim, SIM_DAEMON_START, node, lasts_ns(sim));
 	} else {
 		change_disks(sim, FAILS, NEAR, mask_of(node));
 		restart_daemon(sim, node);
 	}
+}
+
+/*
+ * The near nodes have halted for a ballot that fails their legs, so the far ones need nothing more from them. After the split,
+ * nothing can tell them whether it was decided.
+ */
+static void note_concessions(struct sim *sim)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		sim->lasting
+		    .has_conceded[mirror] = (legs_of(sim, mirror, NEAR) &
+					     ~leg_change_failing(&truth_label(sim, mirror)->proposal)) == 0 &&
+					    availability_have_halted(sim, sim->lasting.near, mirror);
+}
+
+static bool far_leg_may_have_won(struct sim *sim, unsigned mirror)
+{
+	return (superblock_members(truth_label(sim, mirror)) & legs_of(sim, mirror, NEAR)) == 0 ||
+	       (sim->lasting.has_conceded[mirror] &&
+		availability_have_halted(sim, sim->lasting.near, mirror));
 }
 
 static void end(struct sim *sim)
@@ -328,8 +357,7 @@ static void end(struct sim *sim)
 	const struct lasting_kind *kind = sim->options.lasting;
 
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		if (kind->expect_far_leg &&
-		    (superblock_members(truth_label(sim, mirror)) & legs_of(sim, mirror, NEAR)) == 0)
+		if (kind->expect_far_leg && far_leg_may_have_won(sim, mirror))
 			kind->expect_far_leg(sim, mirror);
 		else if (!kind->needs_admin || sim->lasting.accepts_leg)
 			availability_expect(sim, sim->lasting.near, mirror);
@@ -352,7 +380,10 @@ void lasting_event(struct sim *sim, const struct sim_event *event)
 	case FAILS:
 	case HANGS:
 	case RETURNS: change_disks(sim, step, (unsigned)event->b, event->c); break;
-	case SPLITS: fault_split(sim, event->c); break;
+	case SPLITS:
+		note_concessions(sim);
+		fault_split(sim, event->c);
+		break;
 	case STICKS:
 	case RESTARTS:
 	case DIES:

@@ -694,7 +694,8 @@ struct lasting {
 	node_mask_t near, far; /* nodes that must be served, and the others */
 	leg_set_t near_legs[SIM_MIRRORS];
 	uint64_t begun_ns;
-	bool accepts_leg; /* an administrator may continue with the near legs */
+	bool accepts_leg;		/* an administrator may continue with the near legs */
+	bool has_conceded[SIM_MIRRORS]; /* see note_concessions() */
 };
 
 /* changes.c */
@@ -1029,6 +1030,7 @@ bool lasting_needs_admin(const struct sim *sim);
 
 /* availability.c */
 void availability_look(struct sim *sim, unsigned mirror);
+bool availability_have_halted(const struct sim *sim, node_mask_t nodes, unsigned mirror);
 void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror); /* these are served now */
 void availability_expect_active(struct sim *sim, node_mask_t nodes, unsigned mirror); /* I/O may wait */
 void availability_expect_stopped(struct sim *sim, node_mask_t nodes,
