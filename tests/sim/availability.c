@@ -388,7 +388,8 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 	const struct sim_node *node = &sim->nodes[number];
 
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
-		if (bio->id && bio->mirror == mirror && bio->begun_ns + QUIET_NS < sim->now_ns)
+		if (bio->id && bio->mirror == mirror &&
+		    bio->begun_ns + QUIET_NS + slow_legs_wait_ns(sim, bio) < sim->now_ns)
 			return "has I/O that waits";
 	if (node->devices[mirror].error_ns && node->devices[mirror].error_ns + QUIET_NS > sim->now_ns)
 		return "gets errors";

@@ -345,9 +345,6 @@ void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watch
 #define CALM_NS	    (3 * SECOND) /* after a fault of a disk, or the start of a daemon */
 #define WAIT_MAX_NS (20 * SECOND)
 
-/* In sequence, on a disk that lags: for the marks and writes that are queued before it, and for its own. */
-#define WAIT_REQUESTS 16
-
 /* An unreadable slot header locks every region, and only its node can rewrite it. */
 static bool awaits_slow_rewrite(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
@@ -487,8 +484,7 @@ static void check_waits(struct sim *sim, unsigned mirror)
 			if (!bio->id || bio->mirror != mirror || is_excused(&truth, &sim->nodes[number], bio))
 				continue;
 			bio->waited_ns += SECOND;
-			if (bio->waited_ns >
-			    WAIT_MAX_NS + WAIT_REQUESTS * slow_legs_lag_ns(sim, mirror, bio->begun_ns))
+			if (bio->waited_ns > WAIT_MAX_NS + slow_legs_wait_ns(sim, bio))
 				sim_fail(
 				    sim, 5,
 				    "node %u: request %llu to region %u of %s waits, and nothing excuses it",

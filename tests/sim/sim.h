@@ -978,6 +978,7 @@ void slow_legs_look(struct sim *sim);
 void slow_legs_set(struct sim *sim, struct sim_disk *disk, node_mask_t nodes, uint64_t lag_ns);
 /* The most by which `lag` can have delayed one request for the mirror that has ended since then. */
 uint64_t slow_legs_lag_ns(const struct sim *sim, unsigned mirror, uint64_t since_ns);
+uint64_t slow_legs_wait_ns(const struct sim *sim, const struct user_bio *bio);	 /* for any I/O */
 uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio); /* for guarantee 9 */
 /* What the lag adds to that many requests in sequence, for each mirror in turn. */
 uint64_t slow_legs_time_ns(const struct sim *sim, unsigned requests);

@@ -3,6 +3,8 @@
 #include "tests/sim/damage.h"
 #include "tests/sim/sim.h"
 
+/* In sequence: for the marks and writes that are queued before a write, and for its own. */
+#define WAIT_REQUESTS 16
 /* In sequence: for the rest of one leg change, another one, and the write that waits. */
 #define RESUME_REQUESTS 80
 
@@ -81,6 +83,11 @@ uint64_t slow_legs_lag_ns(const struct sim *sim, unsigned number, uint64_t since
 		       mirror->lag_changed_ns + mirror->former_lag_ns >= since_ns
 		   ? mirror->former_lag_ns
 		   : mirror->lag_ns;
+}
+
+uint64_t slow_legs_wait_ns(const struct sim *sim, const struct user_bio *bio)
+{
+	return WAIT_REQUESTS * slow_legs_lag_ns(sim, bio->mirror, bio->begun_ns);
 }
 
 uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio)
