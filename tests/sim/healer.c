@@ -17,10 +17,13 @@ static bool is_running(const struct sim_node *node, unsigned mirror)
 	       node->devices[mirror].healer.daemon == node->daemon;
 }
 
+#define FAILURE_REQUESTS 80 /* to a slow disk, from an error until its leg is out */
+
 /* Some node has had trouble with a disk of the mirror since shortly before its legs were last in sync. */
 static bool may_have_failed_by_error(struct sim *sim, unsigned mirror)
 {
-	uint64_t since_ns = sim_before(sim->mirrors[mirror].in_sync_ns, 120 * SECOND);
+	uint64_t since_ns = sim_before(sim->mirrors[mirror].in_sync_ns,
+				       120 * SECOND + slow_legs_time_ns(sim, FAILURE_REQUESTS));
 
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		for (unsigned node = 1; node <= sim->node_count; node++)

@@ -466,7 +466,7 @@ bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned number
 bool tool_runs_anywhere(struct sim *sim, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		if (is_running(sim, node, mirror))
+		if (sim->nodes[node].core != NULL && is_running(sim, node, mirror))
 			return true;
 	return false;
 }
