@@ -62,15 +62,13 @@ static leg_set_t failed_legs(const struct failure *failure)
 	return legs;
 }
 
-/* This node may have lost all its disks while the others have lost none. On a slow disk, the probes can overlap for ever. */
-static bool all_are_being_probed(const struct failure *failure, leg_set_t legs)
+/* This node may have lost all its disks while the others have lost none. */
+static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 {
-	const struct context *context = failure->context;
-
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg))
 			return false;
-	return !context_is_due(context, failure->failed_ns + TURN_NS);
+	return true;
 }
 
 /*
@@ -155,8 +153,10 @@ void failure_request_change(struct failure *failure)
 	const struct context *context = failure->context;
 	const struct leg_change *request = change_request(context);
 	leg_set_t failed, kept, legs;
+	uint64_t waiting_ns = failure->waiting_ns != 0 ? failure->waiting_ns : context->host->now_ns;
 	struct leg_change out;
 
+	failure->waiting_ns = 0;
 	read_after_write_error(failure);
 	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
 	if (degraded_rival(context) != NODE_NONE && degraded_rival(context) < context->node) {
@@ -169,14 +169,16 @@ void failure_request_change(struct failure *failure)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!leg_set_has(failed, leg))
 			failure->probe_ns[leg] = 0;
-	if (failed != failure->failed)
-		failure->failed_ns = context->host->now_ns;
-	failure->failed = failed;
 	if (failed == 0 || kept == 0)
 		return;
 	legs = legs_to_request(failure, failed, kept);
-	if (legs == 0 || all_are_being_probed(failure, kept) || is_requested(context, legs))
+	if (legs == 0 || is_requested(context, legs))
 		return;
+	/* On a slow disk, the probes can overlap for ever. */
+	if (all_are_being_probed(context, kept) && !context_is_due(context, waiting_ns + TURN_NS)) {
+		failure->waiting_ns = waiting_ns;
+		return;
+	}
 	out = rules_failure_of(context, legs);
 	if (!rules_allow(context, &out))
 		return;

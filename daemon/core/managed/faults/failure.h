@@ -10,8 +10,7 @@ struct failure {
 	const struct devices *devices;
 	uint64_t probe_ns[LEGS];       /* see may_be_fenced(); 0: not begun */
 	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
-	leg_set_t failed;	       /* as last found */
-	uint64_t failed_ns;	       /* when that set has changed */
+	uint64_t waiting_ns;	       /* since then, a request waits for probes; 0: none does */
 };
 
 /* Request to fail the legs that do not work here, if another one in sync does. This replaces any other request. */
