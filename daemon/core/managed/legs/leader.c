@@ -87,8 +87,8 @@ static bool another_leads_proposal(const struct context *context)
 static bool needed_legs_hang(const struct context *context)
 {
 	leg_set_t serving = disks_serving(context), staying = serving & ~rules_failing_legs(context);
-	leg_set_t hanging = disk_io_stuck_legs(context, serving,
-					       HAND_OVER_NS + disk_io_pace_ns(context, staying));
+	uint64_t pace_ns = disk_io_pace_ns(context, staying != 0 ? staying : serving);
+	leg_set_t hanging = disk_io_stuck_legs(context, serving, HAND_OVER_NS + pace_ns);
 
 	return hanging != 0 && ((staying & ~hanging) == 0 ||
 				(change_failure_is_pending(context) && (staying & hanging) != 0));
