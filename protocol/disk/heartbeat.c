@@ -416,16 +416,21 @@ bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
 	       !heartbeats_were_erased(heartbeats, node, receipt->number);
 }
 
+bool heartbeats_lack_receipt(const struct heartbeats *subject, const struct heartbeats *witness,
+			     node_id_t node)
+{
+	const struct heartbeat_receipt *receipt = unmet_receipt(subject, witness, node);
+
+	return receipt != NULL && !heartbeats_were_erased(subject, node, receipt->number);
+}
+
 struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struct heartbeats *witness)
 {
 	if (subject->fault.kind != DISK_INTACT || witness == NULL)
 		return subject->fault;
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct heartbeat_receipt *receipt = unmet_receipt(subject, witness, node);
-
-		if (receipt != NULL && !heartbeats_were_erased(subject, node, receipt->number))
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		if (heartbeats_lack_receipt(subject, witness, node))
 			return heartbeats_fault(subject, DISK_STALE, node);
-	}
 	return subject->fault;
 }
 

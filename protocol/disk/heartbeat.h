@@ -142,7 +142,11 @@ bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_
 bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
 			   const struct heartbeat_receipt *receipt);
 
-/* Judge a disk by itself, and by the receipts on another leg's disk. `witness` may be NULL. */
+/* Likewise for the node's receipt on another leg's disk. */
+bool heartbeats_lack_receipt(const struct heartbeats *subject, const struct heartbeats *witness,
+			     node_id_t node);
+
+/* Judge a disk by itself, and by those receipts. `witness` may be NULL. */
 struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struct heartbeats *witness);
 
 /*

@@ -65,7 +65,8 @@
 #define IS_LONE(n)	 (SEEN(n, 0) == 0 || SEEN(n, 1) == 0)
 #define APART(n)	 (SEEN(n, 0) > SEEN(n, 1) + 1 || SEEN(n, 1) > SEEN(n, 0) + 1)
 #define HAS_GAP(n)	 (TWO_BLOCKS && APART(n) && (LONE_IS_FIRST || !IS_LONE(n)))
-#define RECEIPT(n)	 MAX(witness[n], ((n) == id -> me.receipt : me.answer))
+#define WITNESS(n)	 (me.suspect != 0 -> me.owed[n] : witness[n])
+#define RECEIPT(n)	 MAX(WITNESS(n), ((n) == id -> me.receipt : me.answer))
 #define IS_STALE(n)	 (HAS_GAP(n) || NEWEST(n) < RECEIPT(n))
 #define SIGNATURE(n)	 (1 + (n) * 100 + SEEN(n, 0) * 10 + SEEN(n, 1))
 #define USES_DISK(n)	 (nodes[n].life == STARTING || nodes[n].life == ACTIVE || nodes[n].life == STOPPING)
@@ -83,6 +84,7 @@ typedef Node {
 	byte disk;	   /* SUBJECT or SNAPSHOT */
 	byte seen[4];	   /* the counts that were read */
 	byte suspect;	   /* signature of the fault in the previous read */
+	byte owed[2];	   /* the receipts on the witness when that read was repeated */
 	byte count;	   /* that is being written */
 	byte repeat;	   /* the count whose write has failed */
 	byte receipt;	   /* for its own last heartbeat */
@@ -122,7 +124,9 @@ inline forget_read(n)
 	nodes[n].seen[0] = 0;
 	nodes[n].seen[1] = 0;
 	nodes[n].seen[2] = 0;
-	nodes[n].seen[3] = 0
+	nodes[n].seen[3] = 0;
+	nodes[n].owed[0] = 0;
+	nodes[n].owed[1] = 0
 }
 
 inline end_cycle(n)
@@ -261,6 +265,8 @@ end:	do
 		me.cycle_is_new = me.life != ACTIVE;
 		me.answers = peer.waits;
 		me.must_detect = snapshot == RESTORED && write_lost && (all_must_detect || me.acked_lost || me.warned);
+		me.owed[0] = (me.suspect != 0 -> witness[0] : 0);
+		me.owed[1] = (me.suspect != 0 -> witness[1] : 0);
 		SEEN(0, 0) = ON(me.disk, 0, 0);
 		SEEN(1, 0) = ON(me.disk, 1, 0)
 	}

@@ -309,6 +309,22 @@ static bool read_is_due(const struct context *context, unsigned leg)
 	return context->host->now_ns >= cycle->retry_ns;
 }
 
+/* The answer of a slow disk is always older than the receipts that have arrived meanwhile. So a repeated read ignores those. */
+static void note_receipts(const struct context *context, unsigned leg)
+{
+	for (unsigned other = 0; other < LEGS; other++) {
+		const struct heartbeats *witness = other != leg ? heartbeat_disk(context, other) : NULL;
+
+		for (unsigned i = 0; i < SLOTS_MAX; i++)
+			context->heartbeat->legs[leg]
+			    .owed[other][i] = witness != NULL
+						  ? witness->nodes[i]
+							.newest.pairs[heartbeat_pair_index(other, leg)]
+							.other.number
+						  : UINT64_MAX;
+	}
+}
+
 static void read_begin(const struct context *context, unsigned leg)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
@@ -319,6 +335,8 @@ static void read_begin(const struct context *context, unsigned leg)
 		nodes--;
 	disk_io_read(context, FOR_HEARTBEATS, leg,
 		     &(struct extent){.size_bytes = (uint32_t)(nodes * HEARTBEAT_NODE_BYTES)}, 1);
+	if (cycle->suspected.kind == DISK_STALE)
+		note_receipts(context, leg);
 	cycle->reads_begun++;
 	cycle->is_polled = false;
 }
@@ -381,6 +399,19 @@ static bool awaits_superblock(const struct context *context, unsigned leg)
 	       disk->generation < context->superblock.generation;
 }
 
+static struct disk_fault judge_by_witness(const struct leg_cycle *cycle, const struct heartbeats *disk,
+					  const struct heartbeats *witness)
+{
+	for (node_id_t node = 1; node <= SLOTS_MAX && witness != NULL; node++)
+		if (heartbeats_lack_receipt(disk, witness, node) &&
+		    (cycle->suspected.kind != DISK_STALE ||
+		     disk->nodes[node - 1]
+			     .newest.pairs[heartbeat_pair_index(disk->leg, witness->leg)]
+			     .shared < cycle->owed[witness->leg][node - 1]))
+			return heartbeats_fault(disk, DISK_STALE, node);
+	return disk->fault;
+}
+
 /* By the receipts on the other legs, in the run directory and from other nodes. */
 static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg,
 					   const struct heartbeats *disk)
@@ -392,7 +423,7 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 
 	for (unsigned other = 0; other < LEGS && fault.kind == DISK_INTACT; other++)
 		if (context->superblock.legs[other].state != LEG_OUT)
-			fault = heartbeats_judge(disk, heartbeat_disk(context, other));
+			fault = judge_by_witness(cycle, disk, heartbeat_disk(context, other));
 	if (fault.kind == DISK_INTACT && inherited != DISK_INTACT)
 		return heartbeats_fault(disk, inherited, context->node);
 	for (node_id_t node = 1; node <= context->superblock.slots && fault.kind == DISK_INTACT; node++)

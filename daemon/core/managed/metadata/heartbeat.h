@@ -34,8 +34,9 @@ struct leg_cycle {
 	struct heartbeats disk;
 	struct own_history own;
 	struct heartbeat_receipt inherited;
-	uint64_t generation_seen;    /* the disk has had this epoch; `re-add` removes its ballots */
-	struct disk_fault suspected; /* by the previous read */
+	uint64_t generation_seen;	/* the disk has had this epoch; `re-add` removes its ballots */
+	struct disk_fault suspected;	/* by the previous read */
+	uint64_t owed[LEGS][SLOTS_MAX]; /* the receipts on the other legs when that read was repeated */
 
 	bool is_preparing; /* the last write was a placeholder or a repair, which is not repeated */
 	uint64_t retry_ns;
