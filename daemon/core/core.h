@@ -314,6 +314,7 @@ struct effect {
 		struct {
 			struct uuid mirror;
 			const char *name;		   /* or a UUID; empty: look for `mirror` */
+			struct uuid joiner;		   /* a disk that is awaited like a leg; zero: none */
 			struct device_number mapped[LEGS]; /* disks of inherited legs; zero: none */
 		} find;
 		struct {

@@ -311,6 +311,23 @@ static void test_newest_label_says_which_legs_are_missing(void **state)
 	assert_true(find_is_complete(&wanted, disks + 1, 2));
 }
 
+/* The search would leave out a slow disk once it is complete. */
+static void test_search_awaits_members_and_a_joining_disk(void **state)
+{
+	struct labelled_disk disks[] = {{.verdict = SUPERBLOCK_GOOD, .label = label_of("data", 0x10, 1)},
+					{.verdict = SUPERBLOCK_GOOD, .label = label_with_legs(2, 0)},
+					{.verdict = SUPERBLOCK_GOOD, .label = label_with_legs(2, 1)}};
+	struct find_wanted wanted = {.name = "data"};
+
+	(void)state;
+	disks[0].label.legs[1].disk = uuid_of(0x30); /* it was replaced */
+	assert_false(find_is_complete(&wanted, disks, 2));
+	assert_true(find_is_complete(&wanted, disks, 3));
+	wanted.joiner = uuid_of(0x30);
+	assert_false(find_is_complete(&wanted, disks + 1, 2));
+	assert_true(find_is_complete(&wanted, disks, 3));
+}
+
 static void test_find_clones(void **state)
 {
 	struct lab *lab = *state;
@@ -1186,6 +1203,7 @@ int main(int argc, char *argv[])
 	    TEST(test_find_by_name),
 	    TEST(test_find_by_uuid),
 	    TEST(test_newest_label_says_which_legs_are_missing),
+	    TEST(test_search_awaits_members_and_a_joining_disk),
 	    TEST(test_find_clones),
 	    TEST(test_find_newer_format),
 	    TEST(test_find_block_devices),

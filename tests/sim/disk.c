@@ -1300,7 +1300,7 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 
 struct search {
 	uint64_t token;
-	struct uuid mirror;
+	struct uuid mirror, joiner;
 	char name[MIRROR_NAME_BYTES];
 	struct device_number mapped[LEGS];
 };
@@ -1311,6 +1311,7 @@ void disk_find(struct sim *sim, unsigned node, const struct effect *effect)
 
 	search->token = effect->token;
 	search->mirror = effect->find.mirror;
+	search->joiner = effect->find.joiner;
 	memcpy(search->mapped, effect->find.mapped, sizeof(search->mapped));
 	snprintf(search->name, sizeof(search->name), "%s", effect->find.name ? effect->find.name : "");
 	sim_plan(sim, SIM_FIND, node, sim_latency(sim, 2 * MS))->data = search;
@@ -1366,23 +1367,30 @@ static bool is_mapped(const struct sim_node *node, const struct sim_disk *disk)
 	return false;
 }
 
-/* As daemon/port/disk/find.c: a search waits only briefly for a disk that hangs, once it has all legs. */
-static uint64_t search_patience_ns(const struct event *result)
+/* As daemon/port/disk/find.c: a search waits only briefly for a disk that is slow or hangs, once it has all legs. */
+static uint64_t search_patience_ns(const struct search *search, const struct event *result)
 {
 	struct superblock superblock, newest = {.listed = ALL_LEGS};
+	bool has_joiner = uuid_is_zero(&search->joiner);
 	leg_set_t legs = 0;
 
-	for (size_t i = 0; i < result->found.count; i++) {
-		const struct found_disk *disk = &result->found.disks[i];
+	for (size_t i = 0; i < 2 * result->found.count; i++) {
+		const struct found_disk *disk = &result->found.disks[i % result->found.count];
 
-		if (superblock_decode(disk->label, &superblock) != SUPERBLOCK_GOOD ||
-		    superblock.upkeep.is_spare)
+		if (superblock_decode(disk->label, &superblock) != SUPERBLOCK_GOOD)
 			continue;
-		legs |= leg_bit(superblock.self) | (disk->in_mirror ? superblock_failed(&superblock) : 0);
-		if (superblock.generation > newest.generation)
+		has_joiner |= uuid_equal(&superblock.legs[superblock.self].disk, &search->joiner);
+		if (superblock.upkeep.is_spare)
+			continue;
+		if (superblock.generation > newest.generation) {
 			newest = superblock;
+			legs = 0;
+		}
+		if (uuid_equal(&superblock.legs[superblock.self].disk, &newest.legs[superblock.self].disk))
+			legs |= leg_bit(superblock.self) |
+				(disk->in_mirror ? superblock_failed(&superblock) : 0);
 	}
-	return (newest.listed & ~legs) == 0 ? SECOND : 10 * SECOND;
+	return (newest.listed & ~legs) == 0 && has_joiner ? SECOND : 10 * SECOND;
 }
 
 /* Into the newest area of the input, which may still hold that of another disk. */
@@ -1416,12 +1424,18 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	input = host_input(EVENT_FOUND, search->token, SIM_DISKS * sizeof(*found));
 	found = (struct found_disk *)input->more;
 	input->event.found.disks = found;
-	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
-		struct sim_disk *disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
-							!strcmp(search->name, sim->mirrors[0].name));
+	/* The disks that take longer than the short wait come in a second pass. */
+	for (unsigned step = 0; step < 2 * sim_disk_count(sim); step++) {
+		unsigned i = 1 + step % sim_disk_count(sim);
+		bool is_late = slow_legs_delay_ns(&sim->disks[i], event->node) > SECOND;
 		enum superblock_verdict verdict;
 		struct superblock label;
+		struct sim_disk *disk;
 
+		if (is_late != (step >= sim_disk_count(sim)))
+			continue;
+		disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
+				       !strcmp(search->name, sim->mirrors[0].name));
 		count_requests(sim, event->node, 1, SUPERBLOCK_AREA_BYTES);
 		request_rate_note_search(sim, event->node, disk);
 		(void)note_error(sim, disk, event->node,
@@ -1430,6 +1444,10 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 				    << i;
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
 			hangs = true;
+			continue;
+		}
+		if (is_late && search_patience_ns(search, &input->event) == SECOND) {
+			delay_ns = delay_ns > SECOND ? delay_ns : SECOND;
 			continue;
 		}
 		if (delay_ns < slow_legs_delay_ns(disk, event->node))
@@ -1460,7 +1478,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		labels = NULL;
 		input->event.found.count++;
 	}
-	host_post(sim, event->node, input, NULL, hangs ? search_patience_ns(&input->event) : delay_ns);
+	host_post(sim, event->node, input, NULL,
+		  hangs ? search_patience_ns(search, &input->event) : delay_ns);
 }
 
 void disk_cache_left(struct sim_disk *disk, node_mask_t nodes)

@@ -57,7 +57,7 @@ def slow_source(lab: Lab) -> None:
 
 @test
 def very_slow_source(lab: Lab) -> None:
-    """No ballot begins by itself, and the command needs --force."""
+    """No ballot begins by itself, and the command needs --force. Such a disk can still join."""
     busy = Busy(lab, node_count=2, think_ms=2000, slices_per_node=2)
     mirror, first = busy.mirror, busy.nodes[0]
     daemon = busy.daemons[first]
@@ -74,7 +74,10 @@ def very_slow_source(lab: Lab) -> None:
     mirror.tell(first, "set-source", "data", "1", "--force")
     lab.note(f"set-source took {time.time() - began:.0f} s")
     source_wait(busy, 1)
+    mirror.tell(first, "fail", "data", "0", seconds=120)
+    mirror.tell(first, "re-add", "data", "0", seconds=240)  # a search must wait for that disk
     for node in busy.nodes:
         mirror.disk_mend(node, "leg0")
+    mirror.tell(first, "wait", "data", seconds=240)
     busy.write(*busy.nodes)
     busy.end()

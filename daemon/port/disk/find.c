@@ -472,32 +472,45 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 
 struct leg_tally {
 	leg_set_t found;
+	bool has_joiner;
 	const struct superblock *newest; /* says which legs there are; NULL: no disk was found */
 };
 
-/* One that is out has no disk while the devices of an active mirror say so too. */
+/*
+ * Call it for all disks twice, because only the newest superblock tells a leg's disk from a former one. A leg that is out has no
+ * disk while the devices of an active mirror say so too.
+ */
 static void leg_note(const struct find_wanted *wanted, const struct labelled_disk *disk,
 		     struct leg_tally *tally)
 {
-	if (!find_matches(wanted, disk) || disk->verdict != SUPERBLOCK_GOOD || disk->label.upkeep.is_spare)
+	const struct superblock *label = &disk->label;
+
+	if (!find_matches(wanted, disk) || disk->verdict != SUPERBLOCK_GOOD)
 		return;
-	tally->found |= leg_bit(disk->label.self) | (disk->in_mirror ? superblock_failed(&disk->label) : 0);
-	if (tally->newest == NULL || disk->label.generation > tally->newest->generation)
-		tally->newest = &disk->label;
+	tally->has_joiner |= uuid_equal(&label->legs[label->self].disk, &wanted->joiner);
+	if (label->upkeep.is_spare)
+		return;
+	if (tally->newest == NULL || label->generation > tally->newest->generation) {
+		tally->newest = label;
+		tally->found = 0;
+	}
+	if (uuid_equal(&label->legs[label->self].disk, &tally->newest->legs[label->self].disk))
+		tally->found |= leg_bit(label->self) | (disk->in_mirror ? superblock_failed(label) : 0);
 }
 
-static bool has_all_legs(const struct leg_tally *tally)
+static bool has_all_legs(const struct find_wanted *wanted, const struct leg_tally *tally)
 {
-	return tally->newest != NULL && (tally->newest->listed & ~tally->found) == 0;
+	return tally->newest != NULL && (tally->newest->listed & ~tally->found) == 0 &&
+	       (tally->has_joiner || uuid_is_zero(&wanted->joiner));
 }
 
 bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count)
 {
 	struct leg_tally tally = {.found = 0};
 
-	for (size_t i = 0; i < count; i++)
-		leg_note(wanted, &disks[i], &tally);
-	return has_all_legs(&tally);
+	for (size_t i = 0; i < 2 * count; i++)
+		leg_note(wanted, &disks[i % count], &tally);
+	return has_all_legs(wanted, &tally);
 }
 
 /* Were all legs of one of the mirrors found? */
@@ -506,10 +519,10 @@ static bool one_is_complete(const struct scan *scan, const struct find_request *
 	for (size_t i = 0; i < request->wanted_count; i++) {
 		struct leg_tally tally = {.found = 0};
 
-		for (size_t k = 0; k < scan->count; k++)
-			if (scan->readers[k].done)
-				leg_note(&request->wanted[i], &scan->readers[k].disk, &tally);
-		if (has_all_legs(&tally))
+		for (size_t k = 0; k < 2 * scan->count; k++)
+			if (scan->readers[k % scan->count].done)
+				leg_note(&request->wanted[i], &scan->readers[k % scan->count].disk, &tally);
+		if (has_all_legs(&request->wanted[i], &tally))
 			return true;
 	}
 	return false;

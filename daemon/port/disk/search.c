@@ -433,7 +433,9 @@ void search_begin(struct disks *disks, const struct effect *effect)
 	search->disks = disks;
 	search->token = effect->token;
 	snprintf(search->name, sizeof(search->name), "%s", effect->find.name);
-	search->wanted = (struct find_wanted){.name = search->name, .mirror = effect->find.mirror};
+	search->wanted = (struct find_wanted){.name = search->name,
+					      .mirror = effect->find.mirror,
+					      .joiner = effect->find.joiner};
 	memcpy(search->mapped, effect->find.mapped, sizeof(search->mapped));
 	LIST_INSERT_HEAD(&disks->searches, search, entry);
 	scan_begin(disks);

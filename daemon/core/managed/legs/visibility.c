@@ -76,6 +76,8 @@ static bool search_begin(struct visibility *visibility)
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_VISIBILITY));
 	effect->find.mirror = context->id;
 	effect->find.name = "";
+	if (!is_about_size(context, &visibility->served_disk))
+		effect->find.joiner = visibility->served_disk;
 	return true;
 }
 
