@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The command `grow`. */
-#include "tests/scenarios/small_cluster.h"
+#include "tests/scenarios/more_legs.h"
 
 #include <errno.h>
 
@@ -345,6 +345,34 @@ static void a_leg_catches_up_with_a_grow_in_several_rounds_while_the_other_fails
 	cluster_free(cluster);
 }
 
+/* The kernel's table has the new size. Its requests are answered so that it can be stopped. */
+static void a_daemon_with_only_an_outdated_disk_accepts_new_regions(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	disks_grow(cluster);
+	snapshot_take(cluster, 1);
+	leg_changes(cluster, 1, LEG_BUILDING, &(struct uuid[]){label_on_disk(cluster, 0).legs[1].disk}[0]);
+	await_legs(cluster, "gg");
+	assert_int_equal(grow_to(cluster, 0), 0);
+	pass_ms(cluster, 3000);
+	node_kill_daemon(cluster, 1);
+	snapshot_restore(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	tables_wait(cluster, true);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 3000);
+	assert_int_equal(ask(cluster, 1, ULOG_FLUSH, 5).error, -EIO);
+	const struct answer answer = ask(cluster, 1, ULOG_IN_SYNC, CLUSTER_REGIONS + 1);
+
+	assert_true(answer.given);
+	assert_int_equal(answer.error, 0);
+	tables_wait(cluster, false);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -361,6 +389,7 @@ int main(void)
 	    cmocka_unit_test(a_proposal_does_not_bring_the_size_before_its_resync_bits),
 	    cmocka_unit_test(a_leg_that_has_missed_a_grow_is_kept_once_it_has_the_resync_bits),
 	    cmocka_unit_test(a_leg_catches_up_with_a_grow_in_several_rounds_while_the_other_fails),
+	    cmocka_unit_test(a_daemon_with_only_an_outdated_disk_accepts_new_regions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

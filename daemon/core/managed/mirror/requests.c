@@ -317,7 +317,8 @@ static bool handle_in_sync(struct mirror *mirror, const struct ulog_request *req
 {
 	struct effect_list *effects = &mirror->context.host->effects;
 
-	read_repair_note_read(&mirror->copier.read_repair, first_region(request));
+	if (first_region(request) < context_regions(&mirror->context))
+		read_repair_note_read(&mirror->copier.read_repair, first_region(request));
 	(void)reply_number(mirror, request, 1);
 	effects->items[effects->count - 1]
 	    .reply.request_follows = !devices_reads_are_diverted(&mirror->devices);
@@ -458,7 +459,8 @@ static bool dispatch(struct mirror *mirror, struct queued_request *queued)
 
 	if (!may_reply(context, request, table))
 		return holds_up_stop(mirror, table) && end_previous_reload(mirror, queued, table);
-	if (!regions_exist(context, request))
+	/* Until then, the superblock may be from before a `grow`. */
+	if (phase_has(context, TRAIT_JOINED) && !regions_exist(context, request))
 		return reply(mirror, request, -EINVAL);
 	return handle(mirror, queued, table);
 }
