@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A leg failure that meets another fault, a command or an unfinished ballot. */
 #include "protocol/disk/selection.h"
+#include <errno.h>
+
 #include "tests/scenarios/more_legs.h"
 
 /* Without quorum, the request of node 2 to fail leg 0 gets no ballot. No vote has ruled out leg 2 yet. */
@@ -314,6 +316,32 @@ static void a_remembered_error_does_not_fail_a_write(void **state)
 	cluster_free(cluster);
 }
 
+/* The helper has failed the held writes, and was then killed. */
+static void a_repeated_reload_fails_no_writes_once_the_disk_works(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	writes(cluster, 1, 5);
+	pass_ms(cluster, 2000);
+	helper_gets_stuck(cluster);
+	health_is(cluster, 1, "DA");
+	pass_ms(cluster, 100);
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	health_is(cluster, 1, "AA");
+	stuck_helper_ends(cluster, 1, -EIO);
+	const uint64_t plans = work_of(cluster).effects[EFFECT_TABLES];
+
+	helper_gets_stuck(cluster);
+	pass_ms(cluster, 3000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], plans + 1);
+	assert_true(last_plan_of(cluster, 1).replace);
+	assert_false(last_plan_of(cluster, 1).fail_held);
+	stuck_helper_ends(cluster, 1, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -330,6 +358,7 @@ int main(void)
 	    cmocka_unit_test(node_stores_resync_bits_before_it_copies_a_grow_to_a_failing_disk),
 	    cmocka_unit_test(grow_is_not_published_on_a_disk_that_has_missed_its_resync_bits),
 	    cmocka_unit_test(disk_that_failed_before_the_source_was_in_sync_needs_a_full_rebuild),
+	    cmocka_unit_test(a_repeated_reload_fails_no_writes_once_the_disk_works),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -599,8 +599,11 @@ void devices_applied(struct devices *devices, const struct event *event)
 	}
 	devices->error = error;
 	devices->failures = error != 0 ? devices->failures + 1 : 0;
-	if (devices->plan.fail_held)
+	/* If the plan has failed, its repetition may come when the disk works again. */
+	if (devices->plan.fail_held) {
 		devices->errors_ns = devices->context->host->now_ns;
+		devices->fail_queued = false;
+	}
 	if (error != 0)
 		plan_failed(devices, text);
 	else
