@@ -240,6 +240,41 @@ static void verify_ends_when_a_further_leg_comes_into_sync(void **state)
 	cluster_free(cluster);
 }
 
+/* The ballot that ends the rebuild of another leg begins at about the same time. */
+static void re_add_outlasts_the_end_of_another_rebuild(void **state)
+{
+	unsigned overlaps = 0;
+
+	(void)state;
+	for (unsigned ms = 0; ms < 3000; ms += 50) {
+		struct small_cluster *cluster = cluster_with_legs(3);
+		const char *text;
+
+		succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+		writes(cluster, 1, 5);
+		succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+		copies_wait(cluster, true);
+		succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+		leg_takes_ms(cluster, 0, NODE_NONE, 100);
+		pass_ms(cluster, 5000);
+		copies_wait(cluster, false);
+		pass_ms(cluster, ms);
+		if (!newest_label(cluster).proposal.wanted) {
+			const struct control_request re_addition = change_of(cluster, 1, LEG_BUILDING);
+
+			command_begins(cluster, 2, &re_addition);
+			pass_ms(cluster, 400);
+			overlaps += newest_label(cluster).proposal.wanted &&
+				    newest_label(cluster).proposal.leg == 2;
+			if (command_ends(cluster, 2, &text) != 0)
+				fail_msg("after %u ms: %s", ms, text);
+		}
+		cluster_free(cluster);
+	}
+	assert_int_not_equal(overlaps, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -256,6 +291,7 @@ int main(void)
 	    cmocka_unit_test(read_repair_turns_to_the_third_leg),
 	    cmocka_unit_test(leg_is_not_in_sync_while_a_node_that_has_left_has_work),
 	    cmocka_unit_test(verify_ends_when_a_further_leg_comes_into_sync),
+	    cmocka_unit_test(re_add_outlasts_the_end_of_another_rebuild),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -172,12 +172,20 @@ static bool voids_pledge(const struct context *context, const struct superblock 
 	       generation_node(next->generation) == context->node;
 }
 
+/* A command outlasts a ballot that neither concerns its leg nor fails another: a source change, or the end of a rebuild. */
+static bool outlasts_proposal(const struct context *context)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	return change_has_command(context) && proposal->state == LEG_GOOD &&
+	       !leg_set_has(leg_change_legs(proposal), change_request(context)->leg);
+}
+
 static void switch_to(struct follow *follow, const struct superblock *next)
 {
 	struct context *context = follow->context;
-	/* A command waits for the end of a source change, which leaves the legs as they are. */
 	bool ends = context->superblock.proposal.wanted && !next->proposal.wanted &&
-		    !(context->superblock.proposal.moves_source && change_has_command(context));
+		    !outlasts_proposal(context);
 	node_id_t late = ends ? rules_missing_node(context) : NODE_NONE;
 
 	assert(next->generation >= context->superblock.generation);
