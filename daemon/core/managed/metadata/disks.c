@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/disk/ranking.h"
@@ -483,8 +484,13 @@ unsigned disks_read_leg(const struct context *context)
 
 	if (legs == 0)
 		legs = disks_serving(context);
-	if (context->disks->keeps_read_leg && leg_set_has(legs, peers_leg(context->peers)))
-		return peers_leg(context->peers);
+	if (context->disks->keeps_read_leg) {
+		leg_set_t staying = legs & ~change_pending_failures(context);
+
+		legs = staying != 0 ? staying : legs;
+		if (leg_set_has(legs, peers_leg(context->peers)))
+			return peers_leg(context->peers);
+	}
 	if (legs == 0)
 		legs = legs_with_all_locks(context);
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
