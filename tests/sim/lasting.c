@@ -352,6 +352,16 @@ static bool far_leg_may_have_won(struct sim *sim, unsigned mirror)
 		availability_have_halted(sim, sim->lasting.near, mirror));
 }
 
+/* On a very slow disk, the ballot that ends a rebuild takes minutes. The fault then lasts a little longer, and is judged after it. */
+static bool is_promoting_slowly(struct sim *sim)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (truth_label(sim, mirror)->proposal.wanted &&
+		    truth_label(sim, mirror)->proposal.state == LEG_GOOD)
+			return slow_legs_time_ns(sim, 1) != 0;
+	return false;
+}
+
 static void end(struct sim *sim)
 {
 	const struct lasting_kind *kind = sim->options.lasting;
@@ -392,6 +402,11 @@ void lasting_event(struct sim *sim, const struct sim_event *event)
 				strike_node(sim, step, node);
 		sim->lasting.accepts_leg = step == DIES && near_leg_is_complete(sim);
 		break;
-	case ENDS: end(sim); break;
+	case ENDS:
+		if (event->b == 0 && is_promoting_slowly(sim))
+			plan(sim, slow_legs_time_ns(sim, LASTS_REQUESTS / 4), ENDS, 1, 0);
+		else
+			end(sim);
+		break;
 	}
 }
