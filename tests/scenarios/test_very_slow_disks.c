@@ -14,7 +14,7 @@ struct trial {
 	node_id_t node; /* for which the disk is slow; NODE_NONE: all */
 };
 
-/* Reads here sample the disk when they begin. One node alone cannot use a disk whose answers are 5 s old (protocol/LIMITS). */
+/* Reads here sample the disk when they begin. */
 static void at_each_latency(void (*run)(const struct trial *trial))
 {
 	static const struct trial TRIALS[] = {
@@ -26,6 +26,8 @@ static void at_each_latency(void (*run)(const struct trial *trial))
 	    {.slow = 1, .request_ms = 4500, .node = 2},
 	    {.slow = 0, .request_ms = 9500},
 	    {.slow = 1, .request_ms = 9500},
+	    {.slow = 0, .request_ms = 9500, .node = 1},
+	    {.slow = 1, .request_ms = 9500, .node = 2},
 	};
 
 	for (size_t i = 0; i < sizeof(TRIALS) / sizeof(TRIALS[0]); i++) {
@@ -487,7 +489,14 @@ AT_EACH_LATENCY(writes_get_past_a_verify)
 		pass_ms(trial->cluster, trial->request_ms);
 	}
 	clears(trial->cluster, 2, 0);
-	await_success(trial, 1, 600);
+	/* A quick writer always returns before the lock of a slow node is stored (protocol/LIMITS). */
+	if (trial->node == 1 && trial->request_ms > 5000) {
+		for (unsigned i = 0; !command_is_answered(trial->cluster, 1); i++)
+			tick(trial, i, 30, "the end of the verify");
+		assert_contains(last_answer_of(trial->cluster, 1), "no progress for 5 minutes");
+	} else {
+		await_success(trial, 1, 600);
+	}
 	comes_to_rest(trial, BOTH_LEGS, 3);
 }
 
@@ -536,6 +545,120 @@ AT_EACH_LATENCY(a_stuck_table_helper_does_not_block_for_ever)
 		tick(trial, i, 70, "an expulsion or a halt");
 }
 
+/* It is awaited, and cannot report any progress until it has read its slot. */
+static void a_restarted_daemon_is_not_expelled_while_it_reads_its_slot(void **state)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
+						    .other = 1,
+						    .request_ms = 2000};
+
+	(void)state;
+	slow_down(trial);
+	/* With devices, it would halt and let the others go on. */
+	command_begins(trial->cluster, 3,
+		       (struct control_request[]){command_for(CONTROL_DEACTIVATE, MIRROR)});
+	for (unsigned i = 0; !last_plan_of(trial->cluster, 3).remove; i++)
+		tick(trial, i, 5, "the removal of the devices");
+	node_kill_daemon(trial->cluster, 3);
+	leg_takes_ms(trial->cluster, trial->slow, 3, 9500);
+	leg_fails(trial->cluster, trial->other, NODE_NONE, true);
+	await_proposal(trial);
+	pass_ms(trial->cluster, 70000); /* the other votes, and most of --fence-timeout */
+	node_start(trial->cluster, 3, false);
+	for (unsigned i = 0; newest_label(trial->cluster).proposal.wanted; i++) {
+		tick(trial, i, 200, "the failure of the leg");
+	}
+	assert_int_equal(expulsions(trial), 0);
+	cluster_free(trial->cluster);
+}
+
+/* Nodes 1 and 3 lock a marked region from time to time. If they took turns, a write that waits there would never pass. */
+static void two_nodes_do_not_keep_a_marked_region_locked(void **state)
+{
+	const struct control_request pause = command_for(CONTROL_COPY_PAUSE, MIRROR);
+	const struct control_request resume = command_for(CONTROL_COPY_RESUME, MIRROR);
+	unsigned locks = 0;
+
+	(void)state;
+	for (unsigned offset_ms = 0; offset_ms < 20000; offset_ms += 3000) {
+		const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
+							    .other = 1,
+							    .request_ms = 6500};
+
+		for (node_id_t node = 1; node <= 3; node += 2) {
+			writes(trial->cluster, node, REGION);
+			completes(trial, node, pause);
+		}
+		for (node_id_t node = 1; node <= 3; node += 2) {
+			node_kill_daemon(trial->cluster, node);
+			node_start(trial->cluster, node, false);
+			completes(trial, node, pause);
+			table_reconnects(trial->cluster, node);
+		}
+		pass_ms(trial->cluster, 60000);
+		writes(trial->cluster, 2, REGION);
+		node_hangs(trial->cluster, 2); /* so it cannot give the region up */
+		slow_down(trial);
+		for (node_id_t node = 1; node <= 3; node += 2) {
+			assert_true(dirty_on_disk(trial->cluster, 0, node, REGION));
+			completes(trial, node, resume);
+			pass_ms(trial->cluster, offset_ms / 2);
+		}
+		for (unsigned i = 0, free_ms = 0; i < 1000 || free_ms < 2 * trial->request_ms; i++) {
+			bool is_locked = header_on_disk(trial->cluster, 0, 1).lock.count +
+					     header_on_disk(trial->cluster, 0, 3).lock.count >
+					 0;
+
+			locks += is_locked;
+			free_ms = is_locked ? 0 : free_ms + TICK_MS;
+			tick(trial, i, 50, "a time without a lock");
+		}
+		assert_true(dirty_on_disk(trial->cluster, 0, 1, REGION));
+		cluster_free(trial->cluster);
+	}
+	assert_int_not_equal(locks, 0);
+}
+
+static uint64_t searches_begun(const struct small_cluster *cluster)
+{
+	return work_of(cluster).effects[EFFECT_FIND];
+}
+
+/* Its answer shows the last heartbeat of a node that has rebooted since. */
+static void a_slow_search_does_not_revive_a_dead_node(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 10000);
+	leg_fails(cluster, 0, 2, true);
+	pass_ms(cluster, 3000);
+	command_begins(cluster, 1, (struct control_request[]){change_of(cluster, 1, LEG_BUILDING)});
+	pass_ms(cluster, 60000);
+	/* The disk returns just before the next search, so that its error is still recent when that ends. */
+	for (uint64_t searches = searches_begun(cluster), ms = 0; searches_begun(cluster) == searches;
+	     ms += TICK_MS) {
+		assert_in_range(ms, 0, 8000);
+		pass_ms(cluster, TICK_MS);
+	}
+	pass_ms(cluster, 7500);
+	searches_wait(cluster, true);
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, 600);
+	searches_hang(cluster);
+	headers_wait(cluster, 2);
+	activate(cluster, 3);
+	pass_ms(cluster, 4000);
+	leg_takes_ms(cluster, 0, 2, 100);
+	assert_false(status_on(cluster, 2).active);
+	searches_end(cluster);
+	pass_ms(cluster, 1000);
+	assert_null(strstr(warnings_of(cluster, 2), "fencing has not worked"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -567,6 +690,9 @@ int main(void)
 	    cmocka_unit_test(a_stuck_leader_of_a_failure_is_expelled),
 	    cmocka_unit_test(a_stuck_voter_is_expelled),
 	    cmocka_unit_test(a_stuck_table_helper_does_not_block_for_ever),
+	    cmocka_unit_test(a_restarted_daemon_is_not_expelled_while_it_reads_its_slot),
+	    cmocka_unit_test(two_nodes_do_not_keep_a_marked_region_locked),
+	    cmocka_unit_test(a_slow_search_does_not_revive_a_dead_node),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

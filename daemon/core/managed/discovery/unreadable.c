@@ -43,7 +43,7 @@ static bool can_give_up(const struct context *context, unsigned leg)
 
 	others &= ~context->unreadable->failed;
 	for (unsigned other = 0; other < LEGS; other++)
-		if (leg_set_has(others, other) && disk_io_silence_ns(context, other) < DISK_SILENT_NS)
+		if (leg_set_has(others, other) && !disk_io_is_silent(context, other, DISK_SILENT_NS))
 			return disks_is_dispensable(context, leg);
 	return false;
 }

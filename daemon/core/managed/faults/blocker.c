@@ -85,18 +85,16 @@ static bool heartbeats_have_advanced(const struct blocker *blocker)
 }
 
 /* This node's own I/O has taken so much of the timeout that it may be to blame itself. */
-static bool is_own_delay(const struct context *context, uint64_t waited_ns)
+static uint64_t own_delay_ns(const struct context *context)
 {
-	return waited_ns >= context->host->config.fence_timeout_ns / 4;
+	return context->host->config.fence_timeout_ns / 4;
 }
 
 /* The same disk may keep the other node waiting. */
 static bool own_disk_hangs(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (stays_and_works(context, leg) &&
-		    is_own_delay(context, disk_io_silence_ns(context, leg)) &&
-		    disk_io_silence_ns(context, leg) > disk_io_pace_ns(context, leg_bit(leg)))
+		if (stays_and_works(context, leg) && disk_io_is_silent(context, leg, own_delay_ns(context)))
 			return true;
 	return false;
 }
@@ -106,7 +104,7 @@ static bool headers_are_outdated(const struct context *context)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_HEADERS, leg_bit(disks_read_leg(context)));
 
-	return begun_ns != NEVER_NS && is_own_delay(context, context->host->now_ns - begun_ns);
+	return begun_ns != NEVER_NS && context->host->now_ns - begun_ns >= own_delay_ns(context);
 }
 
 /* An unreadable header does not show whether its node uses the mirror, but an announcement or a heartbeat does. */
@@ -137,6 +135,7 @@ static void restart(struct blocker *blocker, node_id_t node)
 	blocker->node = node;
 	blocker->since_ns = blocker->context->host->now_ns;
 	blocker->view_ticket = 0;
+	blocker->was_loading = false;
 	for (unsigned leg = 0; leg < LEGS && node != NODE_NONE; leg++)
 		blocker->heartbeats[leg] = heartbeat_count(blocker->context, node, leg);
 }
@@ -162,6 +161,9 @@ static uint64_t due_ns(const struct blocker *blocker)
 				       ~node_bit(blocker->node));
 	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns + rank * REACTION_NS;
 
+	/* A node cannot report its progress until it has loaded its slot, which takes as long as a ballot. */
+	if (blocker->was_loading)
+		at_ns += BALLOT_HEARTBEATS * progress_pace_ns(context);
 	return at_ns > context->host->expel_ns ? at_ns : context->host->expel_ns;
 }
 
@@ -219,6 +221,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 		restart(blocker, node);
 	if (progress_since_ns(context, excusing_nodes(blocker, by_lock), 0) > blocker->since_ns)
 		restart(blocker, node);
+	blocker->was_loading |= node_set_has(nodes_members(context) & ~nodes_using(context), node);
 	if (!context_is_due(context, due_ns(blocker)) || headers_are_outdated(context))
 		return;
 	if (nodes_are_ahead(context))

@@ -12,6 +12,7 @@
 struct blocker {
 	const struct context *context;
 	node_id_t node;
+	bool was_loading; /* it has been a member without a report during this wait */
 	uint64_t since_ns, view_ticket;
 	uint64_t heartbeats[LEGS]; /* that node's counts at that time */
 };

@@ -15,8 +15,7 @@ static bool can_do_without(const struct context *context, unsigned suspect)
 
 	for (unsigned leg = 0; leg < LEGS && context->host->quorate; leg++)
 		if (leg_set_has(others, leg) && disks_works(context, leg) &&
-		    (disk_io_silence_ns(context, leg) < DISK_SILENT_NS ||
-		     disk_io_silence_ns(context, leg) < disk_io_pace_ns(context, leg_bit(leg))))
+		    !disk_io_is_silent(context, leg, DISK_SILENT_NS))
 			return true;
 	return false;
 }

@@ -496,7 +496,7 @@ static bool collect_move(struct leader *leader)
 		return abort_proposal(leader, NODE_NONE);
 	if (rules_missing_node(context) == NODE_NONE && source_move_is_confirmed(context))
 		return decide(leader);
-	return context_is_due(context, change_proposal_ns(context) + source_move_vote_ns(context)) &&
+	return context_is_due(context, source_move_deadline_ns(context)) &&
 	       abort_proposal(leader, rules_missing_node(context));
 }
 

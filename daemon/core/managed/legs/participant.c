@@ -169,10 +169,10 @@ struct leg_change participant_objection(const struct context *context, const str
 
 bool participant_is_awaited(const struct context *context)
 {
-	bool is_entering = context_phase(context) == PHASE_ENTERING ||
-			   context_phase(context) == PHASE_SURVEYING;
+	bool is_joining = context_phase(context) == PHASE_ENTERING ||
+			  context_phase(context) == PHASE_SURVEYING;
 
-	return (context_participates(context) || is_entering) &&
+	return (context_participates(context) || is_joining) &&
 	       (nodes_are_ahead(context) ||
 		(context->superblock.proposal.wanted && !rules_has_acknowledged(context, context->node)));
 }

@@ -7,7 +7,9 @@
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/legs/sites.h"
+#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 #include "protocol/disk/ranking.h"
@@ -65,9 +67,10 @@ static leg_set_t chosen_legs(const struct context *context)
 static const char *obstacle_to_choice(const struct source_move *move, unsigned leg)
 {
 	const struct superblock *superblock = &move->context->superblock;
+	const char *why = obstacle(move->context);
 
-	if (obstacle(move->context) != NULL)
-		return obstacle(move->context);
+	if (why != NULL)
+		return why;
 	if (!leg_set_has(other_legs(superblock) | leg_bit(superblock->source), leg))
 		return "only a leg that is in sync, and stays, can be the source. Next: mirrorlogctl status";
 	if (verify_runs_anywhere(move->verify))
@@ -98,26 +101,22 @@ const char *source_move_start(struct source_move *move, const struct leg_change 
 	return NULL;
 }
 
-/* An abort would take as long as the decision, so a slow disk gets its time. */
-static uint64_t patience_ns(const struct context *context, uint64_t timeout_ns)
-{
-	return timeout_ns + BALLOT_HEARTBEATS * latency_longest_ns(context);
-}
-
 /* NULL while the command can still succeed. An open proposal may have been decided, so it is awaited. */
 static const char *command_failure(const struct source_move *move)
 {
 	const struct context *context = move->context;
 	const struct move_attempt *attempt = &move->attempt;
+	const char *why = obstacle_to_choice(move, move->chosen);
 
 	if (attempt->state == ATTEMPT_OPEN && context_is_active(context) && context->host->quorate)
 		return NULL;
-	if (obstacle_to_choice(move, move->chosen) != NULL)
-		return obstacle_to_choice(move, move->chosen);
+	if (why != NULL)
+		return why;
 	if ((attempt->state == ATTEMPT_GIVEN_UP && attempt->to == move->chosen &&
 	     move->ended_ns > move->command_ns) ||
-	    context_is_due(context, (move->ended_ns > move->command_ns ? move->ended_ns : move->command_ns) +
-					patience_ns(context, COMMAND_NS)))
+	    progress_has_timed_out(context,
+				   move->ended_ns > move->command_ns ? move->ended_ns : move->command_ns,
+				   COMMAND_NS))
 		return "not all nodes have agreed in time. Next, on each node: mirrorlogctl status";
 	return NULL;
 }
@@ -352,9 +351,10 @@ bool source_move_is_confirmed(const struct context *context)
 	return true;
 }
 
-uint64_t source_move_vote_ns(const struct context *context)
+/* For a command, an abort would take as long as the decision, so a slow disk gets its time. */
+uint64_t source_move_deadline_ns(const struct context *context)
 {
 	return leg_set_has(chosen_legs(context), context->superblock.proposal.leg)
-		   ? patience_ns(context, VOTE_NS)
-		   : MOVE_VOTE_NS;
+		   ? progress_since_ns(context, nodes_members(context), change_proposal_ns(context)) + VOTE_NS
+		   : change_proposal_ns(context) + MOVE_VOTE_NS;
 }

@@ -47,8 +47,8 @@ void source_move_take_turn(const struct context *context);
 /* All nodes still want it. */
 bool source_move_is_wanted(const struct context *context, const struct leg_change *move);
 
-/* For the open proposal: they have all said so since they saw it; and how long its votes may take. */
+/* For the open proposal: they have all said so since they saw it; and when its votes must be there. */
 bool source_move_is_confirmed(const struct context *context);
-uint64_t source_move_vote_ns(const struct context *context);
+uint64_t source_move_deadline_ns(const struct context *context);
 
 #endif

@@ -252,6 +252,13 @@ uint64_t disk_io_silence_ns(const struct context *context, unsigned leg)
 	return 0;
 }
 
+bool disk_io_is_silent(const struct context *context, unsigned leg, uint64_t for_ns)
+{
+	uint64_t silence_ns = disk_io_silence_ns(context, leg);
+
+	return silence_ns >= for_ns && silence_ns > disk_io_pace_ns(context, leg_bit(leg));
+}
+
 uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg)
 {
 	uint64_t since_ns = NEVER_NS;

@@ -86,6 +86,9 @@ uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs);
  */
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
 
+/* It has been silent for that long, and its pace does not explain that. */
+bool disk_io_is_silent(const struct context *context, unsigned leg, uint64_t for_ns);
+
 /*
  * When the oldest request to this open disk alone began, of those that a ballot needs: heartbeats, superblocks, slot headers and
  * slot writes; NEVER_NS if there is none. One request can be stuck while the disk answers others.

@@ -55,6 +55,9 @@ static void observe(const struct context *context, unsigned leg)
 		return;
 	if (!uuid_equal(&seen->disk, &disk->disk))
 		*seen = (struct observed_disk){.disk = disk->disk, .since_ns = context->host->now_ns};
+	/* A slow search can be older than the last read. The heartbeats that it shows would count as new ones. */
+	if (heartbeat_last_reading(context, leg).begun_ns < seen->reading.begun_ns)
+		return;
 	NODE_FOREACH (node, nodes_with_slot(context)) {
 		const struct heartbeat *newest = &disk->nodes[node - 1].newest;
 		uint32_t *count = &seen->counts[node - 1];

@@ -4,6 +4,7 @@
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK) /* examined at a time for a free window */
@@ -210,9 +211,16 @@ void schedule_withdraw_yield(struct schedule *schedule)
 	schedule->rest_until_ns = now_ns(schedule) + (rest_ns < RETRY_LATER_NS ? rest_ns : RETRY_LATER_NS);
 }
 
+/* The window is then locked despite its marks. On a very slow disk, the writers must get to see it without any node's lock. */
+static uint64_t overdue_ns(const struct schedule *schedule)
+{
+	return schedule->yield_renewed_ns + REACTION_NS +
+	       node_set_count(nodes_using(schedule->context)) * progress_pace_ns(schedule->context);
+}
+
 bool schedule_yield_is_overdue(const struct schedule *schedule)
 {
-	return schedule->yield.count > 0 && now_ns(schedule) >= schedule->yield_renewed_ns + REACTION_NS;
+	return schedule->yield.count > 0 && now_ns(schedule) >= overdue_ns(schedule);
 }
 
 /* --- where --- */
@@ -319,8 +327,7 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 		  region_set_count_range(work, window.first, window_limit(window)) == window.count);
 	INVARIANT(!window_meets(window, slot_copied(schedule->context->slot)));
 	INVARIANT(nodes_marking(schedule->context, window) == NODE_NONE ||
-		  (windows_overlap(window, schedule->yield) &&
-		   now_ns(schedule) >= schedule->yield_renewed_ns + REACTION_NS));
+		  (windows_overlap(window, schedule->yield) && schedule_yield_is_overdue(schedule)));
 	plan_ahead(schedule, work, window);
 	return window;
 }
@@ -363,7 +370,7 @@ static void adapt_windows(struct schedule *schedule, struct window window, uint6
 
 uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 {
-	uint64_t start_ns, overdue_ns = schedule->yield_renewed_ns + REACTION_NS;
+	uint64_t start_ns;
 
 	/* The node that has probably blocked the windows is back, or dead. */
 	if (schedule_is_blocked(schedule) &&
@@ -379,7 +386,7 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 	schedule->rate_bytes = rate_limit(schedule);
 	start_ns = schedule->rate_until_ns > schedule->retry_ns ? schedule->rate_until_ns
 								: schedule->retry_ns;
-	return incoherent && start_ns < overdue_ns ? overdue_ns : start_ns;
+	return incoherent && start_ns < overdue_ns(schedule) ? overdue_ns(schedule) : start_ns;
 }
 
 void schedule_delay(struct schedule *schedule, uint64_t delay_ns)
