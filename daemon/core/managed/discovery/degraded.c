@@ -68,7 +68,7 @@ void degraded_allow(const struct context *context, enum consent consent)
 								     ? peers_ask(context->peers)
 								     : 0};
 	/* The headers of absent nodes are watched for changes, and they may differ between the disks. */
-	disks_keep_read_leg(context, consent != CONSENT_NONE);
+	disks_keep_read_leg(context, consent != CONSENT_NONE ? ALL_LEGS : 0);
 	degraded_note_disks(context);
 }
 
@@ -314,6 +314,8 @@ void degraded_advance(struct context *context)
 		watch_records(context);
 	if (!degraded_gives_up_disk(context))
 		return;
+	if (change_pending_failures(context) != ALL_LEGS)
+		disks_keep_read_leg(context, ALL_LEGS & ~change_pending_failures(context));
 	watch_quorum(context);
 	watch_absent_nodes(context);
 	watch_members(context);

@@ -5,7 +5,6 @@
 #include <syslog.h>
 
 #include "common/invariant.h"
-#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/disk/ranking.h"
@@ -462,9 +461,9 @@ bool disks_avoid_slots(const struct context *context, unsigned leg)
 	return legs_without_bad_slot(context) != 0;
 }
 
-void disks_keep_read_leg(const struct context *context, bool keeps)
+void disks_keep_read_leg(const struct context *context, leg_set_t among)
 {
-	context->disks->keeps_read_leg = keeps;
+	context->disks->kept_read_legs = among;
 }
 
 /* With more than two members, the others may be resyncing without a leg that this node has voted to fail (guarantee 2). */
@@ -484,13 +483,10 @@ unsigned disks_read_leg(const struct context *context)
 
 	if (legs == 0)
 		legs = disks_serving(context);
-	if (context->disks->keeps_read_leg) {
-		leg_set_t staying = legs & ~change_pending_failures(context);
-
-		legs = staying != 0 ? staying : legs;
-		if (leg_set_has(legs, peers_leg(context->peers)))
-			return peers_leg(context->peers);
-	}
+	if ((legs & context->disks->kept_read_legs) != 0)
+		legs &= context->disks->kept_read_legs;
+	if (context->disks->kept_read_legs != 0 && leg_set_has(legs, peers_leg(context->peers)))
+		return peers_leg(context->peers);
 	if (legs == 0)
 		legs = legs_with_all_locks(context);
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source

@@ -29,7 +29,7 @@ struct leg_disk {
 
 struct disks {
 	struct leg_disk legs[LEGS];
-	bool keeps_read_leg;
+	leg_set_t kept_read_legs;
 };
 
 static inline const struct leg_disk *disks_get(const struct context *context, unsigned leg)
@@ -167,8 +167,8 @@ uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg);
 unsigned disks_read_leg(const struct context *context);
 uint32_t disks_read_handle(const struct context *context);
 
-/* The slots are then read from the same leg for as long as it serves, even if the source returns. */
-void disks_keep_read_leg(const struct context *context, bool keeps);
+/* The slots are then read from the same leg for as long as it serves, even if the source returns, and if possible from one of these. 0 ends that. */
+void disks_keep_read_leg(const struct context *context, leg_set_t among);
 
 /* Until the mirror is active, prefer the slots of other legs. Returns false if none is any better. */
 bool disks_avoid_slots(const struct context *context, unsigned leg);
