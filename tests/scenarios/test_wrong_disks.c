@@ -424,7 +424,6 @@ static void fault_in_a_single_search_does_not_refuse_the_activation(void **state
 	*unused_sector(cluster, 0) = 1;
 	searches_wait(cluster, true);
 	command_begins(cluster, 1, &ACTIVATION);
-	searches_end(cluster);
 	*unused_sector(cluster, 0) = 0;
 	searches_wait(cluster, false);
 	pass_ms(cluster, FAILOVER_MS);

@@ -3,6 +3,7 @@
 #ifndef TESTS_UNIT_BARE_MIRROR_H
 #define TESTS_UNIT_BARE_MIRROR_H
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/standing.h"
 #include "tests/unit/unit.h"
 
@@ -15,6 +16,8 @@
 struct bare_mirror {
 	struct context context;
 	struct host host;
+	struct disks disks;
+	struct disk_io disk_io;
 	struct slot slot;
 	struct peers peers;
 	struct standings standings;
@@ -40,6 +43,8 @@ static inline void bare_mirror_reset(struct bare_mirror *mirror)
 							  .region_bytes = REGION_BYTES,
 							  .size_bytes = REGIONS * REGION_BYTES},
 					   .phase = PHASE_ACTIVE,
+					   .disks = &mirror->disks,
+					   .disk_io = &mirror->disk_io,
 					   .slot = &mirror->slot,
 					   .peers = &mirror->peers,
 					   .standings = &mirror->standings};
