@@ -173,6 +173,7 @@ void io_sampler_close(struct io_sampler *sampler)
 	if (sampler == NULL)
 		return;
 	(void)qb_loop_timer_del(sampler->loop, sampler->timer);
+	writeback_watch_end(sampler->writeback);
 	/* A thread that hangs uses this memory until the process ends. */
 	if (!crew_stop(sampler->crew, EXIT_TIMEOUT_S))
 		return;

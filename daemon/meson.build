@@ -8,7 +8,7 @@ if build_daemon
   invariant_switch = files('invariant_switch.c')
   daemon_sources = files('main.c', 'loop.c', 'device_inspector.c', 'external_commands.c', 'io_sampler.c', 'kept_identity.c',
                          'node_id.c', 'state_files.c', 'options.c',
-    'writeback_watch.c', 'abort_handler.c', 'abort_limit.c')
+    'writeback_watch.c', 'throttling_watch.c', 'abort_handler.c', 'abort_limit.c')
   mirrorlogd = executable('mirrorlogd', daemon_sources, trace_sources, table_helper_sources, invariant_switch,
     dependencies: [status_dep, core_dep, port_dep, qb_dep, threads_dep],
     install: true,

@@ -29,6 +29,7 @@ enum long_option {
 	OPTION_RESYNC_ZEROES,
 	OPTION_WRITE_SHORTCUT,
 	OPTION_WRITEBACK_LIMIT,
+	OPTION_UNTHROTTLE,
 	OPTION_HANG_TIMEOUT,
 	OPTION_FENCE_TIMEOUT,
 	OPTION_FENCE_PROGRAM,
@@ -54,6 +55,7 @@ static const struct option long_options[] = {
     {"resync-zeroes", required_argument, NULL, OPTION_RESYNC_ZEROES},
     {"write-shortcut", required_argument, NULL, OPTION_WRITE_SHORTCUT},
     {"writeback-limit", required_argument, NULL, OPTION_WRITEBACK_LIMIT},
+    {"unthrottle", required_argument, NULL, OPTION_UNTHROTTLE},
     {"hang-timeout", required_argument, NULL, OPTION_HANG_TIMEOUT},
     {"fence-timeout", required_argument, NULL, OPTION_FENCE_TIMEOUT},
     {"fence-program", required_argument, NULL, OPTION_FENCE_PROGRAM},
@@ -107,6 +109,8 @@ const char *options_help(void)
 	       "      --writeback-limit=MODE\n"
 	       "                            on (default): limit the dirty page cache of mirrors and the\n"
 	       "                            volumes on them to 1.4 s of writing; off: do not\n"
+	       "      --unthrottle=MODE     on (default): turn off the kernel's writeback throttling on\n"
+	       "                            the disks of active mirrors; off: do not\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --state-dir=DIR       what this node remembers of each mirror (/var/lib/mirrorlogd)\n"
 	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
@@ -246,6 +250,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 		return switch_parse(options, "write-shortcut", value, &options->no_shortcut);
 	case OPTION_WRITEBACK_LIMIT:
 		return switch_parse(options, "writeback-limit", value, &options->no_writeback_limit);
+	case OPTION_UNTHROTTLE: return switch_parse(options, "unthrottle", value, &options->no_unthrottle);
 	case OPTION_HANG_TIMEOUT:
 		return timeout_parse(options, "hang-timeout", value, &options->hang_timeout_ns);
 	case OPTION_FENCE_TIMEOUT:

@@ -33,7 +33,7 @@ struct options {
 	const char *fence_program;
 	uint64_t fence_delay_ns;
 	enum resync_zeroes resync_zeroes;
-	bool no_shortcut, no_writeback_limit;
+	bool no_shortcut, no_writeback_limit, no_unthrottle;
 	uint32_t linger_regions;		    /* 0: the core decides */
 	uint64_t window_bytes;			    /* 0: the core's default */
 	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */

@@ -15,6 +15,7 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/table_lines.h"
+#include "daemon/throttling_watch.h"
 #include "daemon/core/timers.h"
 
 #define CHANGES_MAX 256
@@ -31,7 +32,9 @@ struct writeback_watch {
 	struct crew *crew;
 	struct udev *udev;
 	struct udev_monitor *monitor; /* NULL: all devices are polled */
+	struct throttling_watch *throttling;
 	bool is_enabled, has_polled, is_running;
+	bool has_changed; /* since the last poll */
 	int logged_error;
 	struct changes pending;
 
@@ -59,15 +62,9 @@ static bool is_mirror(void *context, dev_t device)
 	char text[DEVICE_UUID_BYTES];
 	struct uuid mirror;
 
-	return watch->is_enabled && sysfs_read(device, "dm/uuid", text, sizeof(text)) &&
-	       device_uuid_parse(text, &mirror);
-}
-
-static bool is_mirror_or_external(void *context, dev_t device)
-{
-	const struct writeback_watch *watch = context;
-
-	return contains(watch->external, watch->external_count, device) || is_mirror(context, device);
+	return watch->is_enabled &&
+	       (contains(watch->external, watch->external_count, device) ||
+		(sysfs_read(device, "dm/uuid", text, sizeof(text)) && device_uuid_parse(text, &mirror)));
 }
 
 static void run_job(struct job *job)
@@ -97,6 +94,7 @@ static void note_change(struct changes *changes, dev_t device)
 
 static void start_job(struct writeback_watch *watch)
 {
+	watch->has_changed |= watch->pending.count > 0 || watch->pending.is_incomplete;
 	watch->taken = watch->pending;
 	watch->pending = (struct changes){.count = 0};
 	watch->is_running = true;
@@ -179,17 +177,18 @@ void writeback_watch_poll(struct writeback_watch *watch, const struct external_s
 {
 	if (watch->is_running)
 		return;
-	if (watch->is_enabled)
-		replace_external(watch, tables, count);
+	replace_external(watch, tables, count);
 	/* Only now are the inherited external tables known, whose limits must stay. */
-	if (!watch->has_polled && watch->is_enabled)
+	if (!watch->has_polled)
 		follow_uevents(watch);
-	watch->pending.is_incomplete |= !watch->has_polled || (watch->is_enabled && watch->monitor == NULL);
+	watch->pending.is_incomplete |= !watch->has_polled || watch->monitor == NULL;
 	watch->has_polled = true;
 	if (!LIST_EMPTY(&watch->limits.devices) && watch->limits.error != -EOPNOTSUPP)
 		start_job(watch);
 	else
 		start_job_if_changed(watch);
+	throttling_watch_poll(watch->throttling, watch->external, watch->external_count, watch->has_changed);
+	watch->has_changed = false;
 }
 
 struct writeback_watch *writeback_watch_open(qb_loop_t *loop, struct crew *crew,
@@ -200,16 +199,23 @@ struct writeback_watch *writeback_watch_open(qb_loop_t *loop, struct crew *crew,
 	*watch = (struct writeback_watch){.job = {.run_fn = run_job, .finish_fn = finish_job},
 					  .loop = loop,
 					  .crew = crew,
+					  .throttling = throttling_watch_open(crew, options),
 					  .is_enabled = !options->no_writeback_limit,
 					  .limits = {.run_dir = options->run_dir,
 						     .cgroup_dir = "/sys/fs/cgroup",
-						     .is_mirror_fn = is_mirror_or_external,
+						     .is_mirror_fn = is_mirror,
 						     .context = watch}};
 	return watch;
 }
 
+void writeback_watch_end(struct writeback_watch *watch)
+{
+	throttling_watch_end(watch->throttling);
+}
+
 void writeback_watch_close(struct writeback_watch *watch)
 {
+	throttling_watch_close(watch->throttling);
 	if (watch->monitor != NULL)
 		(void)qb_loop_poll_del(watch->loop, udev_monitor_get_fd(watch->monitor));
 	udev_monitor_unref(watch->monitor);

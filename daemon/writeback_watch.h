@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Updates the writeback limits (port/disk/writeback_limits.h) in a thread. It follows the kernel's uevents, because a writer on a
- * new volume could fill the page cache before the next poll.
+ * new volume could fill the page cache before the next poll. It passes them on to throttling_watch.h.
  */
 #ifndef DAEMON_WRITEBACK_WATCH_H
 #define DAEMON_WRITEBACK_WATCH_H
@@ -19,7 +19,8 @@ struct writeback_watch *writeback_watch_open(qb_loop_t *loop, struct crew *crew,
 /* Call it at least once a second, with all external tables. */
 void writeback_watch_poll(struct writeback_watch *watch, const struct external_sampled *tables, size_t count);
 
-/* After the crew has stopped. */
+/* Before the crew stops, and after it has. */
+void writeback_watch_end(struct writeback_watch *watch);
 void writeback_watch_close(struct writeback_watch *watch);
 
 #endif

@@ -107,6 +107,16 @@ bool device_logged_uuid_parse(const char *text, struct uuid *ret_mirror)
 	return strcmp(text, expected) == 0;
 }
 
+bool device_uuid_is_of_leg(const char *text)
+{
+	size_t at = strlen(INTERNAL_UUID_PREFIX) + 4 * sizeof(struct uuid);
+
+	for (unsigned leg = 0; leg < LEGS && strlen(text) > at; leg++)
+		if (strcmp(text + at, device_suffix(leg)) == 0)
+			return strncmp(text, INTERNAL_UUID_PREFIX, strlen(INTERNAL_UUID_PREFIX)) == 0;
+	return false;
+}
+
 /* --- tables --- */
 
 void table_line_zero(const struct table_plan *plan, struct table_line *ret_line)

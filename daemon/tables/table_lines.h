@@ -62,6 +62,8 @@ bool device_uuid_parse(const char *text, struct uuid *ret_mirror);
 /* Returns false when this is not the uuid of a DEVICE_LOGGED. */
 bool device_logged_uuid_parse(const char *text, struct uuid *ret_mirror);
 
+bool device_uuid_is_of_leg(const char *text);
+
 /* A table of one target. */
 #define SIDES_MAX (LEGS + 1) /* devices of a mirror target: NAME:read can list every leg and NAME:logged */
 

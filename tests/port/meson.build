@@ -29,7 +29,7 @@ test('copy', executable('test_port_copy', 'test_copy.c', '../../daemon/port/disk
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('apply', executable('test_port_apply', 'test_apply.c', '../../daemon/tables/apply.c', '../../daemon/tables/failure.c',
   '../../daemon/tables/table_lines.c', dependencies: [core_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-foreach name : ['health', 'launcher', 'tables', 'writeback']
+foreach name : ['health', 'launcher', 'tables', 'writeback', 'throttling']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach

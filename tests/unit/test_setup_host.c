@@ -13,6 +13,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
+#include "daemon/port/system/disk_queue.h"
 #include "daemon/port/system/kernel_modules.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
@@ -20,7 +21,7 @@
 static const struct host {
 	const char *findings, *release;
 	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
-	bool panics, has_large_sectors, is_nvme, has_external, lacks_switch, spreads_reads;
+	bool panics, has_large_sectors, is_nvme, has_external, lacks_switch, spreads_reads, has_bfq;
 } HOSTS[] = {
     {"", .release = "6.8.0"},
     {"kernel-defect:hung-task ", "6.8.0", .panics = true},
@@ -35,6 +36,7 @@ static const struct host {
     {"", "6.1", .spreads_reads = true},
     {"kernel-module:module ", "6.1", .lacks_switch = true, .spreads_reads = true},
     {"nvme-multipath:disk ", "6.1", .is_nvme = true},
+    {"io-scheduler:sda ", "6.1", .has_bfq = true},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map2/5 chk; echo map/on"},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map/-"},
     {"endless-queueing:disk ", "6.1", .multipathd = "exit 1"},
@@ -108,6 +110,18 @@ bool sysfs_is_nvme_multipath(dev_t device)
 {
 	(void)device;
 	return host->is_nvme;
+}
+
+void disk_queues_visit(dev_t device, queue_visit_fn *visit, void *context)
+{
+	(void)device;
+	visit(context, "sda");
+}
+
+bool disk_queue_has_bfq(const char *queue)
+{
+	(void)queue;
+	return host->has_bfq;
 }
 
 bool multipath_is_map_uuid(const char *uuid)

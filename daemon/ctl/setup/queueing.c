@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* check-setup: disks that can queue I/O for ever. */
+/* check-setup: disks that can queue I/O for ever, or starve writes. */
 #include <ctype.h>
 #include <string.h>
 #include <sys/sysmacros.h>
@@ -7,6 +7,7 @@
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
+#include "daemon/port/system/disk_queue.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 
@@ -72,6 +73,25 @@ static void check_stack(void *context, dev_t device)
 	walk->depth--;
 }
 
+static void check_scheduler(void *context, const char *queue)
+{
+	const struct walk *walk = context;
+	struct report *report = walk->setup->report;
+
+	if (disk_queue_has_bfq(queue))
+		report_add(report,
+			   (struct finding){
+			       .code = "io-scheduler",
+			       .severity = HEALTH_WARNING,
+			       .subject = queue,
+			       .text = report_format(
+				   report, "the writes to %s of %s pass through the I/O scheduler bfq of %s",
+				   walk->disk->path, walk->disk->label.name, queue),
+			       .consequence = QUEUE_BFQ_CONSEQUENCE,
+			       .help = report_format(report, QUEUE_BFQ_HELP, queue),
+			   });
+}
+
 static void check_disk(struct walk *walk, const struct labelled_disk *disk)
 {
 	struct report *report = walk->setup->report;
@@ -82,6 +102,7 @@ static void check_disk(struct walk *walk, const struct labelled_disk *disk)
 	if (walk->setup->hang_timeout_s == 0 || !sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) ||
 	    !multipath_is_map_uuid(uuid))
 		check_stack(walk, device);
+	disk_queues_visit(device, check_scheduler, walk);
 	if (sysfs_is_nvme_multipath(device))
 		report_add(report,
 			   (struct finding){

@@ -22,14 +22,12 @@ static void path_make(dev_t device, const char *name, char ret_path[PATH_MAX])
 	(void)snprintf(ret_path, PATH_MAX, "/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
 }
 
-bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
+bool sysfs_read_path(const char *path, char *ret_text, size_t size)
 {
-	char path[PATH_MAX], line[256] = "";
+	FILE *file = fopen(path, "re");
+	char line[256] = "";
 	size_t length;
-	FILE *file;
 
-	path_make(device, name, path);
-	file = fopen(path, "re");
 	if (file != NULL) {
 		(void)!fscanf(file, " %255[^\n]", line);
 		(void)fclose(file);
@@ -38,6 +36,14 @@ bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
 		line[length - 1] = '\0';
 	(void)snprintf(ret_text, size, "%s", line);
 	return length > 0;
+}
+
+bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
+{
+	char path[PATH_MAX];
+
+	path_make(device, name, path);
+	return sysfs_read_path(path, ret_text, size);
 }
 
 bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
@@ -49,18 +55,24 @@ bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
 	return end != text && *end == '\0';
 }
 
-int sysfs_write_number(dev_t device, const char *name, uint64_t number)
+int sysfs_write_path(const char *path, const char *text)
 {
-	char path[PATH_MAX];
-	int fd, error;
+	int fd = open(path, O_WRONLY | O_CLOEXEC), error;
 
-	path_make(device, name, path);
-	fd = open(path, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	error = dprintf(fd, "%llu\n", (unsigned long long)number) < 0 ? -errno : 0;
+	error = dprintf(fd, "%s\n", text) < 0 ? -errno : 0;
 	close(fd);
 	return error;
+}
+
+int sysfs_write_number(dev_t device, const char *name, uint64_t number)
+{
+	char path[PATH_MAX], text[32];
+
+	path_make(device, name, path);
+	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)number);
+	return sysfs_write_path(path, text);
 }
 
 bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t size)

@@ -20,6 +20,10 @@ bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size);
 bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number);
 int sysfs_write_number(dev_t device, const char *name, uint64_t number);
 
+/* The same for any file of sysfs. */
+bool sysfs_read_path(const char *path, char *ret_text, size_t size);
+int sysfs_write_path(const char *path, const char *text);
+
 /* Visits the devices in a device's directory "holders" or "slaves", or all block devices. */
 typedef void sysfs_visit_fn(void *context, dev_t device);
 void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, void *context);

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/throttling_watch.h"
+
+#include <pthread.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/port/disk/throttling.h"
+#include "daemon/port/port.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/sysfs.h"
+#include "daemon/tables/table_lines.h"
+
+#define REFRESH_POLLS 30 /* a change of the scheduler raises no event */
+
+struct throttling_watch {
+	struct job job; /* must be first */
+	struct job last_job;
+	struct crew *crew;
+	bool is_running, is_due;
+	unsigned polls;
+
+	/* The thread owns these while a job runs. */
+	pthread_mutex_t lock; /* against the last job */
+	struct throttling throttling;
+	dev_t *external;
+	size_t external_count;
+	bool is_done;
+};
+
+/* --- in the thread --- */
+
+static void note_if_leg(void *context, dev_t device)
+{
+	char uuid[DEVICE_UUID_BYTES];
+
+	if (sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) && device_uuid_is_of_leg(uuid))
+		throttling_note_device(context, device);
+}
+
+static void run_job(struct job *job)
+{
+	struct throttling_watch *watch = (struct throttling_watch *)job;
+
+	(void)pthread_mutex_lock(&watch->lock);
+	sysfs_visit_all(note_if_leg, &watch->throttling);
+	for (size_t i = 0; i < watch->external_count; i++)
+		throttling_note_device(&watch->throttling, watch->external[i]);
+	watch->is_done = throttling_apply(&watch->throttling);
+	(void)pthread_mutex_unlock(&watch->lock);
+}
+
+static void run_last_job(struct job *job)
+{
+	run_job((struct job *)((char *)job - offsetof(struct throttling_watch, last_job)));
+}
+
+/* --- in the loop --- */
+
+static void log_state(const struct mirror_queue *queue)
+{
+	const char *name = queue->name;
+
+	if (queue->state == QUEUE_BFQ)
+		log_write(LOG_WARNING,
+			  "%s has the I/O scheduler bfq: " QUEUE_BFQ_CONSEQUENCE ". Next: " QUEUE_BFQ_HELP,
+			  name, name);
+	else if (queue->state == QUEUE_OWN_VALUE)
+		log_write(LOG_NOTICE,
+			  "%s keeps the wbt_lat_usec that was set for it, which also throttles a mirror's "
+			  "direct writes",
+			  name);
+	else if (queue->state == QUEUE_UNCHANGEABLE)
+		log_write(
+		    LOG_WARNING,
+		    "cannot turn off writeback throttling on %s: %s. Reads can slow down a mirror's writes",
+		    name, strerror(-queue->error));
+}
+
+static void finish_job(struct job *job)
+{
+	struct throttling_watch *watch = (struct throttling_watch *)job;
+	struct mirror_queue *queue;
+
+	LIST_FOREACH (queue, &watch->throttling.queues, entry) {
+		if (queue->state != queue->logged_state)
+			log_state(queue);
+		queue->logged_state = queue->state;
+	}
+	watch->is_running = false;
+	watch->is_due |= !watch->is_done;
+}
+
+void throttling_watch_poll(struct throttling_watch *watch, const dev_t *external, size_t count,
+			   bool has_changed)
+{
+	watch->is_due |= has_changed;
+	if (watch->is_running)
+		return;
+	if (!watch->is_due && (LIST_EMPTY(&watch->throttling.queues) || ++watch->polls % REFRESH_POLLS != 0))
+		return;
+	free(watch->external);
+	watch->external = memcpy(port_alloc((count + 1) * sizeof(*external)), external,
+				 count * sizeof(*external));
+	watch->external_count = count;
+	watch->is_due = false;
+	watch->is_running = true;
+	crew_submit(watch->crew, &watch->job);
+}
+
+struct throttling_watch *throttling_watch_open(struct crew *crew, const struct options *options)
+{
+	struct throttling_watch *watch = port_alloc(sizeof(*watch));
+
+	*watch = (struct throttling_watch){.job = {.run_fn = run_job, .finish_fn = finish_job},
+					   .last_job = {.run_fn = run_last_job},
+					   .crew = crew,
+					   .lock = PTHREAD_MUTEX_INITIALIZER,
+					   .throttling = {.run_dir = options->run_dir,
+							  .turns_off = !options->no_unthrottle}};
+	return watch;
+}
+
+/* Before the first poll, the disks of inherited external tables would count as unused. */
+void throttling_watch_end(struct throttling_watch *watch)
+{
+	if (watch->external != NULL)
+		crew_submit(watch->crew, &watch->last_job);
+}
+
+void throttling_watch_close(struct throttling_watch *watch)
+{
+	throttling_fini(&watch->throttling);
+	free(watch->external);
+	free(watch);
+}
