@@ -18,11 +18,13 @@ from .packages import Packages
 
 GUEST = pathlib.Path(__file__).resolve().parent / "guest"
 HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2", "flock",
-                 "mkfs.ext4", "mkfs.xfs"]
+                 "mkfs.ext4", "mkfs.xfs", "losetup"]
 LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
 LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
 MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-flakey", "loop", "raid1",
            "md-cluster", "dm-switch", "gfs2", "ext4", "xfs", "sd_mod", "scsi_debug"]
+GROUP_MODULES = {"contracts": ["nvme-loop"], "beside_reader": ["dm-multipath", "dm-round-robin"],
+                 "throttling": ["nvme-loop", "dm-multipath", "dm-round-robin", "bfq"]}
 DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib/corosync var/log".split()
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
@@ -52,9 +54,8 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     for program in [*programs, packages.program("mdadm"), packages.program("busybox")]:
         shutil.copy(program, root / "bin")
     programs_copy(build, root / "bin")
-    modules = MODULES
+    modules = MODULES + GROUP_MODULES.get(group, [])
     if group == "contracts":
-        modules = [*MODULES, "nvme-loop"]
         for name in "kernel", "disk_facts":
             shutil.copy(build / "tests/contracts" / name, root / "bin")
     for source in GUEST.glob("*.c"):

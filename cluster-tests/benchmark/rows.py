@@ -20,6 +20,16 @@ def _host_rows(host: str, size: str) -> dict[str, Row]:
 
 
 ROWS = {
+    "mixed_5": Row("70 % reads, depth 32, 5 ms", ratio=0.95),
+    "mixed_13": Row("70 % reads, depth 32, 13 ms", ratio=0.95),
+    "slow_beside_reader": Row("writer beside a reader, 13 ms", ratio=0.95),
+    "flash_beside_reader": Row("the same, 1 ms, disk queue of 32", ratio=0.95),
+    "multipath_beside_reader": Row("the same, 13 ms, multipath", ratio=0.95),
+    "log_beside_data": Row("log beside data and a reader, 5 ms", ratio=0.95),
+    "buffered_dd": Row("buffered dd to the device, 2 ms", "MiB/s", ratio=0.65),
+    "read_beside_copy": Row("27 MiB/s: read beside a file copy", "ms", less_is_better=True),
+    "copy_beside_read": Row("that copy", "MiB/s"),
+    "log_beside_zeroing": Row("longest commit beside zeroing 1 GiB", "ms", less_is_better=True),
     "buffered_read": Row("buffered sequential read, 128 KiB", ratio=0.95),
     "read_1": Row("random read, depth 1", ratio=0.95),
     "read_32": Row("random read, depth 32", ratio=0.8),

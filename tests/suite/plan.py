@@ -186,6 +186,8 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
                                 [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/shortcut-hazards"])),
         ("rest", "qemu", single("scsi-errors", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} scsi_errors",
                                 [*UML_INPUTS, "cluster-tests/bench*"])),
+        ("rest", "qemu", single("throttling", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} throttling",
+                                [*UML_INPUTS, "cluster-tests/bench*"])),
         ("rest", "qemu", single("buffered-writers", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} buffered_writers",
                                 [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/buffered-writers"])),
 

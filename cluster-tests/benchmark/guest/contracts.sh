@@ -9,6 +9,7 @@ nvme_connect() {
 	echo 1 >$subsystem/attr_allow_any_host
 	printf %s "$1" >$subsystem/namespaces/1/device_path
 	echo "$2" >$subsystem/namespaces/1/device_uuid
+	[ -b "$1" ] || echo 1 >$subsystem/namespaces/1/buffered_io
 	echo 1 >$subsystem/namespaces/1/enable
 	echo loop >$port/addr_trtype
 	ln -s $subsystem $port/subsystems

@@ -4,6 +4,7 @@
  *
  *   load DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS    prints the requests per second
  *   load longest DEVICE ...                               the same, but prints the longest request in milliseconds
+ *   load zero|discard DEVICE OFFSET_MIB MIB               one such request for the whole range
  *   load time COMMAND ...                                 prints the command's duration in microseconds
  *
  * I/O begins 1 GiB into the device. Any I/O error ends the program.
@@ -14,10 +15,12 @@
 #include <err.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
+#include <linux/fs.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -27,7 +30,8 @@
 struct mode {
 	const char *name;
 	bool writes, sequential, buffered, syncs;
-	unsigned pause_us; /* after each request */
+	unsigned pause_us;     /* after each request */
+	unsigned read_percent; /* among the writes */
 };
 
 static const struct mode MODES[] = {
@@ -36,6 +40,8 @@ static const struct mode MODES[] = {
     {.name = "write", .writes = true},
     {.name = "seqwrite", .writes = true, .sequential = true},
     {.name = "sync", .writes = true, .syncs = true},
+    {.name = "mixed", .writes = true, .read_percent = 70},
+    {.name = "log", .writes = true, .sequential = true, .syncs = true},
     {.name = "sparse", .writes = true, .pause_us = 500000},
 };
 
@@ -60,11 +66,13 @@ static const struct mode *mode_by_name(const char *name)
 static void submit(struct load *load)
 {
 	long block = (load->mode->sequential ? load->next_block++ : random()) % load->blocks;
+	bool writes = load->mode->writes &&
+		      (load->mode->read_percent == 0 || random() % 100 >= load->mode->read_percent);
 	struct iocb request = {.aio_fildes = (__u32)load->fd,
 			       .aio_data = load->is_timed ? (__u64)now_us() : 0,
 			       .aio_buf = (__u64)load->buffer,
 			       .aio_nbytes = (__u64)load->bytes,
-			       .aio_lio_opcode = load->mode->writes ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
+			       .aio_lio_opcode = writes ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
 			       .aio_offset = START_BYTES + block * load->bytes},
 		    *list = &request;
 
@@ -83,13 +91,13 @@ static long complete(struct load *load)
 	for (long i = 0; i < count; i++)
 		if (events[i].res != load->bytes)
 			errx(1, "a request returned %lld", events[i].res);
+	if (load->mode->syncs && fdatasync(load->fd) != 0)
+		err(1, "fdatasync");
 	for (long i = 0; load->is_timed && i < count; i++) {
 		long took_us = now_us() - (long)events[i].data;
 
 		load->longest_us = took_us > load->longest_us ? took_us : load->longest_us;
 	}
-	if (load->mode->syncs && fdatasync(load->fd) != 0)
-		err(1, "fdatasync");
 	if (load->mode->pause_us > 0)
 		(void)usleep(load->mode->pause_us);
 	return count;
@@ -110,6 +118,16 @@ static int time_command(char **argv)
 	return printf("%ld\n", now_us() - begin_us) < 0;
 }
 
+static int erase(unsigned long command, char **argv)
+{
+	__u64 range[] = {(__u64)number(argv[1]) << 20, (__u64)number(argv[2]) << 20};
+	int fd = open(argv[0], O_WRONLY | O_CLOEXEC);
+
+	if (fd < 0 || ioctl(fd, command, range) != 0)
+		err(1, "%s", argv[0]);
+	return 0;
+}
+
 int main(int argc, char **argv)
 {
 	long depth, begin_us, end_us, in_flight = 0, done = 0;
@@ -117,6 +135,8 @@ int main(int argc, char **argv)
 
 	if (argc > 2 && strcmp(argv[1], "time") == 0)
 		return time_command(argv + 2);
+	if (argc == 5 && (strcmp(argv[1], "zero") == 0 || strcmp(argv[1], "discard") == 0))
+		return erase(argv[1][0] == 'z' ? BLKZEROOUT : BLKDISCARD, argv + 2);
 	load.is_timed = argc > 1 && strcmp(argv[1], "longest") == 0;
 	argv += load.is_timed;
 	if (argc - load.is_timed != 8)
