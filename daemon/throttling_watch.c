@@ -8,18 +8,22 @@
 
 #include "daemon/port/disk/throttling.h"
 #include "daemon/port/port.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/table_lines.h"
 
-#define REFRESH_POLLS 30 /* a change of the scheduler raises no event */
+#define PAUSE_NS   NS_PER_S
+#define REFRESH_NS (15 * PAUSE_NS) /* a change of the scheduler raises no event */
+#define ATTEMPTS   4		   /* then a disk that does not answer waits for the refresh */
 
 struct throttling_watch {
 	struct job job; /* must be first */
 	struct job last_job;
 	struct crew *crew;
-	bool is_running, is_due;
-	unsigned polls;
+	bool is_running;
+	unsigned attempts_left;
+	uint64_t ended_ns;
 
 	/* The thread owns these while a job runs. */
 	pthread_mutex_t lock; /* against the last job */
@@ -89,22 +93,24 @@ static void finish_job(struct job *job)
 		queue->logged_state = queue->state;
 	}
 	watch->is_running = false;
-	watch->is_due |= !watch->is_done;
+	watch->ended_ns = clock_ns(CLOCK_MONOTONIC);
+	watch->attempts_left = watch->is_done && watch->attempts_left < ATTEMPTS ? 0 : watch->attempts_left;
 }
 
 void throttling_watch_poll(struct throttling_watch *watch, const dev_t *external, size_t count,
 			   bool has_changed)
 {
-	watch->is_due |= has_changed;
-	if (watch->is_running)
-		return;
-	if (!watch->is_due && (LIST_EMPTY(&watch->throttling.queues) || ++watch->polls % REFRESH_POLLS != 0))
+	uint64_t idle_ns = clock_ns(CLOCK_MONOTONIC) - watch->ended_ns;
+
+	watch->attempts_left = has_changed ? ATTEMPTS : watch->attempts_left;
+	if (watch->is_running || idle_ns < (watch->attempts_left > 0 ? PAUSE_NS : REFRESH_NS) ||
+	    (watch->attempts_left == 0 && LIST_EMPTY(&watch->throttling.queues)))
 		return;
 	free(watch->external);
 	watch->external = memcpy(port_alloc((count + 1) * sizeof(*external)), external,
 				 count * sizeof(*external));
 	watch->external_count = count;
-	watch->is_due = false;
+	watch->attempts_left -= watch->attempts_left > 0;
 	watch->is_running = true;
 	crew_submit(watch->crew, &watch->job);
 }

@@ -13,7 +13,7 @@ struct throttling_watch;
 /* All arguments are borrowed. */
 struct throttling_watch *throttling_watch_open(struct crew *crew, const struct options *options);
 
-/* Call it about once a second, with the devices of all external tables. `has_changed`: some block device has, since the last call. */
+/* Call it at least once a second, with the devices of all external tables. `has_changed`: some block device has, since the last call. */
 void throttling_watch_poll(struct throttling_watch *watch, const dev_t *external, size_t count,
 			   bool has_changed);
 

@@ -15,7 +15,7 @@
 
 /* The leg 0:1 lies on a volume, and that on the partition sda1 and the map dm-2. The path sdb is below that map. */
 #define STACK                                                                                                \
-	"cd /sys && mkdir -p run dev/block block/sda/sda1 && n=0 && "                                        \
+	"cd /sys && mkdir -p run dev/block block/sda/sda1 block/sda/device && n=0 && "                       \
 	"for d in dm-0 dm-1 dm-2 sda sdb sda/sda1; do n=$((n + 1)); mkdir -p block/$d/slaves "               \
 	"block/$d/queue; "                                                                                   \
 	"echo 0:$n >block/$d/dev; ln -s ../../block/$d dev/block/0:$n; done && cd block && "                 \
@@ -91,8 +91,8 @@ static void only_the_first_queues_change_and_the_next_daemon_restores_them(void 
 	assert_latency("sdb", "2000");
 	daemon_starts(true);
 	assert_true(throttling_apply(&throttling));
-	assert_latency("sda", "-1");
-	assert_latency("dm-2", "-1");
+	assert_latency("sda", "2000");
+	assert_latency("dm-2", "2000");
 	assert_true(LIST_EMPTY(&throttling.queues));
 }
 
@@ -102,21 +102,21 @@ static void the_option_restores_the_default_of_an_active_mirror(void **state)
 	assert_true(mirror_is_active());
 	daemon_starts(false);
 	assert_true(mirror_is_active());
-	assert_latency("sda", "-1");
+	assert_latency("sda", "2000");
 }
 
 static void values_of_the_administrator_stay(void **state)
 {
 	(void)state;
-	put("sda", "queue/wbt_lat_usec", "75000");
+	put("sda", "queue/wbt_lat_usec", "9000");
 	put("dm-2", "queue/wbt_lat_usec", "0");
 	assert_true(mirror_is_active());
 	assert_int_equal(state_of("sda"), QUEUE_OWN_VALUE);
 	assert_true(throttling_apply(&throttling));
-	assert_latency("sda", "75000");
+	assert_latency("sda", "9000");
 	assert_latency("dm-2", "0");
 
-	put("sda", "queue/rotational", "1");
+	put("sda", "queue/wbt_lat_usec", "75000");
 	assert_true(mirror_is_active());
 	assert_latency("sda", "0");
 	put("sda", "queue/wbt_lat_usec", "75000");
@@ -125,6 +125,8 @@ static void values_of_the_administrator_stay(void **state)
 	put("sda", "diskseq", "2"); /* another disk has got the name */
 	assert_true(mirror_is_active());
 	assert_latency("sda", "0");
+	assert_true(throttling_apply(&throttling));
+	assert_latency("sda", "75000");
 }
 
 static void a_hanging_disk_is_changed_only_when_it_answers(void **state)
@@ -138,10 +140,13 @@ static void a_hanging_disk_is_changed_only_when_it_answers(void **state)
 	assert_true(mirror_is_active());
 	put("sda", "stat", HUNG);
 	assert_false(throttling_apply(&throttling));
-	assert_latency("sda", "0");
 	put("sda", "stat", IDLE);
+	put("sda", "device/state", "blocked");
+	assert_false(throttling_apply(&throttling));
+	assert_latency("sda", "0");
+	put("sda", "device/state", "running");
 	assert_true(throttling_apply(&throttling));
-	assert_latency("sda", "-1");
+	assert_latency("sda", "2000");
 }
 
 static void bfq_is_reported_where_it_schedules(void **state)
@@ -154,6 +159,12 @@ static void bfq_is_reported_where_it_schedules(void **state)
 	assert_int_equal(state_of("sda"), QUEUE_BFQ);
 	assert_int_equal(state_of("dm-2"), QUEUE_UNTHROTTLED);
 	assert_latency("sda", "2000");
+
+	put("dm-2", "queue/scheduler", "none [bfq]");
+	assert_false(throttling_apply(&throttling));
+	put("dm-2", "queue/scheduler", "[none] bfq");
+	assert_true(throttling_apply(&throttling));
+	assert_latency("dm-2", "2000");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

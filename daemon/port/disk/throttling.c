@@ -36,6 +36,16 @@ static const char *note_path(const struct throttling *throttling, const char *qu
 	return ret_path;
 }
 
+static int note_write(const char *path, uint64_t latency_us)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	int error = fd < 0 || dprintf(fd, "%llu\n", (unsigned long long)latency_us) < 0 ? -errno : 0;
+
+	if (fd >= 0)
+		close(fd);
+	return error;
+}
+
 /* --- the list --- */
 
 static struct mirror_queue *queue_named(struct throttling *throttling, const char *name)
@@ -114,12 +124,21 @@ static bool has_no_path(const char *queue)
 	return *end == ':' && multipath_map_has_no_path(makedev(major, (unsigned)strtoul(end + 1, NULL, 10)));
 }
 
+/* Some kernels do not count the requests that wait for a SCSI or NVMe transport as in flight. */
+static bool is_blocked(const char *queue)
+{
+	char state[32];
+
+	return disk_queue_read(queue, "device/state", state, sizeof(state)) &&
+	       strcmp(state, "running") != 0 && strcmp(state, "live") != 0;
+}
+
 /* A change waits for all requests of the disk, and meanwhile blocks new ones and the readers of its other settings. */
 static bool answers(const char *queue)
 {
 	uint64_t before, now;
 
-	if (has_no_path(queue))
+	if (has_no_path(queue) || is_blocked(queue))
 		return false;
 	if (is_idle(queue, &before))
 		return true;
@@ -131,9 +150,10 @@ static bool answers(const char *queue)
 	return false;
 }
 
-static bool is_default(const char *queue, uint64_t latency_us)
+/* For flash and for rotating disks. The kernel chooses when the disk appears, and udev may correct that flag later. */
+static bool is_default(uint64_t latency_us)
 {
-	return latency_us == (read_number(queue, "queue/rotational") != 0 ? 75000 : 2000);
+	return latency_us == 2000 || latency_us == 75000;
 }
 
 /* Each of these returns false if it is to be repeated. */
@@ -143,7 +163,6 @@ static bool turn_off(const struct throttling *throttling, struct mirror_queue *q
 	uint64_t latency_us = read_number(queue->name, LATENCY),
 		 diskseq = read_number(queue->name, "diskseq");
 	char path[PATH_MAX];
-	int fd;
 
 	(void)note_path(throttling, queue->name, path);
 	queue->was_changed &= queue->diskseq == diskseq;
@@ -152,15 +171,16 @@ static bool turn_off(const struct throttling *throttling, struct mirror_queue *q
 		queue->was_changed = access(path, F_OK) == 0;
 		return true;
 	}
-	if (queue->was_changed || !is_default(queue->name, latency_us)) {
+	if (queue->was_changed || !is_default(latency_us)) {
 		queue->state = QUEUE_OWN_VALUE;
 		(void)unlink(path);
 		return true;
 	}
 	if (!answers(queue->name))
 		return false;
-	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	queue->error = fd < 0 || close(fd) != 0 ? -errno : disk_queue_write(queue->name, LATENCY, "0");
+	queue->error = note_write(path, latency_us);
+	if (queue->error == 0)
+		queue->error = disk_queue_write(queue->name, LATENCY, "0");
 	queue->was_changed = queue->error == 0;
 	queue->state = queue->error == 0 ? QUEUE_UNTHROTTLED : QUEUE_UNCHANGEABLE;
 	return true;
@@ -168,16 +188,13 @@ static bool turn_off(const struct throttling *throttling, struct mirror_queue *q
 
 static bool restore(const struct throttling *throttling, const char *queue)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX], former[32], now[32];
 
-	if (access(note_path(throttling, queue, path), F_OK) != 0)
-		return true;
 	/* bfq throttles by itself, and any value would add the kernel's throttling to that. */
-	if (read_number(queue, LATENCY) == 0 && !disk_queue_has_bfq(queue)) {
-		if (!answers(queue))
-			return false;
-		(void)disk_queue_write(queue, LATENCY, "-1");
-	}
+	if (sysfs_read_path(note_path(throttling, queue, path), former, sizeof(former)) &&
+	    disk_queue_read(queue, LATENCY, now, sizeof(now)) && strcmp(now, "0") == 0 &&
+	    (disk_queue_has_bfq(queue) || !answers(queue) || disk_queue_write(queue, LATENCY, former) != 0))
+		return false;
 	(void)unlink(path);
 	return true;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Keeps the kernel's writeback throttling off on the queues below the mirrors, where it would hold back direct writes too
- * (hazard K28). Only the kernel's default is changed. An empty note in the run directory says that it is to be restored, also by
+ * (hazard K28). Only the kernel's default is changed. A note in the run directory has the value to restore, also for
  * the next daemon. One thread at a time, which a disk may block.
  */
 #ifndef DAEMON_PORT_DISK_THROTTLING_H
