@@ -108,12 +108,13 @@ def _follow(session: Session, choice: int) -> None:
             session.observe()
     chains = [[words for words in chain if words[0] not in ONLY_SHOW] for chain in advice.alternatives(session.output)]
     chains = [chain for chain in chains if chain and all(_applies(session, words) for words in chain)]
+    is_warned = "is overwritten only with --force" in " ".join(session.output.split())
     for words in chains[choice % len(chains)] if chains else []:
-        if not session.has_mirror or not _run_advised(session, words):
+        if not session.has_mirror or not _run_advised(session, words, is_warned):
             break
 
 
-def _run_advised(session: Session, words: list[str]) -> bool:
+def _run_advised(session: Session, words: list[str], is_warned: bool = False) -> bool:
     if set(words).intersection(NEW_DISK_WORDS):
         disk = session.free_disks()[0]
         session.note(f"$ renew {disk}")
@@ -132,6 +133,7 @@ def _run_advised(session: Session, words: list[str]) -> bool:
         return True
     is_outdated = session.is_active and (before.has_unnoticed_death or str(before) != str(session.now))
     is_preview = words[0] == "keep" and "--force" not in words
-    if not (is_outdated or is_preview or "is not in sync after" in session.output):
+    is_announced = is_warned and "was the source while the legs differed" in session.output
+    if not (is_outdated or is_preview or is_announced or "is not in sync after" in session.output):
         session.report(f"advice: `{' '.join(words)}` was advised, and has failed: {session.output.strip()}")
     return False

@@ -327,6 +327,12 @@ static void flaw_notes(struct table *table, struct json_object *mirror)
 		else if (leg->odd_regions > 0 && member_number(mirror, "mismatched_regions") > 0)
 			table_note(table, "leg %u was outvoted in %" PRIu64 " region%s", leg->number,
 				   leg->odd_regions, leg->odd_regions == 1 ? "" : "s");
+		if (leg->state == LEG_OUT && leg->failed_by_error &&
+		    member_number(mirror, "mismatched_regions") > 0)
+			table_note(table,
+				   "if leg %u was the source, it may have the only good copy, and is "
+				   "overwritten only with --force; see \"Two legs differ\" in mirrorlog(7)",
+				   leg->number);
 		if (leg->unreadable_bytes > 0)
 			table_note(table, "leg %u has %s of bad blocks that could not be repaired",
 				   leg->number, size_text(leg->unreadable_bytes, size));
