@@ -7,7 +7,7 @@ import time
 from . import metadata
 from .checks import CheckError
 from .cluster import Cluster, on_each
-from .guest import BUILD
+from .guest import BUILD, MODULE_ROOT
 from .node import Node
 
 SECTOR_BYTES = 512
@@ -128,6 +128,16 @@ class Mirror:
         """All requests take that long, until disk_mend()."""
         _, size, _, number, *_ = self._disk_table(disk).split()
         self._disk_replace(node, disk, f"0 {size} delay {number} 0 {delay_ms}")
+
+    def disk_limit(self, node: Node, disk: str) -> None:
+        """Outside of its metadata it takes four requests of 64 KiB in 50 ms, and makes further ones wait."""
+        size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
+        data = self.label.data_offset_bytes // SECTOR_BYTES
+        node.run("dmsetup", "create", f"late-{disk}", "--table", f"0 {size - data} delay {number} {data} 50")
+        loop = node.shell(f"modprobe -d {MODULE_ROOT} loop && losetup --find --show --direct-io=on /dev/mapper/late-{disk}").strip()
+        node.shell(f"cd /sys/block/{loop.removeprefix('/dev/')}/queue && echo 4 >nr_requests && echo 64 >max_sectors_kb && "
+                   "echo write through >write_cache")
+        self._disk_replace(node, disk, f"0 {data} linear {number} 0\n{data} {size - data} linear {loop} 0")
 
     def disk_gate(self, node: Node, disk: str) -> None:
         """Writes outside of its metadata pass through a new device `gate`, which a test can suspend."""

@@ -71,7 +71,7 @@ def source_slows_during_verify(lab: Lab) -> None:
     daemon, block = busy.daemons[node], mirror.free_block(1)
     busy.load.stop(busy.nodes)
     damage(busy, "leg1", block)
-    mirror.tell(node, "copy", "rate", "128K")
+    mirror.tell(node, "copy", "rate", "32K")  # a faster run would count as load, which explains the lag
     node.start(f"{BUILD}/mirrorlogctl", "verify", "data")
     mirror.status_wait(daemon, "a region differs", lambda status: status["mismatched_regions"] == 1)
     for is_running in True, False:
@@ -106,6 +106,7 @@ def source_fails_while_legs_differ(lab: Lab) -> None:
     wait_until("healing is refused", lambda: "only good copy" in daemon.mirror_status("data")["re_add_failure"], MOVE_SECONDS)
     expect_equal("the count", daemon.mirror_status("data")["mismatched_regions"], 1)
     mirror.tell(node, "set", "data", "--re-add-after", "off")
+    expect_equal("the status warns", "overwritten only with --force" in mirror.tell(node, "status", columns=200), True)
     expect_refusal(node, "use --force", "re-add", "data", "0")
     expect_equal("the copy on the failed disk", copy_on(busy, node, "leg0", listing), "intact")
     shell(node, f"tail -c4096 /run/copy | dd of={mirror.device} bs=4k seek={block} iflag=fullblock oflag=direct")

@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Buffered writers on slow disks (hazard K24). The benchmark's machine runs the same script on a later kernel."""
+"""Long queues of writes on slow disks (hazard K24). The benchmark's machine runs the same script on a later kernel."""
 
 import pathlib
+import time
 
+from umlcluster import checks
+from umlcluster.busy import Busy
 from umlcluster.guest import BUILD, MODULE_ROOT, SHARE
 from umlcluster.lab import Lab, test
+
+from .leg_tests import DISK_BROKEN
 
 SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "buffered-writers"
 
@@ -51,3 +56,42 @@ def leg_dies_under_gfs2(lab: Lab) -> None:
 def long_write_queue(lab: Lab) -> None:
     """A queue of half a minute is not critical, and a leg can be added and removed meanwhile."""
     run_parts(lab, "backlog")
+
+
+@test
+def leg_dies_during_zeroing(lab: Lab) -> None:
+    """One request queues a minute of writes. Its node is busy, but neither failed nor expelled."""
+    busy = Busy(lab, leg_mib=320, daemon_options=["--fence-timeout=10"])
+    mirror, (zeroer, other, _) = busy.mirror, busy.nodes
+    busy.load.stop(busy.nodes)
+    for disk in "leg0", "leg1":
+        mirror.disk_limit(zeroer, disk)
+    zeroing = zeroer.start("blkdiscard", "--force", "--zeroout", "--length=300M", mirror.device)
+    for _ in range(15):
+        time.sleep(1)
+        checks.expect("the state", busy.daemons[zeroer].mirror_status("data")["state"], "good")
+    checks.expect("the status names the queue", "busy" in mirror.tell(zeroer, "status").lower(), True)
+
+    began, states = time.time(), set()
+    mirror.disk_break(other, "leg1")
+    mirror.status_wait(busy.daemons[other], "the leg is out", lambda now: now["legs"][1]["state"] == "out")
+    other.run("dd", "if=/dev/zero", f"of={mirror.device}", "bs=4k", "count=1", "oflag=direct", "conv=fsync")
+    lab.note(f"another node wrote after {time.time() - began:.0f} s")
+    while zeroing.status() is None and time.time() < began + 300:
+        states |= {busy.daemons[node].mirror_status("data")["state"] for node in busy.nodes}
+        time.sleep(1)
+    zeroing.check(1)
+    checks.expect("the request has outlasted --fence-timeout", time.time() - began > 20, True)
+    checks.expect("the states meanwhile", states, {"degraded"})
+    for node in busy.nodes:
+        checks.expect(f"{node.name} has expelled a node", "have waited for node" in busy.daemons[node].log(), False)
+
+    mirror.disk_mend(other, "leg1")
+    for disk in "leg0", "leg1":
+        mirror.disk_mend(zeroer, disk)
+    mirror.tell(other, "re-add", "data", "1")
+    busy.good_wait()
+    other.run("cmp", "--bytes=300M", mirror.device, "/dev/zero")
+    checks.check_legs_equal(mirror)
+    checks.check_complaints(busy.nodes, DISK_BROKEN)
+    checks.check_daemons(busy.daemons.values())
