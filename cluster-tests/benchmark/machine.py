@@ -29,7 +29,7 @@ DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
 BOOT_SECONDS = 1500
-MEMORY = {"small_host": "2G", "large_host": "128G"}  # by group; the host provides only what the guest touches
+MEMORY = {"small_host": "2G", "large_host": "128G", "postgres_1": "4G", "postgres_5": "4G"}  # by group; the host provides only what the guest touches
 
 
 def _host_program(name: str) -> str:
@@ -38,9 +38,19 @@ def _host_program(name: str) -> str:
     return path
 
 
+def _copy_postgres(root: pathlib.Path) -> None:
+    home = max(pathlib.Path("/usr/lib/postgresql").iterdir(), key=lambda path: int(path.name))
+    for name in "bin/initdb", "bin/pg_ctl", "bin/pgbench", "bin/postgres", "lib/dict_snowball.so", "lib/plpgsql.so":
+        copy = root / home.relative_to("/") / name
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(home / name, copy)
+    share = pathlib.Path("usr/share/postgresql", home.name)
+    shutil.copytree("/" / share, root / share, ignore=shutil.ignore_patterns("man"))
+
+
 def _copy_libraries(root: pathlib.Path) -> None:
     loaded = [LIBRARY_DIR / name for name in LOADED_AT_RUN_TIME]
-    listing = subprocess.run(["ldd", *(root / "bin").iterdir(), *loaded], capture_output=True, text=True, check=False).stdout
+    listing = subprocess.run(["ldd", *root.glob("**/bin/*"), *loaded], capture_output=True, text=True, check=False).stdout
     for library in {*map(pathlib.Path, re.findall(r"(/\S+) \(0x", listing)), *loaded}:
         copy = root / library.relative_to("/")
         copy.parent.mkdir(parents=True, exist_ok=True)
@@ -58,6 +68,8 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     if group == "contracts":
         for name in "kernel", "disk_facts":
             shutil.copy(build / "tests/contracts" / name, root / "bin")
+    if group.startswith("postgres"):
+        _copy_postgres(root)
     for source in GUEST.glob("*.c"):
         command_run("cc", "-O2", "-o", str(root / "bin" / source.stem), str(source))
     _copy_libraries(root)

@@ -26,6 +26,8 @@ ROWS = {
     "flash_beside_reader": Row("the same, 1 ms, disk queue of 32", ratio=0.95),
     "multipath_beside_reader": Row("the same, 13 ms, multipath", ratio=0.95),
     "log_beside_data": Row("log beside data and a reader, 5 ms", ratio=0.95),
+    "pgbench_1": Row("pgbench on XFS, 8 clients, 1 ms", ratio=0.9),
+    "pgbench_5": Row("pgbench on XFS, 8 clients, 5 ms", ratio=0.9),
     "buffered_dd": Row("buffered dd to the device, 2 ms", "MiB/s", ratio=0.65),
     "read_beside_copy": Row("27 MiB/s: read beside a file copy", "ms", less_is_better=True),
     "copy_beside_read": Row("that copy", "MiB/s"),
