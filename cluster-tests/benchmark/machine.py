@@ -29,7 +29,8 @@ DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
 BOOT_SECONDS = 1500
-MEMORY = {"small_host": "2G", "large_host": "128G", "postgres_1": "4G", "postgres_5": "4G"}  # by group; the host provides only what the guest touches
+# By group. The host provides only what the guest touches.
+MEMORY = {"small_host": "2G", "large_host": "128G", "postgres_1": "4G", "postgres_5": "4G"}
 
 
 def _host_program(name: str) -> str:
