@@ -29,10 +29,12 @@ test('copy', executable('test_port_copy', 'test_copy.c', '../../daemon/port/disk
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('apply', executable('test_port_apply', 'test_apply.c', '../../daemon/tables/apply.c', '../../daemon/tables/failure.c',
   '../../daemon/tables/table_lines.c', dependencies: [core_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-foreach name : ['health', 'launcher', 'tables', 'writeback', 'throttling']
+foreach name : ['health', 'launcher', 'tables', 'writeback']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+test('throttling', executable('test_port_throttling', 'test_throttling.c', dependencies: port_test_dep,
+  link_args: '-Wl,--wrap=multipath_map_has_no_path'), suite: 'unit', protocol: 'exitcode')
 test('health_events', executable('test_port_health_events', 'test_health_events.c', dependencies: port_test_dep,
   link_args: '-Wl,--wrap=open64,--wrap=ioctl,--wrap=qb_loop_poll_add,--wrap=qb_loop_timer_add'),
   suite: 'unit', protocol: 'exitcode')

@@ -24,6 +24,13 @@
 	"for d in dm-2 sda sdb; do mkdir $d/mq; echo 2000 >$d/queue/wbt_lat_usec; done"
 
 static struct throttling throttling;
+static dev_t map_without_path;
+
+bool __wrap_multipath_map_has_no_path(dev_t map);
+bool __wrap_multipath_map_has_no_path(dev_t map)
+{
+	return map == map_without_path;
+}
 
 static void put(const char *queue, const char *name, const char *text)
 {
@@ -149,6 +156,19 @@ static void a_hanging_disk_is_changed_only_when_it_answers(void **state)
 	assert_latency("sda", "2000");
 }
 
+/* The requests that such a map holds do not count as in flight. */
+static void a_map_is_changed_only_when_it_has_a_path(void **state)
+{
+	(void)state;
+	map_without_path = makedev(0, 3);
+	assert_false(mirror_is_active());
+	assert_latency("dm-2", "2000");
+	assert_latency("sda", "0");
+	map_without_path = 0;
+	assert_true(mirror_is_active());
+	assert_latency("dm-2", "0");
+}
+
 static void bfq_is_reported_where_it_schedules(void **state)
 {
 	(void)state;
@@ -176,6 +196,7 @@ int main(void)
 	    TEST(the_option_restores_the_default_of_an_active_mirror),
 	    TEST(values_of_the_administrator_stay),
 	    TEST(a_hanging_disk_is_changed_only_when_it_answers),
+	    TEST(a_map_is_changed_only_when_it_has_a_path),
 	    TEST(bfq_is_reported_where_it_schedules),
 	};
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A leg failure that meets another fault, a command or an unfinished ballot. */
-#include "protocol/disk/selection.h"
 #include <errno.h>
 
+#include "protocol/disk/selection.h"
 #include "tests/scenarios/more_legs.h"
 
 /* Without quorum, the request of node 2 to fail leg 0 gets no ballot. No vote has ruled out leg 2 yet. */

@@ -4,7 +4,7 @@
  *
  *   load DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS    prints the requests per second
  *   load longest DEVICE ...                               the same, but prints the longest request in milliseconds
- *   load zero|discard DEVICE OFFSET_MIB MIB               one such request for the whole range
+ *   load zero DEVICE OFFSET_MIB MIB                       one BLKZEROOUT for the whole range
  *   load time COMMAND ...                                 prints the command's duration in microseconds
  *
  * I/O begins 1 GiB into the device. Any I/O error ends the program.
@@ -118,12 +118,12 @@ static int time_command(char **argv)
 	return printf("%ld\n", now_us() - begin_us) < 0;
 }
 
-static int erase(unsigned long command, char **argv)
+static int zero_out(char **argv)
 {
 	__u64 range[] = {(__u64)number(argv[1]) << 20, (__u64)number(argv[2]) << 20};
 	int fd = open(argv[0], O_WRONLY | O_CLOEXEC);
 
-	if (fd < 0 || ioctl(fd, command, range) != 0)
+	if (fd < 0 || ioctl(fd, BLKZEROOUT, range) != 0)
 		err(1, "%s", argv[0]);
 	return 0;
 }
@@ -135,8 +135,8 @@ int main(int argc, char **argv)
 
 	if (argc > 2 && strcmp(argv[1], "time") == 0)
 		return time_command(argv + 2);
-	if (argc == 5 && (strcmp(argv[1], "zero") == 0 || strcmp(argv[1], "discard") == 0))
-		return erase(argv[1][0] == 'z' ? BLKZEROOUT : BLKDISCARD, argv + 2);
+	if (argc == 5 && strcmp(argv[1], "zero") == 0)
+		return zero_out(argv + 2);
 	load.is_timed = argc > 1 && strcmp(argv[1], "longest") == 0;
 	argv += load.is_timed;
 	if (argc - load.is_timed != 8)

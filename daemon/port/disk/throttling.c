@@ -8,11 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "common/memory.h"
-#include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 
 #define LATENCY	    "queue/wbt_lat_usec"
@@ -113,17 +111,6 @@ static bool is_idle(const char *queue, uint64_t *ret_completed)
 	return fields[8] == 0;
 }
 
-static bool has_no_path(const char *queue)
-{
-	char text[32], *end;
-	unsigned major;
-
-	if (strncmp(queue, "dm-", 3) != 0 || !disk_queue_read(queue, "dev", text, sizeof(text)))
-		return false;
-	major = (unsigned)strtoul(text, &end, 10);
-	return *end == ':' && multipath_map_has_no_path(makedev(major, (unsigned)strtoul(end + 1, NULL, 10)));
-}
-
 /* Some kernels do not count the requests that wait for a SCSI or NVMe transport as in flight. */
 static bool is_blocked(const char *queue)
 {
@@ -138,7 +125,7 @@ static bool answers(const char *queue)
 {
 	uint64_t before, now;
 
-	if (has_no_path(queue) || is_blocked(queue))
+	if (disk_queue_has_no_path(queue) || is_blocked(queue))
 		return false;
 	if (is_idle(queue, &before))
 		return true;

@@ -31,7 +31,7 @@ struct mirror_queue {
 /* The caller sets the first two members, and the others begin as zeroes. */
 struct throttling {
 	const char *run_dir;
-	bool turns_off; /* otherwise it only restores the default, and looks for bfq */
+	bool turns_off; /* otherwise it only restores former values, and looks for bfq */
 	bool has_read_notes;
 	LIST_HEAD(, mirror_queue) queues;
 };

@@ -8,6 +8,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 
 static const char *path_of(const char *queue, const char *name, char ret_path[PATH_MAX])
@@ -36,6 +37,15 @@ bool disk_queue_has_bfq(const char *queue)
 
 	return disk_queue_read(queue, "queue/scheduler", schedulers, sizeof(schedulers)) &&
 	       strstr(schedulers, "[bfq]") != NULL;
+}
+
+bool disk_queue_has_no_path(const char *queue)
+{
+	char path[PATH_MAX];
+	dev_t map;
+
+	return strncmp(queue, "dm-", 3) == 0 && sysfs_read_device(path_of(queue, "dev", path), &map) &&
+	       multipath_map_has_no_path(map);
 }
 
 struct walk {

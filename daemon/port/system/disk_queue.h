@@ -24,5 +24,6 @@ bool disk_queue_read(const char *queue, const char *name, char *ret_text, size_t
 int disk_queue_write(const char *queue, const char *name, const char *text);
 
 bool disk_queue_has_bfq(const char *queue);
+bool disk_queue_has_no_path(const char *queue); /* only a multipath map can */
 
 #endif

@@ -90,8 +90,7 @@ bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t si
 	return is_read;
 }
 
-/* The number in a file "dev". */
-static bool number_read(const char *path, dev_t *ret_device)
+bool sysfs_read_device(const char *path, dev_t *ret_device)
 {
 	unsigned major = 0, minor = 0;
 	FILE *file = fopen(path, "re");
@@ -111,7 +110,7 @@ dev_t sysfs_whole_disk(dev_t device)
 	dev_t whole;
 
 	path_make(device, "../dev", path);
-	return sysfs_read(device, "partition", partition, sizeof(partition)) && number_read(path, &whole)
+	return sysfs_read(device, "partition", partition, sizeof(partition)) && sysfs_read_device(path, &whole)
 		   ? whole
 		   : device;
 }
@@ -149,7 +148,7 @@ static void visit_directory(const char *directory, sysfs_visit_fn *visit, void *
 	while ((entry = readdir(devices)) != NULL)
 		if (entry->d_name[0] != '.' &&
 		    snprintf(path, sizeof(path), "%s/%s/dev", directory, entry->d_name) < PATH_MAX &&
-		    number_read(path, &device))
+		    sysfs_read_device(path, &device))
 			visit(context, device);
 	(void)closedir(devices);
 }
@@ -184,30 +183,31 @@ static dev_t first_device(dev_t device, const char *directory)
 	return first;
 }
 
-static bool stack_matches(dev_t device, bool (*match_fn)(dev_t disk), unsigned depth)
-{
-	char path[PATH_MAX], name[300];
-	dev_t disk = sysfs_whole_disk(device), below;
-	bool matches = match_fn(disk);
-	struct dirent *entry;
-	DIR *devices;
+struct stack_search {
+	bool (*match_fn)(dev_t disk);
+	unsigned depth;
+	bool matches;
+};
 
-	path_make(disk, "slaves", path);
-	devices = depth < STACK_DEPTH_MAX ? opendir(path) : NULL;
-	while (devices != NULL && !matches && (entry = readdir(devices)) != NULL) {
-		(void)snprintf(name, sizeof(name), "slaves/%s/dev", entry->d_name);
-		path_make(disk, name, path);
-		matches = entry->d_name[0] != '.' && number_read(path, &below) &&
-			  stack_matches(below, match_fn, depth + 1);
-	}
-	if (devices != NULL)
-		(void)closedir(devices);
-	return matches;
+static void search_stack(void *context, dev_t device)
+{
+	struct stack_search *search = context;
+	dev_t disk = sysfs_whole_disk(device);
+
+	search->matches = search->matches || search->match_fn(disk);
+	if (search->matches || search->depth == STACK_DEPTH_MAX)
+		return;
+	search->depth++;
+	sysfs_visit(disk, "slaves", search_stack, search);
+	search->depth--;
 }
 
 bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk))
 {
-	return stack_matches(device, match_fn, 0);
+	struct stack_search search = {.match_fn = match_fn};
+
+	search_stack(&search, device);
+	return search.matches;
 }
 
 /* The parent of such a disk is the NVMe subsystem, not a controller. */
@@ -333,7 +333,7 @@ static bool partition_is_used(dev_t device, char *ret_text, size_t size)
 	while (disk != NULL && !found && (entry = readdir(disk)) != NULL) {
 		(void)snprintf(name, sizeof(name), "%s/dev", entry->d_name);
 		path_make(device, name, path);
-		found = entry->d_name[0] != '.' && number_read(path, &partition) &&
+		found = entry->d_name[0] != '.' && sysfs_read_device(path, &partition) &&
 			is_used(partition, text, sizeof(text));
 		if (found)
 			(void)snprintf(ret_text, size, "has a partition %s that %s", entry->d_name, text);

@@ -23,6 +23,7 @@ int sysfs_write_number(dev_t device, const char *name, uint64_t number);
 /* The same for any file of sysfs. */
 bool sysfs_read_path(const char *path, char *ret_text, size_t size);
 int sysfs_write_path(const char *path, const char *text);
+bool sysfs_read_device(const char *path, dev_t *ret_device); /* a file "dev" */
 
 /* Visits the devices in a device's directory "holders" or "slaves", or all block devices. */
 typedef void sysfs_visit_fn(void *context, dev_t device);
