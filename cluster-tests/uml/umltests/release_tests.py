@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Compatibility with releases 0.2 to 0.5: their disks, a rolling upgrade, and the output of commands."""
+"""Compatibility with releases 0.2 to 0.6: their disks, a rolling upgrade, and the output of commands."""
 
 import os
 import time
@@ -12,7 +12,8 @@ from umlcluster.guest import BUILD
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.metadata import HEADERS_BLOCK
 from umlcluster.mirror import SECTOR_BYTES
-from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASES_OF_FORMAT_1, Mixed, release_dir
+from umlcluster.mixed import (NEW, OLD, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASES_OF_FORMAT_1,
+                              Mixed, release_dir)
 from umlcluster.torn import check_torn, start_torn_writes
 from umlcluster.writer import BLOCK_BYTES
 
@@ -375,6 +376,12 @@ def release_0_5_upgrade(lab: Lab) -> None:
 
 
 @test
+def release_0_6_upgrade(lab: Lab) -> None:
+    """As release_upgrade, from release 0.6."""
+    upgrade_in_order(lab, RELEASE_0_6)
+
+
+@test
 def release_0_5_upgrade_reversed(lab: Lab) -> None:
     """As release_upgrade_reversed, from release 0.5."""
     upgrade_reversed(lab, RELEASE_0_5)
@@ -428,3 +435,9 @@ def release_0_4_commands(lab: Lab) -> None:
 def release_0_5_commands(lab: Lab) -> None:
     """The same for release 0.5."""
     compare_commands(lab, RELEASE_0_5, OLD)
+
+
+@test
+def release_0_6_commands(lab: Lab) -> None:
+    """The same for release 0.6."""
+    compare_commands(lab, RELEASE_0_6, OLD)
