@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=sh
-# Tests, not measurements: requests that a healthy SCSI disk rejects (hazards K27 and W7).
+# Tests, not measurements: requests that a healthy SCSI disk rejects (hazards K27 and W7), or queues (K24).
 
 SCSI_MIRROR=/dev/mapper/scsi
 
@@ -114,7 +114,39 @@ only_leg_fails_a_discard() {
 	scsi_mirror_destroy
 }
 
+# expect_state_for SECONDS STATE
+expect_state_for() {
+	for _ in $(seq "$1"); do
+		sleep 1
+		mirrorlogctl status --terse | grep -q "^scsi $2 " || scsi_fail "the state is not $2 during the zeroing"
+	done
+}
+
+# The disks have a write cache, and the daemon's requests share their queues with the zeroes.
+leg_dies_during_zeroing() {
+	insmod /modules/*scsi_debug* dev_size_mb=320 add_host=2 per_host_store=1 ndelay=20000000
+	for name in sda sdb; do
+		await test -b /dev/$name
+		echo 64 >/sys/block/$name/queue/max_sectors_kb
+		echo 2 >/sys/block/$name/device/queue_depth
+	done
+	grep -q 'write back' /sys/block/sda/queue/write_cache || scsi_fail "the disk has no write cache"
+	scsi_mirror_create /dev/sda /dev/sdb
+	load zero $SCSI_MIRROR 0 300 &
+	expect_state_for 20 good
+	echo offline >/sys/block/sdb/device/state
+	await sh -c 'mirrorlogctl status --terse | grep "^scsi degraded "'
+	expect_state_for 10 degraded
+	kill -0 $! || scsi_fail "the zeroing has ended too soon"
+	wait $!
+	echo "note ok: a leg dies during a large zeroing"
+	echo running >/sys/block/sdb/device/state
+	scsi_mirror_destroy
+	await rmmod scsi_debug
+}
+
 group_scsi_errors() {
+	leg_dies_during_zeroing
 	insmod /modules/*scsi_debug* dif=1 dix=1 guard=1 lbpu=1 dev_size_mb=24 add_host=2 per_host_store=1 ndelay=10000000
 	for name in sda sdb; do
 		await test -b /dev/$name
