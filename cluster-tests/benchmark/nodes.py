@@ -16,12 +16,14 @@ from umlcluster.lab import wait_until
 from umlcluster.load import WriterLoad
 
 from . import paced_rebuild
-from .subjects import BareDisk, External, Managed, MdCluster
+from .subjects import BareDisk, DenseManaged, External, Managed, MdCluster
 
 SUBJECTS = {"disk": BareDisk, "md": MdCluster, "mirrorlogd": Managed}
-OTHER_SUBJECTS = {"external_nodes": {"mirrorlogd": External}, **dict.fromkeys(paced_rebuild.GROUPS, paced_rebuild.SUBJECTS)}
+OTHER_SUBJECTS = {"external_nodes": {"mirrorlogd": External}, "sparse_nodes": {"md": MdCluster, "mirrorlogd": DenseManaged},
+                  **dict.fromkeys(paced_rebuild.GROUPS, paced_rebuild.SUBJECTS)}
 DISK_MIB, SPARSE_MIB = 256, 8192
 WARM_SECONDS, RATE_SECONDS = 4, 4
+REBUILD_SECONDS = 10  # for which the rebuild of a large leg is timed
 POLL_SECONDS = 0.2
 ABSENT_SECONDS = 20  # for which a daemon is stopped, or fencing is withheld
 AFTERMATH_SECONDS = 2  # in which a pause still counts, after a fault has been handled
@@ -86,7 +88,11 @@ class Run:
 
 def _measure_sparse(run: Run, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
     run.subject.start(mdadm)
-    yield "sparse_nodes_writes", run.write_rate()
+    yield "sparse_nodes_writes", (in_sync := run.write_rate())
+    paced_rebuild.rebuild_begin(run.subject)
+    begin, before = time.monotonic(), run.load.total()
+    yield "sparse_nodes_resync", paced_rebuild.rebuild_speed(run.subject, REBUILD_SECONDS)
+    yield "sparse_nodes_resync_share", (run.load.total() - before) / (time.monotonic() - begin) / in_sync
 
 
 def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> Iterator[tuple[str, float]]:

@@ -15,7 +15,7 @@ from umlcluster.node import Command
 from umlcluster.sandbox import SetupError, command_run
 
 from .machine import GUEST
-from .subjects import REGION_KIB, DenseManaged, UnlimitedMdCluster
+from .subjects import REGION_KIB, DenseManaged, Managed, MdCluster, UnlimitedMdCluster
 
 SUBJECTS = {"md": UnlimitedMdCluster, "mirrorlogd": DenseManaged}
 MARK_SECONDS = 6  # in which the writers hit each chunk of either bitmap
@@ -34,6 +34,26 @@ GROUPS = {"slow_nodes": Setup(delay_ms=10, writes_per_second=100, seconds=15),
           "fast_nodes": Setup(delay_ms=0, writes_per_second=200, seconds=8)}
 
 
+def rebuild_begin(subject: MdCluster | Managed) -> None:
+    """The writers must be running."""
+    subject.lose_leg()
+    time.sleep(MARK_SECONDS)
+    on_each(lambda node: subject.disk_mend(node, "leg1"), subject.cluster.nodes)
+    subject.rebuild_start()
+    wait_until("the rebuild has begun", subject.rebuilt_mib, poll_seconds=0.5)
+    time.sleep(SETTLE_SECONDS)
+
+
+def rebuild_speed(subject: MdCluster | Managed, seconds: int) -> float:
+    """In MiB per second."""
+    first_mib, begin = subject.rebuilt_mib(), time.monotonic()
+    time.sleep(seconds)
+    speed = (subject.rebuilt_mib() - first_mib) / (time.monotonic() - begin)
+    if not subject.is_degraded():
+        raise SetupError("the rebuild has ended before its measurement: the disks are too small for this host")
+    return speed
+
+
 def measure(group: str, subject: UnlimitedMdCluster | DenseManaged, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
     setup, nodes, seeds = GROUPS[group], subject.cluster.nodes, itertools.count(1)
 
@@ -46,20 +66,10 @@ def measure(group: str, subject: UnlimitedMdCluster | DenseManaged, mdadm: pathl
     subject.delay_ms = setup.delay_ms
     subject.start(mdadm)
     writers = start_writers(LIMIT_SECONDS)
-    subject.lose_leg()
-    time.sleep(MARK_SECONDS)
-    on_each(lambda node: subject.disk_mend(node, "leg1"), nodes)
-    subject.rebuild_start()
-    wait_until("the rebuild has begun", subject.rebuilt_mib, poll_seconds=0.5)
-    time.sleep(SETTLE_SECONDS)
+    rebuild_begin(subject)
     for writer in writers:
         writer.signal(signal.SIGTERM)
 
     writers = start_writers(setup.seconds)
-    first_mib, begin = subject.rebuilt_mib(), time.monotonic()
-    time.sleep(setup.seconds)
-    speed = (subject.rebuilt_mib() - first_mib) / (time.monotonic() - begin)
-    if not subject.is_degraded():
-        raise SetupError("the rebuild has ended before its measurement: the disks are too small for this host")
-    yield f"{group}_rebuild", speed
+    yield f"{group}_rebuild", rebuild_speed(subject, setup.seconds)
     yield f"{group}_rebuild_p99", max(float(writer.check(LIMIT_SECONDS).split()[1]) for writer in writers)
