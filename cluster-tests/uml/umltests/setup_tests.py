@@ -88,7 +88,7 @@ def check_volume_groups(node: Node) -> None:
     node.shell(*expect_findings(node, "autoactivation:my-vg"))
     node.file_put("cib.xml", node.run("cibadmin", "--empty").replace("<resources/>", RESOURCES))
     expect_findings(node, "resource-order:data/files", "resource-colocation:data/files", "start-timeout:data",
-                    "quorum-policy:no-quorum-policy", env={"CIB_file": "/run/share/cib.xml"})
+                    "daemon-group:storage-clone", "quorum-policy:no-quorum-policy", env={"CIB_file": "/run/share/cib.xml"})
     node.shell("vgchange --setautoactivation y my-vg; vgchange --yes --systemid node2 my-vg")
     expect_findings(node, "autoactivation:my-vg")
 

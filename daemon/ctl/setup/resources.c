@@ -201,15 +201,12 @@ static void check_single_mount(struct setup *setup, const struct element *resour
 		   });
 }
 
-static void check_start_timeout(struct setup *setup, const struct element *resource,
-				const struct superblock *label)
+static void check_start_timeout(struct setup *setup, const struct element *resource, uint64_t delay_s)
 {
 	struct report *report = setup->report;
 	const char *timeout = cib_start_timeout(setup->cib, resource), *id = xml_get(resource, "id");
-	uint64_t delay_s = label->upkeep.settings.values[SETTING_START_AFTER], timeout_s;
+	uint64_t timeout_s;
 
-	if (delay_s == 0)
-		return;
 	if (!duration_parse_seconds(timeout, UINT32_MAX, &timeout_s))
 		report_unchecked(report, "start-timeout", "the start timeout of %s has an unknown form: %s",
 				 id, timeout);
@@ -230,15 +227,54 @@ static void check_start_timeout(struct setup *setup, const struct element *resou
 			   });
 }
 
-static void check_mirror(struct setup *setup, const struct element *resource)
+/* The advice moves the daemon, and what precedes it in its group, in one change of the CIB. That restarts nothing. */
+static void check_daemon_stays(struct report *report, const struct element *daemon,
+			       const struct element *resource)
+{
+	const char *clone = outer_id(resource), *moved = "";
+
+	if (daemon == NULL || cib_clone_of(daemon) == NULL || daemon->parent != resource->parent)
+		return;
+	FOR_ELEMENTS (each, daemon->parent, "primitive") {
+		if (each == resource)
+			return; /* resource-order comes first */
+		moved = report_format(report, "%s %s", moved, xml_get(each, "id"));
+		if (each == daemon)
+			break;
+	}
+	report_add(
+	    report,
+	    (struct finding){
+		.code = "daemon-group",
+		.severity = HEALTH_WARNING,
+		.subject = clone,
+		.text = report_format(report, "a failed start of a mirror in %s also stops the daemon", clone),
+		.consequence = "with a disk missing, --start-after can wait for ever for a stopped daemon",
+		.help = report_format(report,
+				      "f=$(mktemp) && pcs cluster cib $f && "
+				      "pcs -f $f resource group add daemons%s && "
+				      "pcs -f $f resource clone daemons meta interleave=true && "
+				      "pcs -f $f constraint order daemons-clone then %s && "
+				      "pcs -f $f constraint colocation add %s with daemons-clone && "
+				      "pcs cluster cib-push $f --config",
+				      moved, clone, clone),
+	    });
+}
+
+static void check_mirror(struct setup *setup, const struct element *resource, const struct element *daemon)
 {
 	const char *name = cib_parameter(setup->cib, resource, "name"), *id = xml_get(resource, "id");
 	const struct found_mirror *mirror = inventory_called(&setup->found, name, NULL);
 
 	if (mirror != NULL) {
+		uint64_t delay_s = mirror->current->label.upkeep.settings.values[SETTING_START_AFTER];
+
 		name = mirror->current->label.name;
 		check_units(setup, name, mirror->uuid);
-		check_start_timeout(setup, resource, &mirror->current->label);
+		if (delay_s != 0) {
+			check_start_timeout(setup, resource, delay_s);
+			check_daemon_stays(setup->report, daemon, resource);
+		}
 	} else if (setup->has_all_disks) {
 		report_add(
 		    setup->report,
@@ -292,7 +328,7 @@ void check_resources(struct setup *setup)
 		has_mirror = true;
 		if (daemon != NULL)
 			check_follows(setup, resource, daemon);
-		check_mirror(setup, resource);
+		check_mirror(setup, resource, daemon);
 	}
 	if (has_mirror || daemon != NULL)
 		check_daemon(setup, daemon);
