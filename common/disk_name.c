@@ -25,6 +25,18 @@ const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES]
 }
 
 /* Erasing "the copy" destroys the leg if both devices are paths, so only different WWIDs justify that advice. */
+struct last_name last_name_of(const struct uuid *id, struct disk_name disk)
+{
+	struct last_name name = {.disk = *id};
+	bool has_wwid = disk.wwid != NULL && *disk.wwid != '\0';
+	int length = snprintf(name.text, sizeof(name.text), "%s%s%s", disk.path, has_wwid ? ", WWID " : "",
+			      has_wwid ? disk.wwid : "");
+
+	if (has_wwid && length >= (int)sizeof(name.text))
+		(void)snprintf(name.text, sizeof(name.text), "WWID %s", disk.wwid);
+	return name;
+}
+
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES])
 {

@@ -17,6 +17,14 @@ struct disk_name {
 /* "/dev/sda (WWID naa.6001405...)", or only the path. Returns `ret_text`. */
 const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES]);
 
+struct last_name {
+	struct uuid disk;
+	char text[112];
+};
+
+/* "/dev/sda, WWID naa.6001405...", without the path if both do not fit. */
+struct last_name last_name_of(const struct uuid *id, struct disk_name disk);
+
 /* The explanation and next step for two devices that show the same superblock. Returns `ret_text`. */
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES]);

@@ -64,7 +64,7 @@ struct loop {
 	struct node_id_search node_search;
 	int timer_fd;
 	uint64_t timer_ns;   /* what the timer is set to; UINT64_MAX: nothing */
-	struct trace *trace; /* NULL without -D */
+	struct trace *trace; /* NULL while it is off */
 	struct collector *collector;
 	qb_loop_timer_handle look_timer;
 	struct control *control;
@@ -240,6 +240,7 @@ static struct status_source status_source(struct loop *loop)
 				      .cluster = loop->cluster,
 				      .netlink = loop->netlink,
 				      .listeners = loop->listeners,
+				      .is_tracing = loop->trace != NULL,
 				      .node = loop->core_config.node,
 				      .fencing = loop->core_config.fencing,
 				      .wanted_fencing = loop->options->fencing,
@@ -277,6 +278,29 @@ static int on_external_command(void *context, const struct control_request *requ
 	return error;
 }
 
+static void set_trace(void *context, bool is_on)
+{
+	struct loop *loop = context;
+
+	if (is_on && loop->trace == NULL) {
+		loop->trace = trace_new(loop->core, loop->core_config.node);
+	} else if (!is_on) {
+		trace_free(loop->trace);
+		loop->trace = NULL;
+	}
+	log_set_tracing(is_on);
+}
+
+static void tick_trace(struct loop *loop)
+{
+	struct core_status *status = core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME));
+	struct external_status *external = on_external_status(loop);
+
+	trace_tick(loop->trace, status, external);
+	external_status_free(external);
+	core_status_free(status);
+}
+
 static void look(void *context)
 {
 	struct loop *loop = context;
@@ -288,7 +312,7 @@ static void look(void *context)
 	source = status_source(loop);
 	collector_poll(loop->collector, &source);
 	if (loop->trace != NULL)
-		trace_tick(loop->trace);
+		tick_trace(loop);
 	stop_if_due(loop);
 	if (qb_loop_timer_add(loop->qb, QB_LOOP_LOW, LOOK_NS, loop, look, &loop->look_timer) != 0)
 		abort(); /* out of memory; see port_alloc() */
@@ -604,7 +628,7 @@ static void recall_state(struct loop *loop)
 	struct node_fencing *nodes = loop->external.nodes;
 
 	for (size_t i = 0; i < state->record_count; i++)
-		if (!core_recall_record(loop->core, state->records[i].sector))
+		if (!core_recall_record(loop->core, state->records[i].sector, &state->records[i].names))
 			log_write(LOG_WARNING,
 				  "%s/%s is ignored: the node ID or machine ID has changed, or it is damaged",
 				  loop->options->state_dir, state->records[i].name);
@@ -631,8 +655,7 @@ static int serve(struct loop *loop)
 	loop->core = core_new(&loop->core_config);
 	if (loop->core == NULL)
 		return -ENOMEM;
-	if (options->trace)
-		loop->trace = trace_new(loop->core, loop->core_config.node);
+	set_trace(loop, options->trace);
 	loop->external.core = external_create(loop);
 	error = disks_open(&loop->config, &loop->disks);
 	if (error == 0)
@@ -779,7 +802,8 @@ int loop_open(const struct options *options, const struct core_config *config, s
 {
 	const struct control_source source = {.status_new = on_status,
 					      .status_json = on_status_json,
-					      .external_command = on_external_command};
+					      .external_command = on_external_command,
+					      .set_trace = set_trace};
 	struct loop *loop = port_alloc(sizeof(*loop));
 	int error;
 

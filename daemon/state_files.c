@@ -29,7 +29,7 @@ struct file_write {
 	uint64_t token; /* 0: it gets no answer */
 	enum event_type answer;
 	char name[UUID_TEXT_BYTES];
-	uint8_t bytes[SECTOR_BYTES];
+	uint8_t bytes[SECTOR_BYTES + sizeof(struct last_names)];
 	size_t size;
 	int error;
 	struct stored_state *found; /* only for a late load, which writes nothing */
@@ -102,6 +102,8 @@ static void load_record(int dir_fd, const char *name, struct stored_state *state
 	(void)snprintf(record.name, sizeof(record.name), "%.36s", name);
 	if (fd >= 0 && read(fd, record.sector, SECTOR_BYTES) == SECTOR_BYTES && fstat(fd, &status) == 0)
 		record.written_s = status.st_mtime;
+	if (fd >= 0 && read(fd, &record.names, sizeof(record.names)) != sizeof(record.names))
+		record.names = (struct last_names){0};
 	if (fd >= 0)
 		close(fd);
 	place = place_for(state, record.written_s);
@@ -241,8 +243,9 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 		request->token = effect->token;
 		request->answer = EVENT_STORED;
 		uuid_format(&effect->store.mirror, request->name);
-		request->size = SECTOR_BYTES;
+		request->size = sizeof(request->bytes);
 		memcpy(request->bytes, effect->store.sector, SECTOR_BYTES);
+		memcpy(request->bytes + SECTOR_BYTES, effect->store.names, sizeof(struct last_names));
 	} else if (effect->type == EFFECT_DEBT) {
 		request->token = effect->token;
 		request->answer = EVENT_DEBT;

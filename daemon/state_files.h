@@ -23,7 +23,8 @@ struct stored_state {
 		char name[UUID_TEXT_BYTES];
 		time_t written_s;
 		uint8_t sector[SECTOR_BYTES]; /* zeroes where the file could not be read */
-	} records[NODE_RECORDS_MAX];	      /* those that were written last */
+		struct last_names names;
+	} records[NODE_RECORDS_MAX]; /* those that were written last */
 	size_t record_count;
 	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 	size_t node_count;

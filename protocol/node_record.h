@@ -3,6 +3,7 @@
 #ifndef PROTOCOL_NODE_RECORD_H
 #define PROTOCOL_NODE_RECORD_H
 
+#include "common/disk_name.h"
 #include "protocol/disk/heartbeat.h"
 #include "protocol/disk/slot.h"
 #include "protocol/horizon.h"
@@ -97,5 +98,10 @@ bool node_record_decode_any(const uint8_t sector[SECTOR_BYTES], struct node_reco
 /* These note in a file that the mirror has ended, or was given a name. If it is no record of that mirror, it becomes one. */
 void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror);
 void node_record_name(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror, const char *name);
+
+/* How the node last saw the mirror's disks, by leg index. This follows the record in its file as it is, and is only shown. */
+struct last_names {
+	struct last_name legs[LEGS];
+};
 
 #endif

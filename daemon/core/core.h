@@ -25,6 +25,8 @@
 #include "protocol/local/route_plan.h"
 #include "protocol/local/table_plan.h"
 
+struct last_names;
+
 #define CORE_NS_PER_S UINT64_C(1000000000)
 
 struct other_disk; /* protocol/namesake.h */
@@ -356,6 +358,7 @@ struct effect {
 		struct {
 			struct uuid mirror;
 			const uint8_t *sector;
+			const struct last_names *names; /* for the next sector */
 		} store;
 		const struct table_plan *tables;
 		const struct route_plan *route;

@@ -19,6 +19,7 @@ struct collector {
 	struct history *history;
 	struct disk_warnings *disk_warnings;
 	char external_summary[MONITOR_SUMMARY_BYTES];
+	node_set_t members, missed; /* the second had to be waited for, and are not back */
 };
 
 static void log_line(int priority, const char *line)
@@ -74,6 +75,15 @@ static void explain_ports(const struct status_source *source, struct core_status
 	listener_watch_explain(source->listeners, source->now_ns, trouble);
 }
 
+static node_set_t set_of(const node_id_t *nodes, unsigned count)
+{
+	node_set_t set = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		set |= node_bit(nodes[i]);
+	return set;
+}
+
 struct core_status *collector_status(struct collector *collector, const struct status_source *source)
 {
 	struct core_status *status;
@@ -93,6 +103,9 @@ struct core_status *collector_status(struct collector *collector, const struct s
 		monitor_correct_node(status, external);
 		external_status_free(external);
 	}
+	collector->members = set_of(status->members, status->member_count);
+	collector->missed = (collector->missed | set_of(status->silent, status->silent_count)) &
+			    ~collector->members;
 	explain_ports(source, status);
 	disk_warnings_add(collector->disk_warnings, status);
 	history_update_managed(collector->history, status, source->now_ns, source->wall_s);
@@ -112,6 +125,8 @@ static void update_external(struct collector *collector, const struct status_sou
 					    .now_ns = source->now_ns,
 					    .wall_s = source->wall_s};
 
+	if (external != NULL)
+		collector->missed |= set_of(external->awaited, external->awaited_count);
 	monitor_update(collector->history, &input, status, collector->external_summary);
 	external_status_free(external);
 }
@@ -130,6 +145,23 @@ static void add_node_list(struct json_object *object, const struct cluster *clus
 	}
 }
 
+static void add_set(struct json_object *object, const char *key, node_set_t nodes)
+{
+	struct json_object *list = array_add(object, key);
+
+	NODE_FOREACH (node, nodes)
+		json_object_array_add(list, json_object_new_uint64(node));
+}
+
+static void add_departures(struct json_object *object, const struct collector *collector,
+			   const struct cluster *cluster)
+{
+	const struct departures left = cluster != NULL ? cluster_departures(cluster) : (struct departures){0};
+
+	add_set(object, "lost_nodes", (left.down | (left.ended & collector->missed)) & ~collector->members);
+	add_set(object, "stopped_nodes", left.ended & ~collector->missed & ~collector->members);
+}
+
 struct json_object *collector_json(struct collector *collector, const struct status_source *source,
 				   const struct core_status *status, uint64_t clients_dropped)
 {
@@ -140,6 +172,8 @@ struct json_object *collector_json(struct collector *collector, const struct sta
 		text_add(object, "pending_fencing", FENCING_NAMES[source->wanted_fencing]);
 	add_node_list(object, source->cluster);
 	update_external(collector, source, object);
+	add_departures(object, collector, source->cluster);
+	flag_add(object, "tracing", source->is_tracing);
 	listener_watch_add_json(source->listeners, object);
 	return object;
 }

@@ -23,6 +23,7 @@ struct status_source {
 	struct cluster *cluster;
 	struct netlink *netlink;
 	struct listener_watch *listeners;
+	bool is_tracing;
 	node_id_t node;
 	enum fencing fencing, wanted_fencing; /* in effect, and on the command line */
 	uint64_t boot, now_ns, wall_s;

@@ -50,6 +50,8 @@ struct record {
 	bool resync_logged;
 	leg_set_t good, out; /* by index, at the previous update */
 	unsigned legs_at_loss;
+	uint64_t last_loss_s; /* these two outlast the loss */
+	char last_loss_text[STATUS_TEXT_BYTES];
 	uint64_t longest_wait_ns; /* I/O waits; 0: none does */
 };
 
@@ -310,10 +312,14 @@ static void log_lost_leg(const struct history *history, struct record *record,
 		(void)snprintf(text, sizeof(text), "leg %u (%s) may have missed writes, and is being rebuilt",
 			       number, leg->path);
 		problem.text = text;
-	} else if (mirror->trouble.reason == REASON_LEG_OUT &&
-		   legs_that_are(mirror, LEG_OUT) == leg_bit(leg->index)) {
-		problem = managed_problem(&mirror->trouble);
 	}
+	/* A new daemon finds several losses at once. */
+	if (!is_by_design && (record->good != 0 || leg->since_s > record->last_loss_s)) {
+		record->last_loss_s = leg->since_s;
+		(void)snprintf(record->last_loss_text, sizeof(record->last_loss_text), "%s", problem.text);
+	}
+	if (mirror->trouble.reason == REASON_LEG_OUT && legs_that_are(mirror, LEG_OUT) == leg_bit(leg->index))
+		problem = managed_problem(&mirror->trouble);
 	begin_loss(history, record, is_by_design ? LOG_NOTICE : LOG_ERR, problem);
 }
 
@@ -406,6 +412,8 @@ void history_update_managed(struct history *history, struct core_status *status,
 		follow_legs(history, record, mirror);
 		follow_wait(history, record, mirror);
 		follow_resync(history, record, mirror);
+		mirror->loss_s = record->last_loss_s;
+		memcpy(mirror->loss_text, record->last_loss_text, sizeof(mirror->loss_text));
 	}
 	prune(history, false);
 }

@@ -29,6 +29,8 @@ static struct json_object *leg_json(const struct status_mirror *mirror, unsigned
 	(void)snprintf(number, sizeof(number), "%u:%u", leg->major, leg->minor);
 	text_add(object, "device", leg->path);
 	text_add(object, "wwid", leg->wwid);
+	if (*leg->last_name != '\0')
+		text_add(object, "last_seen_as", leg->last_name);
 	text_add(object, "number", leg->major == 0 && leg->minor == 0 ? "" : number);
 	uuid_add(object, "disk", &leg->disk);
 	text_add(object, "state", leg_state_name(leg->state));
@@ -136,6 +138,18 @@ static struct json_object *forecast_json(const struct status_forecast *forecast)
 	return object;
 }
 
+static void last_loss_add(struct json_object *object, const struct status_mirror *mirror)
+{
+	struct json_object *loss;
+
+	if (mirror->loss_s == 0)
+		return;
+	loss = json_object_new_object();
+	number_add(loss, "at_s", mirror->loss_s);
+	text_add(loss, "text", mirror->loss_text);
+	json_object_object_add(object, "last_loss", loss);
+}
+
 static struct json_object *mirror_json(const struct status_mirror *mirror)
 {
 	struct json_object *object = json_object_new_object(), *legs = json_object_new_array();
@@ -177,6 +191,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "write_backlog_ms", mirror->backlog_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);
 	number_add(object, "lost_writes_s", mirror->lost_writes_s);
+	last_loss_add(object, mirror);
+	number_add(object, "mailed", mirror->mailed);
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_counters_add(object, mirror);
 	text_add(object, "site", site_state_name(mirror->site));

@@ -32,4 +32,8 @@ void trace_managed_result(struct trace *trace, const struct event *event);
 void trace_external_io(struct trace *trace, const struct effect *effect);
 void trace_external_result(struct trace *trace, const struct event *event);
 
+/* waits.c */
+void trace_managed_wait(struct trace *trace, const struct status_mirror *mirror);
+void trace_external_waits(struct trace *trace, const struct external_log_status *log);
+
 #endif

@@ -25,9 +25,13 @@ void trace_free(struct trace *trace)
 	free(trace);
 }
 
-void trace_tick(struct trace *trace)
+void trace_tick(struct trace *trace, const struct core_status *status, const struct external_status *external)
 {
 	budget_renew(&trace->budget);
+	for (size_t i = 0; status != NULL && i < status->mirror_count; i++)
+		trace_managed_wait(trace, &status->mirrors[i]);
+	for (size_t i = 0; external != NULL && i < external->log_count; i++)
+		trace_external_waits(trace, &external->logs[i]);
 }
 
 void trace_event(struct trace *trace, enum traced_core kind, const struct event *event)

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The protocol trace of `mirrorlogd -D`. It describes the events and effects that pass between the loop and the cores, and
+ * The protocol trace of `mirrorlogd -D` and `mirrorlogctl trace on`. It describes the events and effects that pass between the loop and the cores, and
  * changes nothing. Heartbeats and other periodic I/O are left out, so an idle daemon is quiet.
  */
 #ifndef DAEMON_TRACE_TRACE_H
 #define DAEMON_TRACE_TRACE_H
 
-#include "daemon/core/managed/core.h"
+#include "daemon/core/external/status.h"
+#include "daemon/core/managed/status.h"
 
 enum traced_core { TRACE_MANAGED, TRACE_EXTERNAL };
 
@@ -23,7 +24,8 @@ void trace_effect(struct trace *trace, enum traced_core kind, const struct effec
 /* After each step of the managed core. */
 void trace_votes(struct trace *trace);
 
-/* Once a second. */
-void trace_tick(struct trace *trace);
+/* Once a second. Says what I/O has waited for since the last time. Either status may be NULL. */
+void trace_tick(struct trace *trace, const struct core_status *status,
+		const struct external_status *external);
 
 #endif

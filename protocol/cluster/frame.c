@@ -385,6 +385,8 @@ static void write_outage(struct bytes_writer *writer, const struct record *recor
 		write_sentence(writer, record->outage.causes[leg]);
 	write_sentence(writer, record->outage.re_add_failure);
 	write_sentence(writer, record->outage.spare_failure);
+	bytes_write_u8(writer, (uint8_t)record->outage.rejected);
+	bytes_write_u64(writer, record->outage.mailed);
 }
 
 static void read_outage(struct bytes_reader *reader, struct record *record)
@@ -394,6 +396,10 @@ static void read_outage(struct bytes_reader *reader, struct record *record)
 		read_sentence(reader, record->outage.causes[leg], OUTAGE_CAUSE_BYTES);
 	read_sentence(reader, record->outage.re_add_failure, OUTAGE_HEALING_BYTES);
 	read_sentence(reader, record->outage.spare_failure, OUTAGE_HEALING_BYTES);
+	if (bytes_reader_left(reader) == 0)
+		return;
+	record->outage.rejected = bytes_read_u8(reader) & ALL_LEGS;
+	record->outage.mailed = bytes_read_u64(reader);
 }
 
 static void write_remembered(struct bytes_writer *writer, const struct record *record)

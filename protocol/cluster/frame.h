@@ -205,6 +205,8 @@ struct record_outage {
 	struct uuid mirror;
 	char causes[LEGS][OUTAGE_CAUSE_BYTES];
 	char re_add_failure[OUTAGE_HEALING_BYTES], spare_failure[OUTAGE_HEALING_BYTES];
+	leg_set_t rejected; /* of the legs with a cause */
+	uint64_t mailed;
 };
 
 /* Replaces the sender's previous record for this mirror. */

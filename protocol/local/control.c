@@ -28,7 +28,8 @@ enum {
 	REMOVES = 1 << 12,
 	REPLACES = 1 << 13,
 	BLOCK = 1 << 14,
-	FIRST_SETTING = 1 << 15 /* one bit for each setting, by number */
+	MARK = 1 << 15,
+	FIRST_SETTING = 1 << 16 /* one bit for each setting, by number */
 };
 #define SETTINGS_BELOW(number) ((FIRST_SETTING << (number)) - FIRST_SETTING)
 #define FURTHER_SETTINGS       (SETTINGS_BELOW(SETTINGS_KNOWN) & ~SETTINGS_BELOW(SETTINGS_FIXED))
@@ -62,6 +63,7 @@ static const struct member {
     {"uuid", UUID, AS_LOG, FIELD(uuid), 0, 0, "\"uuid\" must be the UUID of a log"},
     {"size", SIZE, AS_64_BITS, FIELD(size_bytes), 1, RATE_MAX, "\"size\" must be bytes, 1 to 2^60"},
     {"block", BLOCK, AS_64_BITS, FIELD(block), 0, RATE_MAX, "\"block\" must be a number, 0 to 2^60"},
+    {"mark", MARK, AS_64_BITS, FIELD(mark), 0, RATE_MAX, "\"mark\" must be a number, 0 to 2^60"},
     {"age", AGE, AS_32_BITS, FIELD(age_s), 1, SETTING_TIME_MAX_S,
      "\"age\" must be seconds, from 1 to a year"},
 };
@@ -156,6 +158,9 @@ static const struct {
     [CONTROL_COPY_RATE] = {"copy-rate", RATE},
     [CONTROL_ENDED] = {"ended", NAME},
     [CONTROL_NAMED] = {"named", NAME | UUID},
+    [CONTROL_MAILED] = {"mailed", NAME | MARK},
+    [CONTROL_TRACE_ON] = {"trace-on", 0},
+    [CONTROL_TRACE_OFF] = {"trace-off", 0},
     [CONTROL_CONFIRM_DEAD] = {"confirm-dead", NODE},
     [CONTROL_CONFIRM_DEAD_FORCED] = {"confirm-dead-forced", NODE},
     [CONTROL_FAIL_KEPT] = {"fail-kept", UUID},

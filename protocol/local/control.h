@@ -28,6 +28,7 @@
  *   check-unused                 "name": a UUID. Refused if a member of the group uses or joins that mirror
  *   ended                        "name": the UUID of a mirror that is being destroyed or released. Refused until that is stored
  *   named                        "name", "uuid": that mirror was created or renamed
+ *   mailed                       "name", "mark": NUMBER. The notifiers of all nodes see the greatest in the status
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   accept-block                 "name", "block": NUMBER
  *   accept-loss                  "name"
@@ -35,7 +36,7 @@
  *   confirm-dead-forced          "node": without the check of its heartbeats
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
  *   repair-throttle              "rate", "uuid" (default: all logs)
- *   status, copy-pause, copy-resume, repair-pause, repair-resume   nothing else
+ *   status, copy-pause, copy-resume, repair-pause, repair-resume, trace-on, trace-off   nothing else
  *
  * A "name" may be the mirror's UUID.
  *
@@ -105,6 +106,9 @@ enum control_request_type {
 	CONTROL_CONFIRM_DEAD_FORCED,
 	CONTROL_SET_SOURCE,
 	CONTROL_NAMED,
+	CONTROL_MAILED,
+	CONTROL_TRACE_ON,
+	CONTROL_TRACE_OFF,
 	CONTROL_REQUEST_END
 };
 
@@ -114,7 +118,7 @@ struct control_request {
 	char name[MIRROR_NAME_BYTES];
 	bool degraded, repair;
 	struct leg_change change; /* `wanted` is set with CHANGE_LEG and HEAL_LEG */
-	uint64_t rate_bytes, size_bytes, block;
+	uint64_t rate_bytes, size_bytes, block, mark;
 	int32_t age_s;
 	struct settings_change settings;
 	node_id_t node;

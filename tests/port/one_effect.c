@@ -82,6 +82,7 @@ static void on_event(void *context, const struct event *event)
 
 static int start(const struct port_config *config)
 {
+	static const struct last_names names;
 	struct state_files *files;
 
 	if (strcmp(name, "store") == 0) {
@@ -89,7 +90,8 @@ static int start(const struct port_config *config)
 			return -1;
 		state_files_perform(files, &(struct effect){.type = EFFECT_STORE,
 							    .token = 1,
-							    .store.sector = BYTES});
+							    .store.sector = BYTES,
+							    .store.names = &names});
 	} else if (strstr(name, "external") != NULL) {
 		if (external_disks_new(config, 1, &external) != 0)
 			return -1;

@@ -44,6 +44,8 @@ static struct node_record full_record(void)
 	return record;
 }
 
+static const struct last_names NAMES = {.legs[1].text = "/dev/sdb"};
+
 static struct state_files *store_in(struct port_test *test, const char *dir)
 {
 	const struct node_record record = full_record();
@@ -54,7 +56,7 @@ static struct state_files *store_in(struct port_test *test, const char *dir)
 	assert_int_equal(state_files_open(&test->config, dir, &files), 0);
 	state_files_perform(files, &(struct effect){.type = EFFECT_STORE,
 						    .token = 9,
-						    .store = {record.mirror, sector}});
+						    .store = {record.mirror, sector, &NAMES}});
 	return files;
 }
 
@@ -70,13 +72,14 @@ static void the_next_boot_finds_what_was_stored(void **state)
 						    .fence = {.node = 3, .modes = 2}});
 	state_files_perform(files, &(struct effect){.type = EFFECT_STORE,
 						    .token = 10,
-						    .store = {{{2}}, (uint8_t[SECTOR_BYTES]){0}}});
+						    .store = {{{2}}, (uint8_t[SECTOR_BYTES]){0}, &NAMES}});
 	port_test_run(test, 2);
 	assert_int_equal(test->events[0].event.token, 9);
 	assert_int_equal(test->events[0].event.store_error, 0);
 	stored = state_files_load(files, false);
 	assert_int_equal(stored->record_count, 2);
 	for (size_t i = 0; i < 2; i++) {
+		assert_memory_equal(&stored->records[i].names, &NAMES, sizeof(NAMES));
 		assert_false(node_record_decode(stored->records[i].sector, 1, 77, &record));
 		assert_false(node_record_decode(stored->records[i].sector, 2, 78, &record));
 		assert_int_equal(node_record_decode(stored->records[i].sector, 2, 77, &record),

@@ -8,6 +8,7 @@
 
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
+#include "protocol/node_record.h"
 #include "protocol/cluster/frame.h"
 #include "protocol/disk/slot.h"
 #include "tests/unit/unit.h"
@@ -22,6 +23,8 @@ struct answer {
 	int error;
 	uint64_t value; /* the first number of the data */
 };
+
+#define UNKNOWN_NAME "unknown" /* a search for a name that begins like this finds nothing */
 
 struct small_cluster;
 
@@ -69,6 +72,7 @@ void members_are(struct small_cluster *cluster, unsigned members); /* bit N: nod
 /* The node record of the first mirror, and what becomes of stores. */
 struct record_file {
 	uint8_t sector[SECTOR_BYTES];
+	struct last_names names;
 	int error;
 	bool hangs;
 };

@@ -105,14 +105,123 @@ static void a_refusal_names_the_disk_and_the_next_command(void **state)
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
 	deactivate(cluster, 1);
 	leg_fails(cluster, 0, 1, true);
-	uuid_format(&label.legs[0].disk, id);
-	(void)snprintf(
-	    expected, sizeof(expected),
-	    "leg 0 of data is missing (disk %s), and has the only complete data. Leg 1 is OUTDATED: it lacks "
+	assert_string_equal(
+	    refusal(cluster, 1),
+	    "leg 0 of data is missing (last seen as /dev/sda), and has the only complete data. Leg 1 is "
+	    "OUTDATED: it lacks "
 	    "the writes since 2023-11-14 22:13:21 UTC, as recorded by node 1. Next, on each node: "
-	    "mirrorlogctl scan",
-	    id);
-	assert_string_equal(refusal(cluster, 1), expected);
+	    "mirrorlogctl scan");
+	cluster_free(cluster);
+}
+
+static struct small_cluster *cluster_after_power_cut(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request set = command_for(CONTROL_SET, "data");
+
+	settings_change_set(&set.settings, SETTING_START_AFTER, 30);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	pass_ms(cluster, 5000);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_kill_daemon(cluster, node);
+	node_start(cluster, 1, true);
+	node_start(cluster, 2, true);
+	members_are(cluster, 3);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	return cluster;
+}
+
+static void waiting_for_a_node_is_advised_before_giving_up_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_after_power_cut();
+	const struct control_request activation = command_for(CONTROL_ACTIVATE, "data");
+	struct core_status *status;
+	const char *text;
+
+	(void)state;
+	command_begins(cluster, 1, &activation);
+	pass_ms(cluster, 5000);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].legs[0].fault, LEG_FAULT_NONE);
+	assert_int_equal(status->mirrors[0].legs[1].fault, LEG_FAULT_MISSING);
+	assert_string_equal(status->mirrors[0].legs[1].last_name, "/dev/sdb");
+	assert_non_null(strstr(status->mirrors[0].trouble.text, "leg 1 (last seen as /dev/sdb)"));
+	core_status_free(status);
+	pass_ms(cluster, 30000);
+	assert_int_equal(command_ends(cluster, 1, &text), -EINVAL);
+	assert_string_equal(
+	    text,
+	    "leg 1 of data is missing (last seen as /dev/sdb). It is unknown whether leg 0 has all writes: "
+	    "there is no answer from node 3. Next: wait for node 3, or start mirrorlogd there. Otherwise "
+	    "restore the disk. As a last resort, which discards any writes that only it has: mirrorlogctl "
+	    "activate data --degraded");
+	cluster_free(cluster);
+}
+
+static size_t count_refusals(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 1);
+	size_t count = status->refusal_count;
+
+	core_status_free(status);
+	return count;
+}
+
+static void each_failed_activation_stays_in_the_status(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const char *const typos[] = {UNKNOWN_NAME "1", UNKNOWN_NAME "2", UNKNOWN_NAME "1"};
+
+	(void)state;
+	activate(cluster, 1);
+	deactivate(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 1, true);
+	assert_non_null(strstr(refusal(cluster, 1), "It was last seen on /dev/sda and /dev/sdb"));
+	for (size_t i = 0; i < 3; i++) {
+		const struct control_request activation = command_for(CONTROL_ACTIVATE, typos[i]);
+
+		assert_int_equal(command(cluster, 1, &activation, NULL), -EINVAL);
+	}
+	assert_int_equal(count_refusals(cluster), 3);
+	pass_ms(cluster, 3600 * 1000);
+	assert_int_equal(count_refusals(cluster), 1);
+	leg_fails(cluster, 0, 1, false);
+	leg_fails(cluster, 1, 1, false);
+	activate(cluster, 1);
+	assert_int_equal(count_refusals(cluster), 0);
+	cluster_free(cluster);
+}
+
+static void the_cause_and_the_mark_of_a_mail_outlast_their_nodes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request mailed = command_for(CONTROL_MAILED, "data");
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 1, 2, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	mailed.mark = 77;
+	assert_int_equal(command(cluster, 2, &mailed, NULL), 0);
+	pass_ms(cluster, 1000);
+	for (node_id_t node = 2; node > 0; node--) {
+		deactivate(cluster, node);
+		activate(cluster, node);
+		pass_ms(cluster, 1000);
+		status = status_of(cluster, node);
+		assert_non_null(strstr(status->mirrors[0].trouble.text,
+				       "is out: node 2 reports: its metadata could not be written"));
+		assert_ptr_equal(strstr(status->mirrors[0].trouble.help, "mirrorlogctl re-add data 1"),
+				 status->mirrors[0].trouble.help);
+		assert_int_equal(status->mirrors[0].mailed, 77);
+		core_status_free(status);
+	}
 	cluster_free(cluster);
 }
 
@@ -410,6 +519,9 @@ int main(void)
 	    cmocka_unit_test(each_node_says_why_a_leg_is_out),
 	    cmocka_unit_test(an_aborted_fail_is_not_the_cause_of_a_later_error),
 	    cmocka_unit_test(a_refusal_names_the_disk_and_the_next_command),
+	    cmocka_unit_test(waiting_for_a_node_is_advised_before_giving_up_a_disk),
+	    cmocka_unit_test(each_failed_activation_stays_in_the_status),
+	    cmocka_unit_test(the_cause_and_the_mark_of_a_mail_outlast_their_nodes),
 	    cmocka_unit_test(the_disk_that_hangs_is_told_from_the_good_one),
 	    cmocka_unit_test(nobody_is_told_to_overwrite_what_was_restored),
 	    cmocka_unit_test(a_disk_that_does_not_answer_a_read_is_named),

@@ -39,7 +39,8 @@ static void a_leg_is_failed_and_removed(void **state)
 			 .legs[1]
 			 .failed_by_error);
 	deactivate(cluster, 1);
-	assert_says(cluster, 2, "is out: node 1 took it out", "on node 1: mirrorlogctl status");
+	assert_says(cluster, 2, "is out: node 1 reports: an administrator took it out",
+		    "mirrorlogctl re-add data 1");
 	succeeds(cluster, 2, removal);
 	assert_says(cluster, 2, "is out: it has no disk yet", "mirrorlogctl add data NEWDISK");
 	cluster_free(cluster);
@@ -55,7 +56,9 @@ static void a_failure_by_error_shows_from_its_proposal_until_after_its_witness(v
 	votes_resume(cluster);
 	await_legs(cluster, "go");
 	deactivate(cluster, 1);
-	assert_true(assert_says(cluster, 2, "is out: its disk had an error", "").legs[1].failed_by_error);
+	assert_true(assert_says(cluster, 2, "is out: node 1 reports: its metadata could not be read", "")
+			.legs[1]
+			.failed_by_error);
 	cluster_free(cluster);
 }
 

@@ -100,7 +100,7 @@ static void failed_leg_loses_its_path_with_the_device(void **state)
 	fail_leg_1(*state);
 	expect_status(*state, "/dev/sdb", "naa.b", "leg 1 (/dev/sdb, WWID naa.b) is out");
 	core_forget_stale_paths(core_of(*state, 1), all_are_gone);
-	expect_status(*state, "", "naa.b", "leg 1 (WWID naa.b) is out");
+	expect_status(*state, "", "naa.b", "leg 1 (last seen as /dev/sdb, WWID naa.b) is out");
 }
 
 /* Node 2 does not see the new disk, and the visibility check was skipped, as it is with an older release. */
@@ -125,7 +125,7 @@ static void replacement_that_did_not_join_is_not_shown_as_the_leg(void **state)
 	replacement = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	assert_int_equal(command(cluster, 1, &replacement, NULL), -EAGAIN);
 	pass_ms(cluster, 1000);
-	expect_status(cluster, "", "", "leg 1 is out");
+	expect_status(cluster, "", "", "leg 1 (last seen as /dev/sdb, WWID naa.b) is out");
 }
 
 static void automatic_node_id_is_named_when_activation_is_refused(void **state)

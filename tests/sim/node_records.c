@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tests/sim/machines.h"
+#include "protocol/node_record.h"
 #include "tests/sim/sim.h"
 
 static bool is_enabled(const struct sim *sim)
@@ -24,7 +25,7 @@ void node_records_load(struct sim *sim, struct sim_node *node)
 	struct input *list = machines_node_list(sim, node->id);
 
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		(void)core_recall_record(node->core, node->records[mirror].cached);
+		(void)core_recall_record(node->core, node->records[mirror].cached, &(struct last_names){0});
 	host_step(sim, node->id, &list->event);
 	host_input_free(list);
 }

@@ -97,6 +97,9 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_ENDED, .name = "data"},
 	    {.type = CONTROL_NAMED, .name = "data", .uuid = "77777777-7777-7777-7777-777777777777"},
 	    {.type = CONTROL_SET, .name = "data", .settings = {.given = {true}, .values = {600}}},
+	    {.type = CONTROL_MAILED, .name = "data", .mark = UINT64_C(1) << 48},
+	    {.type = CONTROL_TRACE_ON},
+	    {.type = CONTROL_TRACE_OFF},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};
 
@@ -121,6 +124,7 @@ static void every_request_survives_encoding(void **state)
 		assert_int_equal(back.rate_bytes, requests[i].rate_bytes);
 		assert_int_equal(back.size_bytes, requests[i].size_bytes);
 		assert_int_equal(back.block, requests[i].block);
+		assert_int_equal(back.mark, requests[i].mark);
 		assert_int_equal(back.age_s, requests[i].age_s);
 		assert_memory_equal(back.settings.given, requests[i].settings.given,
 				    sizeof(back.settings.given));

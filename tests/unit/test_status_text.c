@@ -79,9 +79,9 @@ static void mirrors_in_one_look(void **state)
 	(void)state;
 	assert_status("{" NODE ", 'mirrors': [" GOOD ", " DEGRADED "]}",
 		      "node 1, quorate; daemons run on nodes 1 2 3\n"
-		      "MIRROR  STATE     SIZE     IN SYNC  LEGS                          ACTIVE ON\n"
-		      "data    good      10 GiB   100 %    /dev/sda good, /dev/sdb good  1 3\n"
-		      "mail    DEGRADED  1.5 GiB  99 %     /dev/sdc good, /dev/sdd OUT   1\n"
+		      "MIRROR  STATE     SIZE     IN SYNC      LEGS                          ACTIVE ON\n"
+		      "data    good      10 GiB   100 %        /dev/sda good, /dev/sdb good  1 3\n"
+		      "mail    DEGRADED  1.5 GiB  1 of 2 legs  /dev/sdc good, /dev/sdd OUT   1\n"
 		      "  leg-out since 02:04: leg 1 is out\n"
 		      "  Next: do this\n");
 }
@@ -147,10 +147,25 @@ static void wwids_follow_the_reason(void **state)
 		      "'legs': [{'device': '/dev/sda', 'wwid': 'naa.a', 'state': 'good'}, "
 		      "{'device': '', 'wwid': 'naa.b', 'state': 'out'}]}]}",
 		      "node 1, quorate; daemons run on nodes 1 2 3\n"
-		      "MIRROR  STATE     SIZE   IN SYNC  LEGS                      ACTIVE ON\n"
-		      "data    DEGRADED  1 KiB  100 %    /dev/sda good, leg 1 OUT  1\n"
+		      "MIRROR  STATE     SIZE   IN SYNC      LEGS                      ACTIVE ON\n"
+		      "data    DEGRADED  1 KiB  1 of 2 legs  /dev/sda good, leg 1 OUT  1\n"
 		      "  leg-out: leg 1 is out\n"
 		      "  leg 0: WWID naa.a, leg 1: WWID naa.b\n");
+}
+
+static void missing_disks_and_departed_nodes(void **state)
+{
+	(void)state;
+	assert_status(
+	    "{'node': 1, 'connected': true, 'quorate': true, 'members': [1], 'stopped_nodes': [2], "
+	    "'lost_nodes': [3], 'mirrors': [{'name': 'data', 'state': 'failed', 'size_bytes': 1024, "
+	    "'regions': 1, 'active_nodes': [1], 'format_version': 2, 'own_marked_regions': 1, "
+	    "'legs': [{'device': '/dev/sda', 'state': 'good'}, "
+	    "{'last_seen_as': '/dev/sdb', 'state': 'good', 'fault': 'missing'}]}]}",
+	    "node 1, quorate; daemons run on nodes 1; stopped on 2; LOST: 3\n"
+	    "MIRROR  STATE   SIZE   IN SYNC  LEGS                          ACTIVE ON\n"
+	    "data    FAILED  1 KiB  unknown  /dev/sda good, leg 1 MISSING  1\n"
+	    "  leg 1: last seen as /dev/sdb\n");
 }
 
 static void node_without_mirrors(void **state)
@@ -215,9 +230,8 @@ static void what_is_left_to_copy(void **state)
 	assert_in_sync("'regions': 4294967295, 'dirty_regions': 4294967295, 'region_bytes': 1073741824, "
 		       "'copy_bytes_per_s': 1073741824",
 		       "0 %, 1 GiB/s, 49710 days 6 h left");
-	/* The leg that is out lacks what was written since. */
-	assert_in_sync("'legs': [{'state': 'out'}], 'regions': 100, 'dirty_regions': 0, 'marked_regions': 7",
-		       "93 %");
+	assert_in_sync("'legs': [{'state': 'good'}, {'state': 'out'}], 'regions': 100, 'dirty_regions': 7",
+		       "1 of 2 legs");
 	/* Nobody knows yet what a node that vanished was writing. */
 	assert_in_sync("'regions': 100, 'dirty_regions': 0, 'reason': 'fencing'", "unknown");
 }
@@ -511,6 +525,7 @@ int main(void)
 	    cmocka_unit_test(disks_leave_a_row_that_is_too_wide),
 	    cmocka_unit_test(wwids_follow_the_reason),
 	    cmocka_unit_test(node_without_mirrors),
+	    cmocka_unit_test(missing_disks_and_departed_nodes),
 	    cmocka_unit_test(trouble_of_the_node),
 	    cmocka_unit_test(what_is_left_to_copy),
 	    cmocka_unit_test(verify_and_long_waits_have_lines),

@@ -34,7 +34,7 @@ def conversion(lab: Lab) -> None:
     examined = json.loads(mirror.tell(node, "examine", mirror.disk_device("leg1"), "--json"))["mirror"]
     for shown in examined, busy.daemons[node].mirror_status("data"):
         expect_equal("the format and the epoch", (shown["format_version"], shown["epoch"]), (2, epoch))
-    expect_equal("status names them", f"format 2, epoch {epoch}\n" in mirror.tell(node, "status"), True)
+    expect_equal("status names the old format", "format 1" in mirror.tell(node, "status"), False)
     busy.end()
     mirror.tell(node, "rename", "data", "other")
     mirror.tell(node, "activate", "other")

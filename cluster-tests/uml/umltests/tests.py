@@ -96,7 +96,7 @@ def orderly_restart(lab):
         busy.good_wait()
         return daemon.mirror_status("data")["copied_bytes"]
 
-    if "a crash of this node would resync" not in node.run(CTL, "status"):
+    if daemon.mirror_status("data")["own_marked_regions"] == 0:
         raise checks.CheckError("the status does not show the marked regions")
     daemon.stop()
     daemon.start()

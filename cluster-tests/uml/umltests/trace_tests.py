@@ -21,7 +21,7 @@ def manual_excerpt() -> list[str]:
 
 @test
 def trace(lab: Lab) -> None:
-    """-D shows views and checkpoints, is quiet when idle, and traces a write and a leg failure as the manual says."""
+    """-D shows views and checkpoints, is quiet when idle or off, and traces a write, a wait and a leg failure."""
     cluster = lab.cluster(3, corosync=True, token_ms=3000, leg_mib=32)
     one, two, _ = daemons = list(daemons_start(cluster, fencing="none").values())
     mirror = Mirror(cluster)
@@ -38,6 +38,19 @@ def trace(lab: Lab) -> None:
     expect_trace(one, [request, write, durable, reply], start)
     expect_trace(one, [request, broadcast, delivery], start)
     expect_trace(two, [delivery])
+
+    mirror.tell(one.node, "trace", "off")
+    start = quiet_wait(one)
+    one.node.shell(WRITE)
+    checks.expect("lines while the trace is off", one.trace()[start:], [])
+    mirror.tell(one.node, "trace", "on")
+    mirror.disk_hang(one.node, "leg0")
+    write_that_waits = one.node.start("sh", "-c", WRITE)
+    wait_until("the trace names the disk",
+               lambda: any(re.match(r"data: I/O has waited [1-4]\.\d s, for leg 0 \(/dev/mapper/disk-leg0\)(;|$)", line)
+                           for line in one.trace()))
+    mirror.disk_mend(one.node, "leg0")
+    write_that_waits.check(60)
 
     mirror.disk_break(two.node, "leg1")
     two.node.shell(WRITE)

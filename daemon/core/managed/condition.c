@@ -21,6 +21,9 @@
 	"if this lasts, make /var/lib/mirrorlogd writable on any node that uses {mirror}. For the cause: "   \
 	"dmesg; journalctl -u mirrorlogd"
 #define POWER_OFF "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
+#define RE_ADD_IF_READABLE                                                                                   \
+	"mirrorlogctl re-add {mirror} {word}, which checks that all nodes can read the disk. If it is "      \
+	"lost: "
 #define START_OR_FENCE                                                                                       \
 	"if node {node} runs, there: systemctl start mirrorlogd. If it is off and no fence device has "      \
 	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
@@ -86,7 +89,7 @@ static const struct {
 			      STATUS_THERE},
     [WAIT_MISSING_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk", CHECK_PATHS},
     [WAIT_START_DELAY] = {MIRROR_FAILED, REASON_DISK,
-			  "waiting {count} s for the disk of leg {number}. The mirror then starts without it "
+			  "waiting {count} s for the disk of {leg}. The mirror then starts without it "
 			  "if nothing is lost. {detail}",
 			  CHECK_PATHS},
     [WAIT_NEWER_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk that has newer data", CHECK_PATHS},
@@ -193,8 +196,7 @@ static const struct {
 	 "of=/dev/mapper/{mirror} bs={block_bytes} count=1 seek={count} oflag=direct"},
 
     [CONDITION_LEG_OUT] = {MIRROR_DEGRADED, REASON_LEG_OUT, "{leg} is out{detail}",
-			   "mirrorlogctl replace {mirror} {word} NEWDISK, or if the disk is good again: "
-			   "mirrorlogctl re-add {mirror} {word}"},
+			   RE_ADD_IF_READABLE "mirrorlogctl replace {mirror} {word} NEWDISK"},
     [CONDITION_RESYNC_AWAITS_DAEMONS] = {MIRROR_COPYING, REASON_COROSYNC,
 					 "resync waits until all daemons have joined", ""},
     [CONDITION_INCOHERENT] =
@@ -223,9 +225,9 @@ static const struct {
 };
 
 static const char *const ADVICE[ADVICE_END] = {
-    [ADVICE_DEGRADED] = "if it is lost: mirrorlogctl activate {mirror} --degraded",
-    [ADVICE_DEGRADED_DISCARDS] =
-	"if it is lost: mirrorlogctl activate {mirror} --degraded, which discards the newer data",
+    [ADVICE_DEGRADED] = CHECK_PATHS ". If it is lost: mirrorlogctl activate {mirror} --degraded",
+    [ADVICE_DEGRADED_DISCARDS] = CHECK_PATHS
+    ". If it is lost: mirrorlogctl activate {mirror} --degraded, which discards the newer data",
     [ADVICE_FORCE_DEACTIVATION] =
 	"bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate {mirror} --force",
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
@@ -253,8 +255,9 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_REVERSE_FAILURE] = "check its paths, and the status on the other nodes. If it is lost: "
 			       "mirrorlogctl activate {mirror} --degraded, which continues with the leg that "
 			       "was being failed and discards any writes that it lacks",
-    [ADVICE_SCAN_OR_DEGRADED] = "mirrorlogctl scan. If it is lost: mirrorlogctl activate {mirror} "
-				"--degraded, which discards any writes that only the missing disk has",
+    [ADVICE_SCAN_OR_DEGRADED] = CHECK_PATHS
+    ". If it is lost: mirrorlogctl activate {mirror} "
+    "--degraded, which discards any writes that only the missing disk has",
     [ADVICE_STOP_QUEUEING] =
 	"dmesg. If this is a multipath map whose disk is gone: multipathd disablequeueing map {remedy}, and "
 	"once the leg is out: multipathd restorequeueing map {remedy}",
@@ -274,10 +277,7 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_RE_ADD_LAST_COPY] =
 	"its disk may have blocks that are bad on the other legs. If it works again: mirrorlogctl re-add "
 	"{mirror} {word}. If it is lost: mirrorlogctl replace {mirror} {word} NEWDISK --force",
-    [ADVICE_REMOVE_OR_RE_ADD] = "mirrorlogctl remove {mirror} {word}, or if the disk is good again: "
-				"mirrorlogctl re-add {mirror} {word}",
-    [ADVICE_ASK_WITNESS] = "mirrorlogctl replace {mirror} {word} NEWDISK, or to use the same disk again, on "
-			   "node {count}: mirrorlogctl status",
+    [ADVICE_RE_ADD_OR_REMOVE] = RE_ADD_IF_READABLE "mirrorlogctl remove {mirror} {word}",
 };
 
 const char *condition_leg_name(const struct context *context, unsigned leg, char ret_name[LEG_NAME_BYTES])
@@ -285,7 +285,10 @@ const char *condition_leg_name(const struct context *context, unsigned leg, char
 	const char *path = disks_get(context, leg)->path, *wwid = disks_get(context, leg)->wwid;
 	unsigned number = context_number(context, leg);
 
-	if (*wwid == '\0')
+	if (*path == '\0' && *disks_last_name(context, leg) != '\0')
+		(void)snprintf(ret_name, LEG_NAME_BYTES, "leg %u (last seen as %s)", number,
+			       disks_last_name(context, leg));
+	else if (*wwid == '\0')
 		(void)snprintf(ret_name, LEG_NAME_BYTES, *path == '\0' ? "leg %u" : "leg %u (%s)", number,
 			       path);
 	else
@@ -375,12 +378,15 @@ static bool gives_up_disk(enum advice advice)
 	       advice == ADVICE_REVERSE_FAILURE || advice == ADVICE_SCAN_OR_DEGRADED;
 }
 
-static void append_evidence(const struct context *context, char text[STATUS_TEXT_BYTES])
+static void add_evidence(const struct context *context, struct status_trouble *trouble)
 {
-	size_t used = strlen(text);
+	const struct evidence evidence = evidence_judge(context, evidence_legs(context), true);
+	size_t used = strlen(trouble->text);
+	char help[STATUS_TEXT_BYTES];
 
-	(void)snprintf(text + used, STATUS_TEXT_BYTES - used, ". %s",
-		       evidence_text(evidence_judge(context, evidence_legs(context), true)).text);
+	(void)snprintf(trouble->text + used, STATUS_TEXT_BYTES - used, ". %s", evidence_text(evidence).text);
+	memcpy(help, trouble->help, sizeof(help));
+	status_help(trouble, "%s%s", evidence_first_step(evidence).text, help);
 }
 
 void condition_describe(const struct context *context, struct condition condition,
@@ -393,7 +399,7 @@ void condition_describe(const struct context *context, struct condition conditio
 	expand(context, &condition, CONDITIONS[condition.code].sentence, trouble->text);
 	expand(context, &condition, advice != NULL ? advice : "", trouble->help);
 	if (gives_up_disk(condition.advice))
-		append_evidence(context, trouble->text);
+		add_evidence(context, trouble);
 }
 
 const char *condition_text(const struct context *context, struct condition condition)

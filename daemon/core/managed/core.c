@@ -82,9 +82,9 @@ void core_recall_modes(struct core *core, node_id_t node, fencing_set_t modes)
 		probes_add_modes(&core->host, node, (struct known_modes){.former = modes});
 }
 
-bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES])
+bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES], const struct last_names *names)
 {
-	return records_load(&core->host, sector);
+	return records_load(&core->host, sector, names);
 }
 
 bool core_serves(struct core *core, const char *uuid)

@@ -55,7 +55,8 @@ void core_free(struct core *core);
 
 /* Before the first event: what earlier daemons have kept. The second returns false for a damaged or foreign record. */
 void core_recall_modes(struct core *core, node_id_t node, fencing_set_t modes);
-bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES]);
+bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES],
+			const struct last_names *names);
 
 /* Never fails, never blocks. What `event` points to is borrowed for the call. */
 void core_step(struct core *core, const struct event *event, struct effects *ret_effects);

@@ -77,11 +77,16 @@ static void count_regions(const struct mirror *mirror, struct status_mirror *sta
 static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, uint64_t wait_ns)
 {
 	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *disk = disks_get(context, leg);
+	bool is_closed = context_has_superblock(context) && context->superblock.legs[leg].state != LEG_OUT &&
+			 disk->handle == 0;
 
-	if (disks_is_rejected(context, leg))
+	if (disks_is_rejected(context, leg) || (is_closed && disks_rejection(context, leg) != DISK_INTACT))
 		return LEG_FAULT_REJECTED;
 	if (wait_ns >= IO_OUTAGE_NS)
 		return LEG_FAULT_HUNG;
+	if (is_closed && disk->fit.misfit == MISFIT_NONE)
+		return LEG_FAULT_MISSING;
 	if (io_health_leg_has_errors(mirror_io_health(mirror), leg) && !disks_has_conflict(context, leg))
 		return LEG_FAULT_ERRORS;
 	return leg_set_has(leg_change_failing(&context->superblock.proposal), leg) &&
@@ -97,6 +102,7 @@ static void fill_io(const struct mirror *mirror, uint64_t now_ns, struct status_
 							 now_ns);
 
 	status->waiting_requests = requests.count;
+	status->blocked_by = requests.blocked_by;
 	status->oldest_wait_ns = io_health_wait_ns(mirror_io_health(mirror), now_ns);
 	if (requests.count > 0 && request_wait_ns > status->oldest_wait_ns)
 		status->oldest_wait_ns = request_wait_ns;
@@ -125,6 +131,9 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 		/* A leg that is out keeps its path until core_forget_stale_paths() finds the device gone. */
 		(void)snprintf(ret->path, sizeof(ret->path), "%s", disk->path);
 		memcpy(ret->wwid, disk->wwid, sizeof(ret->wwid));
+		if (*disk->path == '\0')
+			(void)snprintf(ret->last_name, sizeof(ret->last_name), "%s",
+				       disks_last_name(context, leg));
 		if (disk->handle != 0) {
 			ret->major = disk->major;
 			ret->minor = disk->minor;
@@ -251,6 +260,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->unreadable_regions = verify_unreadable_regions(&copier->verify);
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
 	status->lost_writes_s = mirror_lost_writes_s(mirror);
+	status->mailed = mirror_upkeep(mirror)->outage.mailed;
 	status->upkeep = context->superblock.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
 	status->upkeep.verify.mismatched_regions =
@@ -348,7 +358,7 @@ struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 	status->slot_writes = core->host.slot_writes;
 	status->header_reads = core->host.header_reads;
 	status->records_are_unwritable = records_any_is_unwritable(&core->host, now_ns);
-	refusals_describe(&core->host, status);
+	refusals_describe(&core->host, now_ns, status);
 	fill_nodes(core, status);
 	fill_options(core, status);
 	diagnose_node(&core->host, status);
@@ -406,8 +416,9 @@ const char *status_reason_name(enum status_reason reason)
 const char *leg_fault_name(enum leg_fault fault)
 {
 	static const char *const NAMES[] = {
-	    [LEG_FAULT_NONE] = "none",	     [LEG_FAULT_HUNG] = "hung",		[LEG_FAULT_ERRORS] = "errors",
-	    [LEG_FAULT_FAILING] = "failing", [LEG_FAULT_REJECTED] = "rejected",
+	    [LEG_FAULT_NONE] = "none",	       [LEG_FAULT_HUNG] = "hung",
+	    [LEG_FAULT_ERRORS] = "errors",     [LEG_FAULT_FAILING] = "failing",
+	    [LEG_FAULT_REJECTED] = "rejected", [LEG_FAULT_MISSING] = "missing",
 	};
 
 	return NAMES[fault];

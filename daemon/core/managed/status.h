@@ -57,6 +57,7 @@ enum leg_fault {
 	LEG_FAULT_ERRORS,   /* I/O on it fails on this node */
 	LEG_FAULT_FAILING,  /* it goes out as soon as all nodes have agreed */
 	LEG_FAULT_REJECTED, /* its disk has failed the heartbeat check */
+	LEG_FAULT_MISSING,  /* this node has not found its disk */
 };
 
 /* What this node's site could do alone. The words (site_state_name()) never change. */
@@ -98,7 +99,8 @@ struct status_leg {
 	bool has_had_read_errors;
 	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
-	uint32_t major, minor; /* 0:0: this daemon has it not open */
+	char last_name[sizeof(((struct last_name *)0)->text)]; /* only without a path; empty: not known */
+	uint32_t major, minor;				       /* 0:0: this daemon has it not open */
 	struct uuid disk;
 	enum leg_state state;
 	uint64_t since_s; /* 0: since the mirror was made */
@@ -160,7 +162,11 @@ struct status_mirror {
 	struct status_spares spares;
 	struct status_forecast safe_start;			    /* only while it is active */
 	char healing_failures[HEAL_METHODS_END][STATUS_TEXT_BYTES]; /* on any node; empty: none */
-	uint32_t waiting_requests;				    /* of this node's kernel */
+	uint64_t mailed;					    /* see outage.h */
+	uint64_t loss_s; /* when a leg was last lost; 0: never. The core does not know these two */
+	char loss_text[STATUS_TEXT_BYTES];
+	node_id_t blocked_by;	      /* whose resync a request waits for; NODE_NONE: none */
+	uint32_t waiting_requests;    /* of this node's kernel */
 	uint64_t oldest_wait_ns;      /* of such a request, or of I/O on the mirror or its legs; 0: none */
 	uint64_t backlog_ns;	      /* how long writes queue behind others while the disks work */
 	uint64_t stranded_ns;	      /* for how long I/O has been suspended here while another node serves */
@@ -176,7 +182,7 @@ struct status_mirror {
 	unsigned active_count;
 };
 
-/* An activation that was refused for lack of a disk, or for its name. */
+/* An activation that has failed. */
 struct status_refusal {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;

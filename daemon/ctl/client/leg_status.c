@@ -39,6 +39,7 @@ static struct leg decode_leg(struct json_object *mirror, unsigned number)
 	(void)snprintf(leg.device, sizeof(leg.device), "%s", member_text(object, "device"));
 	(void)snprintf(leg.device_number, sizeof(leg.device_number), "%s", member_text(object, "number"));
 	(void)snprintf(leg.wwid, sizeof(leg.wwid), "%s", member_text(object, "wwid"));
+	(void)snprintf(leg.last_name, sizeof(leg.last_name), "%s", member_text(object, "last_seen_as"));
 	if (strcmp(member_text(object, "fault"), "none") != 0)
 		(void)snprintf(leg.fault, sizeof(leg.fault), "%s", member_text(object, "fault"));
 	return leg;
@@ -59,6 +60,15 @@ leg_set_t legs_in_state(const struct legs *legs, enum leg_state state)
 
 	for (unsigned number = 0; number < legs->count; number++)
 		numbers |= legs->items[number].state == state ? leg_bit(number) : 0;
+	return numbers;
+}
+
+leg_set_t legs_missing(const struct legs *legs)
+{
+	leg_set_t numbers = 0;
+
+	for (unsigned number = 0; number < legs->count; number++)
+		numbers |= strcmp(legs->items[number].fault, "missing") == 0 ? leg_bit(number) : 0;
 	return numbers;
 }
 

@@ -22,7 +22,8 @@ struct leg {
 	char device[LEG_TEXT_BYTES]; /* empty if it is gone, or the daemon was started after the leg failed */
 	char device_number[32];	     /* "8:16", while the daemon has it open */
 	char wwid[LEG_TEXT_BYTES];
-	char fault[24]; /* of a leg that is not out, such as "hung"; empty: none */
+	char last_name[LEG_TEXT_BYTES / 2]; /* in place of the device */
+	char fault[24];			    /* of a leg that is not out, such as "hung"; empty: none */
 
 	/* Set by commands that search the disks: the one that the daemon uses. NULL if it is out or not found. */
 	const struct labelled_disk *in_use;
@@ -39,6 +40,7 @@ struct legs {
 struct legs legs_decode(struct json_object *mirror);
 
 leg_set_t legs_in_state(const struct legs *legs, enum leg_state state);
+leg_set_t legs_missing(const struct legs *legs); /* on this node, and not out */
 
 /* The leg, in whatever state, that was added to replace this one; NULL if there is none. */
 const struct leg *legs_replacement_of(const struct legs *legs, unsigned number);

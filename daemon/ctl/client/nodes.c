@@ -107,8 +107,12 @@ void nodes_name_in_texts(struct json_object *status)
 		return;
 	name_in_text(&names, &mention, status);
 	for (const char *const *list = LISTS; *list != NULL; list++)
-		for (size_t i = 0; i < array_count(member(status, *list)); i++)
-			name_in_text(&names, &mention, json_object_array_get_idx(member(status, *list), i));
+		for (size_t i = 0; i < array_count(member(status, *list)); i++) {
+			struct json_object *item = json_object_array_get_idx(member(status, *list), i);
+
+			name_in_text(&names, &mention, item);
+			name_in_text(&names, &mention, member(item, "last_loss"));
+		}
 	regfree(&mention);
 }
 

@@ -18,7 +18,8 @@
 #include "daemon/ctl/disks/slots.h"
 #include "daemon/port/system/tool_lock.h"
 
-#define DEACTIVATE_ADVICE "Next, on each node: mirrorlogctl deactivate %s"
+#define DEACTIVATE_ADVICE                                                                                    \
+	"Next, disable its resource in Pacemaker, or else on each node: mirrorlogctl deactivate %s"
 
 /* The group learns of a deactivation a moment after that command has returned. */
 #define CLUSTER_TRIES	 20

@@ -171,6 +171,8 @@ const struct command command_table[] = {
      .example = "data /dev/sdb"},
     {"dump", command_dump, NAME_NONE, GROUP_RESCUE, .is_query = true,
      .summary = "print the daemon's last messages", .details = "This also works after a crash."},
+    {"trace on", command_trace_on, NAME_NONE, GROUP_RESCUE, .summary = "log the trace of mirrorlogd -D"},
+    {"trace off", command_trace_off, NAME_NONE, GROUP_RESCUE, .summary = "end that trace"},
     {"events", command_events, NAME_NONE, GROUP_MONITORING, .is_query = true,
      .summary = "print the state and each change as JSON lines"},
     {"metrics", command_metrics, NAME_NONE, GROUP_MONITORING, .is_query = true,

@@ -146,17 +146,32 @@ void status_refusals_print(FILE *out, struct json_object *status, const char *na
 	}
 }
 
+static void add_nodes(char *text, size_t size, const char *label, const char *nodes)
+{
+	if (*nodes != '\0')
+		(void)snprintf(text + strlen(text), size - strlen(text), "; %s %s", label, nodes);
+}
+
 /* This line names every node, because the tables and the advice have only IDs. */
 static void members_print(FILE *out, struct json_object *status, const struct node_names *names)
 {
-	char text[3 * NODES_TEXT_BYTES], members[NODES_TEXT_BYTES], others[NODES_TEXT_BYTES];
+	static const char *const GROUPS[][2] = {{"members", "daemons run on nodes"},
+						{"stopped_nodes", "stopped on"},
+						{"lost_nodes", "LOST:"}};
+	char text[5 * NODES_TEXT_BYTES], nodes[NODES_TEXT_BYTES];
+	struct json_object *known = json_object_new_array();
 
-	(void)nodes_except(names, member(status, "members"), others);
-	(void)snprintf(text, sizeof(text), "node %s, %s; daemons run on nodes %s%s%s",
-		       member_node(names, status, "node").text,
-		       member_flag(status, "quorate") ? "quorate" : "NO QUORUM",
-		       nodes_named(names, member(status, "members"), " ", members),
-		       *others == '\0' ? "" : "; no contact with ", others);
+	(void)snprintf(text, sizeof(text), "node %s, %s", member_node(names, status, "node").text,
+		       member_flag(status, "quorate") ? "quorate" : "NO QUORUM");
+	for (size_t i = 0; i < sizeof(GROUPS) / sizeof(GROUPS[0]); i++) {
+		struct json_object *group = member(status, GROUPS[i][0]);
+
+		add_nodes(text, sizeof(text), GROUPS[i][1], nodes_named(names, group, " ", nodes));
+		for (size_t k = 0; k < array_count(group); k++)
+			json_object_array_add(known, json_object_get(json_object_array_get_idx(group, k)));
+	}
+	add_nodes(text, sizeof(text), "no contact with", nodes_except(names, known, nodes));
+	json_object_put(known);
 	fold_print(out, names->count > 0 ? fold_width(out) : 0, 0, text);
 }
 
@@ -183,6 +198,8 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 		next_print(out, "make /var/lib/mirrorlogd writable");
 	}
 	status_refusals_print(out, status, NULL, now);
+	if (member_flag(status, "tracing"))
+		fprintf(out, "the trace is on\n");
 	if (member_flag(status, "copy_paused")) {
 		fprintf(out, "resync is paused on all nodes\n");
 		next_print(out, "mirrorlogctl copy resume");
@@ -210,13 +227,19 @@ static const char *sync_text(struct json_object *status, struct json_object *mir
 			     char ret_text[CELL_BYTES])
 {
 	uint64_t regions = member_number(mirror, "regions"), dirty = member_number(mirror, "dirty_regions");
-	uint64_t missed = has_leg_out(mirror) ? member_number(mirror, "marked_regions") : 0; /* by that leg */
+	const struct legs legs = legs_decode(mirror);
 
-	/* Nobody has read yet what a vanished node was writing. */
-	if (regions == 0 || (dirty == 0 && strcmp(member_text(mirror, "reason"), "fencing") == 0))
+	/* Nobody has read yet what a vanished node was writing, or what a missing disk has. */
+	if (regions == 0 || (dirty == 0 && strcmp(member_text(mirror, "reason"), "fencing") == 0) ||
+	    legs_missing(&legs) != 0)
 		return "unknown";
-	missed = missed > regions - dirty ? regions - dirty : missed;
-	return progress_text(regions - dirty - missed, regions,
+	/* A percentage would look like a rebuild. */
+	if (legs_in_state(&legs, LEG_OUT) != 0 && legs_in_state(&legs, LEG_BUILDING) == 0) {
+		(void)snprintf(ret_text, CELL_BYTES, "%u of %u legs",
+			       leg_set_count(legs_in_state(&legs, LEG_GOOD)), legs.count);
+		return ret_text;
+	}
+	return progress_text(regions - dirty, regions,
 			     (unsigned __int128)dirty * member_number(mirror, "region_bytes"),
 			     progress_expected_rate(status, false, member_number(mirror, "copy_bytes_per_s")),
 			     ret_text);
@@ -238,6 +261,10 @@ static const char *legs_text(struct json_object *mirror, bool with_disks, char r
 		if (with_disks) {
 			text_append(ret_text, *leg->device == '\0' ? name : leg->device);
 			text_append(ret_text, " ");
+		}
+		if (leg_set_has(legs_missing(&legs), leg->number)) {
+			text_append(ret_text, "MISSING");
+			continue;
 		}
 		text_append(ret_text, leg->state == LEG_OUT ? "OUT" : leg_state_name(leg->state));
 		if (*leg->fault != '\0') {
@@ -437,27 +464,11 @@ static void spare_notes(struct table *table, struct json_object *mirror)
 	table_advice(table, member_text(mirror, "spare_help"));
 }
 
-static void crash_note(struct table *table, struct json_object *mirror)
-{
-	uint64_t bytes = member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes");
-	const struct legs legs = legs_decode(mirror);
-	unsigned failed = leg_set_count(legs_in_state(&legs, LEG_OUT));
-	char size[SIZE_TEXT_BYTES];
-
-	if (bytes > 0 && (failed == 0 || legs.count - failed > 1))
-		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
-}
-
 /* This note and the next ones come last, because the resource agent takes the first one for the reason of a state. */
 static void format_note(struct table *table, struct json_object *mirror)
 {
-	uint64_t version = member_number(mirror, "format_version");
-
-	if (version == 1)
+	if (member_number(mirror, "format_version") == 1)
 		table_note(table, "format 1");
-	else if (version > 1)
-		table_note(table, "format %" PRIu64 ", epoch %" PRIu64, version,
-			   member_number(mirror, "epoch"));
 }
 
 static void site_notes(struct table *table, struct json_object *mirror, const struct node_names *names)
@@ -529,13 +540,14 @@ static void wwid_note(struct table *table, struct json_object *mirror)
 	char text[CELL_BYTES] = "", name[48];
 
 	for (size_t i = 0; i < legs.count; i++) {
-		const char *wwid = legs.items[i].wwid;
+		const char *wwid = legs.items[i].wwid, *last = legs.items[i].last_name;
 
-		if (*wwid == '\0')
+		if (*wwid == '\0' && *last == '\0')
 			continue;
-		(void)snprintf(name, sizeof(name), "%sleg %zu: WWID ", *text == '\0' ? "" : ", ", i);
+		(void)snprintf(name, sizeof(name), "%sleg %zu: %s ", *text == '\0' ? "" : ", ", i,
+			       *wwid != '\0' ? "WWID" : "last seen as");
 		text_append(text, name);
-		text_append(text, wwid);
+		text_append(text, *wwid != '\0' ? wwid : last);
 	}
 	if (*text != '\0')
 		table_note(table, "%s", text);
@@ -568,7 +580,6 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	lost_writes_notes(table, mirror);
 	spare_notes(table, mirror);
 	verify_note(table, mirror, names);
-	crash_note(table, mirror);
 	format_note(table, mirror);
 	site_notes(table, mirror, names);
 	source_notes(table, mirror);

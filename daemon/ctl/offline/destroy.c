@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl destroy: the disks of a mirror belong to nobody any more. */
+#include <stdio.h>
+
 #include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/client/records.h"
 #include "daemon/ctl/disks/expected.h"
@@ -28,6 +30,8 @@ static bool destroy(const struct arguments *arguments, const struct found_mirror
 		    (arguments->force || stranding_is_excluded(arguments, mirror)) && erase_claimed(&guard);
 
 	guard_end(&guard);
+	if (good)
+		printf("%s is destroyed. Its data was not erased\n", mirror->current->label.name);
 	for (unsigned leg = 0; leg < LEGS && good; leg++)
 		if (leg_set_has(mirror->missing, leg))
 			(void)complain("leg %u is missing. If its disk comes back: mirrorlogctl destroy %s",

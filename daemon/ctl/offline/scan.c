@@ -102,7 +102,7 @@ static void disk_add(struct table *table, const struct found_mirror *mirror, con
 		    : replaced ? "replaced"
 			       : leg_state_name(speaker->legs[leg].state),
 		    NULL);
-	table_cell(table, "%" PRIu64, disk->label.generation);
+	table_cell(table, "%" PRIu64, generation_epoch(disk->label.generation));
 	table_cell(table, "%s", mirror->uuid);
 	if (disk->wwid[0] != '\0')
 		table_cell(table, "%s", disk->wwid);
@@ -123,7 +123,9 @@ static void mirror_add(struct table *table, const struct found_disks *found,
 			table_row(table);
 			table_cell(table, "%s", speaker->name);
 			table_cell(table, "%u", number);
-			table_cells(table, "(missing)", "", leg_state_name(speaker->legs[leg].state), NULL);
+			table_cells(table, "(missing)", "",
+				    speaker->legs[leg].state == LEG_OUT ? leg_state_name(LEG_OUT) : "missing",
+				    NULL);
 		}
 	}
 	FOR_DISKS (disk, mirror->disks)
@@ -169,8 +171,7 @@ enum exit_status command_scan(const struct arguments *arguments)
 		printf("no disk of this node belongs to a mirror\n");
 	} else {
 		table_row(&table);
-		table_cells(&table, "MIRROR", "LEG", "DISK", "SIZE", "STATE", "GENERATION", "UUID", "WWID",
-			    NULL);
+		table_cells(&table, "MIRROR", "LEG", "DISK", "SIZE", "STATE", "EPOCH", "UUID", "WWID", NULL);
 	}
 	FOR_FOUND_MIRRORS (mirror, &found) {
 		mirror_add(&table, &found, mirror);

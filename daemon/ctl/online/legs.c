@@ -311,7 +311,10 @@ enum exit_status leg_build(const struct arguments *arguments, const struct legs 
 	if (status != STATUS_GOOD)
 		return status;
 	if ((replaced & ~legs_in_state(legs, LEG_OUT)) == 0)
-		printf("leg %u of %s is being rebuilt. Next: mirrorlogctl status\n", leg, name);
+		printf("leg %u of %s is being rebuilt%s. Next: mirrorlogctl status\n", leg, name,
+		       leg < legs->count && uuid_equal(disk, &legs->items[leg].disk)
+			   ? " where it may have missed writes"
+			   : " in full");
 	else
 		printf("leg %u of %s is being rebuilt, and then takes the place of leg %u. The previous disk "
 		       "is in use until then. Next: mirrorlogctl %s %s\n",

@@ -27,9 +27,10 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 			       "data is not needed: mirrorlogctl replace %s %s %s --wipe",
 			       word, leg->number, name, leg->word.text, shell_word(word, "DISK").text);
 	else
-		(void)complain("no disk of this node has the superblock of %s. If it is lost: mirrorlogctl "
-			       "replace %s %s NEWDISK",
-			       word, name, leg->word.text);
+		(void)complain(
+		    "this node cannot find or read the disk of leg %u. Check its paths. If it is lost: "
+		    "mirrorlogctl replace %s %s NEWDISK",
+		    leg->number, name, leg->word.text);
 	return NULL;
 }
 

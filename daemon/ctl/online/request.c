@@ -160,6 +160,20 @@ enum exit_status command_grow(const struct arguments *arguments)
 			: ask_about_mirror(arguments, CONTROL_GROW);
 }
 
+enum exit_status command_trace_on(const struct arguments *arguments)
+{
+	enum exit_status status = ask(arguments, &(struct control_request){.type = CONTROL_TRACE_ON});
+
+	if (status == STATUS_GOOD)
+		puts("the trace is on until `trace off` or a restart. Next: journalctl -f -t mirrorlogd");
+	return status;
+}
+
+enum exit_status command_trace_off(const struct arguments *arguments)
+{
+	return ask(arguments, &(struct control_request){.type = CONTROL_TRACE_OFF});
+}
+
 enum exit_status command_copy_pause(const struct arguments *arguments)
 {
 	return ask(arguments, &(struct control_request){.type = CONTROL_COPY_PAUSE});

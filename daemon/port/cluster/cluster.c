@@ -281,6 +281,16 @@ const struct listed_nodes *cluster_listed_nodes(const struct cluster *cluster)
 	return &cluster->listed;
 }
 
+struct departures cluster_departures(const struct cluster *cluster)
+{
+#ifdef HAVE_COROSYNC
+	if (cluster->cpg != NULL)
+		return cpg_port_departures(cluster->cpg);
+#endif
+	(void)cluster;
+	return (struct departures){0};
+}
+
 node_id_t cluster_new_node_id(const struct cluster *cluster)
 {
 #ifdef HAVE_COROSYNC

@@ -16,6 +16,7 @@
 
 #include "daemon/port/cluster/fencer.h"
 #include "daemon/port/port.h"
+#include "protocol/node_set.h"
 
 /* Which of a node's two DLM locks is meant. */
 enum fence_lock { FENCE_LOCK_MANAGED, FENCE_LOCK_EXTERNAL, FENCE_LOCKS };
@@ -58,6 +59,12 @@ node_id_t cluster_new_node_id(const struct cluster *cluster);
 
 /* What fencing waits for, a sentence that is valid until the next event; NULL: nothing. */
 const char *cluster_fencing_trouble(const struct cluster *cluster);
+
+/* How each node has last left the group: with its corosync, or because only its daemon ended. It may be back. */
+struct departures {
+	node_set_t down, ended;
+};
+struct departures cluster_departures(const struct cluster *cluster);
 
 /* Corosync's node list as it was last read, or an empty one. Only for the group of managed mirrors. */
 const struct listed_nodes *cluster_listed_nodes(const struct cluster *cluster);

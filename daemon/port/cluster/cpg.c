@@ -78,6 +78,7 @@ struct cpg_port {
 	struct nodes told; /* as the core knows it */
 	struct nodes came_again; /* members of `told` that have lost what was said since */
 	bool told_quorate;
+	struct departures departures;
 
 	/* The frame that the core sent last, with its head. */
 	uint8_t *frame;
@@ -388,6 +389,10 @@ static void group_change(struct cpg_port *cpg, const struct cpg_address *members
 	for (size_t i = 0; i < joined_count; i++)
 		if (nodes_has(&cpg->told, joined[i].nodeid))
 			nodes_add(&cpg->came_again, joined[i].nodeid);
+	for (size_t i = 0; i < left_count; i++) {
+		node_set_put(&cpg->departures.down, left[i].nodeid, left[i].reason == CPG_REASON_NODEDOWN);
+		node_set_put(&cpg->departures.ended, left[i].nodeid, left[i].reason != CPG_REASON_NODEDOWN);
+	}
 	cpg->members.count = 0;
 	for (size_t i = 0; i < member_count; i++)
 		nodes_add(&cpg->members, members[i].nodeid);
@@ -419,6 +424,11 @@ static void on_ring(cpg_handle_t handle, struct cpg_ring_id ring, uint32_t membe
 bool cpg_port_is_without(const struct cpg_port *cpg, node_id_t node)
 {
 	return cpg->ring.seq != 0 && !nodes_has(&cpg->ring_members, node);
+}
+
+struct departures cpg_port_departures(const struct cpg_port *cpg)
+{
+	return cpg->departures;
 }
 
 node_id_t cpg_port_new_id(const struct cpg_port *cpg)

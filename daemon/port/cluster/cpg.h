@@ -10,7 +10,7 @@
 #ifndef DAEMON_PORT_CPG_H
 #define DAEMON_PORT_CPG_H
 
-#include "daemon/port/port.h"
+#include "daemon/port/cluster/cluster.h"
 
 #define CPG_PORT_GROUP		"mirrorlogd"
 #define CPG_PORT_EXTERNAL_GROUP "mirrorlogd-external"
@@ -49,6 +49,8 @@ void cpg_port_flush(struct cpg_port *cpg);
 
 /* True when corosync runs here, and its ring does not have that node. */
 bool cpg_port_is_without(const struct cpg_port *cpg, node_id_t node);
+
+struct departures cpg_port_departures(const struct cpg_port *cpg);
 
 /* See cluster_new_node_id(). */
 node_id_t cpg_port_new_id(const struct cpg_port *cpg);

@@ -136,6 +136,10 @@ static struct json_object *request_answer(struct client *client, const struct co
 		return answer_status(control, status);
 	if (status->starting)
 		return answer_starting(&status->trouble);
+	if (request->type == CONTROL_TRACE_ON || request->type == CONTROL_TRACE_OFF) {
+		control->source.set_trace(control->config.sink.context, request->type == CONTROL_TRACE_ON);
+		return answer_result(0, "", RESULT(RESULT_NONE));
+	}
 	if (is_for_external_tables(request->type))
 		return answer_result(ask_external(client, request), client->external_text,
 				     RESULT(RESULT_NONE));

@@ -29,6 +29,7 @@ struct control_source {
 	 * errno, and a text for the user, which may be empty. */
 	int (*external_command)(void *context, const struct control_request *request,
 				char ret_text[CONTROL_TEXT_BYTES]);
+	void (*set_trace)(void *context, bool is_on);
 };
 
 struct control;

@@ -37,7 +37,7 @@ struct stderr_lines {
 /* A process has one log. */
 static pthread_mutex_t line_mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool stderr_at_start;
-static int32_t stderr_target;
+static int32_t stderr_target, syslog_target = -1;
 static struct stderr_lines stderr_lines = {.pipe_fd = -1};
 static struct syslog_socket syslog_lines = {.fd = -1};
 static struct recorder recorder;
@@ -163,7 +163,8 @@ static void on_syslog_line(int32_t target, struct qb_log_callsite *site, struct 
 {
 	(void)target;
 	(void)when;
-	syslog_socket_write(&syslog_lines, SYSLOG_SOCKET_PATH, site->priority, line);
+	syslog_socket_write(&syslog_lines, SYSLOG_SOCKET_PATH,
+			    site->priority < LOG_DEBUG ? site->priority : LOG_DEBUG, line);
 }
 
 static int custom_start(qb_log_logger_fn line_fn, const char *format, uint8_t priority, int32_t *ret_target)
@@ -179,11 +180,9 @@ static int custom_start(qb_log_logger_fn line_fn, const char *format, uint8_t pr
 
 static int syslog_start(void)
 {
-	int32_t target;
-
 	tzset(); /* reads a file, once */
 	syslog_socket_init(&syslog_lines);
-	return custom_start(on_syslog_line, "%b", LOG_INFO, &target);
+	return custom_start(on_syslog_line, "%b", LOG_INFO, &syslog_target);
 }
 
 static int stderr_start(bool debug)
@@ -246,6 +245,7 @@ void log_stop(void)
 	recorder_close(&recorder);
 	stderr_stop();
 	syslog_socket_close(&syslog_lines);
+	syslog_target = -1;
 }
 
 void log_write(int priority, const char *format, ...)
@@ -269,10 +269,20 @@ void log_trace(const char *line)
 	log_write(LOG_TRACE, "%s", line);
 }
 
+void log_set_tracing(bool is_on)
+{
+	pthread_mutex_lock(&line_mutex);
+	if (syslog_target >= 0)
+		(void)target_start(syslog_target, is_on ? LOG_TRACE : LOG_INFO);
+	pthread_mutex_unlock(&line_mutex);
+}
+
 unsigned log_backlog_percent(void)
 {
 	int bytes = 0;
 
+	if (syslog_target >= 0)
+		return syslog_socket_backlog_percent(&syslog_lines);
 	if (stderr_lines.pipe_bytes <= 0 || ioctl(stderr_lines.pipe_fd, FIONREAD, &bytes) != 0)
 		return 0;
 	return (unsigned)(100 * bytes / stderr_lines.pipe_bytes);

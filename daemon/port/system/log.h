@@ -34,10 +34,13 @@ void log_stop(void);
  * printable, so that a path or a UUID cannot forge a line or control a terminal. */
 void log_write(int priority, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* The same below LOG_DEBUG. The line goes only to stderr, so that it displaces nothing in the flight recorder. */
+/* The same below LOG_DEBUG. The flight recorder omits the line, so that it displaces nothing there. */
 void log_trace(const char *line);
 
-/* How full the queue to stderr is. Main thread. */
+/* Whether syslog also gets the lines below LOG_INFO. Main thread. */
+void log_set_tracing(bool is_on);
+
+/* How full the queue to stderr or syslog is. Main thread. */
 unsigned log_backlog_percent(void);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <syslog.h>
@@ -89,4 +90,15 @@ void syslog_socket_write(struct syslog_socket *log, const char *path, int priori
 	}
 	if (!datagram_send(log, path, priority, line))
 		log->dropped++;
+}
+
+unsigned syslog_socket_backlog_percent(const struct syslog_socket *log)
+{
+	int bytes = 0, room = 0;
+	socklen_t size = sizeof(room);
+
+	if (ioctl(log->fd, TIOCOUTQ, &bytes) != 0 ||
+	    getsockopt(log->fd, SOL_SOCKET, SO_SNDBUF, &room, &size) != 0 || room <= 0)
+		return 0;
+	return (unsigned)(100 * (int64_t)bytes / room);
 }

@@ -25,4 +25,7 @@ void syslog_socket_write(struct syslog_socket *log, const char *path, int priori
 
 void syslog_socket_close(struct syslog_socket *log);
 
+/* How much of the send buffer holds lines that were not read yet. */
+unsigned syslog_socket_backlog_percent(const struct syslog_socket *log);
+
 #endif

@@ -77,12 +77,11 @@ static bool explain_creation(const struct mirror *mirror, struct status_mirror *
 
 static bool explain_stall(const struct mirror *mirror, struct status_mirror *status)
 {
-	node_id_t blocked_by = mirror_requests(mirror).blocked_by;
-
 	if (status->oldest_wait_ns < IO_OUTAGE_NS)
 		return false;
-	if (blocked_by != NODE_NONE)
-		return explain(mirror, status, CONDITION(CONDITION_LOCKED_REGION, .node = blocked_by));
+	if (status->blocked_by != NODE_NONE)
+		return explain(mirror, status,
+			       CONDITION(CONDITION_LOCKED_REGION, .node = status->blocked_by));
 	if (io_health_is_suspended(mirror_io_health(mirror)))
 		return explain(mirror, status, CONDITION(CONDITION_SUSPENDED));
 	return explain(mirror, status, CONDITION(CONDITION_STALLED));

@@ -6,16 +6,16 @@
 #include "common/shell_word.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/upkeep/outage.h"
+#include "daemon/core/managed/upkeep/upkeep.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
-/* The node that has seen the disk fail knows why. Once it has left, only the superblock's flag remains. */
+/* Once all daemons that knew the cause have ended, only the superblock's flag remains. */
 static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160])
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
-	const struct report *witness = outage_witness(context, leg);
+	const char *heard = mirror_upkeep(mirror)->outage.legs[leg].text;
 
 	ret_why[0] = '\0';
 	if (uuid_is_zero(&context->superblock.legs[leg].disk))
@@ -24,9 +24,8 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 		(void)snprintf(ret_why, 160, ": split brain, its disk was modified independently");
 	else if (disk->failure != NULL)
 		(void)snprintf(ret_why, 160, ": %s", disk->failure);
-	else if (witness != NULL)
-		(void)snprintf(ret_why, 160, ": node %u reports: %s", witness->node,
-			       witness->outage.causes[leg]);
+	else if (*heard != '\0')
+		(void)snprintf(ret_why, 160, ": %s", heard);
 	else if (leg_set_has(context->superblock.upkeep.failed_by_error, leg))
 		(void)snprintf(ret_why, 160, ": its disk had an error, or was missing");
 	else if (disk->failed_by != NODE_NONE)
@@ -49,11 +48,11 @@ static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
 	return superblock_source_saw_failure(&of_source, leg);
 }
 
-/* Only the node that took the leg out may know that its disk was rejected. */
 static enum advice advice_for_failed_leg(const struct mirror *mirror, unsigned leg)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
+	const struct hearsay *heard = &mirror_upkeep(mirror)->outage.legs[leg];
 
 	if (!context->host->quorate)
 		return ADVICE_REBUILD_NEEDS_QUORUM;
@@ -65,16 +64,15 @@ static enum advice advice_for_failed_leg(const struct mirror *mirror, unsigned l
 		return ADVICE_AWAIT_REMOVAL;
 	if (*mirror_diverged_disk(mirror, leg) != '\0')
 		return ADVICE_RESCUE;
-	if (disk_health_rejection(&disk->health) != DISK_INTACT)
+	if (disk_health_rejection(&disk->health) != DISK_INTACT ||
+	    (*heard->text != '\0' && heard->is_rejected))
 		return ADVICE_REBUILD_REJECTED;
 	if (!may_be_re_added(&context->superblock, leg))
 		return ADVICE_REPLACE;
 	if (ranking_disk_is_needed(&context->superblock, leg))
 		return ADVICE_RE_ADD_LAST_COPY;
 	if (context->superblock.legs[leg].replaces != 0)
-		return ADVICE_REMOVE_OR_RE_ADD;
-	if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
-		return ADVICE_ASK_WITNESS;
+		return ADVICE_RE_ADD_OR_REMOVE;
 	return ADVICE_DEFAULT;
 }
 
@@ -82,15 +80,13 @@ static void explain_failed_leg(const struct mirror *mirror, unsigned leg, struct
 {
 	const struct context *context = mirror_context(mirror);
 	const struct shell_word diverged = shell_word(mirror_diverged_disk(mirror, leg), "DISK");
-	enum advice advice = advice_for_failed_leg(mirror, leg);
-	node_id_t advised_node = advice == ADVICE_REBUILD_NEEDS_NODE ? unready_node(context)
-								     : disks_get(context, leg)->failed_by;
 	char why[160];
 
 	why_out(mirror, leg, why);
 	(void)explain(mirror, status,
-		      CONDITION(CONDITION_LEG_OUT, .leg = leg, .detail = why, .advice = advice,
-				.count = advised_node, .remedy = diverged.text));
+		      CONDITION(CONDITION_LEG_OUT, .leg = leg, .detail = why,
+				.advice = advice_for_failed_leg(mirror, leg), .count = unready_node(context),
+				.remedy = diverged.text));
 }
 
 void explain_each_leg_out(const struct mirror *mirror, struct status_mirror *status)

@@ -112,6 +112,16 @@ static void take_name(const struct context *context)
 			  namesake_hash_disks(wwids, count));
 }
 
+static void name_disks(const struct context *context)
+{
+	for (leg_set_t legs = disks_present(context); legs != 0; legs &= legs - 1) {
+		const struct leg_disk *disk = disks_get(context, leg_set_first(legs));
+
+		records_name_disk(context->recording->own, leg_set_first(legs),
+				  last_name_of(&disk->id, (struct disk_name){disk->path, disk->wwid}));
+	}
+}
+
 static void check_epoch(const struct superblock *superblock, const struct node_record *record)
 {
 	unsigned in_sync = 0;
@@ -147,6 +157,7 @@ static void record_epoch(const struct context *context)
 	record_receipts(context, record);
 	record_cluster(context, record);
 	take_name(context);
+	name_disks(context);
 	record->horizon = node_record_own_horizon(record);
 	*recording = (struct recording){.own = recording->own,
 					.generation = superblock->generation,

@@ -6,6 +6,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/node/records.h"
 #include "protocol/disk/lineage.h"
 #include "protocol/disk/selection.h"
 
@@ -110,6 +111,23 @@ const char *selection_check_format(const struct context *context, const struct f
 	return NULL;
 }
 
+static const char *nothing_found(const struct context *context)
+{
+	const struct node_record *known = records_named(context->host, context->name);
+	struct effect_list *effects = &context->host->effects;
+	const char *names = "";
+
+	for (unsigned i = 0; known != NULL && i < known->disk_count; i++) {
+		const char *name = records_disk_name(context->host, &known->mirror, &known->disks[i].id);
+
+		if (*name != '\0')
+			names = effect_text(effects, "%s%s%s", names,
+					    *names == '\0' ? ". It was last seen on " : " and ", name);
+	}
+	return effect_text(effects, "no disk of this node belongs to a mirror %s%s. Next: mirrorlogctl scan",
+			   context->name, names);
+}
+
 const char *selection_choose_superblock(const struct context *context, const struct screened_disk *disks,
 					unsigned count, const struct superblock **ret_superblock)
 {
@@ -119,9 +137,7 @@ const char *selection_choose_superblock(const struct context *context, const str
 
 	*ret_superblock = best;
 	if (best == NULL)
-		return effect_text(effects,
-				   "no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan",
-				   context->name);
+		return nothing_found(context);
 	conflict = selection_conflict(context, disks, count);
 	if (conflict != NULL)
 		return conflict;
@@ -175,6 +191,17 @@ bool selection_can_do_without(const struct context *context, unsigned leg, bool 
 		(!rejected && devices_confirm_a_leg(context, others)));
 }
 
+static const char *missing_text(const struct context *context, unsigned leg)
+{
+	const char *name = disks_last_name(context, leg);
+	char id[UUID_TEXT_BYTES];
+
+	uuid_format(&context->superblock.legs[leg].disk, id);
+	return effect_text(&context->host->effects, "leg %u of %s is missing (%s %s)",
+			   context_number(context, leg), context->name,
+			   *name != '\0' ? "last seen as" : "disk", *name != '\0' ? name : id);
+}
+
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected,
 				    struct evidence evidence)
 {
@@ -182,38 +209,41 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
 	bool other_suffices = (others & disks_present(context)) != 0;
 	const struct leg_disk *demoted = disks_last_resort(context);
-	unsigned number = context_number(context, leg);
-	char id[UUID_TEXT_BYTES];
+	const char *missing;
 
 	if (selection_can_do_without(context, leg, rejected))
 		return NULL;
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);
-	uuid_format(&superblock->legs[leg].disk, id);
+	missing = missing_text(context, leg);
 	if (demoted != NULL && !context->inherited && !nodes_others_are_running(context))
 		return effect_text(
 		    &context->host->effects,
-		    "leg %u of %s is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is "
+		    "%s. Next, on each node: mirrorlogctl scan. If it is "
 		    "lost, accept a disk that was in sync until its rebuild began: mirrorlogctl keep %s %s",
-		    number, context->name, id, context->name, shell_word(demoted->path, "DISK").text);
+		    missing, context->name, shell_word(demoted->path, "DISK").text);
 	if (!other_suffices)
-		return effect_text(
-		    &context->host->effects,
-		    "leg %u of %s is missing (disk %s), and %s%s%s. Next, on each node: mirrorlogctl scan",
-		    number, context->name, id,
-		    others == 0 ? "has the only complete data" : "no other leg with all data is usable",
-		    evidence.kind == EVIDENCE_OUTDATED ? ". " : "",
-		    evidence.kind == EVIDENCE_OUTDATED ? evidence_text(evidence).text : "");
+		return effect_text(&context->host->effects,
+				   "%s, and %s%s%s. Next, on each node: mirrorlogctl scan", missing,
+				   others == 0 ? "has the only complete data"
+					       : "no other leg with all data is usable",
+				   evidence.kind == EVIDENCE_OUTDATED ? ". " : "",
+				   evidence.kind == EVIDENCE_OUTDATED ? evidence_text(evidence).text : "");
 	if (!degraded_is_possible(context))
+		return effect_text(&context->host->effects, "%s%s. Next, on each node: mirrorlogctl scan",
+				   missing,
+				   nodes_others_are_running(context) ? ", and other nodes use it" : "");
+	if (evidence.kind == EVIDENCE_NO_ANSWER)
 		return effect_text(
 		    &context->host->effects,
-		    "leg %u of %s is missing (disk %s)%s. Next, on each node: mirrorlogctl scan", number,
-		    context->name, id, nodes_others_are_running(context) ? ", and other nodes use it" : "");
-	return effect_text(&context->host->effects,
-			   "leg %u of %s is missing (disk %s). %s. Next, on each node: mirrorlogctl scan. If "
-			   "it is lost: mirrorlogctl activate %s --degraded%s",
-			   number, context->name, id, evidence_text(evidence).text, context->name,
-			   evidence.kind == EVIDENCE_CURRENT
-			       ? ""
-			       : ", which discards any writes that only the missing disk has");
+		    "%s. %s. Next: %srestore the disk. As a last resort, which discards any writes "
+		    "that only it has: mirrorlogctl activate %s --degraded",
+		    missing, evidence_text(evidence).text, evidence_first_step(evidence).text, context->name);
+	return effect_text(
+	    &context->host->effects,
+	    "%s. %s. Next, on each node: mirrorlogctl scan. If it is lost: mirrorlogctl activate "
+	    "%s --degraded%s",
+	    missing, evidence_text(evidence).text, context->name,
+	    evidence.kind == EVIDENCE_CURRENT ? ""
+					      : ", which discards any writes that only the missing disk has");
 }

@@ -32,7 +32,8 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 		memset(failed->diverged, 0, sizeof(failed->diverged));
 		return;
 	}
-	if (!context_is_due(context, failed->next_ns))
+	/* A search cannot open a disk that the table helper is just claiming. */
+	if (!context_devices_exist(context) || !context_is_due(context, failed->next_ns))
 		return;
 	INVARIANT(context_is_active(context) && superblock_failed(&context->superblock) != 0);
 	INVARIANT(!failed->has_seen_all_legs && failed->next_ns <= context->host->now_ns);

@@ -7,6 +7,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/node/records.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
@@ -128,6 +129,11 @@ void disks_forget_name(const struct context *context, unsigned leg)
 	struct leg_disk *disk = disk_of(context, leg);
 
 	disk->path[0] = disk->wwid[0] = '\0';
+}
+
+const char *disks_last_name(const struct context *context, unsigned leg)
+{
+	return records_disk_name(context->host, &context->id, &context->superblock.legs[leg].disk);
 }
 
 void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is_gone)

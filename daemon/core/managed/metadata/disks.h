@@ -65,6 +65,9 @@ void disks_require_check(const struct context *context, unsigned leg);
 /* The recorded disk is not the leg's, so messages must not name it. */
 void disks_forget_name(const struct context *context, unsigned leg);
 
+/* The path and WWID with which this node has last used the leg's disk, perhaps in another boot; empty if it has not. */
+const char *disks_last_name(const struct context *context, unsigned leg);
+
 /* See core_forget_stale_paths(). */
 void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is_gone);
 

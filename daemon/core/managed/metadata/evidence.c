@@ -304,6 +304,17 @@ struct evidence_text evidence_text(struct evidence evidence)
 	return sentence;
 }
 
+struct evidence_text evidence_first_step(struct evidence evidence)
+{
+	struct evidence_text step = {""};
+
+	if (evidence.kind == EVIDENCE_NO_ANSWER)
+		(void)snprintf(step.text, sizeof(step.text),
+			       "wait for %.96s, or start mirrorlogd there. Otherwise ",
+			       evidence_nodes_text(evidence.nodes).text);
+	return step;
+}
+
 const char *evidence_keyword(struct evidence evidence)
 {
 	if (evidence.kind == EVIDENCE_CURRENT)

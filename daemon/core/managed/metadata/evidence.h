@@ -55,6 +55,9 @@ bool evidence_is_leftover(const struct context *context);
 struct evidence_text evidence_text(struct evidence evidence);
 const char *evidence_keyword(struct evidence evidence);
 
+/* What to put before advice that gives up a disk; empty if no other node could tell more. */
+struct evidence_text evidence_first_step(struct evidence evidence);
+
 /* "node 1", or "nodes 1,2". */
 struct evidence_text evidence_nodes_text(node_set_t nodes);
 

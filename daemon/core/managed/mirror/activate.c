@@ -174,7 +174,7 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	if (lifecycle->give_up_ns == 0)
 		lifecycle->give_up_ns = context->host->now_ns + COMMAND_NS;
 	if (!degraded_is_allowed(context) && context_is_due(context, lifecycle->give_up_ns))
-		lifecycle_answer(mirror, -EIO, condition_text(context, lifecycle->wait));
+		lifecycle_fail(mirror, -EIO, condition_text(context, lifecycle->wait));
 	return false;
 }
 
@@ -296,7 +296,7 @@ static bool waits_for_outsider(struct mirror *mirror)
 	    context_is_due(context,
 			   mirror->lifecycle.wait_ns + (wait.node < context->node ? 1 : 2) * FENCED_NS)) {
 		log_mirror(context, LOG_WARNING, "not activated: %s", condition_text(context, wait));
-		lifecycle_answer(mirror, -EBUSY, condition_text(context, wait));
+		lifecycle_fail(mirror, -EBUSY, condition_text(context, wait));
 		lifecycle_begin_removal(mirror);
 	}
 	return true;
@@ -398,7 +398,7 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 		lifecycle->give_up_ns = context->host->now_ns + COMMAND_NS;
 	if (!context_is_due(context, lifecycle->give_up_ns))
 		return false;
-	lifecycle_answer(
+	lifecycle_fail(
 	    mirror, -EIO,
 	    effect_text(&context->host->effects,
 			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
@@ -423,12 +423,12 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||
 	    !context_is_due(context, since_ns + ISOLATION_NS + slow_ns))
 		return false;
-	lifecycle_answer(mirror, -EIO,
-			 effect_text(&context->host->effects,
-				     "leg %u of %s (%s) cannot be read, and no other leg can take over. "
-				     "Next: check its cables and paths, then: mirrorlogctl scan",
-				     context_number(context, leg_relied_on(context)), context->name,
-				     disks_get(context, leg_relied_on(context))->path));
+	lifecycle_fail(mirror, -EIO,
+		       effect_text(&context->host->effects,
+				   "leg %u of %s (%s) cannot be read, and no other leg can take over. "
+				   "Next: check its cables and paths, then: mirrorlogctl scan",
+				   context_number(context, leg_relied_on(context)), context->name,
+				   disks_get(context, leg_relied_on(context))->path));
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
@@ -450,7 +450,7 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 		return true;
 	log_mirror(context, LOG_NOTICE, "%s", why);
 	if (!mirror->lifecycle.is_plain || context_phase(context) == PHASE_SETTLING)
-		lifecycle_answer(mirror, -EBUSY, why);
+		lifecycle_fail(mirror, -EBUSY, why);
 	if (context_phase(context) == PHASE_SETTLING)
 		return lifecycle_move(mirror, PHASE_LEAVING);
 	/* Only a new activation gathers the evidence for a safe start again. */
@@ -485,7 +485,7 @@ bool activate_halt(struct mirror *mirror)
 		lifecycle_refuse(mirror, why);
 		return phase_has(context, TRAIT_DEACTIVATING);
 	}
-	lifecycle_answer(mirror, -EINVAL, why);
+	lifecycle_fail(mirror, -EINVAL, why);
 	if (context_is_active(context)) {
 		change_end(context, why);
 		return lifecycle_move(mirror, PHASE_HOLDING);

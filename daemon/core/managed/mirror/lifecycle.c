@@ -8,6 +8,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/node/refusals.h"
 #include "daemon/core/timers.h"
 
 static bool permits(enum phase phase, enum incarnation incarnation)
@@ -37,6 +38,8 @@ bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnatio
 	mirror->lifecycle.wait = CONDITION(CONDITION_NONE);
 	if (next == PHASE_ACTIVE || phase_has(&mirror->context, TRAIT_DEACTIVATING))
 		degraded_allow(&mirror->context, CONSENT_NONE);
+	if (next == PHASE_ACTIVE)
+		refusals_forget(mirror->context.host, &mirror->context.id, mirror->context.name);
 	log_mirror(&mirror->context, LOG_DEBUG, "%s", PHASES[next].name);
 	return true;
 }
@@ -64,6 +67,18 @@ void lifecycle_answer(struct mirror *mirror, int error, const char *text)
 {
 	effect_answer(&mirror->context.host->effects, &mirror->lifecycle.command, error, text);
 	degraded_withdraw(&mirror->context);
+}
+
+void lifecycle_fail(struct mirror *mirror, int error, const char *why)
+{
+	const struct context *context = &mirror->context;
+
+	if (mirror->lifecycle.command != 0 && !context_devices_exist(context))
+		refusals_note_failure(context->host, &context->id,
+				      context_has_superblock(context) ? context->superblock.name
+								      : context->name,
+				      why);
+	lifecycle_answer(mirror, error, why);
 }
 
 void lifecycle_begin_removal(struct mirror *mirror)
@@ -120,7 +135,7 @@ void lifecycle_refuse(struct mirror *mirror, const char *why)
 		return;
 	}
 	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
-	lifecycle_answer(mirror, -EINVAL, why);
+	lifecycle_fail(mirror, -EINVAL, why);
 	/* The next activation would write the same block (hazard R8). */
 	if (disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS))
 		(void)lifecycle_move(mirror, PHASE_LEAVING);

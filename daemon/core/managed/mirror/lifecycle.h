@@ -24,6 +24,9 @@ bool lifecycle_is_blocked(const struct mirror *mirror);
 /* Answer the command that waits, if there is one. */
 void lifecycle_answer(struct mirror *mirror, int error, const char *text);
 
+/* The same for an activation that has failed. The status keeps the cause, unless the mirror has devices. */
+void lifecycle_fail(struct mirror *mirror, int error, const char *why);
+
 /* An activation needs quorum and fencing. Records the wait if one is missing. */
 bool lifecycle_may_begin(struct mirror *mirror);
 

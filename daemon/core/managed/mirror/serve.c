@@ -108,7 +108,7 @@ static bool serve(struct mirror *mirror)
 	if (mirror->lifecycle.command != 0)
 		answer_activation(mirror);
 	if (mirror->lifecycle.command != 0 && devices_creation_has_failed(devices)) {
-		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+		lifecycle_fail(mirror, devices_error(devices), devices_error_text(devices));
 		lifecycle_begin_removal(mirror);
 		return true;
 	}

@@ -9,6 +9,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/managed/node/confirmation.h"
+#include "daemon/core/managed/node/refusals.h"
 #include "protocol/local/control.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
@@ -37,13 +38,15 @@ static void activate(struct core *core, const struct control_request *command, u
 		return;
 	}
 	if (core->host.config.node > SLOTS_MAX) {
-		answer(
-		    core, token, -EINVAL,
+		const char *why =
 		    effect_text(&core->host.effects,
 				"this node has the ID %u, which corosync may have derived from its IP "
 				"address, but managed mirrors allow %d at most. Next: give each node a "
 				"nodeid from 1 to 16 in corosync.conf, then restart corosync and mirrorlogd",
-				core->host.config.node, SLOTS_MAX));
+				core->host.config.node, SLOTS_MAX);
+
+		refusals_note_failure(&core->host, &(struct uuid){0}, command->name, why);
+		answer(core, token, -EINVAL, why);
 		return;
 	}
 	/* By the time quorum returns, the lost disk may be back and the other one gone. */

@@ -11,6 +11,7 @@
 struct own_record {
 	LIST_ENTRY(own_record) entry;
 	struct node_record record;
+	struct last_names names;
 	bool is_changed;  /* since the last store began, or that has failed */
 	bool was_written; /* by this daemon */
 	bool is_unsent;
@@ -55,13 +56,18 @@ struct own_record *records_open(struct host *host, const struct uuid *mirror)
 	return own;
 }
 
-bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES])
+bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES], const struct last_names *names)
 {
 	struct node_record record;
+	struct own_record *own;
 
 	if (!node_record_decode(sector, host->config.node, host->config.machine, &record))
 		return false;
-	records_open(host, &record.mirror)->record = record;
+	own = records_open(host, &record.mirror);
+	own->record = record;
+	own->names = *names;
+	for (struct last_name *name = own->names.legs; name < own->names.legs + LEGS; name++)
+		name->text[sizeof(name->text) - 1] = '\0';
 	return true;
 }
 
@@ -148,6 +154,32 @@ void records_take_name(struct host *host, struct own_record *own, const char *na
 			records_change(host, other)->name = (struct recorded_name){.hash = NAME_LOST};
 }
 
+const struct node_record *records_named(const struct host *host, const char *name)
+{
+	const struct own_record *own;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		if (own->record.name.hash == node_record_hash_name(name) &&
+		    !horizon_is_ended(&own->record.horizon))
+			return &own->record;
+	return NULL;
+}
+
+void records_name_disk(struct own_record *own, unsigned leg, struct last_name name)
+{
+	own->names.legs[leg] = name;
+}
+
+const char *records_disk_name(const struct host *host, const struct uuid *mirror, const struct uuid *disk)
+{
+	const struct own_record *own = find(host, mirror);
+
+	for (unsigned leg = 0; own != NULL && leg < LEGS; leg++)
+		if (uuid_equal(&own->names.legs[leg].disk, disk))
+			return own->names.legs[leg].text;
+	return "";
+}
+
 const struct node_record *records_conflict(const struct host *host, const struct namesake *found)
 {
 	const struct node_record *conflict = NULL;
@@ -197,6 +229,7 @@ static void store(struct host *host, struct own_record *own)
 	effect = effect_add(&host->effects, EFFECT_STORE, own->token);
 	effect->store.mirror = own->record.mirror;
 	effect->store.sector = sector;
+	effect->store.names = &own->names;
 }
 
 uint64_t records_advance(struct host *host)

@@ -9,7 +9,7 @@
 void records_fini(struct host *host);
 
 /* Returns false if the file does not decode. */
-bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES]);
+bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES], const struct last_names *names);
 
 /* The record of that mirror, which is added if necessary. It lives as long as the host. */
 struct own_record *records_open(struct host *host, const struct uuid *mirror);
@@ -37,6 +37,13 @@ bool records_end(struct host *host, const struct uuid *mirror);
 
 /* This node uses that mirror under the name, so every other mirror loses it. */
 void records_take_name(struct host *host, struct own_record *own, const char *name, uint32_t disks);
+
+/* The mirror that this node has last used under that name, unless it has ended; otherwise NULL. */
+const struct node_record *records_named(const struct host *host, const char *name);
+
+/* It is stored with the next change of the record. The result is empty if this node has not used that disk. */
+void records_name_disk(struct own_record *own, unsigned leg, struct last_name name);
+const char *records_disk_name(const struct host *host, const struct uuid *mirror, const struct uuid *disk);
 
 /* A record of this node that conflicts with that mirror, or NULL. */
 const struct node_record *records_conflict(const struct host *host, const struct namesake *found);

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/node/refusals.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/memory.h"
+#include "daemon/core/managed/node/records.h"
 #include "daemon/core/timers.h"
 
 struct refusal {
 	LIST_ENTRY(refusal) entry;
 	leg_set_t missing; /* between these times; 0: the mirror was used later */
 	uint64_t since_ns, until_ns;
+	uint64_t failed_ns;
 	uint64_t current_in;	      /* the generation that was judged as current; 0: none */
 	struct status_refusal status; /* without a text until the first attempt has ended */
 };
@@ -23,12 +26,20 @@ void refusals_fini(struct host *host)
 	}
 }
 
+static bool is_shown(const struct refusal *refusal, uint64_t now_ns)
+{
+	return *refusal->status.text != '\0' &&
+	       (!uuid_is_zero(&refusal->status.mirror) || now_ns < refusal->failed_ns + STALL_NS);
+}
+
+/* Each unknown name has an entry of its own, with a zero UUID. */
 static struct refusal *find_or_add(struct host *host, const struct uuid *mirror)
 {
 	struct refusal *refusal;
 
 	LIST_FOREACH (refusal, &host->refusals, entry)
-		if (uuid_equal(&refusal->status.mirror, mirror))
+		if (uuid_equal(&refusal->status.mirror, mirror) &&
+		    (!uuid_is_zero(mirror) || !is_shown(refusal, host->now_ns)))
 			return refusal;
 	refusal = memory_new(sizeof(*refusal));
 	refusal->status.mirror = *mirror;
@@ -60,11 +71,29 @@ static void withdraw_named(struct host *host, const char *name)
 
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in)
 {
-	struct refusal *refusal = find_or_add(host, &status->mirror);
+	struct refusal *refusal;
 
 	withdraw_named(host, status->name);
+	refusal = find_or_add(host, &status->mirror);
 	refusal->status = *status;
+	refusal->failed_ns = host->now_ns;
 	refusal->current_in = current_in;
+}
+
+void refusals_note_failure(struct host *host, const struct uuid *mirror, const char *name, const char *why)
+{
+	struct status_refusal status = {.mirror = *mirror, .at_s = host->wall_s, .visible_data = "unknown"};
+	const struct node_record *known = records_named(host, name);
+	const struct refusal *refusal;
+
+	(void)snprintf(status.name, sizeof(status.name), "%s", name);
+	(void)snprintf(status.text, sizeof(status.text), "%s", why);
+	LIST_FOREACH (refusal, &host->refusals, entry)
+		if (refusal->failed_ns == host->now_ns && strcmp(refusal->status.text, status.text) == 0)
+			return;
+	if (uuid_is_zero(mirror) && !uuid_from_text(name, &status.mirror) && known != NULL)
+		status.mirror = known->mirror;
+	refusals_note(host, &status, 0);
 }
 
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal)
@@ -91,7 +120,7 @@ void refusals_forget(struct host *host, const struct uuid *mirror, const char *n
 	free(refusal);
 }
 
-void refusals_describe(const struct host *host, struct core_status *status)
+void refusals_describe(const struct host *host, uint64_t now_ns, struct core_status *status)
 {
 	const struct refusal *refusal;
 	size_t count = 0;
@@ -102,6 +131,6 @@ void refusals_describe(const struct host *host, struct core_status *status)
 		return;
 	status->refusals = memory_new(count * sizeof(*status->refusals));
 	LIST_FOREACH (refusal, &host->refusals, entry)
-		if (*refusal->status.text != '\0')
+		if (is_shown(refusal, now_ns))
 			status->refusals[status->refusal_count++] = refusal->status;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The mirrors whose last activation on this node was refused for lack of a disk or for its name, or waits for a disk. */
+/* The mirrors whose last activation on this node has failed, or waits for a disk. */
 #ifndef DAEMON_CORE_MANAGED_NODE_REFUSALS_H
 #define DAEMON_CORE_MANAGED_NODE_REFUSALS_H
 
@@ -18,12 +18,16 @@ uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg
 /* Replaces any refusal with that name. `current_in` is the generation of the visible disks if they have all writes, and otherwise 0. */
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
 
+/* Any failure. It keeps what refusals_note() has been told of the same one. `mirror` is zero if no disk was found. */
+void refusals_note_failure(struct host *host, const struct uuid *mirror, const char *name, const char *why);
+
 /* Withdraws a refusal that calls the visible data current, if the record goes beyond the generation that was visible. */
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal);
 
 /* Also withdraws the refusal of another mirror with that name. */
 void refusals_forget(struct host *host, const struct uuid *mirror, const char *name);
 
-void refusals_describe(const struct host *host, struct core_status *status);
+/* A name that this node has never used may be a typing error, and is shown only for a while. */
+void refusals_describe(const struct host *host, uint64_t now_ns, struct core_status *status);
 
 #endif

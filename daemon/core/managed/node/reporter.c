@@ -99,7 +99,8 @@ static bool upkeep_matches(const struct record *record, const struct report *rep
 
 static void build_outage(const struct mirror *mirror, struct record *record)
 {
-	outage_record(mirror_context(mirror), mirror_upkeep(mirror)->heal, &record->outage);
+	outage_record(&mirror_upkeep(mirror)->outage, mirror_context(mirror), mirror_upkeep(mirror)->heal,
+		      &record->outage);
 }
 
 static bool outage_matches(const struct record *record, const struct report *report)
@@ -110,7 +111,8 @@ static bool outage_matches(const struct record *record, const struct report *rep
 		if (strcmp(a->causes[leg], b->causes[leg]) != 0)
 			return false;
 	return strcmp(a->re_add_failure, b->re_add_failure) == 0 &&
-	       strcmp(a->spare_failure, b->spare_failure) == 0;
+	       strcmp(a->spare_failure, b->spare_failure) == 0 && a->rejected == b->rejected &&
+	       a->mailed == b->mailed;
 }
 
 static void build_ended(const struct mirror *mirror, struct record *record)

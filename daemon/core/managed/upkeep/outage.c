@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/upkeep/outage.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "common/printable.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -14,32 +17,90 @@ static void set_text(char *field, size_t size_bytes, const char *text)
 		(void)printable(text, field, size_bytes);
 }
 
-void outage_record(const struct context *context, const struct heal *heal, struct record_outage *ret_record)
+static bool is_hearsay(const char *cause)
 {
-	/* The cause travels with the request, so all nodes have it when the leg goes out. */
-	leg_set_t legs = superblock_failed(&context->superblock) |
-			 leg_change_failing(change_request(context));
-
-	ret_record->mirror = context->id;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		set_text(ret_record->causes[leg], OUTAGE_CAUSE_BYTES,
-			 leg_set_has(legs, leg) ? disks_get(context, leg)->failure : NULL);
-	set_text(ret_record->re_add_failure, OUTAGE_HEALING_BYTES, heal_failure(heal, HEAL_RE_ADD));
-	set_text(ret_record->spare_failure, OUTAGE_HEALING_BYTES, heal_failure(heal, HEAL_SPARE));
+	return strncmp(cause, "node ", strlen("node ")) == 0;
 }
 
-const struct report *outage_witness(const struct context *context, unsigned leg)
+/* The report of another node that has a cause for that leg, preferably of the one that failed it; NULL if there is none. */
+static const struct report *find_witness(const struct context *context, unsigned leg, bool takes_hearsay)
 {
 	const struct report *witness = NULL;
 
 	NODE_FOREACH (node, nodes_using(context) & nodes_others(context)) {
 		const struct report *report = context_report(context, node);
+		const char *cause = report->outage.causes[leg];
 
-		if (report->outage.causes[leg][0] != '\0' &&
+		if (*cause != '\0' && (takes_hearsay || !is_hearsay(cause)) &&
 		    (witness == NULL || node == disks_get(context, leg)->failed_by))
 			witness = report;
 	}
 	return witness;
+}
+
+static void listen_to(struct hearsay *heard, const struct context *context, unsigned leg)
+{
+	const struct report *witness = find_witness(context, leg, true);
+	char text[2 * OUTAGE_CAUSE_BYTES];
+
+	if (witness == NULL)
+		return;
+	(void)snprintf(text, sizeof(text), "node %u reports: %s", witness->node, witness->outage.causes[leg]);
+	set_text(heard->text, sizeof(heard->text),
+		 is_hearsay(witness->outage.causes[leg]) ? witness->outage.causes[leg] : text);
+	heard->is_rejected = leg_set_has(witness->outage.rejected, leg);
+}
+
+void outage_advance(struct outage_memory *memory, const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t out = superblock_failed(superblock);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct hearsay *heard = &memory->legs[leg];
+		bool is_lost = leg_set_has(out | leg_change_failing(&superblock->proposal), leg);
+
+		if (!is_lost || (heard->since_s != 0 && heard->since_s != superblock->legs[leg].since_s))
+			heard->text[0] = '\0';
+		heard->since_s = leg_set_has(out, leg) ? superblock->legs[leg].since_s : 0;
+		if (is_lost && heard->text[0] == '\0')
+			listen_to(heard, context, leg);
+	}
+	NODE_FOREACH (node, nodes_using(context))
+		outage_note_mail(memory, context_report(context, node)->outage.mailed);
+}
+
+void outage_note_mail(struct outage_memory *memory, uint64_t mark)
+{
+	memory->mailed = mark > memory->mailed ? mark : memory->mailed;
+}
+
+void outage_record(const struct outage_memory *memory, const struct context *context, const struct heal *heal,
+		   struct record_outage *ret_record)
+{
+	/* The cause travels with the request, so all nodes have it when the leg goes out. */
+	leg_set_t out = superblock_failed(&context->superblock);
+	leg_set_t legs = out | leg_change_failing(change_request(context));
+
+	ret_record->mirror = context->id;
+	ret_record->mailed = memory->mailed;
+	ret_record->rejected = 0;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_disk *disk = disks_get(context, leg);
+		const char *cause = leg_set_has(legs, leg) ? disk->failure : NULL;
+		bool is_rejected = disk_health_rejection(&disk->health) != DISK_INTACT;
+
+		if (cause == NULL && leg_set_has(out, leg) && memory->legs[leg].text[0] != '\0' &&
+		    replica_is_complete(&context->host->replica) &&
+		    find_witness(context, leg, false) == NULL) {
+			cause = memory->legs[leg].text;
+			is_rejected = memory->legs[leg].is_rejected;
+		}
+		set_text(ret_record->causes[leg], OUTAGE_CAUSE_BYTES, cause);
+		ret_record->rejected |= cause != NULL && is_rejected ? leg_bit(leg) : 0;
+	}
+	set_text(ret_record->re_add_failure, OUTAGE_HEALING_BYTES, heal_failure(heal, HEAL_RE_ADD));
+	set_text(ret_record->spare_failure, OUTAGE_HEALING_BYTES, heal_failure(heal, HEAL_SPARE));
 }
 
 const char *outage_healing_failure(const struct context *context, enum heal_method method)

@@ -4,6 +4,7 @@
 #define DAEMON_CORE_MANAGED_UPKEEP_UPKEEP_H
 
 #include "daemon/core/managed/upkeep/heal.h"
+#include "daemon/core/managed/upkeep/outage.h"
 #include "daemon/core/managed/upkeep/scrub.h"
 #include "daemon/core/managed/upkeep/settings.h"
 #include "daemon/core/managed/upkeep/spares.h"
@@ -14,13 +15,14 @@ struct upkeep_parts {
 	struct scrub *scrub;
 	struct heal *heal;
 	struct spares *spares;
+	struct outage_memory outage;
 };
 
 void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,
 		 struct visibility *visibility);
 void upkeep_fini(struct upkeep_parts *parts);
 
-bool upkeep_advance(const struct upkeep_parts *parts);
+bool upkeep_advance(struct upkeep_parts *parts);
 
 struct record_upkeep upkeep_record(const struct upkeep_parts *parts);
 
