@@ -7,8 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/printable.h"
-#include "contrib/notify/delivery.h"
+#include "contrib/notify/duplicates.h"
 #include "contrib/notify/problems.h"
 #include "contrib/notify/program.h"
 #include "contrib/notify/state.h"
@@ -21,7 +20,7 @@
 
 static const char USAGE[] = "Usage: mirrorlog-notify [--periodic | --test | --check]\n"
 			    "Reports new, lasting and ended problems of this node, by mail or to a hook.\n"
-			    "  --periodic  for a run each minute: wait until two runs have seen a change\n"
+			    "  --periodic  for the timer: wait until two runs have seen a change\n"
 			    "  --test      send a test message\n"
 			    "  --check     send nothing, and fail if no message could be sent\n"
 			    "Set MIRRORLOGD_MAILTO or MIRRORLOGD_NOTIFY_HOOK in " DEFAULTS_FILE ".\n";
@@ -40,40 +39,48 @@ static bool is_older(struct json_object *state, const char *key, uint64_t age_s)
 	return (uint64_t)time(NULL) - member_number(state, key) >= age_s;
 }
 
+static void note_reported(struct json_object *state, const char *receiver)
+{
+	json_object_object_add(state, "reported_s", json_object_new_int64(time(NULL)));
+	json_object_object_add(state, "receiver", json_object_new_string(receiver));
+}
+
 /*
  * Sends a message if one is due, and saves the state. `topic` is the command that shows the details.
  *
  * A failed program is tried again by the next run. Without a program the log gets the message, and a lasting problem is sent
  * as soon as there is one.
  */
-static bool report(const struct channel *channel, const char *topic, struct json_object *state)
+static bool report(const struct channel *channel, const char *run_dir, const char *topic,
+		   struct json_object *state)
 {
 	const char *receiver = channel->obstacle != NULL ? "the log" : channel_name(channel);
-	char *body = NULL, headline[1024], summary[512];
+	struct json_object *problems = member(state, "problems");
+	char *body = NULL;
 	size_t size;
 	FILE *out = open_memstream(&body, &size);
 	struct digest digest;
-	bool is_due, is_sent = false;
+	bool is_due, is_sent = false, is_duplicate = duplicates_drop(problems, channel);
 
 	if (out == NULL)
 		return false;
-	digest = problems_print(out, member(state, "problems"));
-	is_due = digest.headline != NULL && (digest.has_news || is_older(state, "reported_s", REMINDER_S) ||
-					     strcmp(member_text(state, "receiver"), receiver) != 0);
+	if (is_duplicate)
+		note_reported(state, receiver);
+	digest = problems_print(out, problems);
+	is_due = *digest.headline != '\0' && (digest.has_news || is_older(state, "reported_s", REMINDER_S) ||
+					      strcmp(member_text(state, "receiver"), receiver) != 0);
 	fprintf(out, "For details, run on this node: mirrorlogctl %s\n", topic);
 	if (is_due)
 		defaults_file_check(DEFAULTS_FILE, note_fault, out);
-	if (fclose(out) == 0 && is_due) {
-		(void)snprintf(headline, sizeof(headline), "%s%s", digest.label, digest.headline);
-		is_sent = channel_send(channel, digest.health, printable(headline, summary, sizeof(summary)),
-				       body);
-	}
-	if (is_sent || (is_due && channel->obstacle != NULL)) {
-		problems_mark_reported(member(state, "problems"));
-		json_object_object_add(state, "reported_s", json_object_new_int64(time(NULL)));
-		json_object_object_add(state, "receiver", json_object_new_string(receiver));
-	}
-	state_save(topic, state, is_due);
+	if (fclose(out) == 0 && is_due)
+		is_sent = channel_send(channel, digest.health, digest.headline, body);
+	if (is_sent)
+		duplicates_prevent(problems, channel, run_dir);
+	if (is_sent || (is_due && channel->obstacle != NULL))
+		note_reported(state, receiver);
+	if (is_sent || !is_due || channel->obstacle != NULL)
+		problems_mark_reported(problems);
+	state_save(topic, state, is_due || is_duplicate);
 	free(body);
 	return is_sent || !is_due;
 }
@@ -81,7 +88,7 @@ static bool report(const struct channel *channel, const char *topic, struct json
 /* Frees the survey. */
 static void apply_survey(struct json_object *state, struct json_object *survey, bool is_periodic)
 {
-	bool is_unconfirmed = problems_update(member(state, "problems"), survey, is_periodic);
+	bool is_unconfirmed = problems_update(state, survey, is_periodic);
 
 	json_object_object_add(state, "settled_s", json_object_new_int64(is_unconfirmed ? 0 : time(NULL)));
 	json_object_put(survey);
@@ -96,12 +103,12 @@ static bool watch(const struct channel *channel, bool is_periodic)
 
 	defaults_file_directory(DEFAULTS_FILE, "--run-dir", "/run/mirrorlogd", run_dir);
 	apply_survey(health, survey_health(run_dir, &has_daemon), is_periodic);
-	is_good = report(channel, "status", health);
+	is_good = report(channel, run_dir, "status", health);
 	/* Otherwise the node is in standby, merely has the package, or has a problem that was just reported. */
 	if (has_daemon) {
 		if (!is_periodic || is_older(setup, "settled_s", SETUP_INTERVAL_S))
 			apply_survey(setup, survey_setup(run_dir), is_periodic);
-		is_good &= report(channel, "check-setup", setup);
+		is_good &= report(channel, run_dir, "check-setup", setup);
 	}
 	json_object_put(health);
 	json_object_put(setup);

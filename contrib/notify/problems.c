@@ -3,10 +3,14 @@
  * A problem is a subject of a survey, with these members in addition:
  *   confirmed   the signs that count
  *   is_worse    one of them has not been reported
- *   end         the healthy subject that has replaced it
+ *   end         the healthy subject that has replaced it, or SURVEY_OTHERS while it is stopped on this node
+ *   loss_s      of the last loss of a leg that belongs to it. `loss_text` stays until that is reported
+ *   is_local    it has had a sign that other nodes may lack
  * Its `signs` are those of the last survey. It has a `text` from its first confirmed sign on.
  */
 #include "contrib/notify/problems.h"
+
+#include <string.h>
 
 #include "common/printable.h"
 #include "daemon/ctl/client/members.h"
@@ -15,7 +19,7 @@
 #define MAIL_WIDTH 76
 #define TEXT_BYTES 8192
 
-enum stage { STAGE_WORSE, STAGE_LASTING, STAGE_UNWATCHED, STAGE_ENDED, STAGE_UNCONFIRMED };
+enum stage { STAGE_WORSE, STAGE_LASTING, STAGE_PASSED, STAGE_ENDED, STAGE_SILENT };
 
 static bool has_key(struct json_object *object, const char *key)
 {
@@ -59,6 +63,9 @@ static bool update(struct json_object *problem, struct json_object *subject, str
 	if (count > 0 && signs != NULL) {
 		copy_member(problem, subject, "text");
 		copy_member(problem, subject, "health");
+		copy_member(problem, subject, "is_degraded");
+		if (!member_flag(subject, "is_common") && count > kept)
+			json_object_object_add(problem, "is_local", json_object_new_boolean(true));
 		json_object_object_del(problem, "end");
 	} else if (count == 0 && signs == NULL) {
 		json_object_object_add(problem, "end", json_object_get(subject));
@@ -75,86 +82,156 @@ static bool is_problem(struct json_object *subject)
 	return health == HEALTH_WARNING || health == HEALTH_CRITICAL;
 }
 
-bool problems_update(struct json_object *problems, struct json_object *survey, bool is_patient)
+/* A loss is an event, so it needs no second survey, and counts although it may have ended. */
+static bool is_new_loss(struct json_object *state, const char *key, struct json_object *subject)
 {
+	if (!json_object_is_type(member(state, "losses"), json_type_object))
+		json_object_object_add(state, "losses", json_object_new_object());
+	if (!has_key(subject, "loss_s") ||
+	    member_number(subject, "loss_s") == member_number(member(state, "losses"), key))
+		return false;
+	json_object_object_add(member(state, "losses"), key, json_object_get(member(subject, "loss_s")));
+	return true;
+}
+
+static void add_loss(struct json_object *problem, struct json_object *subject)
+{
+	copy_member(problem, subject, "loss_s");
+	copy_member(problem, subject, "loss_text");
+	json_object_object_add(problem, "text", json_object_get(member(subject, "loss_text")));
+	json_object_object_add(problem, "is_worse", json_object_new_boolean(true));
+	(void)update(problem, subject, is_problem(subject) ? member(subject, "signs") : NULL, false);
+}
+
+bool problems_update(struct json_object *state, struct json_object *survey, bool is_patient)
+{
+	struct json_object *problems = member(state, "problems");
 	struct json_object_iter each;
 	bool is_unconfirmed = false;
 
 	json_object_object_foreachC(survey, each)
 	{
-		if (is_problem(each.val) &&
+		bool has_loss = is_new_loss(state, each.key, each.val);
+
+		if ((has_loss || is_problem(each.val)) &&
 		    !json_object_is_type(member(problems, each.key), json_type_object))
 			json_object_object_add(problems, each.key, json_object_new_object());
+		if (has_loss)
+			add_loss(member(problems, each.key), each.val);
 	}
 	json_object_object_foreachC(problems, each)
 	{
 		struct json_object *subject = member(survey,
 						     has_key(survey, each.key) ? each.key : SURVEY_OTHERS);
 
-		if (subject != NULL && json_object_is_type(each.val, json_type_object))
+		if (subject == NULL || !json_object_is_type(each.val, json_type_object))
+			continue;
+		copy_member(each.val, subject, "mailed");
+		if (member_number(subject, "health") == HEALTH_UNKNOWN) {
+			json_object_object_add(each.val, "end", json_object_get(subject));
+			json_object_object_del(each.val, "signs");
+		} else if (has_key(each.val, "loss_s") && !is_problem(subject)) {
+			(void)update(each.val, subject, NULL, false); /* another loss would be an event */
+		} else {
 			is_unconfirmed |= update(each.val, subject,
 						 is_problem(subject) ? member(subject, "signs") : NULL,
 						 is_patient);
+		}
 	}
 	return is_unconfirmed;
 }
 
+bool problem_has_ended(struct json_object *problem)
+{
+	return has_key(problem, "end") && member_number(member(problem, "end"), "health") == HEALTH_OK;
+}
+
+/* A stop is no news. The problem is kept, so that its return is none either. */
 static enum stage stage_of(struct json_object *problem)
 {
-	struct json_object *end = member(problem, "end");
+	bool is_worse = member_flag(problem, "is_worse");
 
 	if (!has_key(problem, "text"))
-		return STAGE_UNCONFIRMED;
-	if (end != NULL)
-		return member_number(end, "health") == HEALTH_OK ? STAGE_ENDED : STAGE_UNWATCHED;
-	return member_flag(problem, "is_worse") ? STAGE_WORSE : STAGE_LASTING;
+		return STAGE_SILENT;
+	if (problem_has_ended(problem))
+		return is_worse ? STAGE_PASSED : STAGE_ENDED;
+	if (has_key(problem, "end"))
+		return is_worse ? STAGE_WORSE : STAGE_SILENT;
+	/* The last survey has not shown it, so its text may be false. */
+	if (member(problem, "signs") == NULL)
+		return STAGE_SILENT;
+	return is_worse ? STAGE_WORSE : STAGE_LASTING;
 }
 
 /* The text may come from a damaged state file. */
-static void print_text(FILE *out, const char *text)
+static void print_text(FILE *out, const char *text, int length)
 {
-	char shown[TEXT_BYTES];
+	char cut[TEXT_BYTES], shown[TEXT_BYTES];
 
-	fold_print(out, MAIL_WIDTH, 2, printable(text, shown, sizeof(shown)));
+	(void)snprintf(cut, sizeof(cut), "%.*s", length, text);
+	if (*cut != '\0')
+		fold_print(out, MAIL_WIDTH, 2, printable(cut, shown, sizeof(shown)));
+}
+
+static int length_without_advice(const char *text)
+{
+	const char *advice = strstr(text, ". Next");
+
+	return (int)(advice != NULL ? (size_t)(advice - text) : strlen(text));
+}
+
+static void print_open(FILE *out, struct json_object *problem, enum stage stage,
+		       char ret_line[HEADLINE_BYTES])
+{
+	const char *text = member_text(problem, "text");
+	const char *loss = member_flag(problem, "is_degraded") ? "" : member_text(problem, "loss_text");
+
+	(void)snprintf(ret_line, HEADLINE_BYTES, "%s%s", stage == STAGE_LASTING ? "still: " : "",
+		       *loss != '\0' ? loss : text);
+	fputs(stage == STAGE_LASTING ? "Not solved yet:\n" : "New or worse:\n", out);
+	print_text(out, loss, TEXT_BYTES);
+	print_text(out, text, TEXT_BYTES);
+}
+
+static void print_ended(FILE *out, struct json_object *problem, enum stage stage,
+			char ret_line[HEADLINE_BYTES])
+{
+	const char *was = member_text(problem, has_key(problem, "loss_text") ? "loss_text" : "text");
+	const char *well = member_text(member(problem, "end"), "well");
+	int length = length_without_advice(was);
+
+	if (*well == '\0')
+		(void)snprintf(ret_line, HEADLINE_BYTES, "no longer found: %.*s", length, was);
+	else if (stage == STAGE_PASSED)
+		(void)snprintf(ret_line, HEADLINE_BYTES, "%s, after: %.*s", well, length, was);
+	else
+		(void)snprintf(ret_line, HEADLINE_BYTES, "%s", well);
+	fputs(stage == STAGE_PASSED ? "This began and ended since the last message:\n" : "This has ended:\n",
+	      out);
+	print_text(out, was, length);
+	if (*well != '\0' || *member_text(member(problem, "end"), "text") != '\0')
+		fputs("Now:\n", out);
+	print_text(out, *well != '\0' ? well : member_text(member(problem, "end"), "text"), TEXT_BYTES);
 }
 
 static void print_stage(FILE *out, struct json_object *problems, enum stage stage, struct digest *digest)
 {
-	static const struct {
-		const char *label, *heading;
-		enum health health;
-	} STAGES[] = {
-	    [STAGE_WORSE] = {"", "New or worse", HEALTH_WARNING},
-	    [STAGE_LASTING] = {"still: ", "Not solved yet", HEALTH_WARNING},
-	    [STAGE_UNWATCHED] = {"stopped: ",
-				 "Stopped on this node, and perhaps not solved. The last state was",
-				 HEALTH_UNKNOWN},
-	    [STAGE_ENDED] = {"ended: ", "Ended. The last state was", HEALTH_OK},
-	};
 	struct json_object_iter each;
+	char line[HEADLINE_BYTES];
 
 	json_object_object_foreachC(problems, each)
 	{
-		const char *text = member_text(each.val, "text"),
-			   *now = member_text(member(each.val, "end"), "text");
-
 		if (stage_of(each.val) != stage)
 			continue;
-		if (digest->headline == NULL) {
-			digest->label = STAGES[stage].label;
-			digest->headline = text;
-			digest->health = STAGES[stage].health;
+		(stage <= STAGE_LASTING ? print_open : print_ended)(out, each.val, stage, line);
+		fputc('\n', out);
+		if (*digest->headline == '\0') {
+			(void)printable(line, digest->headline, sizeof(digest->headline));
+			digest->health = stage == STAGE_ENDED ? HEALTH_OK : HEALTH_WARNING;
 		}
 		if (stage <= STAGE_LASTING && member_number(each.val, "health") == HEALTH_CRITICAL)
 			digest->health = HEALTH_CRITICAL;
 		digest->has_news |= stage != STAGE_LASTING;
-		fprintf(out, "%s:\n", STAGES[stage].heading);
-		print_text(out, text);
-		if (*now != '\0') {
-			fputs("Now:\n", out);
-			print_text(out, now);
-		}
-		fputc('\n', out);
 	}
 }
 
@@ -162,9 +239,17 @@ struct digest problems_print(FILE *out, struct json_object *problems)
 {
 	struct digest digest = {.health = HEALTH_OK};
 
-	for (enum stage stage = STAGE_WORSE; stage < STAGE_UNCONFIRMED; stage++)
+	for (enum stage stage = STAGE_WORSE; stage < STAGE_SILENT; stage++)
 		print_stage(out, problems, stage, &digest);
 	return digest;
+}
+
+void problem_mark_reported(struct json_object *problem, bool with_end)
+{
+	json_object_object_del(problem, "is_worse");
+	json_object_object_del(problem, "loss_text");
+	if (with_end && problem_has_ended(problem))
+		json_object_object_del(problem, "text");
 }
 
 void problems_mark_reported(struct json_object *problems)
@@ -172,9 +257,9 @@ void problems_mark_reported(struct json_object *problems)
 	/* Only this form of the loop allows a deletion. */
 	json_object_object_foreach(problems, key, problem)
 	{
-		if (has_key(problem, "end"))
+		if (stage_of(problem) != STAGE_SILENT)
+			problem_mark_reported(problem, true);
+		if (has_key(problem, "end") && !has_key(problem, "text"))
 			json_object_object_del(problems, key);
-		else if (has_key(problem, "is_worse"))
-			json_object_object_del(problem, "is_worse");
 	}
 }

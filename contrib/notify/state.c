@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <syslog.h>
+#include <unistd.h>
 
 #include "daemon/ctl/client/members.h"
 
@@ -17,13 +18,14 @@
 
 bool state_lock(void)
 {
+	const char *directory = mkdir(RUN_DIR, 0700) == 0 || errno == EEXIST ? RUN_DIR : DURABLE_DIR;
 	int fd;
 
-	(void)mkdir(RUN_DIR, 0700);
-	fd = open(RUN_DIR, O_RDONLY | O_CLOEXEC);
+	(void)mkdir(directory, 0700);
+	fd = open(directory, O_RDONLY | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_EX) == 0)
 		return true;
-	syslog(LOG_ERR, "cannot lock " RUN_DIR ": %s", strerror(errno));
+	syslog(LOG_ERR, "cannot lock %s: %s", directory, strerror(errno));
 	return false;
 }
 
@@ -49,20 +51,25 @@ struct json_object *state_load(const char *topic)
 	return state != NULL ? state : json_tokener_parse("{\"problems\": {}}");
 }
 
-static void save(const char *directory, const char *topic, struct json_object *state)
+static bool save(const char *directory, const char *topic, struct json_object *state)
 {
 	char path[PATH_BYTES], temporary[PATH_BYTES];
 
 	(void)snprintf(path, sizeof(path), "%s/%s", directory, topic);
 	(void)snprintf(temporary, sizeof(temporary), "%s/%s.new", directory, topic);
-	if ((mkdir(directory, 0700) != 0 && errno != EEXIST) || json_object_to_file(temporary, state) != 0 ||
-	    rename(temporary, path) != 0)
-		syslog(LOG_WARNING, "cannot write %s: %s", path, strerror(errno));
+	if ((mkdir(directory, 0700) == 0 || errno == EEXIST) && json_object_to_file(temporary, state) == 0 &&
+	    rename(temporary, path) == 0)
+		return true;
+	syslog(LOG_WARNING, "cannot write %s: %s", path, strerror(errno));
+	return false;
 }
 
 void state_save(const char *topic, struct json_object *state, bool is_durable)
 {
-	save(RUN_DIR, topic, state);
-	if (is_durable)
-		save(DURABLE_DIR, topic, state);
+	bool is_saved = save(RUN_DIR, topic, state);
+	char path[PATH_BYTES];
+
+	(void)snprintf(path, sizeof(path), RUN_DIR "/%s", topic);
+	if ((is_durable || !is_saved) && save(DURABLE_DIR, topic, state) && !is_saved)
+		(void)unlink(path);
 }

@@ -13,7 +13,8 @@ bool state_lock(void);
 /* The result has the object "problems". A missing or damaged file counts as empty. */
 struct json_object *state_load(const char *topic);
 
-/* The state is kept in /run, so that a full disk does not repeat messages. A durable one also survives a reboot. */
+/* The state is kept in /run, so that a full disk does not repeat messages. A durable one also survives a reboot, and so does
+ * one that finds no room there. */
 void state_save(const char *topic, struct json_object *state, bool is_durable);
 
 #endif

@@ -2,14 +2,17 @@
 #include "contrib/notify/survey.h"
 
 #include <limits.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "common/duration.h"
 #include "common/printable.h"
 #include "contrib/notify/program.h"
 #include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/name.h"
@@ -46,10 +49,41 @@ static struct json_object *add_subject(struct json_object *survey, const char *k
 	return signs;
 }
 
+__attribute__((format(printf, 4, 5))) static void set_text(struct json_object *survey, const char *key,
+							   const char *member_key, const char *format, ...)
+{
+	char text[TEXT_BYTES], shown[TEXT_BYTES];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	json_object_object_add(member(survey, key), member_key,
+			       json_object_new_string(printable(text, shown, sizeof(shown))));
+}
+
 /* --- health --- */
 
-static void add_leg_signs(struct json_object *signs, struct json_object *mirror)
+static void add_loss(struct json_object *survey, const char *name, struct json_object *mirror, bool is_common)
 {
+	struct json_object *subject = member(survey, name), *loss = member(mirror, "last_loss");
+	char when[DATE_TEXT_BYTES];
+
+	if (loss == NULL)
+		return;
+	date_text(member_number(loss, "at_s"), when);
+	set_text(survey, name, "loss_text", "%s lost a leg at %s: %s", name, when, member_text(loss, "text"));
+	json_object_object_add(subject, "loss_s", json_object_get(member(loss, "at_s")));
+	json_object_object_add(subject, "is_degraded", json_object_new_boolean(has_leg_out(mirror)));
+	json_object_object_add(subject, "is_common", json_object_new_boolean(is_common));
+}
+
+/* Returns true if there is no sign but of legs that are out. */
+static bool add_signs(struct json_object *signs, struct json_object *mirror)
+{
+	static const char *const COUNTS[] = {"lost_writes_s", "mismatched_regions", "unreadable_regions",
+					     "unusable_spares", NULL};
+	const char *reason = member_text(mirror, "reason");
 	const struct legs legs = legs_decode(mirror);
 
 	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++) {
@@ -61,13 +95,18 @@ static void add_leg_signs(struct json_object *signs, struct json_object *mirror)
 		else if (*leg->fault != '\0')
 			add_sign(signs, name, leg->fault);
 	}
+	/* A reason without advice, such as a rebuild, ends by itself. */
+	if (*member_text(mirror, "help") != '\0' && strcmp(reason, "leg-out") != 0)
+		add_sign(signs, "reason", reason);
+	for (const char *const *count = COUNTS; *count != NULL; count++)
+		if (member_number(mirror, *count) != 0)
+			add_sign(signs, "has", *count);
+	return json_object_object_length(signs) == 1 + (int)leg_set_count(legs_in_state(&legs, LEG_OUT));
 }
 
 static void add_mirror(struct json_object *survey, struct json_object *mirror)
 {
-	static const char *const COUNTS[] = {"lost_writes_s", "mismatched_regions", "unreadable_regions",
-					     "unusable_spares", NULL};
-	const char *reason = member_text(mirror, "reason");
+	const char *key = member_text(mirror, member(mirror, "legs") != NULL ? "name" : "uuid");
 	enum health health = check_mirror_health(mirror);
 	char text[TEXT_BYTES] = "";
 	FILE *out = fmemopen(text, sizeof(text) - 1, "w");
@@ -80,17 +119,11 @@ static void add_mirror(struct json_object *survey, struct json_object *mirror)
 	/* The legs of a mirror that is being activated are not known yet. */
 	if (health == HEALTH_OK && member(mirror, "legs") != NULL && !member_flag(mirror, "active"))
 		return;
-	signs = add_subject(survey, member_text(mirror, member(mirror, "legs") != NULL ? "name" : "uuid"),
-			    health, text);
-	if (health == HEALTH_OK)
-		return;
-	add_leg_signs(signs, mirror);
-	/* A reason without advice, such as a rebuild, ends by itself. */
-	if (*member_text(mirror, "help") != '\0' && strcmp(reason, "leg-out") != 0)
-		add_sign(signs, "reason", reason);
-	for (const char *const *count = COUNTS; *count != NULL; count++)
-		if (member_number(mirror, *count) != 0)
-			add_sign(signs, "has", *count);
+	signs = add_subject(survey, key, health, text);
+	set_text(survey, key, "well", "%s is %s again", log_title(mirror),
+		 member(mirror, "last_loss") != NULL ? "redundant" : "well");
+	add_loss(survey, key, mirror, health == HEALTH_OK || add_signs(signs, mirror));
+	json_object_object_add(member(survey, key), "mailed", json_object_get(member(mirror, "mailed")));
 }
 
 static void add_node(struct json_object *survey, struct json_object *status)
@@ -101,6 +134,7 @@ static void add_node(struct json_object *survey, struct json_object *status)
 
 	if (*trouble == '\0') {
 		(void)add_subject(survey, "the node", HEALTH_OK, "");
+		set_text(survey, "the node", "well", "this node is well again");
 		return;
 	}
 	(void)snprintf(text, sizeof(text), "%s%s%s", trouble, *help == '\0' ? "" : ". Next: ", help);
@@ -169,6 +203,8 @@ struct json_object *survey_health(const char *run_dir, bool *ret_has_daemon)
 	*ret_has_daemon = answer.status == STATUS_GOOD;
 	(void)add_subject(survey, "the daemon", trouble == NULL ? HEALTH_OK : HEALTH_CRITICAL,
 			  trouble == NULL ? "" : trouble);
+	set_text(survey, "the daemon", "well",
+		 *ret_has_daemon ? "mirrorlogd runs again" : "nothing waits for mirrorlogd now");
 	nodes_name_in_texts(answer.object);
 	if (answer.status == STATUS_GOOD)
 		add_node(survey, answer.object);

@@ -10,6 +10,12 @@
  *   health   an enum health
  *   text     a printable line for people
  *   signs    an object whose keys tell the subject's problems apart. They do not change with time or progress.
+ *   well     the words for the end of its problem
+ * A managed mirror has these too:
+ *   loss_s, loss_text   the last loss of a leg, even if that has ended
+ *   is_degraded         a leg is out, so `text` has the cause
+ *   is_common           any node would report the same
+ *   mailed              see duplicates.h
  * The value with the key SURVEY_OTHERS stands for all subjects that are not listed. Without it, nothing is known of them.
  */
 #define SURVEY_OTHERS "all others"

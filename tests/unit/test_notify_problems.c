@@ -19,7 +19,7 @@ static void damaged_texts_are_escaped(void **state)
 	(void)state;
 	assert_true(problems_print(out, problems).has_news);
 	assert_int_equal(fclose(out), 0);
-	assert_string_equal(body, "Ended. The last state was:\n  a\\x1b\nNow:\n  b\\x80\n\n");
+	assert_string_equal(body, "This has ended:\n  a\\x1b\nNow:\n  b\\x80\n\n");
 	json_object_put(problems);
 }
 
