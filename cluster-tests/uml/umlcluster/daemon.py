@@ -40,11 +40,14 @@ class Daemon:
         self._command = self.node.start(*argv, env=env)
         self._logs.append(self._command)
 
+    def socket_status(self, seconds=60):
+        return json.loads(self.node.ask(SOCKET, REQUEST, seconds) or "{}").get("status")
+
     def status(self, seconds=60):
         """`mirrorlogctl status --json`, parsed; None while the daemon does not answer.
 
         Tests poll this, so the program runs only if the control socket does not give the status at once."""
-        if status := json.loads(self.node.ask(SOCKET, REQUEST, seconds) or "{}").get("status"):
+        if status := self.socket_status(seconds):
             return status
         command = self.node.start(f"{BUILD}/mirrorlogctl", f"--run-dir={RUN_DIR}", "status", "--json")
         if command.wait(seconds) != 0:

@@ -69,13 +69,16 @@ class HostCluster(Cluster):
     """The last node is no member of the cluster."""
 
     last_name = "arbiter"
+    has_outsider = True
 
     def __init__(self, work_dir: str, node_count: int, leg_mib: int, build_dir: str, token_ms: int) -> None:
         super().__init__(work_dir, node_count, leg_mib, build_dir, memory_mib=MEMORY_MIB, token_ms=token_ms)
 
     def start(self) -> None:
-        *self.members, self.outsider = self.nodes
-        names = {**{node: node.name for node in self.members}, self.outsider: self.last_name}
+        names = {node: node.name for node in self.nodes}
+        if self.has_outsider:
+            *self.members, self.outsider = self.nodes
+            names[self.outsider] = self.last_name
         for node in self.nodes:
             command_run("mkfs.ext4", "-q", "-b", "4096", os.path.join(node.share, "state.img"), "96M")
             node.file_put("hosts", "127.0.0.1 localhost\n" + "".join(f"{other.address} {name}\n" for other, name in names.items()))

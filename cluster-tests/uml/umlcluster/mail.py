@@ -3,6 +3,7 @@
 
 import email
 import email.policy
+import email.utils
 import re
 
 PACKAGE = "dma"
@@ -19,3 +20,8 @@ def parse(mailbox: str) -> list[tuple[str, str]]:
     parts = re.split(r"^From .*\n", mailbox, flags=re.M)[1:]
     return [(str(email.message_from_string(part, policy=email.policy.default)["Subject"]), part.partition("\n\n")[2])
             for part in parts]
+
+
+def times(mailbox: str) -> list[float]:
+    """When the mailer has accepted each message."""
+    return [email.utils.parsedate_to_datetime(date).timestamp() for date in re.findall(r"^Date: (.*)", mailbox, re.M)]

@@ -68,19 +68,24 @@ class Mirror:
     def disk_break(self, node, disk, fails="everything"):
         """From now on everything fails that this node asks of that disk; or only writes and flushes; or flushes alone; or
         writes outside of its metadata take 4 s."""
+        self._disk_replace(node, disk, self.disk_table(disk, fails))
+
+    def disk_table(self, disk, fails=None):
+        if fails is None:
+            return self._disk_table(disk)
         size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
         last = size - BLOCK_SECTORS
         data = self.label.data_offset_bytes // SECTOR_BYTES if fails == "data writes are slow" else 0
         last_block = f"{last} {BLOCK_SECTORS} flakey {number} {last} 0 86400 1 error_writes"
         delays = f"{number} {data} 0 {number} {data} 4000 {number} {data} 0"  # in ms, of reads, writes and flushes
-        self._disk_replace(node, disk, {
+        return {
             # The last block keeps the device below in use. Otherwise the daemon's search finds the disk there, intact.
             "everything": f"0 {last} error\n{last_block}",
             "data writes are slow": f"0 {data} linear {number} 0\n{data} {size - data} delay {delays}",
             "writes": f"0 {size} flakey {number} 0 0 86400 1 error_writes",
             # A flush goes to each part of the disk; nothing is written to the last one.
             "flushes": f"0 {last} linear {number} 0\n{last_block}",
-        }[fails])  # fmt: skip
+        }[fails]  # fmt: skip
 
     def disk_mend(self, node, disk):
         self._disk_replace(node, disk, self._disk_table(disk))

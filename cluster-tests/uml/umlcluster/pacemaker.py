@@ -9,7 +9,7 @@ import xml.etree.ElementTree as ElementTree
 
 from . import checks, debian, picture, recipe
 from .busy import Busy
-from .cluster import on_each
+from .cluster import Cluster, on_each
 from .daemon import Daemon
 from .fencing import PowerSwitch
 from .lab import wait_until
@@ -126,19 +126,27 @@ class Managed(Busy):
     node_count = 3
 
     def __init__(self, lab, leg_mib=64, token_ms=5000, writer=True):  # pylint: disable=super-init-not-called
-        programs_install(lab)
         self.lab = lab
+        self._leg_mib, self._token_ms = leg_mib, token_ms
+        self.programs_install()
         self.alone = False
         self.allowed = None
-        self.cluster = lab.cluster(self.node_count, leg_mib=leg_mib, token_ms=token_ms, **self.cluster_arguments)
+        self.cluster = self.cluster_start()
         self.nodes = self.cluster.members
         self.switch = PowerSwitch(self.cluster)
         self.daemons = {node: ManagedDaemon(node) for node in self.nodes}
         self._first_cib = ElementTree.ElementTree()
-        self._mirror_prepare()
         self.cluster_create()
         self.running_wait(self.nodes, ())
         self.configure(writer)
+
+    def programs_install(self) -> None:
+        programs_install(self.lab)
+
+    def cluster_start(self) -> Cluster:
+        self.cluster = self.lab.cluster(self.node_count, leg_mib=self._leg_mib, token_ms=self._token_ms, **self.cluster_arguments)
+        self._mirror_prepare()
+        return self.cluster
 
     def _mirror_prepare(self) -> None:
         self.mirror = Mirror(self.cluster)
@@ -265,11 +273,14 @@ class Managed(Busy):
         tree = ElementTree.parse(path)
         for operation in tree.iter("op"):
             if operation.get("id") not in known:
-                seconds = int(operation.get("timeout", DEFAULT_TIMEOUT).removesuffix("s"))
-                operation.set("timeout", f"{seconds * self.slowness}s")
-                operation.set("interval", f"{int(operation.get('interval').removesuffix('s')) * self.monitor_slowness}s")
+                self.stretch(operation)
         self._configuration_replace(tree)
         return tree
+
+    def stretch(self, operation: ElementTree.Element) -> None:
+        seconds = int(operation.get("timeout", DEFAULT_TIMEOUT).removesuffix("s"))
+        operation.set("timeout", f"{seconds * self.slowness}s")
+        operation.set("interval", f"{int(operation.attrib['interval'].removesuffix('s')) * self.monitor_slowness}s")
 
     def _configuration_replace(self, cib: ElementTree.ElementTree) -> None:
         node = self.alive[0]

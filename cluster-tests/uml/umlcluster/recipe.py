@@ -13,6 +13,14 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.a
 GUIDES = [Path(ROOT, "contrib", "man", name) for name in ("mirrorlog.7", "mirrorlog-rescue.7", "mirrorlog-sites.7")]
 XFS = "XFS that fails over"
 GFS2 = "GFS2 on all nodes"
+# As in the guide of release 0.6.
+FORMER_GFS2 = [
+    "pcs property set no-quorum-policy=freeze",
+    "pcs resource create dlm ocf:pacemaker:controld op monitor interval=30s timeout=90s on-fail=fence --group storage",
+    "pcs resource create mirrorlogd ocf:mirrorlog:daemon op monitor interval=10s timeout=40s on-fail=fence --group storage",
+    "pcs resource create data ocf:mirrorlog:mirror name=data meta failure-timeout=60s --group storage",
+    "pcs resource clone storage meta interleave=true",
+]
 
 
 def commands(section):
