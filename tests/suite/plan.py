@@ -36,7 +36,8 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
     pacemaker_outdated_array pacemaker_array_stays_dead
     pacemaker_gfs2 external_dlm external_quorum leg_hangs leg_is_replaced commands_online last_leg_fails daemons_killed
     release_upgrade release_0_3_upgrade release_0_4_upgrade package fio_on_gfs2 fio_on_ocfs2 postgres_failover
-    days_out_of_step days_gfs2 days_xfs days_former_recipe lvmlockd_recipe sbd_does_not_reset failover_recipe failover_three_nodes""".split()
+    days_out_of_step days_gfs2 days_xfs days_former_recipe
+    lvmlockd_recipe sbd_does_not_reset failover_recipe failover_three_nodes""".split()
 
 CLUSTERS = 2  # at a time
 LIGHT_CLUSTERS = 4

@@ -10,7 +10,7 @@ from typing import Any
 
 from sequences.sequencer.advice import alternatives
 
-from .. import checks, metadata
+from .. import metadata
 from ..checks import CheckError, expect
 from ..cluster import on_each
 from ..lab import wait_until
@@ -22,6 +22,7 @@ from .mailbox import SOON_SECONDS, Mailbox, Trouble
 
 RETURN_SECONDS = 480  # two failed starts, and Pacemaker's pauses after them
 ADVICE_MAX = 3
+TRACED = re.compile(r"debug .* mirrorlogd\[\d+\]: data: (request|write slot|delivered)")
 
 
 def mirror_of(disk: str) -> str:
@@ -147,7 +148,7 @@ class Day:
         begin = time.time()
         node.kill()
         self._lose(disks)
-        self._wait(f"{node.name} is fenced", lambda: any(when > begin and name == node.name for when, name in self.hosts.switch.cuts))
+        self.hosts.fenced_wait(node, begin)
         self._expect_departure(node, "lost_nodes")
         self.mailbox.restarts.append(time.time())
 
@@ -181,8 +182,8 @@ class Day:
     def do_return(self, disk: str) -> None:
         """The first command of the advice must lead to redundancy, perhaps through the advice in its refusal."""
         name, node = mirror_of(disk), self.online[-1]
-        said = "Next: " + self._wait(f"{name} is degraded", lambda: (mirror := self._mirror(node, name)).get("reason") == "leg-out" and
-                                     mirror["help"])
+        self._wait(f"{name} is degraded", lambda: self._mirror(node, name).get("reason") == "leg-out")
+        said = self._mirror(node, name)["help"]
         self.hosts.disk_set(disk, is_dead=False)
         self.mailbox.end(name, is_loss=True)
         for _ in range(ADVICE_MAX):
@@ -220,7 +221,7 @@ class Day:
 
     def do_trace(self, number: str) -> None:
         def count() -> int:
-            return len(re.findall(r"debug .* mirrorlogd\[\d+\]: data: (request|write slot|delivered)", self.hosts.daemons[node].log()))
+            return len(TRACED.findall(self.hosts.daemons[node].log()))
 
         node = self._node(number)
         expect("lines of the trace before it is on", count(), 0)
@@ -268,7 +269,7 @@ class Day:
             for step in steps:
                 self._step(step)
             self._end()
-        except checks.CheckError as error:
+        except CheckError as error:
             raise CheckError(f"{error}; steps: {'; '.join(self.steps)}") from error
         finally:
             for letter in self.mailbox.collect([]):

@@ -15,7 +15,8 @@ def candidates(day: Day, chance: random.Random) -> list[str]:
     hosts, room = day.hosts, FAULTS_MAX - len(day.off | day.standby) - len(day.hosts.dead_disks)
     node = chance.choice(day.online).number
     whole = [disk for name in hosts.mirrors if not hosts.dead_disks & set(DISKS[name]) for disk in DISKS[name]]
-    boots = " ".join([str(chance.choice(LATE_SECONDS)), *(str(each.number) for each in chance.sample(hosts.nodes, len(hosts.nodes)))])
+    order = [each.number for each in chance.sample(hosts.nodes, len(hosts.nodes))]
+    boots = " ".join(map(str, [chance.choice(LATE_SECONDS), *order]))
     steps = 3 * [f"boot {each.number}" for each in hosts.nodes if each in day.off]
     steps += 3 * [f"online {each.number}" for each in hosts.nodes if each in day.standby]
     steps += [f"{verb} {disk}" for disk in sorted(hosts.dead_disks) for verb in ("return", "return", "exchange")]

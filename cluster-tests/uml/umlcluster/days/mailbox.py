@@ -95,5 +95,6 @@ class Mailbox:
             reports = self._reports(trouble, letters)
             if len({letter.node for letter in reports}) < len(reports):
                 raise CheckError(f"a node has mailed a loss twice: {[letter.subject for letter in reports]}")
-            if reports and reports[0].when > SOON_SECONDS + max([trouble.begin, *(at for at in self.restarts if at < reports[0].when)]):
-                raise CheckError(f"mailed after {reports[0].when - trouble.begin:.0f} s: {reports[0].subject}")
+            first = reports[0].when if reports else 0
+            if first > SOON_SECONDS + max([trouble.begin, *(at for at in self.restarts if at < first)]):
+                raise CheckError(f"mailed after {first - trouble.begin:.0f} s: {reports[0].subject}")
