@@ -123,6 +123,7 @@ static void add_mirror(struct json_object *survey, struct json_object *mirror)
 	set_text(survey, key, "well", "%s is %s again", log_title(mirror),
 		 member(mirror, "last_loss") != NULL ? "redundant" : "well");
 	add_loss(survey, key, mirror, health == HEALTH_OK || add_signs(signs, mirror));
+	json_object_object_add(member(survey, key), "active", json_object_get(member(mirror, "active")));
 	json_object_object_add(member(survey, key), "mailed", json_object_get(member(mirror, "mailed")));
 }
 
@@ -149,6 +150,9 @@ static void add_refusal(struct json_object *survey, struct json_object *refusal)
 	const char *name = member_text(refusal, "name");
 	char text[TEXT_BYTES];
 
+	/* A namesake must not hide the mirror that is in use. */
+	if (member_flag(member(survey, name), "active"))
+		return;
 	(void)snprintf(text, sizeof(text), "%s could not be activated: %s", name,
 		       member_text(refusal, "text"));
 	(void)add_subject(survey, name, HEALTH_CRITICAL, text);

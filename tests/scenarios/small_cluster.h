@@ -25,6 +25,7 @@ struct answer {
 };
 
 #define UNKNOWN_NAME "unknown" /* a search for a name that begins like this finds nothing */
+#define UNKNOWN_UUID "01234567-89ab-4def-8123-456789abcdef" /* nor does one for this */
 
 struct small_cluster;
 

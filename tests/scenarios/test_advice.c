@@ -172,7 +172,7 @@ static size_t count_refusals(struct small_cluster *cluster)
 static void each_failed_activation_stays_in_the_status(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const char *const typos[] = {UNKNOWN_NAME "1", UNKNOWN_NAME "2", UNKNOWN_NAME "1"};
+	const char *const typos[] = {UNKNOWN_NAME "1", UNKNOWN_UUID, UNKNOWN_NAME "1"};
 
 	(void)state;
 	activate(cluster, 1);

@@ -166,6 +166,14 @@ static void missing_disks_and_departed_nodes(void **state)
 	    "MIRROR  STATE   SIZE   IN SYNC  LEGS                          ACTIVE ON\n"
 	    "data    FAILED  1 KiB  unknown  /dev/sda good, leg 1 MISSING  1\n"
 	    "  leg 1: last seen as /dev/sdb\n");
+	assert_status(
+	    "{'node': 1, 'connected': true, 'quorate': true, 'members': [1], 'mirrors': [{'name': 'data', "
+	    "'state': 'failed', 'size_bytes': 1024, 'regions': 1, 'active_nodes': [1], 'format_version': 2, "
+	    "'legs': [{'device': '/dev/sda', 'state': 'good', 'fault': 'errors'}, "
+	    "{'state': 'good', 'fault': 'errors'}]}]}",
+	    "node 1, quorate; daemons run on nodes 1\n"
+	    "MIRROR  STATE   SIZE   IN SYNC  LEGS                                   ACTIVE ON\n"
+	    "data    FAILED  1 KiB  unknown  /dev/sda good (errors), leg 1 MISSING  1\n");
 }
 
 static void node_without_mirrors(void **state)

@@ -85,10 +85,10 @@ static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, ui
 		return LEG_FAULT_REJECTED;
 	if (wait_ns >= IO_OUTAGE_NS)
 		return LEG_FAULT_HUNG;
-	if (is_closed && disk->fit.misfit == MISFIT_NONE)
-		return LEG_FAULT_MISSING;
 	if (io_health_leg_has_errors(mirror_io_health(mirror), leg) && !disks_has_conflict(context, leg))
 		return LEG_FAULT_ERRORS;
+	if (is_closed && disk->fit.misfit == MISFIT_NONE)
+		return LEG_FAULT_MISSING;
 	return leg_set_has(leg_change_failing(&context->superblock.proposal), leg) &&
 		       context->superblock.legs[leg].state != LEG_OUT
 		   ? LEG_FAULT_FAILING

@@ -67,8 +67,10 @@ leg_set_t legs_missing(const struct legs *legs)
 {
 	leg_set_t numbers = 0;
 
-	for (unsigned number = 0; number < legs->count; number++)
-		numbers |= strcmp(legs->items[number].fault, "missing") == 0 ? leg_bit(number) : 0;
+	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++)
+		if (strcmp(leg->fault, "missing") == 0 ||
+		    (strcmp(leg->fault, "errors") == 0 && *leg->device == '\0'))
+			numbers |= leg_bit(leg->number);
 	return numbers;
 }
 

@@ -123,9 +123,12 @@ static void note_end(struct core *core, const struct event *event)
 {
 	struct uuid id;
 
-	if (!uuid_from_text(event->command.name, &id))
+	if (!uuid_from_text(event->command.name, &id)) {
 		answer(core, event->token, -EINVAL, "the mirror must be given by its UUID");
-	else if (replica_using_node(&core->host.replica, &id) != NODE_NONE || records_end(&core->host, &id))
+		return;
+	}
+	refusals_forget(&core->host, &id, event->command.name);
+	if (replica_using_node(&core->host.replica, &id) != NODE_NONE || records_end(&core->host, &id))
 		answer(core, event->token, 0, "");
 	else
 		answer(core, event->token, -EAGAIN, "the daemon has not stored its record");

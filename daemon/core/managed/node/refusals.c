@@ -93,6 +93,10 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 			return;
 	if (uuid_is_zero(mirror) && !uuid_from_text(name, &status.mirror) && known != NULL)
 		status.mirror = known->mirror;
+	/* Nobody may ever start a mistyped UUID or a namesake here, so these expire like an unknown name. */
+	if (known != NULL ? !uuid_equal(&known->mirror, &status.mirror)
+			  : records_of(host, host->config.node, &status.mirror) == NULL)
+		status.mirror = (struct uuid){0};
 	refusals_note(host, &status, 0);
 }
 
