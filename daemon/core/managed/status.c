@@ -260,7 +260,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->unreadable_regions = verify_unreadable_regions(&copier->verify);
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
 	status->lost_writes_s = mirror_lost_writes_s(mirror);
-	status->mailed = mirror_upkeep(mirror)->outage.mailed;
+	status->mailed = outage_mail_mark(mirror_upkeep(mirror)->outage);
 	status->upkeep = context->superblock.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
 	status->upkeep.verify.mismatched_regions =

@@ -15,7 +15,7 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
-	const char *heard = mirror_upkeep(mirror)->outage.legs[leg].text;
+	const char *heard = outage_hearsay(mirror_upkeep(mirror)->outage, leg)->text;
 
 	ret_why[0] = '\0';
 	if (uuid_is_zero(&context->superblock.legs[leg].disk))
@@ -52,7 +52,7 @@ static enum advice advice_for_failed_leg(const struct mirror *mirror, unsigned l
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
-	const struct hearsay *heard = &mirror_upkeep(mirror)->outage.legs[leg];
+	const struct hearsay *heard = outage_hearsay(mirror_upkeep(mirror)->outage, leg);
 
 	if (!context->host->quorate)
 		return ADVICE_REBUILD_NEEDS_QUORUM;

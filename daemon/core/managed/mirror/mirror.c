@@ -673,7 +673,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 	case CONTROL_RESERVE_IF_POSSIBLE:
 		return reservation_start(&mirror->reservation, &command->change.disk, token);
 	case CONTROL_MAILED:
-		outage_note_mail(&mirror->upkeep.outage, command->mark);
+		outage_note_mail(mirror->upkeep.outage, command->mark);
 		effect_answer(&mirror->context.host->effects, &token, 0, "");
 		return NULL;
 	case CONTROL_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);

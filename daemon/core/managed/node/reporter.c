@@ -99,7 +99,7 @@ static bool upkeep_matches(const struct record *record, const struct report *rep
 
 static void build_outage(const struct mirror *mirror, struct record *record)
 {
-	outage_record(&mirror_upkeep(mirror)->outage, mirror_context(mirror), mirror_upkeep(mirror)->heal,
+	outage_record(mirror_upkeep(mirror)->outage, mirror_context(mirror), mirror_upkeep(mirror)->heal,
 		      &record->outage);
 }
 

@@ -2,12 +2,39 @@
 #include "daemon/core/managed/upkeep/outage.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "common/memory.h"
 #include "common/printable.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+
+struct outage_memory {
+	struct hearsay legs[LEGS];
+	uint64_t mailed;
+};
+
+struct outage_memory *outage_new(void)
+{
+	return memory_new(sizeof(struct outage_memory));
+}
+
+void outage_free(struct outage_memory *memory)
+{
+	free(memory);
+}
+
+const struct hearsay *outage_hearsay(const struct outage_memory *memory, unsigned leg)
+{
+	return &memory->legs[leg];
+}
+
+uint64_t outage_mail_mark(const struct outage_memory *memory)
+{
+	return memory->mailed;
+}
 
 /* Readers make the text printable. If that changed it, the record would be sent again for ever. */
 static void set_text(char *field, size_t size_bytes, const char *text)

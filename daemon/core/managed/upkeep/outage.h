@@ -8,21 +8,26 @@
 
 #include "daemon/core/managed/upkeep/heal.h"
 
-/* Begins as zeroes. */
-struct outage_memory {
-	struct hearsay {
-		char text[OUTAGE_CAUSE_BYTES]; /* "node 2 reports: ..."; empty: nothing was heard */
-		bool is_rejected;
-		uint64_t since_s; /* of the leg, once it is out */
-	} legs[LEGS];
-	uint64_t
-	    mailed; /* the greatest mark that a notifier has left on any node; only they know its meaning */
+struct hearsay {
+	char text[OUTAGE_CAUSE_BYTES]; /* "node 2 reports: ..."; empty: nothing was heard */
+	bool is_rejected;
+	uint64_t since_s; /* of the leg, once it is out */
 };
 
+struct outage_memory;
+
+struct outage_memory *outage_new(void);
+void outage_free(struct outage_memory *memory);
+
 void outage_advance(struct outage_memory *memory, const struct context *context);
-void outage_note_mail(struct outage_memory *memory, uint64_t mark);
 void outage_record(const struct outage_memory *memory, const struct context *context, const struct heal *heal,
 		   struct record_outage *ret_record);
+
+const struct hearsay *outage_hearsay(const struct outage_memory *memory, unsigned leg);
+
+/* The greatest mark that a notifier has left on any node. Only they know its meaning. */
+uint64_t outage_mail_mark(const struct outage_memory *memory);
+void outage_note_mail(struct outage_memory *memory, uint64_t mark);
 
 /* What heal_failure() gives on any node; empty if nothing. */
 const char *outage_healing_failure(const struct context *context, enum heal_method method);

@@ -11,10 +11,12 @@ void upkeep_init(struct upkeep_parts *parts, const struct context *context, stru
 	parts->scrub = scrub_new(context, verify);
 	parts->heal = heal_new(context, visibility);
 	parts->spares = spares_new(context);
+	parts->outage = outage_new();
 }
 
 void upkeep_fini(struct upkeep_parts *parts)
 {
+	outage_free(parts->outage);
 	spares_free(parts->spares);
 	heal_free(parts->heal);
 	scrub_free(parts->scrub);
@@ -23,7 +25,7 @@ void upkeep_fini(struct upkeep_parts *parts)
 
 bool upkeep_advance(struct upkeep_parts *parts)
 {
-	outage_advance(&parts->outage, parts->context);
+	outage_advance(parts->outage, parts->context);
 	return settings_advance(parts->settings) || scrub_advance(parts->scrub) ||
 	       heal_advance(parts->heal) || spares_advance(parts->spares);
 }

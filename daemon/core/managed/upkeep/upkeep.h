@@ -15,7 +15,7 @@ struct upkeep_parts {
 	struct scrub *scrub;
 	struct heal *heal;
 	struct spares *spares;
-	struct outage_memory outage;
+	struct outage_memory *outage;
 };
 
 void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,
