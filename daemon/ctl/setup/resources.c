@@ -248,7 +248,8 @@ static void check_daemon_stays(struct report *report, const struct element *daem
 		.code = "daemon-group",
 		.severity = HEALTH_WARNING,
 		.subject = clone,
-		.text = report_format(report, "a failed start of a mirror in %s also stops the daemon", clone),
+		.text = report_format(report, "a failed start of a mirror in %s also stops the daemon",
+				      clone),
 		.consequence = "with a disk missing, --start-after can wait for ever for a stopped daemon",
 		.help = report_format(report,
 				      "f=$(mktemp) && pcs cluster cib $f && "

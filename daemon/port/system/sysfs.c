@@ -110,7 +110,8 @@ dev_t sysfs_whole_disk(dev_t device)
 	dev_t whole;
 
 	path_make(device, "../dev", path);
-	return sysfs_read(device, "partition", partition, sizeof(partition)) && sysfs_read_device(path, &whole)
+	return sysfs_read(device, "partition", partition, sizeof(partition)) &&
+		       sysfs_read_device(path, &whole)
 		   ? whole
 		   : device;
 }
