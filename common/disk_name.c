@@ -24,7 +24,6 @@ const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES]
 	return ret_text;
 }
 
-/* Erasing "the copy" destroys the leg if both devices are paths, so only different WWIDs justify that advice. */
 struct last_name last_name_of(const struct uuid *id, struct disk_name disk)
 {
 	struct last_name name = {.disk = *id};
@@ -37,6 +36,7 @@ struct last_name last_name_of(const struct uuid *id, struct disk_name disk)
 	return name;
 }
 
+/* Erasing "the copy" destroys the leg if both devices are paths, so only different WWIDs justify that advice. */
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES])
 {

@@ -32,18 +32,24 @@ static void a_disk_that_does_not_answer_is_named(void **state)
 	cluster_free(cluster);
 }
 
-/* Node 2 has seen the error. */
-static void each_node_says_why_a_leg_is_out(void **state)
+static struct small_cluster *cluster_after_error_on_node_2(void)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct core_status *status;
 
-	(void)state;
 	activate(cluster, 1);
 	activate(cluster, 2);
 	leg_fails(cluster, 1, 2, true);
 	(void)ask(cluster, 2, ULOG_FLUSH, 5);
 	pass_ms(cluster, 1000);
+	return cluster;
+}
+
+static void each_node_says_why_a_leg_is_out(void **state)
+{
+	struct small_cluster *cluster = cluster_after_error_on_node_2();
+	struct core_status *status;
+
+	(void)state;
 	status = status_of(cluster, 1);
 	assert_string_equal(status->mirrors[0].trouble.text,
 			    "leg 1 (/dev/sdb) is out: node 2 reports: its metadata could not be written. I/O "
@@ -197,16 +203,11 @@ static void each_failed_activation_stays_in_the_status(void **state)
 
 static void the_cause_and_the_mark_of_a_mail_outlast_their_nodes(void **state)
 {
-	struct small_cluster *cluster = cluster_new(true);
+	struct small_cluster *cluster = cluster_after_error_on_node_2();
 	struct control_request mailed = command_for(CONTROL_MAILED, "data");
 	struct core_status *status;
 
 	(void)state;
-	activate(cluster, 1);
-	activate(cluster, 2);
-	leg_fails(cluster, 1, 2, true);
-	(void)ask(cluster, 2, ULOG_FLUSH, 5);
-	pass_ms(cluster, 1000);
 	mailed.mark = 77;
 	assert_int_equal(command(cluster, 2, &mailed, NULL), 0);
 	pass_ms(cluster, 1000);

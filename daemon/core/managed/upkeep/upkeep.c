@@ -23,7 +23,7 @@ void upkeep_fini(struct upkeep_parts *parts)
 	settings_free(parts->settings);
 }
 
-bool upkeep_advance(struct upkeep_parts *parts)
+bool upkeep_advance(const struct upkeep_parts *parts)
 {
 	outage_advance(parts->outage, parts->context);
 	return settings_advance(parts->settings) || scrub_advance(parts->scrub) ||

@@ -22,7 +22,7 @@ void upkeep_init(struct upkeep_parts *parts, const struct context *context, stru
 		 struct visibility *visibility);
 void upkeep_fini(struct upkeep_parts *parts);
 
-bool upkeep_advance(struct upkeep_parts *parts);
+bool upkeep_advance(const struct upkeep_parts *parts);
 
 struct record_upkeep upkeep_record(const struct upkeep_parts *parts);
 
