@@ -6,7 +6,6 @@
 
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
-#include "daemon/core/managed/node/refusals.h"
 
 /* A member has created or renamed that mirror. This no longer counts once this node has passed the name on to another one. */
 static bool was_named_in_cluster(const struct context *context, const struct uuid *mirror)
@@ -111,7 +110,6 @@ static const char *conflict(const struct context *context, const struct screened
 const char *naming_check(const struct context *context, const struct screened_disk *disks, unsigned count,
 			 const struct event *event)
 {
-	struct status_refusal refusal = {.at_s = context->host->wall_s, .visible_data = "unknown"};
 	const struct screened_disk *best;
 	const char *why;
 
@@ -119,15 +117,7 @@ const char *naming_check(const struct context *context, const struct screened_di
 		return NULL;
 	best = likeliest(context, disks, count);
 	why = ambiguity(context, best, disks, count);
-	if (why == NULL)
-		why = conflict(context, best, disks, count, event);
-	if (why == NULL)
-		return NULL;
-	refusal.mirror = best->superblock.mirror;
-	(void)snprintf(refusal.name, sizeof(refusal.name), "%s", context->name);
-	(void)snprintf(refusal.text, sizeof(refusal.text), "%s", why);
-	refusals_note(context->host, &refusal, 0);
-	return why;
+	return why != NULL ? why : conflict(context, best, disks, count, event);
 }
 
 const char *naming_choose(const struct context *context, const struct superblock *chosen,

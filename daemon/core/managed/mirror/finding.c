@@ -118,9 +118,9 @@ static bool judge_missing_disk(struct mirror *mirror)
 		refusal = search_conclude(context, safe_start_evidence(start));
 	if (refusal == NULL)
 		return begin_loading(mirror);
+	lifecycle_refuse(mirror, refusal);
 	if (!context->inherited)
 		safe_start_note_refusal(start, context, refusal);
-	lifecycle_refuse(mirror, refusal);
 	return true;
 }
 

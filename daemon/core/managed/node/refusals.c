@@ -84,13 +84,9 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 {
 	struct status_refusal status = {.mirror = *mirror, .at_s = host->wall_s, .visible_data = "unknown"};
 	const struct node_record *known = records_named(host, name);
-	const struct refusal *refusal;
 
 	(void)snprintf(status.name, sizeof(status.name), "%s", name);
 	(void)snprintf(status.text, sizeof(status.text), "%s", why);
-	LIST_FOREACH (refusal, &host->refusals, entry)
-		if (refusal->failed_ns == host->now_ns && strcmp(refusal->status.text, status.text) == 0)
-			return;
 	if (uuid_is_zero(mirror) && !uuid_from_text(name, &status.mirror) && known != NULL)
 		status.mirror = known->mirror;
 	/* Nobody may ever start a mistyped UUID or a namesake here, so these expire like an unknown name. */

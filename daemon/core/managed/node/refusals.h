@@ -18,7 +18,7 @@ uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg
 /* Replaces any refusal with that name. `current_in` is the generation of the visible disks if they have all writes, and otherwise 0. */
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
 
-/* Any failure. It keeps what refusals_note() has been told of the same one. `mirror` is zero if no disk was found. */
+/* Any failure, without a judgement of the visible data. `mirror` is zero if no disk was found. */
 void refusals_note_failure(struct host *host, const struct uuid *mirror, const char *name, const char *why);
 
 /* Withdraws a refusal that calls the visible data current, if the record goes beyond the generation that was visible. */
