@@ -386,6 +386,7 @@ static void write_outage(struct bytes_writer *writer, const struct record *recor
 	write_sentence(writer, record->outage.re_add_failure);
 	write_sentence(writer, record->outage.spare_failure);
 	bytes_write_u8(writer, (uint8_t)record->outage.rejected);
+	bytes_write_u8(writer, (uint8_t)record->outage.relayed);
 	bytes_write_u64(writer, record->outage.mailed);
 }
 
@@ -399,6 +400,7 @@ static void read_outage(struct bytes_reader *reader, struct record *record)
 	if (bytes_reader_left(reader) == 0)
 		return;
 	record->outage.rejected = bytes_read_u8(reader) & ALL_LEGS;
+	record->outage.relayed = bytes_read_u8(reader) & ALL_LEGS;
 	record->outage.mailed = bytes_read_u64(reader);
 }
 

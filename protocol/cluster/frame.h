@@ -205,7 +205,7 @@ struct record_outage {
 	struct uuid mirror;
 	char causes[LEGS][OUTAGE_CAUSE_BYTES];
 	char re_add_failure[OUTAGE_HEALING_BYTES], spare_failure[OUTAGE_HEALING_BYTES];
-	leg_set_t rejected; /* of the legs with a cause */
+	leg_set_t rejected, relayed; /* of the legs with a cause */
 	uint64_t mailed;
 };
 

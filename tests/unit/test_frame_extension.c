@@ -547,8 +547,9 @@ static void invalid_wide_request_is_malformed(void **state)
 
 static void longest_outage_record_fits_and_stays_text(void **state)
 {
-	struct record sent = {.type = RECORD_OUTAGE,
-			      .outage = {.mirror = MIRROR, .rejected = 5, .mailed = UINT64_C(1) << 48}};
+	struct record sent =
+	    {.type = RECORD_OUTAGE,
+	     .outage = {.mirror = MIRROR, .rejected = 5, .relayed = 6, .mailed = UINT64_C(1) << 48}};
 
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -556,14 +557,15 @@ static void longest_outage_record_fits_and_stays_text(void **state)
 	memset(sent.outage.re_add_failure, 'r', OUTAGE_HEALING_BYTES - 1);
 	memset(sent.outage.spare_failure, '\n', OUTAGE_HEALING_BYTES - 1);
 	frame_put(&frame, &sent);
-	/* Type 16, optional, 1017 bytes. */
-	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x10\0\0\0\xf9\x03", GONE_BYTES);
+	/* Type 16, optional, 1018 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x10\0\0\0\xfa\x03", GONE_BYTES);
 	struct frame_reader reader = open_frame();
 	const struct record received = expect_record(&reader, RECORD_OUTAGE);
 
 	assert_memory_equal(received.outage.causes, sent.outage.causes, sizeof(sent.outage.causes));
 	assert_string_equal(received.outage.re_add_failure, sent.outage.re_add_failure);
 	assert_int_equal(received.outage.rejected, 5);
+	assert_int_equal(received.outage.relayed, 6);
 	assert_int_equal(received.outage.mailed, sent.outage.mailed);
 	assert_memory_equal(received.outage.spare_failure, "\\x0a\\x0a", 8);
 	expect_end(&reader);

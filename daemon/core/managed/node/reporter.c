@@ -112,7 +112,7 @@ static bool outage_matches(const struct record *record, const struct report *rep
 			return false;
 	return strcmp(a->re_add_failure, b->re_add_failure) == 0 &&
 	       strcmp(a->spare_failure, b->spare_failure) == 0 && a->rejected == b->rejected &&
-	       a->mailed == b->mailed;
+	       a->relayed == b->relayed && a->mailed == b->mailed;
 }
 
 static void build_ended(const struct mirror *mirror, struct record *record)

@@ -44,11 +44,6 @@ static void set_text(char *field, size_t size_bytes, const char *text)
 		(void)printable(text, field, size_bytes);
 }
 
-static bool is_hearsay(const char *cause)
-{
-	return strncmp(cause, "node ", strlen("node ")) == 0;
-}
-
 /* The report of another node that has a cause for that leg, preferably of the one that failed it; NULL if there is none. */
 static const struct report *find_witness(const struct context *context, unsigned leg, bool takes_hearsay)
 {
@@ -58,7 +53,7 @@ static const struct report *find_witness(const struct context *context, unsigned
 		const struct report *report = context_report(context, node);
 		const char *cause = report->outage.causes[leg];
 
-		if (*cause != '\0' && (takes_hearsay || !is_hearsay(cause)) &&
+		if (*cause != '\0' && (takes_hearsay || !leg_set_has(report->outage.relayed, leg)) &&
 		    (witness == NULL || node == disks_get(context, leg)->failed_by))
 			witness = report;
 	}
@@ -74,7 +69,7 @@ static void listen_to(struct hearsay *heard, const struct context *context, unsi
 		return;
 	(void)snprintf(text, sizeof(text), "node %u reports: %s", witness->node, witness->outage.causes[leg]);
 	set_text(heard->text, sizeof(heard->text),
-		 is_hearsay(witness->outage.causes[leg]) ? witness->outage.causes[leg] : text);
+		 leg_set_has(witness->outage.relayed, leg) ? witness->outage.causes[leg] : text);
 	heard->is_rejected = leg_set_has(witness->outage.rejected, leg);
 }
 
@@ -111,7 +106,7 @@ void outage_record(const struct outage_memory *memory, const struct context *con
 
 	ret_record->mirror = context->id;
 	ret_record->mailed = memory->mailed;
-	ret_record->rejected = 0;
+	ret_record->rejected = ret_record->relayed = 0;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct leg_disk *disk = disks_get(context, leg);
 		const char *cause = leg_set_has(legs, leg) ? disk->failure : NULL;
@@ -122,6 +117,7 @@ void outage_record(const struct outage_memory *memory, const struct context *con
 		    find_witness(context, leg, false) == NULL) {
 			cause = memory->legs[leg].text;
 			is_rejected = memory->legs[leg].is_rejected;
+			ret_record->relayed |= leg_bit(leg);
 		}
 		set_text(ret_record->causes[leg], OUTAGE_CAUSE_BYTES, cause);
 		ret_record->rejected |= cause != NULL && is_rejected ? leg_bit(leg) : 0;
