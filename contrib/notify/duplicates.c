@@ -14,7 +14,7 @@
 /* 0 if there is no loss, or if the receiver may be this node's own: a hook, or a local mailbox. */
 static uint64_t mark_of_loss(struct json_object *problem, const struct channel *channel)
 {
-	uint64_t loss_s = member_number(problem, "loss_s");
+	uint64_t loss_s = member(problem, "mailed") != NULL ? member_number(problem, "event_s") : 0;
 
 	if (loss_s == 0 || *channel->hook != '\0' || strchr(channel->address, '@') == NULL ||
 	    strstr(channel->address, "@localhost") != NULL)

@@ -4,7 +4,7 @@
  *   confirmed   the signs that count
  *   is_worse    one of them has not been reported
  *   end         the healthy subject that has replaced it, or SURVEY_OTHERS while it is stopped on this node
- *   loss_s      of the last loss of a leg that belongs to it. `loss_text` stays until that is reported
+ *   event_s     of its last event. `event_text` stays until that is reported
  *   is_local    it has had a sign that other nodes may lack
  * Its `signs` are those of the last survey. It has a `text` from its first confirmed sign on.
  */
@@ -56,14 +56,17 @@ static bool update(struct json_object *problem, struct json_object *subject, str
 	add_common(confirmed, member(problem, "confirmed"), signs);
 	add_common(confirmed, member(problem, "confirmed"), previous);
 	kept = json_object_object_length(confirmed);
-	add_common(confirmed, signs, previous);
+	if (!is_patient || kept > 0 ||
+	    json_object_equal(member(problem, "reason"), member(subject, "reason")))
+		add_common(confirmed, signs, previous);
+	copy_member(problem, subject, "reason");
 	count = json_object_object_length(confirmed);
 	if (count > kept)
 		json_object_object_add(problem, "is_worse", json_object_new_boolean(true));
 	if (count > 0 && signs != NULL) {
 		copy_member(problem, subject, "text");
 		copy_member(problem, subject, "health");
-		copy_member(problem, subject, "is_degraded");
+		copy_member(problem, subject, "is_lasting");
 		if (!member_flag(subject, "is_common") && count > kept)
 			json_object_object_add(problem, "is_local", json_object_new_boolean(true));
 		json_object_object_del(problem, "end");
@@ -82,23 +85,23 @@ static bool is_problem(struct json_object *subject)
 	return health == HEALTH_WARNING || health == HEALTH_CRITICAL;
 }
 
-/* A loss is an event, so it needs no second survey, and counts although it may have ended. */
-static bool is_new_loss(struct json_object *state, const char *key, struct json_object *subject)
+/* An event needs no second survey, and counts although it may have ended. */
+static bool is_new_event(struct json_object *state, const char *key, struct json_object *subject)
 {
-	if (!json_object_is_type(member(state, "losses"), json_type_object))
-		json_object_object_add(state, "losses", json_object_new_object());
-	if (!has_key(subject, "loss_s") ||
-	    member_number(subject, "loss_s") == member_number(member(state, "losses"), key))
+	if (!json_object_is_type(member(state, "events"), json_type_object))
+		json_object_object_add(state, "events", json_object_new_object());
+	if (!has_key(subject, "event_s") ||
+	    member_number(subject, "event_s") == member_number(member(state, "events"), key))
 		return false;
-	json_object_object_add(member(state, "losses"), key, json_object_get(member(subject, "loss_s")));
-	return true;
+	json_object_object_add(member(state, "events"), key, json_object_get(member(subject, "event_s")));
+	return !member_flag(subject, "is_retried") || !has_key(member(state, "problems"), key);
 }
 
-static void add_loss(struct json_object *problem, struct json_object *subject)
+static void add_event(struct json_object *problem, struct json_object *subject)
 {
-	copy_member(problem, subject, "loss_s");
-	copy_member(problem, subject, "loss_text");
-	json_object_object_add(problem, "text", json_object_get(member(subject, "loss_text")));
+	copy_member(problem, subject, "event_s");
+	copy_member(problem, subject, "event_text");
+	json_object_object_add(problem, "text", json_object_get(member(subject, "event_text")));
 	json_object_object_add(problem, "is_worse", json_object_new_boolean(true));
 	(void)update(problem, subject, is_problem(subject) ? member(subject, "signs") : NULL, false);
 }
@@ -111,13 +114,13 @@ bool problems_update(struct json_object *state, struct json_object *survey, bool
 
 	json_object_object_foreachC(survey, each)
 	{
-		bool has_loss = is_new_loss(state, each.key, each.val);
+		bool has_event = is_new_event(state, each.key, each.val);
 
-		if ((has_loss || is_problem(each.val)) &&
+		if ((has_event || is_problem(each.val)) &&
 		    !json_object_is_type(member(problems, each.key), json_type_object))
 			json_object_object_add(problems, each.key, json_object_new_object());
-		if (has_loss)
-			add_loss(member(problems, each.key), each.val);
+		if (has_event)
+			add_event(member(problems, each.key), each.val);
 	}
 	json_object_object_foreachC(problems, each)
 	{
@@ -130,8 +133,8 @@ bool problems_update(struct json_object *state, struct json_object *survey, bool
 		if (member_number(subject, "health") == HEALTH_UNKNOWN) {
 			json_object_object_add(each.val, "end", json_object_get(subject));
 			json_object_object_del(each.val, "signs");
-		} else if (has_key(each.val, "loss_s") && !is_problem(subject)) {
-			(void)update(each.val, subject, NULL, false); /* another loss would be an event */
+		} else if (has_key(each.val, "event_s") && !is_problem(subject)) {
+			(void)update(each.val, subject, NULL, false); /* a relapse would be an event */
 		} else {
 			is_unconfirmed |= update(each.val, subject,
 						 is_problem(subject) ? member(subject, "signs") : NULL,
@@ -184,19 +187,19 @@ static void print_open(FILE *out, struct json_object *problem, enum stage stage,
 		       char ret_line[HEADLINE_BYTES])
 {
 	const char *text = member_text(problem, "text");
-	const char *loss = member_flag(problem, "is_degraded") ? "" : member_text(problem, "loss_text");
+	const char *event = member_flag(problem, "is_lasting") ? "" : member_text(problem, "event_text");
 
 	(void)snprintf(ret_line, HEADLINE_BYTES, "%s%s", stage == STAGE_LASTING ? "still: " : "",
-		       *loss != '\0' ? loss : text);
+		       *event != '\0' ? event : text);
 	fputs(stage == STAGE_LASTING ? "Not solved yet:\n" : "New or worse:\n", out);
-	print_text(out, loss, TEXT_BYTES);
+	print_text(out, event, TEXT_BYTES);
 	print_text(out, text, TEXT_BYTES);
 }
 
 static void print_ended(FILE *out, struct json_object *problem, enum stage stage,
 			char ret_line[HEADLINE_BYTES])
 {
-	const char *was = member_text(problem, has_key(problem, "loss_text") ? "loss_text" : "text");
+	const char *was = member_text(problem, has_key(problem, "event_text") ? "event_text" : "text");
 	const char *well = member_text(member(problem, "end"), "well");
 	int length = length_without_advice(was);
 
@@ -247,7 +250,7 @@ struct digest problems_print(FILE *out, struct json_object *problems)
 void problem_mark_reported(struct json_object *problem, bool with_end)
 {
 	json_object_object_del(problem, "is_worse");
-	json_object_object_del(problem, "loss_text");
+	json_object_object_del(problem, "event_text");
 	if (with_end && problem_has_ended(problem))
 		json_object_object_del(problem, "text");
 }

@@ -72,9 +72,10 @@ static void add_loss(struct json_object *survey, const char *name, struct json_o
 	if (loss == NULL)
 		return;
 	date_text(member_number(loss, "at_s"), when);
-	set_text(survey, name, "loss_text", "%s lost a leg at %s: %s", name, when, member_text(loss, "text"));
-	json_object_object_add(subject, "loss_s", json_object_get(member(loss, "at_s")));
-	json_object_object_add(subject, "is_degraded", json_object_new_boolean(has_leg_out(mirror)));
+	set_text(survey, name, "event_text", "%s lost a leg at %s: %s", name, when,
+		 member_text(loss, "text"));
+	json_object_object_add(subject, "event_s", json_object_get(member(loss, "at_s")));
+	json_object_object_add(subject, "is_lasting", json_object_new_boolean(has_leg_out(mirror)));
 	json_object_object_add(subject, "is_common", json_object_new_boolean(is_common));
 }
 
@@ -104,6 +105,27 @@ static bool add_signs(struct json_object *signs, struct json_object *mirror)
 	return json_object_object_length(signs) == 1 + (int)leg_set_count(legs_in_state(&legs, LEG_OUT));
 }
 
+/* `refusal` is the last one; NULL if there was none. */
+static void add_activation(struct json_object *survey, const char *name, struct json_object *refusal,
+			   enum health health)
+{
+	char key[TEXT_BYTES], text[TEXT_BYTES];
+	struct json_object *subject;
+
+	(void)snprintf(key, sizeof(key), "the activation of %s", name);
+	(void)snprintf(text, sizeof(text), "%s could not be activated: %s", name,
+		       member_text(refusal, "text"));
+	(void)add_subject(survey, key, health, health == HEALTH_OK ? "" : text);
+	set_text(survey, key, "well", "%s is active", name);
+	if (refusal == NULL)
+		return;
+	subject = member(survey, key);
+	set_text(survey, key, "event_text", "%s", text);
+	json_object_object_add(subject, "event_s", json_object_get(member(refusal, "at_s")));
+	json_object_object_add(subject, "is_lasting", json_object_new_boolean(health != HEALTH_OK));
+	json_object_object_add(subject, "is_retried", json_object_new_boolean(true));
+}
+
 static void add_mirror(struct json_object *survey, struct json_object *mirror)
 {
 	const char *key = member_text(mirror, member(mirror, "legs") != NULL ? "name" : "uuid");
@@ -122,9 +144,11 @@ static void add_mirror(struct json_object *survey, struct json_object *mirror)
 	signs = add_subject(survey, key, health, text);
 	set_text(survey, key, "well", "%s is %s again", log_title(mirror),
 		 member(mirror, "last_loss") != NULL ? "redundant" : "well");
+	set_text(survey, key, "reason", "%s", member_text(mirror, "reason"));
 	add_loss(survey, key, mirror, health == HEALTH_OK || add_signs(signs, mirror));
-	json_object_object_add(member(survey, key), "active", json_object_get(member(mirror, "active")));
 	json_object_object_add(member(survey, key), "mailed", json_object_get(member(mirror, "mailed")));
+	if (member(mirror, "legs") != NULL && member_flag(mirror, "active"))
+		add_activation(survey, key, member(mirror, "last_refusal"), HEALTH_OK);
 }
 
 static void add_node(struct json_object *survey, struct json_object *status)
@@ -141,21 +165,14 @@ static void add_node(struct json_object *survey, struct json_object *status)
 	(void)snprintf(text, sizeof(text), "%s%s%s", trouble, *help == '\0' ? "" : ". Next: ", help);
 	signs = add_subject(survey, "the node", HEALTH_WARNING, text);
 	add_sign(signs, "reason", member_text(status, "reason"));
+	set_text(survey, "the node", "reason", "%s", member_text(status, "reason"));
 	for (size_t i = 0; i < array_count(silent); i++)
 		add_sign(signs, "silent", json_object_get_string(json_object_array_get_idx(silent, i)));
 }
 
 static void add_refusal(struct json_object *survey, struct json_object *refusal)
 {
-	const char *name = member_text(refusal, "name");
-	char text[TEXT_BYTES];
-
-	/* A namesake must not hide the mirror that is in use. */
-	if (member_flag(member(survey, name), "active"))
-		return;
-	(void)snprintf(text, sizeof(text), "%s could not be activated: %s", name,
-		       member_text(refusal, "text"));
-	(void)add_subject(survey, name, HEALTH_CRITICAL, text);
+	add_activation(survey, member_text(refusal, "name"), refusal, HEALTH_CRITICAL);
 }
 
 static void add_each(struct json_object *survey, struct json_object *items,

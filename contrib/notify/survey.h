@@ -10,12 +10,14 @@
  *   health   an enum health
  *   text     a printable line for people
  *   signs    an object whose keys tell the subject's problems apart. They do not change with time or progress.
+ *   reason   the daemon's keyword, if any. Two problems that pass do not count as one that lasts
  *   well     the words for the end of its problem
- * A managed mirror has these too:
- *   loss_s, loss_text   the last loss of a leg, even if that has ended
- *   is_degraded         a leg is out, so `text` has the cause
- *   is_common           any node would report the same
- *   mailed              see duplicates.h
+ * A managed mirror and its activation have these too:
+ *   event_s, event_text   the last loss of a leg, or the last failure, even if that has ended
+ *   is_lasting            it has not ended, so `text` has the cause
+ *   is_retried            further events belong to the same problem
+ *   is_common             any node would report the same
+ *   mailed                see duplicates.h
  * The value with the key SURVEY_OTHERS stands for all subjects that are not listed. Without it, nothing is known of them.
  */
 #define SURVEY_OTHERS "all others"

@@ -50,9 +50,8 @@ struct record {
 	bool resync_logged;
 	leg_set_t good, out; /* by index, at the previous update */
 	unsigned legs_at_loss;
-	uint64_t last_loss_s; /* these two outlast the loss */
-	char last_loss_text[STATUS_TEXT_BYTES];
-	uint64_t longest_wait_ns; /* I/O waits; 0: none does */
+	struct status_event last_loss, last_refusal; /* these outlast their problems */
+	uint64_t longest_wait_ns;		     /* I/O waits; 0: none does */
 };
 
 struct history {
@@ -296,6 +295,12 @@ static void follow_trouble(const struct history *history, struct record *record,
 	trouble->since_s = follow_problem(history, record, managed_problem(trouble), treatment);
 }
 
+static void note_event(struct status_event *event, uint64_t at_s, const char *text)
+{
+	event->at_s = at_s;
+	(void)snprintf(event->text, sizeof(event->text), "%s", text);
+}
+
 static void log_lost_leg(const struct history *history, struct record *record,
 			 const struct status_mirror *mirror, unsigned number)
 {
@@ -314,10 +319,8 @@ static void log_lost_leg(const struct history *history, struct record *record,
 		problem.text = text;
 	}
 	/* A new daemon finds several losses at once. */
-	if (!is_by_design && (record->good != 0 || leg->since_s > record->last_loss_s)) {
-		record->last_loss_s = leg->since_s;
-		(void)snprintf(record->last_loss_text, sizeof(record->last_loss_text), "%s", problem.text);
-	}
+	if (!is_by_design && (record->good != 0 || leg->since_s > record->last_loss.at_s))
+		note_event(&record->last_loss, leg->since_s, problem.text);
 	if (mirror->trouble.reason == REASON_LEG_OUT && legs_that_are(mirror, LEG_OUT) == leg_bit(leg->index))
 		problem = managed_problem(&mirror->trouble);
 	begin_loss(history, record, is_by_design ? LOG_NOTICE : LOG_ERR, problem);
@@ -404,6 +407,12 @@ void history_update_managed(struct history *history, struct core_status *status,
 	history->now_ns = now_ns;
 	history->wall_s = wall_s;
 	follow_node(history, status);
+	for (size_t i = 0; i < status->refusal_count; i++) {
+		const struct status_refusal *refusal = &status->refusals[i];
+
+		note_event(&touch(history, false, refusal->name, refusal->name)->last_refusal, refusal->at_s,
+			   refusal->text);
+	}
 	for (size_t i = 0; i < status->mirror_count; i++) {
 		struct status_mirror *mirror = &status->mirrors[i];
 		struct record *record = touch(history, false, mirror->name, mirror->name);
@@ -412,8 +421,8 @@ void history_update_managed(struct history *history, struct core_status *status,
 		follow_legs(history, record, mirror);
 		follow_wait(history, record, mirror);
 		follow_resync(history, record, mirror);
-		mirror->loss_s = record->last_loss_s;
-		memcpy(mirror->loss_text, record->last_loss_text, sizeof(mirror->loss_text));
+		mirror->last_loss = record->last_loss;
+		mirror->last_refusal = record->last_refusal;
 	}
 	prune(history, false);
 }

@@ -21,7 +21,7 @@ typedef void history_say_fn(int priority, const char *line);
 struct history *history_new(history_say_fn *say_fn);
 void history_free(struct history *history); /* NULL is allowed */
 
-/* Record the node and all its managed mirrors, and fill in their `since_s`, `copy_bytes_per_s` and last loss. */
+/* Record the node and all its managed mirrors, and fill in their `since_s`, `copy_bytes_per_s` and last events. */
 void history_update_managed(struct history *history, struct core_status *status, uint64_t now_ns,
 			    uint64_t wall_s);
 

@@ -138,16 +138,16 @@ static struct json_object *forecast_json(const struct status_forecast *forecast)
 	return object;
 }
 
-static void last_loss_add(struct json_object *object, const struct status_mirror *mirror)
+static void event_add(struct json_object *object, const char *key, const struct status_event *event)
 {
-	struct json_object *loss;
+	struct json_object *item;
 
-	if (mirror->loss_s == 0)
+	if (event->at_s == 0)
 		return;
-	loss = json_object_new_object();
-	number_add(loss, "at_s", mirror->loss_s);
-	text_add(loss, "text", mirror->loss_text);
-	json_object_object_add(object, "last_loss", loss);
+	item = json_object_new_object();
+	number_add(item, "at_s", event->at_s);
+	text_add(item, "text", event->text);
+	json_object_object_add(object, key, item);
 }
 
 static struct json_object *mirror_json(const struct status_mirror *mirror)
@@ -191,7 +191,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "write_backlog_ms", mirror->backlog_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);
 	number_add(object, "lost_writes_s", mirror->lost_writes_s);
-	last_loss_add(object, mirror);
+	event_add(object, "last_loss", &mirror->last_loss);
+	event_add(object, "last_refusal", &mirror->last_refusal);
 	number_add(object, "mailed", mirror->mailed);
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_counters_add(object, mirror);

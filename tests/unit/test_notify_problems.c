@@ -23,9 +23,40 @@ static void damaged_texts_are_escaped(void **state)
 	json_object_put(problems);
 }
 
+static bool is_news_after(struct json_object *state, const char *reason)
+{
+	char text[256];
+	struct json_object *survey;
+	FILE *out = fopen("/dev/null", "w");
+	bool has_news;
+
+	(void)snprintf(text, sizeof(text),
+		       "{\"data\": {\"health\": 1, \"text\": \"t\", \"signs\": {\"impaired\": null}, "
+		       "\"reason\": \"%s\"}}",
+		       reason);
+	survey = json_tokener_parse(text);
+	(void)problems_update(state, survey, true);
+	has_news = problems_print(out, json_object_object_get(state, "problems")).has_news;
+	assert_int_equal(fclose(out), 0);
+	json_object_put(survey);
+	return has_news;
+}
+
+static void two_problems_that_pass_are_not_one_that_lasts(void **state)
+{
+	struct json_object *kept = json_tokener_parse("{\"problems\": {}}");
+
+	(void)state;
+	assert_false(is_news_after(kept, "copying"));
+	assert_false(is_news_after(kept, "fencing"));
+	assert_true(is_news_after(kept, "fencing"));
+	json_object_put(kept);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(damaged_texts_are_escaped)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(damaged_texts_are_escaped),
+					   cmocka_unit_test(two_problems_that_pass_are_not_one_that_lasts)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -112,6 +112,7 @@ void nodes_name_in_texts(struct json_object *status)
 
 			name_in_text(&names, &mention, item);
 			name_in_text(&names, &mention, member(item, "last_loss"));
+			name_in_text(&names, &mention, member(item, "last_refusal"));
 		}
 	regfree(&mention);
 }

@@ -159,9 +159,8 @@ class Day:
         self.off.update(self.hosts.nodes)
         self.hosts.cluster.power_cut()
         self._lose(disks)
-        # With the quorum of the others, or beside a node in standby, a start can fail for good reason.
-        if self.standby or len(early) > 1:
-            self.mailbox.troubles += [Trouble(mirror_of(disk), is_loss=False) for disk in disks]
+        # Until all daemons run, an activation fails for good reason.
+        self.mailbox.troubles += [Trouble(mirror_of(disk), is_loss=False) for disk in disks]
         on_each(self.do_boot, [*early, last] if seconds == "0" else early)
         if seconds != "0":
             time.sleep(int(seconds))
