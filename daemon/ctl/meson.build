@@ -108,7 +108,7 @@ command_sources = files(
 )
 mirrorlogctl = executable('mirrorlogctl', command_sources, adoption_sources, metadata_sources, scsi_fencing_sources,
   watch_sources, say_sources, setup_sources, invariant_switch,
-  dependencies: [disk_scan_dep, control_dep, recorder_dep, blkid_dep, sgutils_dep, expat_dep,
+  dependencies: [disk_scan_dep, control_dep, recorder_dep, blkid_dep, sgutils_dep, xml_dep,
     qb_dep.partial_dependency(compile_args: true), have_corosync ? cpg_dep : []],
   install: true,
   install_dir: get_option('sbindir'))

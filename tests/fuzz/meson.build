@@ -49,7 +49,7 @@ if build_daemon
       program_sources += files('../..' / directory / name + '.c')
     endforeach
   endforeach
-  fuzz_deps += [blkid_dep, expat_dep, qb_dep, sgutils_dep, have_corosync ? cpg_dep : []]
+  fuzz_deps += [blkid_dep, xml_dep, qb_dep, sgutils_dep, have_corosync ? cpg_dep : []]
   fuzz_program_lib = static_library('fuzzed_programs', 'files.c', 'output.c', program_sources,
     include_directories: root_include,
     c_args: fuzz_compile_args,

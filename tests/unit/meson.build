@@ -93,7 +93,7 @@ if build_daemon
   endforeach
   test('setup_host', executable('test_setup_host', 'test_setup_host.c', '../../daemon/ctl/setup/kernel.c',
     '../../daemon/ctl/client/members.c', '../../daemon/ctl/setup/lvm.c',
-    '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, json_dep, cmocka_dep,
+    '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, xml_dep, json_dep, cmocka_dep,
     qb_dep.partial_dependency(compile_args: true)]), suite: 'unit', protocol: 'exitcode')
   test('notify_problems', executable('test_notify_problems', 'test_notify_problems.c', '../../contrib/notify/problems.c',
     link_with: ctl_lib, dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')

@@ -7,9 +7,9 @@
 
 #include "daemon/ctl/setup/query.h"
 
-const struct element *cib_section(const struct element *cib, const char *name)
+xmlNode *cib_section(xmlNode *cib, const char *name)
 {
-	const struct element *section = cib != NULL ? cib->first_child : NULL;
+	xmlNode *section = cib != NULL ? cib->children : NULL;
 
 	while (section != NULL && !xml_is(section, name))
 		section = section->next;
@@ -21,7 +21,7 @@ static const char *either(const char *value, const char *fallback)
 	return *value != '\0' ? value : fallback;
 }
 
-static const char *pair_value(const struct element *owner, const char *set, const char *name)
+static const char *pair_value(xmlNode *owner, const char *set, const char *name)
 {
 	FOR_ELEMENTS (pair, owner, "nvpair")
 		if (pair->parent->parent == owner && xml_is(pair->parent, set) && xml_has(pair, "name", name))
@@ -29,7 +29,7 @@ static const char *pair_value(const struct element *owner, const char *set, cons
 	return "";
 }
 
-const char *cib_property(const struct element *cib, const char *name)
+const char *cib_property(xmlNode *cib, const char *name)
 {
 	const char *value = pair_value(cib_section(cib, "crm_config"), "cluster_property_set", name);
 	const char *suffix = after_prefix(name, "stonith-");
@@ -41,7 +41,7 @@ const char *cib_property(const struct element *cib, const char *name)
 	return either(cib_property(cib, renamed), value);
 }
 
-static const struct element *template_of(const struct element *cib, const struct element *resource)
+static xmlNode *template_of(xmlNode *cib, xmlNode *resource)
 {
 	if (xml_has(resource, "template", ""))
 		return NULL;
@@ -51,31 +51,30 @@ static const struct element *template_of(const struct element *cib, const struct
 	return NULL;
 }
 
-const char *cib_attribute(const struct element *cib, const struct element *resource, const char *name)
+const char *cib_attribute(xmlNode *cib, xmlNode *resource, const char *name)
 {
 	return either(xml_get(resource, name), xml_get(template_of(cib, resource), name));
 }
 
-const char *cib_parameter(const struct element *cib, const struct element *resource, const char *name)
+const char *cib_parameter(xmlNode *cib, xmlNode *resource, const char *name)
 {
 	return either(pair_value(resource, "instance_attributes", name),
 		      pair_value(template_of(cib, resource), "instance_attributes", name));
 }
 
-bool cib_has_agent(const struct element *cib, const struct element *resource, const char *provider,
-		   const char *type)
+bool cib_has_agent(xmlNode *cib, xmlNode *resource, const char *provider, const char *type)
 {
 	return strcmp(cib_attribute(cib, resource, "type"), type) == 0 &&
 	       strcmp(cib_attribute(cib, resource, "provider"), provider) == 0;
 }
 
-const char *cib_meta(const struct element *cib, const struct element *resource, const char *name)
+const char *cib_meta(xmlNode *cib, xmlNode *resource, const char *name)
 {
 	return either(pair_value(resource, "meta_attributes", name),
 		      pair_value(cib_section(cib, "rsc_defaults"), "meta_attributes", name));
 }
 
-static const char *own_start_timeout(const struct element *resource)
+static const char *own_start_timeout(xmlNode *resource)
 {
 	FOR_ELEMENTS (operation, resource, "op")
 		if (xml_has(operation, "name", "start"))
@@ -83,7 +82,7 @@ static const char *own_start_timeout(const struct element *resource)
 	return "";
 }
 
-const char *cib_start_timeout(const struct element *cib, const struct element *resource)
+const char *cib_start_timeout(xmlNode *cib, xmlNode *resource)
 {
 	const char *own = either(own_start_timeout(resource), own_start_timeout(template_of(cib, resource)));
 
@@ -91,7 +90,7 @@ const char *cib_start_timeout(const struct element *cib, const struct element *r
 				  "20s"));
 }
 
-const struct element *cib_clone_of(const struct element *resource)
+xmlNode *cib_clone_of(xmlNode *resource)
 {
 	while (resource != NULL && !xml_is(resource, "clone") && !xml_is(resource, "master"))
 		resource = resource->parent;

@@ -6,23 +6,22 @@
 #include "daemon/ctl/setup/xml.h"
 
 /* A child of <configuration>, or NULL. */
-const struct element *cib_section(const struct element *cib, const char *name);
+xmlNode *cib_section(xmlNode *cib, const char *name);
 
 /* A name "stonith-*" also finds "fencing-*", as later releases call it. */
-const char *cib_property(const struct element *cib, const char *name);
+const char *cib_property(xmlNode *cib, const char *name);
 
 /* These follow the template of a resource. */
-const char *cib_attribute(const struct element *cib, const struct element *resource, const char *name);
-const char *cib_parameter(const struct element *cib, const struct element *resource, const char *name);
-bool cib_has_agent(const struct element *cib, const struct element *resource, const char *provider,
-		   const char *type);
+const char *cib_attribute(xmlNode *cib, xmlNode *resource, const char *name);
+const char *cib_parameter(xmlNode *cib, xmlNode *resource, const char *name);
+bool cib_has_agent(xmlNode *cib, xmlNode *resource, const char *provider, const char *type);
 
 /* These fall back on the cluster's defaults. */
-const char *cib_meta(const struct element *cib, const struct element *resource, const char *name);
-const char *cib_start_timeout(const struct element *cib, const struct element *resource);
+const char *cib_meta(xmlNode *cib, xmlNode *resource, const char *name);
+const char *cib_start_timeout(xmlNode *cib, xmlNode *resource);
 
 /* NULL if the resource is not cloned. */
-const struct element *cib_clone_of(const struct element *resource);
+xmlNode *cib_clone_of(xmlNode *resource);
 
 /* An empty value is neither. */
 bool cib_is_true(const char *value);

@@ -11,7 +11,7 @@
 
 /* Two sets of IDs, which grow until nothing changes. A container is a group, clone, tag or template. */
 struct search {
-	const struct element *cib;
+	xmlNode *cib;
 	enum relation relation;
 	struct json_object *bound;   /* the needed resource, and all that follows it as a whole */
 	struct json_object *binding; /* those, and their containers: whatever follows one of these is bound */
@@ -38,7 +38,7 @@ static void apply_pair(struct search *search, const char *leader, const char *fo
 		bind_id(search, follower);
 }
 
-static void apply_container(struct search *search, const char *container, const struct element *part)
+static void apply_container(struct search *search, const char *container, xmlNode *part)
 {
 	if (member_flag(search->bound, container))
 		bind_id(search, xml_get(part, "id"));
@@ -46,7 +46,7 @@ static void apply_container(struct search *search, const char *container, const 
 		include(search, search->binding, container);
 }
 
-static void apply_sequence(struct search *search, const struct element *list, const char *item_name)
+static void apply_sequence(struct search *search, xmlNode *list, const char *item_name)
 {
 	const char *previous = "";
 
@@ -58,7 +58,7 @@ static void apply_sequence(struct search *search, const struct element *list, co
 
 static void apply_resources(struct search *search)
 {
-	const struct element *cib = search->cib;
+	xmlNode *cib = search->cib;
 
 	FOR_PRIMITIVES (primitive, cib) {
 		apply_container(search, xml_get(primitive->parent, "id"), primitive);
@@ -75,11 +75,11 @@ static void apply_resources(struct search *search)
 }
 
 /* In an order each set follows the previous one, and in a colocation the next one. */
-static void apply_sets(struct search *search, const struct element *constraint)
+static void apply_sets(struct search *search, xmlNode *constraint)
 {
 	FOR_ELEMENTS (set, constraint, "resource_set") {
-		const struct element *leaders = search->relation == STARTS_AFTER ? set : set->next;
-		const struct element *followers = search->relation == STARTS_AFTER ? set->next : set;
+		xmlNode *leaders = search->relation == STARTS_AFTER ? set : set->next;
+		xmlNode *followers = search->relation == STARTS_AFTER ? set->next : set;
 
 		if (!cib_is_false(xml_get(set, "sequential")))
 			apply_sequence(search, set, "resource_ref");
@@ -89,7 +89,7 @@ static void apply_sets(struct search *search, const struct element *constraint)
 	}
 }
 
-static void apply_order(struct search *search, const struct element *order)
+static void apply_order(struct search *search, xmlNode *order)
 {
 	bool is_mandatory = xml_has(order, "kind", "") ? !xml_has(order, "score", "0")
 						       : xml_has(order, "kind", "Mandatory");
@@ -104,7 +104,7 @@ static void apply_order(struct search *search, const struct element *order)
 	apply_sets(search, order);
 }
 
-static void apply_colocation(struct search *search, const struct element *colocation)
+static void apply_colocation(struct search *search, xmlNode *colocation)
 {
 	const char *score = xml_get(colocation, "score");
 
@@ -114,8 +114,7 @@ static void apply_colocation(struct search *search, const struct element *coloca
 	apply_sets(search, colocation);
 }
 
-bool constraints_bind(const struct element *cib, const struct element *resource, enum relation relation,
-		      const struct element *needed)
+bool constraints_bind(xmlNode *cib, xmlNode *resource, enum relation relation, xmlNode *needed)
 {
 	struct search search = {.cib = cib,
 				.relation = relation,

@@ -8,7 +8,6 @@
 enum relation { STARTS_AFTER, RUNS_WITH };
 
 /* Both are primitives. */
-bool constraints_bind(const struct element *cib, const struct element *resource, enum relation relation,
-		      const struct element *needed);
+bool constraints_bind(xmlNode *cib, xmlNode *resource, enum relation relation, xmlNode *needed);
 
 #endif

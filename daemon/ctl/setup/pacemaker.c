@@ -23,7 +23,7 @@ static void check_enabled(struct setup *setup, const char *property)
 		   });
 }
 
-static bool manages_mirrors(const struct element *cib)
+static bool manages_mirrors(xmlNode *cib)
 {
 	FOR_PRIMITIVES (resource, cib)
 		if (strcmp(cib_attribute(cib, resource, "provider"), "mirrorlog") == 0)
@@ -68,7 +68,7 @@ static bool has_nonzero_time(const char *value)
 	return false;
 }
 
-static bool has_watchdog_fencing(const struct element *cib)
+static bool has_watchdog_fencing(xmlNode *cib)
 {
 	return cib_is_true(cib_property(cib, "have-watchdog")) &&
 	       has_nonzero_time(cib_property(cib, "stonith-watchdog-timeout"));
@@ -92,7 +92,7 @@ static void check_watchdog(struct setup *setup)
 	    });
 }
 
-static bool lists_device(const struct element *answer)
+static bool lists_device(xmlNode *answer)
 {
 	FOR_ELEMENTS (item, answer, "item")
 		if (xml_has(item, "name", "device"))
@@ -117,7 +117,7 @@ static void check_peer(struct setup *setup, const char *name)
 	struct report *report = setup->report;
 	struct query devices = QUERY("stonith_admin", report_format(report, "--list=%s", name),
 				     "--output-as=xml");
-	struct element *answer = devices.status == 0 ? xml_parse(devices.output) : NULL;
+	xmlNode *answer = devices.status == 0 ? xml_parse(devices.output) : NULL;
 
 	if (answer == NULL)
 		report_unchecked(report, "unfenced-node",
@@ -140,7 +140,7 @@ static void check_peer(struct setup *setup, const char *name)
 
 static void check_fence_race(struct setup *setup)
 {
-	const struct element *cib = setup->cib;
+	xmlNode *cib = setup->cib;
 	/* That property does not apply to the requests of a fence program. */
 	bool has_delay = setup->fencing != FENCING_PROGRAM &&
 			 has_nonzero_time(cib_property(cib, "priority-fencing-delay"));
@@ -170,7 +170,7 @@ static void check_fence_race(struct setup *setup)
 		   });
 }
 
-static void check_reservations(struct setup *setup, const struct element *device)
+static void check_reservations(struct setup *setup, xmlNode *device)
 {
 	const char *id = xml_get(device, "id"),
 		   *help = "see \"Fencing with SCSI reservations\" in mirrorlog-sites(7)";

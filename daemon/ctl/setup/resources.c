@@ -15,14 +15,14 @@
 #define START_MARGIN_S 60
 
 /* The group or clone that a constraint should name. */
-static const char *outer_id(const struct element *resource)
+static const char *outer_id(xmlNode *resource)
 {
 	while (!xml_is(resource->parent, "resources"))
 		resource = resource->parent;
 	return xml_get(resource, "id");
 }
 
-static void check_follows(struct setup *setup, const struct element *follower, const struct element *needed)
+static void check_follows(struct setup *setup, xmlNode *follower, xmlNode *needed)
 {
 	struct report *report = setup->report;
 	const char *id = xml_get(follower, "id"), *needed_id = xml_get(needed, "id");
@@ -75,10 +75,9 @@ static void check_follows(struct setup *setup, const struct element *follower, c
 }
 
 /* The primitive with that OCF agent, or else with that unit of systemd. */
-static const struct element *find_service(struct setup *setup, const char *provider, const char *type,
-					  const char *unit)
+static xmlNode *find_service(struct setup *setup, const char *provider, const char *type, const char *unit)
 {
-	const struct element *cib = setup->cib;
+	xmlNode *cib = setup->cib;
 	const char *full_name = report_format(setup->report, "%s.service", unit);
 
 	FOR_PRIMITIVES (resource, cib)
@@ -161,7 +160,7 @@ static bool is_volume_of(const char *path, const char *group)
 	return mapped != NULL ? at[0] == '-' && at[1] != '-' : at[0] == '/';
 }
 
-static bool uses_mirror(const struct setup *setup, const struct element *resource, const char *name)
+static bool uses_mirror(const struct setup *setup, xmlNode *resource, const char *name)
 {
 	struct json_object *groups = member(setup->volume_groups, name);
 	const char *device = cib_parameter(setup->cib, resource, "device");
@@ -182,7 +181,7 @@ static bool uses_mirror(const struct setup *setup, const struct element *resourc
 	return false;
 }
 
-static void check_single_mount(struct setup *setup, const struct element *resource)
+static void check_single_mount(struct setup *setup, xmlNode *resource)
 {
 	const char *type = cib_parameter(setup->cib, resource, "fstype"), *id = xml_get(resource, "id");
 
@@ -201,7 +200,7 @@ static void check_single_mount(struct setup *setup, const struct element *resour
 		   });
 }
 
-static void check_start_timeout(struct setup *setup, const struct element *resource, uint64_t delay_s)
+static void check_start_timeout(struct setup *setup, xmlNode *resource, uint64_t delay_s)
 {
 	struct report *report = setup->report;
 	const char *timeout = cib_start_timeout(setup->cib, resource), *id = xml_get(resource, "id");
@@ -228,8 +227,7 @@ static void check_start_timeout(struct setup *setup, const struct element *resou
 }
 
 /* The advice moves the daemon, and what precedes it in its group, in one change of the CIB. That restarts nothing. */
-static void check_daemon_stays(struct report *report, const struct element *daemon,
-			       const struct element *resource)
+static void check_daemon_stays(struct report *report, xmlNode *daemon, xmlNode *resource)
 {
 	const char *clone = outer_id(resource), *moved = "";
 
@@ -262,7 +260,7 @@ static void check_daemon_stays(struct report *report, const struct element *daem
 	    });
 }
 
-static void check_mirror(struct setup *setup, const struct element *resource, const struct element *daemon)
+static void check_mirror(struct setup *setup, xmlNode *resource, xmlNode *daemon)
 {
 	const char *name = cib_parameter(setup->cib, resource, "name"), *id = xml_get(resource, "id");
 	const struct found_mirror *mirror = inventory_called(&setup->found, name, NULL);
@@ -299,9 +297,9 @@ static void check_mirror(struct setup *setup, const struct element *resource, co
 	}
 }
 
-static void check_daemon(struct setup *setup, const struct element *daemon)
+static void check_daemon(struct setup *setup, xmlNode *daemon)
 {
-	const struct element *dlm = find_service(setup, "pacemaker", "controld", "dlm");
+	xmlNode *dlm = find_service(setup, "pacemaker", "controld", "dlm");
 
 	if (daemon != NULL && dlm != NULL && setup->fencing == FENCING_DLM)
 		check_follows(setup, daemon, dlm);
@@ -320,7 +318,7 @@ static void check_daemon(struct setup *setup, const struct element *daemon)
 
 void check_resources(struct setup *setup)
 {
-	const struct element *daemon = find_service(setup, "mirrorlog", "daemon", "mirrorlogd");
+	xmlNode *daemon = find_service(setup, "mirrorlog", "daemon", "mirrorlogd");
 	bool has_mirror = false;
 
 	FOR_PRIMITIVES (resource, setup->cib) {

@@ -9,7 +9,6 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
-#include "daemon/ctl/setup/xml.h"
 #include "daemon/port/system/defaults_file.h"
 
 static void ask_daemon(struct setup *setup, const char *run_dir)

@@ -5,6 +5,7 @@
 
 #include "daemon/ctl/disks/inventory.h"
 #include "daemon/ctl/setup/report.h"
+#include "daemon/ctl/setup/xml.h"
 #include "daemon/options.h"
 #include "daemon/port/cluster/node_list.h"
 
@@ -40,7 +41,7 @@ struct setup {
 	bool has_two_node;
 
 	/* From check_pacemaker(). If it is unknown whether Pacemaker runs, neither is set. */
-	struct element *cib;
+	xmlNode *cib;
 	bool lacks_pacemaker;
 
 	/* From check_lvm(): for the name of each mirror, an array with the names of its volume groups. */

@@ -1,29 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The elements and attributes of an XML document, parsed by Expat. */
+/* Access to the elements of libxml2's trees. All functions accept NULL for an element. */
 #ifndef DAEMON_CTL_SETUP_XML_H
 #define DAEMON_CTL_SETUP_XML_H
 
 #include <stdbool.h>
 
-struct element {
-	char *name;
-	struct json_object *attributes;
-	struct element *parent, *first_child, *last_child, *next;
-};
+#include <libxml/tree.h>
 
-/* NULL unless the text is well-formed. */
-struct element *xml_parse(const char *text);
+/* The root; NULL unless the text is well-formed. */
+xmlNode *xml_parse(const char *text);
 
-/* These accept NULL for an element. */
-void xml_free(struct element *root);
-bool xml_is(const struct element *element, const char *name);
-const char *xml_get(const struct element *element, const char *attribute); /* empty if it is missing */
-bool xml_has(const struct element *element, const char *attribute, const char *value);
+/* Frees the whole document. */
+void xml_free(xmlNode *element);
+
+bool xml_is(const xmlNode *element, const char *name);
+const char *xml_get(const xmlNode *element, const char *attribute); /* empty if it is missing */
+bool xml_has(const xmlNode *element, const char *attribute, const char *value);
+
+/* The first element that an XPath expression selects from there; NULL if there is none. */
+xmlNode *xml_select(xmlNode *from, const char *path);
 
 /* The next element of that name within `root`, which counts itself. `previous` is NULL for the first. */
-const struct element *xml_find(const struct element *root, const struct element *previous, const char *name);
+xmlNode *xml_find(xmlNode *root, xmlNode *previous, const char *name);
 
 #define FOR_ELEMENTS(each, root, name)                                                                       \
-	for (const struct element *(each) = NULL; ((each) = xml_find(root, each, name)) != NULL;)
+	for (xmlNode * (each) = NULL; ((each) = xml_find(root, each, name)) != NULL;)
 
 #endif
