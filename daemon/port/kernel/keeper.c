@@ -264,10 +264,8 @@ int keeper_take(const char *run_dir)
 
 void keeper_keep(const char *run_dir, int fd)
 {
-	if (service_manager_store_fd(STORED_NAME, fd))
-		keeper_stop(run_dir);
-	else
-		keeper_start(run_dir, fd);
+	(void)service_manager_store_fd(STORED_NAME, fd);
+	keeper_start(run_dir, fd);
 }
 
 void keeper_leave(const char *run_dir, int fd)

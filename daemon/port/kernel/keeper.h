@@ -5,9 +5,9 @@
  * the kernel sends while no daemon runs waits in the socket for the next one.
  *
  * The service manager keeps the socket where it started the daemon (FileDescriptorStoreMax= of
- * systemd.service(5)). It gives the socket up when the service is stopped. Everywhere else, and after such a
- * stop, the keeper does it: a process that holds the socket and hands it to whoever connects to keeper.sock
- * in the run directory.
+ * systemd.service(5)). It gives the socket up when the service is stopped, and SELinux can silently keep it
+ * from receiving one. So there is always a keeper too: a process that holds the socket and hands it to
+ * whoever connects to keeper.sock in the run directory.
  */
 #ifndef DAEMON_PORT_KEEPER_H
 #define DAEMON_PORT_KEEPER_H
