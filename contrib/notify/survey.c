@@ -245,6 +245,9 @@ static void add_finding(struct json_object *survey, struct json_object *finding)
 	bool is_critical = strcmp(member_text(finding, "severity"), "critical") == 0;
 	char key[TEXT_BYTES], text[TEXT_BYTES];
 
+	/* A loss of redundancy is a subject of the health, and a node's absence may be planned. */
+	if (member_flag(finding, "passing"))
+		return;
 	(void)snprintf(key, sizeof(key), "%s %s", member_text(finding, "code"),
 		       member_text(finding, "subject"));
 	(void)snprintf(text, sizeof(text), "%s. Consequence: %s. Next: %s", member_text(finding, "text"),
@@ -274,9 +277,15 @@ static struct json_object *run_check_setup(const char *run_dir)
 struct json_object *survey_setup(const char *run_dir)
 {
 	struct json_object *survey = json_object_new_object(), *result = run_check_setup(run_dir);
+	const char *gap = member_text(result, "incomplete");
 
+	/* While the cluster stops, findings come and go. */
+	if (strcmp(gap, "stopped") == 0) {
+		json_object_put(result);
+		return survey;
+	}
 	add_each(survey, member(result, "findings"), add_finding);
-	if (member(result, "findings") == NULL || strcmp(member_text(result, "health"), "unknown") == 0)
+	if (member(result, "findings") == NULL || *gap != '\0')
 		(void)add_subject(survey, "the check", HEALTH_WARNING,
 				  "the setup could not be checked. Next: mirrorlogctl check-setup");
 	else

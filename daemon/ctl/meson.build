@@ -21,6 +21,7 @@ metadata_sources = files(
   'disks/inventory.c',
   'disks/metadata.c',
   'disks/probe.c',
+  'disks/shared_device.c',
   'disks/slots.c',
 )
 scsi_fencing_sources = files('disks/scsi_fencing.c')
@@ -43,23 +44,33 @@ adoption_sources = files(
 )
 setup_sources = files(
   '../options.c',
+  'setup/advice.c',
   'setup/cib.c',
-  'setup/constraints.c',
   'setup/corosync.c',
   'setup/daemon_options.c',
   'setup/dlm.c',
+  'setup/fence_devices.c',
   'setup/fence_program.c',
   'setup/fencing.c',
   'setup/kernel.c',
   'setup/lvm.c',
+  'setup/mirrors.c',
+  'setup/mounts.c',
   'setup/notifications.c',
   'setup/pacemaker.c',
+  'setup/place.c',
   'setup/query.c',
   'setup/queueing.c',
+  'setup/quorum.c',
+  'setup/reactions.c',
   'setup/report.c',
+  'setup/reservations.c',
   'setup/resources.c',
+  'setup/sbd.c',
+  'setup/scheduler.c',
   'setup/setup.c',
   'setup/start_after.c',
+  'setup/units.c',
   'setup/xml.c',
 )
 command_sources = files(

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * All that check-setup reads on a host with the mirror "data". The file "status" is the daemon's answer. A file "PROGRAM ARGUMENT" or
- * "PROGRAM" has the exit status of that program, and from the next line on its output. No program is run.
+ * "PROGRAM" has the exit status of that program, and from the next line on its output. No program is run. The
+ * scheduler's graph is in the file with the number of its descriptor.
  */
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
-#include "daemon/ctl/setup/xml.h"
 #include "daemon/port/system/sysfs.h"
 #include "tests/fuzz/files.h"
 #include "tests/fuzz/output.h"
@@ -53,7 +53,7 @@ bool __wrap_multipath_map_queues(dev_t device)
 	return true;
 }
 
-/* Both forms are printable, and the result is that of the worst finding. */
+/* Both forms are printable, and the result is that of the worst finding. An incomplete one is not OK. */
 static void check_report(struct report *report)
 {
 	enum health health, worst = HEALTH_OK;
@@ -71,25 +71,14 @@ static void check_report(struct report *report)
 				0
 			    ? HEALTH_CRITICAL
 			    : HEALTH_WARNING;
-	FUZZ_CHECK(findings != NULL && health == worst);
+	FUZZ_CHECK(findings != NULL &&
+		   health ==
+		       (worst == HEALTH_OK && member(all, "incomplete") != NULL ? HEALTH_UNKNOWN : worst));
 	json_object_put(all);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static setup_check_fn *const CHECKS[] = {check_options,
-						 check_kernel,
-						 check_notifications,
-						 check_queueing,
-						 check_start_after,
-						 check_corosync,
-						 check_fencing,
-						 check_pacemaker,
-						 check_dlm,
-						 check_fence_program,
-						 check_lvm,
-						 check_resources,
-						 NULL};
 	/* No block device has this major number. */
 	static struct labelled_disk disk = {.major = 4095,
 					    .verdict = SUPERBLOCK_GOOD,
@@ -105,11 +94,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	files_load(data, size);
 	setup.report = report_new(files_text(ACCEPT_VARIABLE));
 	setup.status = json_tokener_parse(files_text("status"));
-	for (setup_check_fn *const *check = CHECKS; *check != NULL; check++)
-		(*check)(&setup);
+	setup_check(&setup);
 	check_report(setup.report);
-	xml_free(setup.cib);
-	json_object_put(setup.volume_groups);
 	json_object_put(setup.status);
 	report_free(setup.report);
 	return 0;

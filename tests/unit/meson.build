@@ -92,9 +92,9 @@ if build_daemon
       dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   endforeach
   test('setup_host', executable('test_setup_host', 'test_setup_host.c', '../../daemon/ctl/setup/kernel.c',
-    '../../daemon/ctl/client/members.c', '../../daemon/ctl/setup/lvm.c',
+    '../../daemon/ctl/client/members.c', '../../daemon/ctl/setup/lvm.c', '../../daemon/ctl/setup/cib.c', '../../daemon/ctl/setup/xml.c',
     '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, xml_dep, json_dep, cmocka_dep,
-    qb_dep.partial_dependency(compile_args: true)]), suite: 'unit', protocol: 'exitcode')
+    qb_dep.partial_dependency(compile_args: true)], link_args: '-Wl,--wrap=glob64'), suite: 'unit', protocol: 'exitcode')
   test('notify_problems', executable('test_notify_problems', 'test_notify_problems.c', '../../contrib/notify/problems.c',
     link_with: ctl_lib, dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   # Without libsystemd there is nobody to tell.

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What check-setup finds on a made-up host with one disk: kernel defects, endless queueing, and autoactivation. */
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,6 +22,7 @@
 static const struct host {
 	const char *findings, *release;
 	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
+	const char *path_timeout;
 	bool panics, has_large_sectors, is_nvme, has_external, lacks_switch, spreads_reads, has_bfq;
 } HOSTS[] = {
     {"", .release = "6.8.0"},
@@ -36,6 +38,9 @@ static const struct host {
     {"", "6.1", .spreads_reads = true},
     {"kernel-module:module ", "6.1", .lacks_switch = true, .spreads_reads = true},
     {"nvme-multipath:disk ", "6.1", .is_nvme = true},
+    {"path-timeout:disk ", "6.1", .path_timeout = "20"},
+    {"", "6.1", .path_timeout = "19"},
+    {"", "6.1", .path_timeout = "off"},
     {"io-scheduler:sda ", "6.1", .has_bfq = true},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map2/5 chk; echo map/on"},
     {"endless-queueing:disk ", "6.1", .multipathd = "echo map/-"},
@@ -101,9 +106,24 @@ void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, voi
 	(void)device, (void)directory, (void)visit, (void)context;
 }
 
-dev_t sysfs_whole_disk(dev_t device)
+void sysfs_visit_stack(dev_t device, sysfs_visit_fn *visit, void *context)
 {
-	return device;
+	visit(context, device);
+}
+
+bool sysfs_read_path(const char *path, char *ret_text, size_t size)
+{
+	(void)path;
+	return snprintf(ret_text, size, "%s", host->path_timeout) > 0;
+}
+
+int __wrap_glob64(const char *pattern, int flags, void *error_fn, glob_t *ret_paths);
+int __real_glob64(const char *pattern, int flags, void *error_fn, glob_t *ret_paths);
+
+int __wrap_glob64(const char *pattern, int flags, void *error_fn, glob_t *ret_paths)
+{
+	return __real_glob64(host->path_timeout != NULL && strstr(pattern, "iscsi") != NULL ? "/" : pattern,
+			     flags, error_fn, ret_paths);
 }
 
 bool sysfs_is_nvme_multipath(dev_t device)
@@ -196,7 +216,7 @@ static void each_host_has_its_findings(void **state)
 	static struct labelled_disk disk = {.major = 1, .path = "disk"};
 	const struct labelled_disk *disks[] = {&disk, NULL};
 	struct found_mirror mirror = {.disks = {disks, 1}, .current = &disk};
-	struct setup setup = {.found = {.mirrors = &mirror, .mirror_count = 1}};
+	struct setup setup = {.found = {.mirrors = &mirror, .mirror_count = 1}, .fence_timeout_s = 60};
 
 	(void)state;
 	for (host = HOSTS; host < HOSTS + sizeof(HOSTS) / sizeof(HOSTS[0]); host++) {

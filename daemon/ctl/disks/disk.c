@@ -56,23 +56,13 @@ bool disk_look(struct disk *disk, const char *path, bool files)
 	return true;
 }
 
-/* Two paths to one disk have one WWID, also where no multipath device joins them. */
-static bool same_wwid(dev_t a, dev_t b)
-{
-	char wwid_a[WWID_BYTES], wwid_b[WWID_BYTES];
-
-	sysfs_wwid(a, wwid_a);
-	sysfs_wwid(b, wwid_b);
-	return wwid_a[0] != '\0' && strcmp(wwid_a, wwid_b) == 0;
-}
-
 bool disks_are_one(const struct disk *a, const struct disk *b)
 {
 	dev_t whole_a = sysfs_whole_disk(a->number), whole_b = sysfs_whole_disk(b->number);
 
 	if (a->number == 0 || b->number == 0)
 		return a->number == b->number && a->inode == b->inode;
-	return whole_a == whole_b || same_wwid(whole_a, whole_b);
+	return sysfs_is_same_disk(whole_a, whole_b);
 }
 
 /* --- what it holds --- */

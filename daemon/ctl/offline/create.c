@@ -12,6 +12,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/reuse.h"
+#include "daemon/ctl/disks/shared_device.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "protocol/disk/superblock_v1.h"
@@ -104,10 +105,13 @@ static bool disks_claim(const struct arguments *arguments, struct new_disks *dis
 			       good;
 	if (!good)
 		return false;
-	for (unsigned leg = 0; leg < disks->count; leg++)
-		for (unsigned other = leg + 1; other < disks->count; other++)
+	for (unsigned leg = 0; leg < disks->count; leg++) {
+		for (unsigned other = leg + 1; other < disks->count; other++) {
 			if (disks_are_one(&disks->items[leg], &disks->items[other]))
 				return complain_of_one_disk(disks, leg, other);
+			shared_device_warn(disks->items[leg].path, disks->items[other].path);
+		}
+	}
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = disk_claim(&disks->items[leg]) && good;
 	if (!good)

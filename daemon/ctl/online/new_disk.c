@@ -7,6 +7,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/disks/reuse.h"
+#include "daemon/ctl/disks/shared_device.h"
 #include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/set.h"
 #include "daemon/port/disk/holders.h"
@@ -25,6 +26,8 @@ static bool is_another_disk(const struct arguments *arguments, const struct foun
 	if (!another)
 		(void)complain("%s and the %s leg, %s, are one disk", disk->path, leg_state_name(leg->state),
 			       leg->in_use->path);
+	else
+		shared_device_warn(disk->path, leg->in_use->path);
 	return another;
 }
 

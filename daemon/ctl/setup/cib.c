@@ -2,9 +2,9 @@
 #include "daemon/ctl/setup/cib.h"
 
 #include <fnmatch.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "common/duration.h"
 #include "daemon/ctl/setup/query.h"
 
 xmlNode *cib_section(xmlNode *cib, const char *name)
@@ -29,19 +29,41 @@ static const char *pair_value(xmlNode *owner, const char *set, const char *name)
 	return "";
 }
 
-const char *cib_property(xmlNode *cib, const char *name)
+/* The set that the tools use takes precedence. */
+static const char *property_value(xmlNode *cib, const char *name)
 {
-	const char *value = pair_value(cib_section(cib, "crm_config"), "cluster_property_set", name);
-	const char *suffix = after_prefix(name, "stonith-");
-	char renamed[64];
-
-	if (suffix == NULL)
-		return value;
-	(void)snprintf(renamed, sizeof(renamed), "fencing-%s", suffix);
-	return either(cib_property(cib, renamed), value);
+	FOR_ELEMENTS (pair, xml_select(cib, "crm_config/*[@id = 'cib-bootstrap-options']"), "nvpair")
+		if (xml_has(pair, "name", name))
+			return xml_get(pair, "value");
+	return pair_value(cib_section(cib, "crm_config"), "cluster_property_set", name);
 }
 
-static xmlNode *template_of(xmlNode *cib, xmlNode *resource)
+const char *cib_property_name(xmlNode *cib, const char *name)
+{
+	const char *suffix = after_prefix(name, "stonith-");
+
+	FOR_ELEMENTS (pair, cib_section(cib, "crm_config"), "nvpair") {
+		const char *renamed = after_prefix(xml_get(pair, "name"), "fencing-");
+
+		if (suffix != NULL && renamed != NULL && strcmp(renamed, suffix) == 0)
+			return xml_get(pair, "name");
+	}
+	return name;
+}
+
+const char *cib_property(xmlNode *cib, const char *name)
+{
+	return property_value(cib, cib_property_name(cib, name));
+}
+
+uint64_t cib_seconds(struct report *report, const char *text, uint64_t fallback_s)
+{
+	if (*text != '\0' && !duration_parse_seconds(text, UINT32_MAX, &fallback_s))
+		report_unchecked(report, "pacemaker", "the time %s has an unknown form", text);
+	return fallback_s;
+}
+
+xmlNode *cib_template(xmlNode *cib, xmlNode *resource)
 {
 	if (xml_has(resource, "template", ""))
 		return NULL;
@@ -53,13 +75,13 @@ static xmlNode *template_of(xmlNode *cib, xmlNode *resource)
 
 const char *cib_attribute(xmlNode *cib, xmlNode *resource, const char *name)
 {
-	return either(xml_get(resource, name), xml_get(template_of(cib, resource), name));
+	return either(xml_get(resource, name), xml_get(cib_template(cib, resource), name));
 }
 
 const char *cib_parameter(xmlNode *cib, xmlNode *resource, const char *name)
 {
 	return either(pair_value(resource, "instance_attributes", name),
-		      pair_value(template_of(cib, resource), "instance_attributes", name));
+		      pair_value(cib_template(cib, resource), "instance_attributes", name));
 }
 
 bool cib_has_agent(xmlNode *cib, xmlNode *resource, const char *provider, const char *type)
@@ -68,26 +90,43 @@ bool cib_has_agent(xmlNode *cib, xmlNode *resource, const char *provider, const 
 	       strcmp(cib_attribute(cib, resource, "provider"), provider) == 0;
 }
 
-const char *cib_meta(xmlNode *cib, xmlNode *resource, const char *name)
+const char *cib_volume_group(xmlNode *cib, xmlNode *resource)
 {
-	return either(pair_value(resource, "meta_attributes", name),
-		      pair_value(cib_section(cib, "rsc_defaults"), "meta_attributes", name));
+	return either(cib_parameter(cib, resource, "vgname"), cib_parameter(cib, resource, "volgrpname"));
 }
 
-static const char *own_start_timeout(xmlNode *resource)
+bool cib_is_fence_device(xmlNode *cib, xmlNode *resource)
+{
+	return strcmp(cib_attribute(cib, resource, "class"), "stonith") == 0;
+}
+
+static const char *own_timeout(xmlNode *resource, const char *name)
 {
 	FOR_ELEMENTS (operation, resource, "op")
-		if (xml_has(operation, "name", "start"))
+		if (xml_has(operation, "name", name))
 			return xml_get(operation, "timeout");
 	return "";
 }
 
-const char *cib_start_timeout(xmlNode *cib, xmlNode *resource)
+const char *cib_timeout(xmlNode *cib, xmlNode *resource, const char *operation)
 {
-	const char *own = either(own_start_timeout(resource), own_start_timeout(template_of(cib, resource)));
+	const char *own = either(own_timeout(resource, operation),
+				 own_timeout(cib_template(cib, resource), operation));
 
 	return either(own, either(pair_value(cib_section(cib, "op_defaults"), "meta_attributes", "timeout"),
 				  "20s"));
+}
+
+bool cib_manages_mirrors(xmlNode *cib)
+{
+	return xml_select(cib, "resources//*[@provider = 'mirrorlog']") != NULL;
+}
+
+const char *cib_outer_id(xmlNode *resource)
+{
+	while (!xml_is(resource->parent, "resources"))
+		resource = resource->parent;
+	return xml_get(resource, "id");
 }
 
 xmlNode *cib_clone_of(xmlNode *resource)

@@ -3,22 +3,38 @@
 #ifndef DAEMON_CTL_SETUP_CIB_H
 #define DAEMON_CTL_SETUP_CIB_H
 
+#include <stdint.h>
+
+#include "daemon/ctl/setup/report.h"
 #include "daemon/ctl/setup/xml.h"
 
 /* A child of <configuration>, or NULL. */
 xmlNode *cib_section(xmlNode *cib, const char *name);
 
-/* A name "stonith-*" also finds "fencing-*", as later releases call it. */
+/* Later releases call "stonith-*" "fencing-*", and prefer that name. These use it if it is set. */
+const char *cib_property_name(xmlNode *cib, const char *name);
 const char *cib_property(xmlNode *cib, const char *name);
+
+/* An empty text gives the fallback, and so does an unknown form, which is listed as not checked. */
+uint64_t cib_seconds(struct report *report, const char *text, uint64_t fallback_s);
+
+xmlNode *cib_template(xmlNode *cib, xmlNode *resource); /* NULL: none */
 
 /* These follow the template of a resource. */
 const char *cib_attribute(xmlNode *cib, xmlNode *resource, const char *name);
 const char *cib_parameter(xmlNode *cib, xmlNode *resource, const char *name);
 bool cib_has_agent(xmlNode *cib, xmlNode *resource, const char *provider, const char *type);
 
-/* These fall back on the cluster's defaults. */
-const char *cib_meta(xmlNode *cib, xmlNode *resource, const char *name);
-const char *cib_start_timeout(xmlNode *cib, xmlNode *resource);
+const char *cib_volume_group(xmlNode *cib, xmlNode *resource);
+bool cib_is_fence_device(xmlNode *cib, xmlNode *resource);
+
+/* It falls back on the cluster's default. */
+const char *cib_timeout(xmlNode *cib, xmlNode *resource, const char *operation);
+
+bool cib_manages_mirrors(xmlNode *cib);
+
+/* The group or clone that a constraint should name. */
+const char *cib_outer_id(xmlNode *resource);
 
 /* NULL if the resource is not cloned. */
 xmlNode *cib_clone_of(xmlNode *resource);

@@ -1,26 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* check-setup: corosync's node list and quorum. Unlike a call to libcmap, its command can be given up when corosync hangs. */
+/* check-setup: corosync's node list. Unlike a call to libcmap, its command can be given up when corosync hangs. */
+#include "daemon/ctl/setup/corosync.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
-#include "daemon/ctl/setup/setup.h"
 
-/* The lines are "KEY (TYPE) = VALUE". NULL if the key is missing. */
-static const char *text_of(struct report *report, const char *keys, const char *key)
+/* The lines are "KEY (TYPE) = VALUE". */
+const char *corosync_text(struct setup *setup, const char *key)
 {
-	const char *type = line_after_prefix(keys, report_format(report, "%s (", key));
+	const char *type = line_after_prefix(setup->corosync_keys, report_format(setup->report, "%s (", key));
 	const char *value = type != NULL ? after_prefix(type + strcspn(type, ")\n"), ") = ") : NULL;
 
-	return value != NULL ? report_format(report, "%.*s", (int)strcspn(value, "\n"), value) : NULL;
+	return value != NULL ? report_format(setup->report, "%.*s", (int)strcspn(value, "\n"), value) : "";
 }
 
-static uint32_t number_of(struct report *report, const char *keys, const char *key)
+uint32_t corosync_number(struct setup *setup, const char *key, uint32_t fallback)
 {
-	const char *text = text_of(report, keys, key);
+	const char *text = corosync_text(setup, key);
 
-	return text != NULL ? (uint32_t)strtoul(text, NULL, 10) : 0;
+	return *text != '\0' ? (uint32_t)strtoul(text, NULL, 10) : fallback;
 }
 
 static void check_node_id(struct setup *setup, struct setup_node node)
@@ -45,47 +46,27 @@ static void check_node_id(struct setup *setup, struct setup_node node)
 		   });
 }
 
-static void read_nodes(struct setup *setup, const char *keys)
+static void read_node(struct setup *setup, unsigned position)
 {
 	struct report *report = setup->report;
-	uint32_t own_position = number_of(report, keys, "nodelist.local_node_pos");
+	struct setup_node node = {
+	    .id = corosync_number(setup, report_format(report, "nodelist.node.%u.nodeid", position),
+				  NODE_NONE),
+	    .name = corosync_text(setup, report_format(report, "nodelist.node.%u.name", position)),
+	    .votes = corosync_number(setup, report_format(report, "nodelist.node.%u.quorum_votes", position),
+				     1),
+	};
 
-	for (unsigned position = 0; position < NODE_LIST_MAX; position++) {
-		struct setup_node node = {
-		    .id = number_of(report, keys, report_format(report, "nodelist.node.%u.nodeid", position)),
-		    .name = text_of(report, keys, report_format(report, "nodelist.node.%u.name", position)),
-		};
-
-		if (node.name == NULL)
-			node.name = text_of(report, keys,
-					    report_format(report, "nodelist.node.%u.ring0_addr", position));
-		if (node.name == NULL)
-			continue;
-		if (position == own_position)
-			setup->own = node;
-		else
-			setup->peers[setup->peer_count++] = node;
-		check_node_id(setup, node);
-	}
-}
-
-static void check_quorum(struct setup *setup, const char *keys)
-{
-	if (setup->peer_count != 1 || text_of(setup->report, keys, "quorum.device.model") != NULL)
+	if (*node.name == '\0')
+		node.name = corosync_text(setup,
+					  report_format(report, "nodelist.node.%u.ring0_addr", position));
+	if (*node.name == '\0')
 		return;
-	setup->has_two_node = number_of(setup->report, keys, "quorum.two_node") != 0;
-	if (setup->has_two_node)
-		return;
-	report_add(setup->report,
-		   (struct finding){
-		       .code = "quorum",
-		       .severity = HEALTH_WARNING,
-		       .subject = "two_node",
-		       .text = "the cluster has two nodes, but neither two_node nor a quorum device",
-		       .consequence = "the loss of one node can leave the other without quorum, unable to "
-				      "fence or to fail a disk",
-		       .help = "see \"Quorum\" in mirrorlog-sites(7)",
-		   });
+	node.pacemaker_name = node.name;
+	if (position == corosync_number(setup, "nodelist.local_node_pos", 0))
+		setup->own = &setup->nodes[setup->node_count];
+	setup->nodes[setup->node_count++] = node;
+	check_node_id(setup, node);
 }
 
 /* `own` and `other` are entries of `node_options`. */
@@ -124,19 +105,27 @@ static void compare_member(struct report *report, struct json_object *own, struc
 
 void check_corosync(struct setup *setup)
 {
-	struct query keys = QUERY("corosync-cmapctl", "nodelist.", "quorum.");
+	struct query keys = QUERY("corosync-cmapctl", "nodelist.", "quorum.", "runtime.config.totem.",
+				  "totem.");
 	struct json_object *members = member(setup->status, "node_options"); /* this node is the first */
 
 	for (size_t i = 1; i < array_count(members); i++)
 		compare_member(setup->report, json_object_array_get_idx(members, 0),
 			       json_object_array_get_idx(members, i));
-	if (keys.status == 0) {
-		read_nodes(setup, keys.output);
-		check_quorum(setup, keys.output);
-	}
-	if (setup->own.name == NULL)
+	setup->corosync_keys = keys.output;
+	keys.output = NULL;
+	for (unsigned position = 0; keys.status == 0 && position < NODE_LIST_MAX; position++)
+		read_node(setup, position);
+	setup->has_two_node = setup->node_count == 2 && corosync_number(setup, "quorum.two_node", 0) != 0 &&
+			      *corosync_text(setup, "quorum.device.model") == '\0';
+	if (setup->own == NULL)
+		report_gap(setup->report, keys.status > 0 ? GAP_STOPPED : GAP_NO_ANSWER, "corosync",
+			   report_format(setup->report,
+					 "quorum, fencing and resources need a running corosync: %s",
+					 keys.why));
+	else if (strstr(corosync_text(setup, "totem.crypto_cipher"), "aes") == NULL &&
+		 strcmp(corosync_text(setup, "totem.secauth"), "on") != 0)
 		report_unchecked(setup->report, "corosync",
-				 "quorum, and the fencing of each node, need a running corosync: %s",
-				 keys.why);
+				 "whether its network is private, since it does not encrypt");
 	query_free(&keys);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* check-setup: whether DLM can fence each peer. No command shows its fence devices, so they are read from dlm.conf(5). */
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,10 +11,20 @@
 #define PACEMAKER_AGENT "dlm_stonith"
 #define LINE_BYTES	8192
 
-/* The first agent for that node. A blank or indented line ends the section of a device. */
+static bool is_of_device(const char *line)
+{
+	return line[0] == '#' || after_prefix(line, "connect") != NULL ||
+	       after_prefix(line, "unfence") != NULL;
+}
+
+/*
+ * The first agent for that node. A blank or indented line ends the section of a device. dlm_controld takes any other line in a
+ * section for an error, and then has no device at all: NULL.
+ */
 static const char *find_agent(struct report *report, FILE *file, node_id_t node)
 {
 	char line[LINE_BYTES], device[256] = "", agent[256] = "", connected[256];
+	const char *found = NULL;
 
 	if (file == NULL || fseek(file, 0, SEEK_SET) != 0)
 		return PACEMAKER_AGENT;
@@ -22,26 +33,67 @@ static const char *find_agent(struct report *report, FILE *file, node_id_t node)
 
 		if (line[0] == '\n' || line[0] == ' ')
 			device[0] = '\0';
-		if (device[0] == '\0' && sscanf(line, "device %255s %255s", device, agent) == 2)
+		if (device[0] != '\0' && !is_of_device(line))
+			return NULL;
+		if (sscanf(line, "device %255s %255s", device, agent) == 2 || found != NULL)
 			continue;
-		if (sscanf(line, "fence_all %255s", agent) == 1 ||
-		    (sscanf(line, "connect %255s", connected) == 1 && strcmp(connected, device) == 0 &&
-		     id != NULL && strtoul(id + strlen("node="), NULL, 10) == node))
+		if (sscanf(line, "fence_all %255s", agent) == 1)
 			return report_format(report, "%s", agent);
+		if (sscanf(line, "connect %255s", connected) == 1 && strcmp(connected, device) == 0 &&
+		    id != NULL && strtoul(id + strlen("node="), NULL, 10) == node)
+			found = report_format(report, "%s", agent);
 	}
-	return PACEMAKER_AGENT;
+	return found != NULL ? found : PACEMAKER_AGENT;
+}
+
+/* The agent loads Pacemaker's library only when it is to fence. Returns the name if the dynamic linker cannot. */
+static const char *missing_library(struct report *report, const char *agent)
+{
+	struct query name = QUERY("sh", "-c",
+				  "grep -a -o -m 1 'libstonithd[.]so[.][0-9]*' \"$(command -v \"$0\")\"",
+				  agent);
+	const char *library = report_format(report, "%.*s", (int)strcspn(name.output, "\n"), name.output);
+	struct query load = QUERY("env", report_format(report, "LD_PRELOAD=%s", library), "true");
+	bool is_missing = strstr(load.errors, "cannot be preloaded") != NULL;
+
+	query_free(&name);
+	query_free(&load);
+	return is_missing ? library : NULL;
+}
+
+/* NULL if there is none. */
+static const char *find_obstacle(struct setup *setup, const char *agent)
+{
+	struct report *report = setup->report;
+	const char *library;
+
+	if (agent == NULL)
+		return "a section of " DLM_CONF
+		       " has a line that is not for its device, so all devices are ignored. Options go first";
+	if (!program_is_installed(agent))
+		return report_format(report, "%s is not installed", agent);
+	if (fnmatch("@(true|false|echo|fence_kdump|fence_heuristics_*)", basename(agent), FNM_EXTMATCH) == 0)
+		return report_format(report, "%s fences nothing", agent);
+	if (setup->has_two_node && fnmatch("fence_@(scsi|mpath)", basename(agent), FNM_EXTMATCH) == 0)
+		return "with two_node, SCSI reservations do not stop a node";
+	if (strcmp(basename(agent), PACEMAKER_AGENT) != 0) {
+		report_unchecked(report, "dlm-fencing",
+				 "the parameters of %s, such as a delay that lets one of two nodes win",
+				 agent);
+		return NULL;
+	}
+	if (setup->lacks_pacemaker)
+		return DLM_CONF " connects it to no device, and Pacemaker does not run";
+	library = missing_library(report, agent);
+	return library != NULL ? report_format(report, "%s cannot load %s", agent, library) : NULL;
 }
 
 static void check_peer(struct setup *setup, const struct setup_node *peer, const char *agent)
 {
 	struct report *report = setup->report;
-	const char *cause;
+	const char *cause = find_obstacle(setup, agent);
 
-	if (strcmp(basename(agent), PACEMAKER_AGENT) == 0 && setup->lacks_pacemaker)
-		cause = DLM_CONF " connects it to no device, and Pacemaker does not run";
-	else if (!program_is_installed(agent))
-		cause = report_format(report, "%s is not installed", agent);
-	else
+	if (cause == NULL)
 		return;
 	report_add(report, (struct finding){
 			       .code = "unfenced-node",

@@ -7,7 +7,7 @@
 #include "daemon/ctl/setup/setup.h"
 #include "daemon/port/system/defaults_file.h"
 
-static void export_peers(const struct setup *setup)
+static void export_peers(struct setup *setup)
 {
 	char names[NODE_LIST_MAX * NODE_NAME_BYTES + 1] = "";
 
@@ -65,8 +65,8 @@ static void run_check(struct setup *setup)
 
 	export_peers(setup);
 	/* Under systemd, the program inherits these variables from the daemon. */
-	check = QUERY_WITH(DEFAULTS_FILE, setup->fence_program, "check", setup->own.name,
-			   report_format(setup->report, "%u", setup->own.id));
+	check = QUERY_WITH(DEFAULTS_FILE, setup->fence_program, "check", setup->own->name,
+			   report_format(setup->report, "%u", setup->own->id));
 	if (check.status == QUERY_NO_ANSWER)
 		report_unchecked(setup->report, "fence-program", "%s", check.why);
 	else if (check.status != 0)
@@ -85,6 +85,6 @@ void check_fence_program(struct setup *setup)
 	if (!program_is_installed(setup->fence_program))
 		report_failure(setup, report_format(setup->report, "%s is missing or not executable",
 						    setup->fence_program));
-	else if (setup->own.name != NULL)
+	else if (setup->own != NULL)
 		run_check(setup);
 }

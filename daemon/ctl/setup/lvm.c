@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* check-setup: volume groups on a mirror that activate by themselves. */
+/* check-setup: volume groups on a mirror that activate by themselves, or that this node could not activate. */
 #include <string.h>
 
 #include <libudev.h>
@@ -7,6 +7,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/setup/cib.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
 #include "daemon/port/system/multipath_map.h"
@@ -22,7 +23,8 @@ struct walk {
 	struct udev *udev;
 	char mirror[NAME_BYTES];
 	unsigned depth;
-	bool has_lists;
+	bool is_hidden; /* the current device, by LVM's filter or devices file */
+	bool has_settings, has_events, has_system_id;
 	struct json_object *allowed, *automatic; /* the two lists of lvm.conf; NULL: not set */
 };
 
@@ -35,6 +37,21 @@ static struct json_object *read_list(const char *key)
 
 	query_free(&setting);
 	return list;
+}
+
+static void read_settings(struct walk *walk)
+{
+	struct query events = QUERY("lvm", "config", "--typeconfig", "full", "global/event_activation"),
+		     own = QUERY("lvm", "systemid");
+	const char *id = strchr(own.output, ':');
+
+	walk->allowed = read_list("activation/volume_list");
+	walk->automatic = read_list("activation/auto_activation_volume_list");
+	walk->has_events = strstr(events.output, "=0") == NULL;
+	walk->has_system_id = id == NULL || id[1 + strspn(id + 1, " ")] != '\0';
+	walk->has_settings = true;
+	query_free(&events);
+	query_free(&own);
 }
 
 /* "@*" stands for the tags of the host. Any tag is assumed to be one. */
@@ -66,26 +83,66 @@ static bool is_set(struct json_object *volume, const char *field)
 /* A shared volume group needs its locks first. */
 static bool activates_itself(struct walk *walk, struct json_object *volume)
 {
-	if (is_set(volume, "vg_shared") || !is_set(volume, "vg_autoactivation") ||
-	    !is_set(volume, "lv_autoactivation") || is_set(volume, "lv_skip_activation"))
+	if (walk->is_hidden || !walk->has_events || is_set(volume, "vg_shared") ||
+	    !is_set(volume, "vg_autoactivation") || !is_set(volume, "lv_autoactivation") ||
+	    is_set(volume, "lv_skip_activation"))
 		return false;
-	if (!walk->has_lists) {
-		walk->allowed = read_list("activation/volume_list");
-		walk->automatic = read_list("activation/auto_activation_volume_list");
-		walk->has_lists = true;
-	}
 	return list_admits(walk->setup->report, walk->allowed, volume) &&
 	       list_admits(walk->setup->report, walk->automatic, volume);
 }
 
-static void check_volume(struct walk *walk, struct json_object *volume)
+/* A guest's volume group is hidden on purpose. It has no resource, and would activate by itself. */
+static bool is_for_cluster(struct walk *walk, struct json_object *volume)
+{
+	FOR_PRIMITIVES (resource, walk->setup->cib)
+		if (strcmp(cib_volume_group(walk->setup->cib, resource), member_text(volume, "vg_name")) == 0)
+			return true;
+	return is_set(volume, "vg_shared") || !is_set(volume, "vg_autoactivation");
+}
+
+static void report_unusable(struct walk *walk, const char *group, const char *cause, const char *help)
+{
+	report_add(walk->setup->report,
+		   (struct finding){
+		       .code = "volume-group",
+		       .severity = HEALTH_WARNING,
+		       .subject = group,
+		       .text = report_format(walk->setup->report,
+					     "LVM refuses the volume group %s on %s, because %s", group,
+					     walk->mirror, cause),
+		       .consequence = "this node cannot take over",
+		       .help = help,
+		   });
+}
+
+static void note_group(struct walk *walk, const char *name, bool is_guarded)
+{
+	struct json_object *groups = walk->setup->volume_groups, *group = json_object_new_object();
+
+	(void)json_object_object_add(group, "mirror", json_object_new_string(walk->mirror));
+	(void)json_object_object_add(group, "name", json_object_new_string(name));
+	(void)json_object_object_add(group, "is_guarded", json_object_new_boolean(is_guarded));
+	if (array_count(groups) > 0 &&
+	    json_object_equal(group, json_object_array_get_idx(groups, array_count(groups) - 1)))
+		json_object_put(group);
+	else
+		(void)json_object_array_add(groups, group);
+}
+
+static void check_volume(struct walk *walk, const char *path, struct json_object *volume)
 {
 	struct report *report = walk->setup->report;
 	const char *group = member_text(volume, "vg_name");
 	bool has_owner = *member_text(volume, "vg_systemid") != '\0';
 
-	(void)json_object_array_add(member(walk->setup->volume_groups, walk->mirror),
-				    json_object_new_string(group));
+	note_group(walk, group, has_owner || is_set(volume, "vg_shared") || walk->allowed != NULL);
+	if (walk->is_hidden && is_for_cluster(walk, volume))
+		report_unusable(walk, group, "its filter or devices file excludes the mirror",
+				report_format(report, "admit it in lvm.conf, or: lvmdevices --adddev %s",
+					      shell_word(path, "DEVICE").text));
+	else if (!walk->is_hidden && has_owner && !walk->has_system_id)
+		report_unusable(walk, group, "this node has no system ID",
+				"echo 'global { system_id_source = \"uname\" }' >>/etc/lvm/lvmlocal.conf");
 	if (!activates_itself(walk, volume))
 		return;
 	report_add(report,
@@ -106,6 +163,22 @@ static void check_volume(struct walk *walk, struct json_object *volume)
 		   });
 }
 
+/* Without --devices, LVM applies its filters. It may then read all disks, so none must hang. */
+static bool is_hidden(struct walk *walk, const char *path)
+{
+	struct query listing;
+	bool is_refused;
+
+	if (!walk->setup->has_all_disks)
+		return false;
+	listing = QUERY("lvm", "pvs", "--readonly", "--nolocking", "--foreign", "--shared", path);
+	is_refused = listing.status > 0;
+	if (listing.status < 0)
+		report_unchecked(walk->setup->report, "volume-group", "%s: %s", path, listing.why);
+	query_free(&listing);
+	return is_refused;
+}
+
 /* LVM takes no lock, and reads only this device. */
 static void check_device(struct walk *walk, const char *path)
 {
@@ -119,8 +192,11 @@ static void check_device(struct walk *walk, const char *path)
 
 	if (listing.status != 0 || volumes == NULL)
 		report_unchecked(walk->setup->report, CODE, "%s: %s", path, listing.why);
+	if (array_count(volumes) > 0 && !walk->has_settings)
+		read_settings(walk);
+	walk->is_hidden = array_count(volumes) > 0 && is_hidden(walk, path);
 	for (size_t i = 0; i < array_count(volumes); i++)
-		check_volume(walk, json_object_array_get_idx(volumes, i));
+		check_volume(walk, path, json_object_array_get_idx(volumes, i));
 	json_object_put(answer);
 	query_free(&listing);
 }
@@ -169,7 +245,6 @@ static void check_if_mirror(void *context, dev_t device)
 	    after_prefix(uuid, DEVICE_UUID_PREFIX) == NULL ||
 	    !sysfs_read(device, "dm/name", walk->mirror, sizeof(walk->mirror)))
 		return;
-	(void)json_object_object_add(walk->setup->volume_groups, walk->mirror, json_object_new_array());
 	if (sysfs_stack_matches(device, may_block) ||
 	    strcmp(member_text(status_mirror(walk->setup->status, walk->mirror), "state"), "failed") == 0)
 		report_unchecked(walk->setup->report, CODE, "a read from %s could hang", walk->mirror);
@@ -184,7 +259,7 @@ void check_lvm(struct setup *setup)
 	if (!program_is_installed("lvm"))
 		return;
 	walk.udev = udev_new();
-	setup->volume_groups = json_object_new_object();
+	setup->volume_groups = json_object_new_array();
 	sysfs_visit_all(check_if_mirror, &walk);
 	FOR_FOUND_MIRRORS (mirror, &setup->found)
 		if (!mirror->is_mapped)

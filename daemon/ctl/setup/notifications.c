@@ -25,7 +25,10 @@ void check_notifications(struct setup *setup)
 					      .consequence = "nobody is told when a disk fails",
 					      .help = fix,
 					  });
-	else if (check.status != 0)
-		report_unchecked(setup->report, "notifications", "%s", check.why);
+	else
+		report_unchecked(setup->report, "notifications", "%s",
+				 check.status != 0 ? check.why
+						   : "only `" NOTIFIER
+						     " --test` shows that the mailer runs and delivers");
 	query_free(&check);
 }

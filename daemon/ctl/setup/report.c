@@ -17,6 +17,7 @@ static const char *const titles[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
 
 struct report {
 	enum health health;
+	enum gap gap;
 	const char *accepted;
 	struct json_object *findings, *unchecked, *texts;
 };
@@ -80,13 +81,16 @@ void report_unchecked(struct report *report, const char *code, const char *forma
 	va_start(arguments, format);
 	add_text(entry, "text", keep_text(report, format, arguments));
 	va_end(arguments);
+	for (size_t i = 0; i < array_count(report->unchecked); i++)
+		if (json_object_equal(entry, json_object_array_get_idx(report->unchecked, i)))
+			(void)json_object_array_del_idx(report->unchecked, i, 1);
 	(void)json_object_array_add(report->unchecked, entry);
 }
 
-void report_give_up(struct report *report, const char *why)
+void report_gap(struct report *report, enum gap gap, const char *code, const char *why)
 {
-	report_unchecked(report, "all", "%s", why);
-	report->health = HEALTH_UNKNOWN;
+	report_unchecked(report, code, "%s", why);
+	report->gap = gap > report->gap ? gap : report->gap;
 }
 
 static bool is_accepted(struct report *report, const struct finding *finding)
@@ -129,6 +133,8 @@ void report_add(struct report *report, struct finding finding)
 	add_text(entry, "text", finding.text);
 	add_text(entry, "consequence", finding.consequence);
 	add_text(entry, "help", finding.help);
+	if (finding.is_passing)
+		(void)json_object_object_add(entry, "passing", json_object_new_boolean(true));
 	(void)json_object_array_add(report->findings, entry);
 	if (finding.severity > report->health)
 		report->health = finding.severity;
@@ -174,6 +180,8 @@ static void print_json(const struct report *report)
 	struct json_object *all = json_object_new_object();
 
 	add_text(all, "health", keywords[report->health]);
+	if (report->gap != GAP_NONE)
+		add_text(all, "incomplete", report->gap == GAP_STOPPED ? "stopped" : "no-answer");
 	(void)json_object_object_add(all, "findings", json_object_get(report->findings));
 	(void)json_object_object_add(all, "unchecked", json_object_get(report->unchecked));
 	puts(json_object_to_json_string_ext(all, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
@@ -183,6 +191,8 @@ static void print_json(const struct report *report)
 
 enum health report_print(struct report *report, bool as_json)
 {
+	if (report->health == HEALTH_OK && report->gap != GAP_NONE)
+		report->health = HEALTH_UNKNOWN;
 	if (as_json)
 		print_json(report);
 	else

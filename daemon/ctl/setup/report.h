@@ -12,6 +12,7 @@ struct finding {
 	const char *code;
 	enum health severity;
 	const char *subject, *text, *consequence, *help;
+	bool is_passing; /* a state that ends without a change of the setup */
 };
 
 /* `accepted` is borrowed, and has words CODE or CODE:SUBJECT. Such findings are listed as unchecked. NULL: none. */
@@ -27,8 +28,9 @@ void report_add(struct report *report, struct finding finding);
 void report_unchecked(struct report *report, const char *code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Nothing could be checked. */
-void report_give_up(struct report *report, const char *why);
+/* Something essential was not checked, so the result is not OK. */
+enum gap { GAP_NONE, GAP_NO_ANSWER, GAP_STOPPED };
+void report_gap(struct report *report, enum gap gap, const char *code, const char *why);
 
 enum health report_print(struct report *report, bool as_json);
 

@@ -1,78 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* check-setup: Pacemaker's resources for the daemon, the mirrors and their users. */
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <string.h>
 
-#include "common/duration.h"
-#include "common/shell_word.h"
-#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/setup/advice.h"
 #include "daemon/ctl/setup/cib.h"
-#include "daemon/ctl/setup/constraints.h"
-#include "daemon/ctl/setup/query.h"
-#include "daemon/ctl/setup/setup.h"
+#include "daemon/ctl/setup/place.h"
+#include "daemon/ctl/setup/reactions.h"
+#include "daemon/ctl/setup/units.h"
 
 #define START_MARGIN_S 60
-
-/* The group or clone that a constraint should name. */
-static const char *outer_id(xmlNode *resource)
-{
-	while (!xml_is(resource->parent, "resources"))
-		resource = resource->parent;
-	return xml_get(resource, "id");
-}
-
-static void check_follows(struct setup *setup, xmlNode *follower, xmlNode *needed)
-{
-	struct report *report = setup->report;
-	const char *id = xml_get(follower, "id"), *needed_id = xml_get(needed, "id");
-	const char *subject = report_format(report, "%s/%s", needed_id, id);
-	bool shares_group = follower->parent == needed->parent && xml_is(follower->parent, "group");
-
-	if (!constraints_bind(setup->cib, follower, STARTS_AFTER, needed))
-		report_add(
-		    report,
-		    (struct finding){
-			.code = "resource-order",
-			.severity = HEALTH_CRITICAL,
-			.subject = subject,
-			.text = report_format(report,
-					      "Pacemaker need not start %s after %s, and stop it before", id,
-					      needed_id),
-			.consequence = "a start can fail, and so can a stop, for which the node is fenced",
-			.help = shares_group
-				    ? report_format(report, "pcs resource group add %s %s --after %s",
-						    xml_get(follower->parent, "id"), id, needed_id)
-				    : report_format(report, "pcs constraint order %s then %s",
-						    outer_id(needed), outer_id(follower)),
-		    });
-	if (!shares_group && !constraints_bind(setup->cib, follower, RUNS_WITH, needed))
-		report_add(report,
-			   (struct finding){
-			       .code = "resource-colocation",
-			       .severity = HEALTH_WARNING,
-			       .subject = subject,
-			       .text = report_format(report, "Pacemaker may run %s on a node without %s", id,
-						     needed_id),
-			       .consequence = "a failover can choose a node on which the start fails",
-			       .help = report_format(report, "pcs constraint colocation add %s with %s",
-						     outer_id(follower), outer_id(needed)),
-			   });
-	if (!shares_group && cib_clone_of(needed) != NULL && cib_clone_of(follower) != NULL &&
-	    !cib_is_true(cib_meta(setup->cib, cib_clone_of(follower), "interleave")))
-		report_add(report, (struct finding){
-				       .code = "resource-interleave",
-				       .severity = HEALTH_WARNING,
-				       .subject = outer_id(follower),
-				       .text = report_format(report, "the clone %s is not interleaved",
-							     outer_id(follower)),
-				       .consequence = report_format(
-					   report, "a restart of %s on one node can restart it on all nodes",
-					   needed_id),
-				       .help = report_format(report, "pcs resource meta %s interleave=true",
-							     outer_id(follower)),
-				   });
-}
+#define PAUSE_MARGIN_S 20 /* for corosync to notice a loss, and for the operation itself */
 
 /* The primitive with that OCF agent, or else with that unit of systemd. */
 static xmlNode *find_service(struct setup *setup, const char *provider, const char *type, const char *unit)
@@ -87,149 +25,50 @@ static xmlNode *find_service(struct setup *setup, const char *provider, const ch
 	return NULL;
 }
 
-/* Whether the answer begins like this. The exit status does not tell: in a chroot, it is 0 for is-active. */
-static bool unit_is(struct setup *setup, const char *question, const char *unit, const char *beginning,
-		    bool if_unknown)
+static bool has_value_on(struct setup *setup, xmlNode *owner, const char *mirror)
 {
-	struct query answer = QUERY("systemctl", question, unit);
-	bool matches = after_prefix(answer.output, beginning) != NULL;
-
-	if (answer.status == QUERY_NO_ANSWER) {
-		report_unchecked(setup->report, "systemd", "%s: %s", unit, answer.why);
-		matches = if_unknown;
-	}
-	query_free(&answer);
-	return matches;
-}
-
-static void check_unit(struct setup *setup, const char *name, const char *instance)
-{
-	struct report *report = setup->report;
-	const char *unit = report_format(report, "mirrorlog@%s.service", instance), *help;
-
-	if (unit_is(setup, "is-enabled", unit, "enabled", false))
-		help = report_format(report, "systemctl disable %s", shell_word(unit, "UNIT").text);
-	else if (unit_is(setup, "is-active", unit, "activ", false)) /* also "activating" */
-		help = report_format(report,
-				     "pcs node standby --wait && systemctl stop %s && pcs node unstandby",
-				     shell_word(unit, "UNIT").text);
-	else
-		return;
-	report_add(
-	    report,
-	    (struct finding){
-		.code = "managed-twice",
-		.severity = HEALTH_CRITICAL,
-		.subject = name,
-		.text = report_format(report, "both Pacemaker and systemd manage the mirror %s", name),
-		.consequence =
-		    "systemd activates and deactivates it without Pacemaker, which can get the node fenced",
-		.help = help,
-	    });
-}
-
-/* A unit works with the plain word and with the escaped one. systemctl escapes all but hyphens itself. */
-static void check_units(struct setup *setup, const char *name, const char *word)
-{
-	struct query escaped;
-
-	check_unit(setup, name, word);
-	if (strchr(word, '-') == NULL)
-		return;
-	escaped = QUERY("systemd-escape", "--", word);
-	if (escaped.status == 0)
-		check_unit(setup, name, escaped.output);
-	query_free(&escaped);
-}
-
-/* A volume is /dev/VG/LV or /dev/mapper/VG-LV. In the latter, a hyphen within a name is doubled. */
-static bool is_volume_of(const char *path, const char *group)
-{
-	const char *mapped = after_prefix(path, "/dev/mapper/"),
-		   *at = mapped != NULL ? mapped : after_prefix(path, "/dev/");
-
-	if (at == NULL)
-		return false;
-	for (; *group != '\0'; group++) {
-		bool is_doubled = mapped != NULL && *group == '-';
-
-		if (at[0] != *group || (is_doubled && at[1] != '-'))
-			return false;
-		at += is_doubled ? 2 : 1;
-	}
-	return mapped != NULL ? at[0] == '-' && at[1] != '-' : at[0] == '/';
-}
-
-static bool uses_mirror(const struct setup *setup, xmlNode *resource, const char *name)
-{
-	struct json_object *groups = member(setup->volume_groups, name);
-	const char *device = cib_parameter(setup->cib, resource, "device");
-
-	FOR_ELEMENTS (pair, resource, "nvpair") {
-		const char *mapped = after_prefix(xml_get(pair, "value"), "/dev/mapper/");
-
-		if (mapped != NULL && strcmp(mapped, name) == 0)
+	FOR_ELEMENTS (pair, owner, "nvpair")
+		if (place_of(setup, xml_get(pair, "value"), mirror).mirror != NULL)
 			return true;
-	}
-	for (size_t i = 0; i < array_count(groups); i++) {
-		const char *group = json_object_get_string(json_object_array_get_idx(groups, i));
-
-		if (strcmp(cib_parameter(setup->cib, resource, "vgname"), group) == 0 ||
-		    is_volume_of(device, group))
-			return true;
-	}
 	return false;
 }
 
-static void check_single_mount(struct setup *setup, xmlNode *resource)
+/* `mirror` is NULL for any. */
+static bool uses_mirror(struct setup *setup, xmlNode *resource, const char *mirror)
 {
-	const char *type = cib_parameter(setup->cib, resource, "fstype"), *id = xml_get(resource, "id");
+	const char *group = report_format(setup->report, "/dev/%s/", cib_volume_group(setup->cib, resource));
 
-	if (cib_clone_of(resource) == NULL || fnmatch("@(ext[234]|xfs|btrfs)", type, FNM_EXTMATCH) != 0)
-		return;
-	report_add(setup->report,
-		   (struct finding){
-		       .code = "cloned-mount",
-		       .severity = HEALTH_CRITICAL,
-		       .subject = id,
-		       .text = report_format(setup->report,
-					     "%s is cloned, but %s is not a cluster file system", id, type),
-		       .consequence = "its agent refuses to start it, or else a second mount destroys it",
-		       .help = report_format(setup->report, "create that resource outside %s",
-					     outer_id(resource)),
-		   });
+	return !cib_is_fence_device(setup->cib, resource) &&
+	       (place_of(setup, group, mirror).mirror != NULL || has_value_on(setup, resource, mirror) ||
+		has_value_on(setup, cib_template(setup->cib, resource), mirror));
 }
 
-static void check_start_timeout(struct setup *setup, xmlNode *resource, uint64_t delay_s)
+/* `why` names what needs `needed_s`. */
+static void check_timeout(struct setup *setup, xmlNode *resource, const char *operation, uint64_t needed_s,
+			  const char *why)
 {
 	struct report *report = setup->report;
-	const char *timeout = cib_start_timeout(setup->cib, resource), *id = xml_get(resource, "id");
-	uint64_t timeout_s;
+	const char *timeout = cib_timeout(setup->cib, resource, operation), *id = xml_get(resource, "id");
 
-	if (!duration_parse_seconds(timeout, UINT32_MAX, &timeout_s))
-		report_unchecked(report, "start-timeout", "the start timeout of %s has an unknown form: %s",
-				 id, timeout);
-	else if (timeout_s < delay_s + START_MARGIN_S)
+	if (cib_seconds(report, timeout, needed_s) < needed_s)
 		report_add(report,
 			   (struct finding){
-			       .code = "start-timeout",
+			       .code = report_format(report, "%s-timeout", operation),
 			       .severity = HEALTH_WARNING,
 			       .subject = id,
-			       .text = report_format(
-				   report, "%s has a start timeout of %s, but --start-after is %" PRIu64 " s",
-				   id, timeout, delay_s),
+			       .text = report_format(report,
+						     "%s has a %s timeout of %s, but %s needs %" PRIu64 " s",
+						     id, operation, timeout, why, needed_s),
 			       .consequence =
-				   "Pacemaker can give up before the mirror starts without a missing disk",
-			       .help = report_format(report,
-						     "pcs resource update %s op start timeout=%" PRIu64 "s",
-						     id, delay_s + START_MARGIN_S),
+				   "Pacemaker can give up while the mirror waits for a disk or for fencing",
+			       .help = advise_timeout(report, resource, operation, needed_s),
 			   });
 }
 
 /* The advice moves the daemon, and what precedes it in its group, in one change of the CIB. That restarts nothing. */
 static void check_daemon_stays(struct report *report, xmlNode *daemon, xmlNode *resource)
 {
-	const char *clone = outer_id(resource), *moved = "";
+	const char *clone = cib_outer_id(resource), *moved = "";
 
 	if (daemon == NULL || cib_clone_of(daemon) == NULL || daemon->parent != resource->parent)
 		return;
@@ -249,14 +88,15 @@ static void check_daemon_stays(struct report *report, xmlNode *daemon, xmlNode *
 		.text = report_format(report, "a failed start of a mirror in %s also stops the daemon",
 				      clone),
 		.consequence = "with a disk missing, --start-after can wait for ever for a stopped daemon",
-		.help = report_format(report,
-				      "f=$(mktemp) && pcs cluster cib $f && "
-				      "pcs -f $f resource group add daemons%s && "
-				      "pcs -f $f resource clone daemons meta interleave=true && "
-				      "pcs -f $f constraint order daemons-clone then %s && "
-				      "pcs -f $f constraint colocation add %s with daemons-clone && "
-				      "pcs cluster cib-push $f --config",
-				      moved, clone, clone),
+		.help = advise(report_format(report,
+					     "f=$(mktemp) && pcs cluster cib $f && "
+					     "pcs -f $f resource group add daemons%s && "
+					     "pcs -f $f resource clone daemons meta interleave=true && "
+					     "pcs -f $f constraint order daemons-clone then %s && "
+					     "pcs -f $f constraint colocation add %s with daemons-clone && "
+					     "pcs cluster cib-push $f --config",
+					     moved, clone, clone),
+			       "with `crm configure edit`, give the daemon a clone of its own; see NEWS"),
 	    });
 }
 
@@ -269,9 +109,9 @@ static void check_mirror(struct setup *setup, xmlNode *resource, xmlNode *daemon
 		uint64_t delay_s = mirror->current->label.upkeep.settings.values[SETTING_START_AFTER];
 
 		name = mirror->current->label.name;
-		check_units(setup, name, mirror->uuid);
+		check_mirror_units(setup->report, name, mirror->uuid);
 		if (delay_s != 0) {
-			check_start_timeout(setup, resource, delay_s);
+			check_timeout(setup, resource, "start", delay_s + START_MARGIN_S, "--start-after");
 			check_daemon_stays(setup->report, daemon, resource);
 		}
 	} else if (setup->has_all_disks) {
@@ -288,12 +128,15 @@ static void check_mirror(struct setup *setup, xmlNode *resource, xmlNode *daemon
 			.help = "correct the name, or present the disks to this node: mirrorlogctl scan",
 		    });
 	}
-	check_units(setup, name, name);
+	check_mirror_units(setup->report, name, name);
 	FOR_PRIMITIVES (user, setup->cib) {
 		if (user == resource || !uses_mirror(setup, user, name))
 			continue;
 		check_follows(setup, user, resource);
-		check_single_mount(setup, user);
+		check_failover(setup, user);
+		if (setup->watchdog_wait_s != 0 && cib_has_agent(setup->cib, user, "heartbeat", "Filesystem"))
+			check_timeout(setup, user, "stop", setup->watchdog_wait_s + PAUSE_MARGIN_S,
+				      "fencing by the watchdog");
 	}
 }
 
@@ -304,7 +147,7 @@ static void check_daemon(struct setup *setup, xmlNode *daemon)
 	if (daemon != NULL && dlm != NULL && setup->fencing == FENCING_DLM)
 		check_follows(setup, daemon, dlm);
 	if (daemon != NULL ? cib_clone_of(daemon) != NULL
-			   : unit_is(setup, "is-enabled", "mirrorlogd.service", "enabled", true))
+			   : unit_is(setup->report, "is-enabled", "mirrorlogd.service", "enabled", true))
 		return;
 	report_add(setup->report, (struct finding){
 				      .code = "daemon-resource",
@@ -314,6 +157,63 @@ static void check_daemon(struct setup *setup, xmlNode *daemon)
 				      .consequence = "a node without the daemon cannot activate a mirror",
 				      .help = "see SETUP in mirrorlog(7)",
 				  });
+}
+
+static bool follows_a_mirror(struct setup *setup, xmlNode *resource)
+{
+	FOR_PRIMITIVES (mirror, setup->cib)
+		if (cib_has_agent(setup->cib, mirror, "mirrorlog", "mirror") &&
+		    starts_after(setup, resource, mirror))
+			return true;
+	return false;
+}
+
+static void report_unknown_device(struct report *report, const char *id, const char *device)
+{
+	report_add(
+	    report,
+	    (struct finding){
+		.code = "unknown-device",
+		.severity = HEALTH_WARNING,
+		.subject = id,
+		.text = report_format(
+		    report,
+		    "%s follows no mirror, and names its device as %s, which this node does not have now", id,
+		    device),
+		.consequence = "if that lies on a mirror, its start can fail, and so can the mirror's stop",
+		.help = "name the device as /dev/mapper/NAME or /dev/VG/LV",
+	    });
+}
+
+/* For a resource that names nothing on a mirror. Returns false if it might use one nevertheless. */
+static bool check_other(struct setup *setup, xmlNode *resource)
+{
+	const char *device = cib_parameter(setup->cib, resource, "device"),
+		   *type = cib_attribute(setup->cib, resource, "type");
+	struct place place = place_of(setup, device, NULL);
+	bool follows = follows_a_mirror(setup, resource);
+
+	if (follows && strcmp(cib_attribute(setup->cib, resource, "class"), "systemd") == 0)
+		check_service_unit(setup->report, type);
+	if (!follows && place.is_unknown && place.is_tag)
+		report_unknown_device(setup->report, xml_get(resource, "id"), device);
+	return !place.is_unknown && (follows || *device != '\0');
+}
+
+static void check_others(struct setup *setup, xmlNode *daemon)
+{
+	xmlNode *dlm = find_service(setup, "pacemaker", "controld", "dlm");
+	const char *unknown = "";
+
+	FOR_PRIMITIVES (resource, setup->cib)
+		if (resource != daemon && resource != dlm &&
+		    !cib_has_agent(setup->cib, resource, "mirrorlog", "mirror") &&
+		    !cib_is_fence_device(setup->cib, resource) && !uses_mirror(setup, resource, NULL) &&
+		    !check_other(setup, resource))
+			unknown = report_format(setup->report, "%s %s", unknown, xml_get(resource, "id"));
+	if (*unknown != '\0')
+		report_unchecked(setup->report, "resource-order", "whether these resources use a mirror:%s",
+				 unknown);
 }
 
 void check_resources(struct setup *setup)
@@ -331,4 +231,6 @@ void check_resources(struct setup *setup)
 	}
 	if (has_mirror || daemon != NULL)
 		check_daemon(setup, daemon);
+	if (has_mirror)
+		check_others(setup, daemon);
 }

@@ -9,6 +9,7 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/scheduler.h"
 #include "daemon/port/system/defaults_file.h"
 
 static void ask_daemon(struct setup *setup, const char *run_dir)
@@ -19,9 +20,10 @@ static void ask_daemon(struct setup *setup, const char *run_dir)
 		setup->status = answer.object;
 		return;
 	}
-	report_unchecked(setup->report, "daemon",
-			 "the daemon %s, so only the options in " DEFAULTS_FILE " are known",
-			 answer.is_absent ? "does not run" : "is not ready");
+	report_gap(setup->report, GAP_STOPPED, "daemon",
+		   report_format(setup->report,
+				 "the daemon %s, so only the options in " DEFAULTS_FILE " are known",
+				 answer.is_absent ? "does not run" : "is not ready"));
 	json_object_put(answer.object);
 }
 
@@ -37,37 +39,42 @@ static void note_silent_disks(struct setup *setup)
 }
 
 /* Each can use what those before it have learnt. */
-static void check_cluster(struct setup *setup)
+static const struct {
+	setup_check_fn *check_fn;
+	bool needs_cluster;
+} CHECKS[] = {
+    {check_options, false},  {check_kernel, false},	  {check_notifications, false},
+    {check_mirrors, false},  {check_queueing, false},	  {check_start_after, false},
+    {check_corosync, true},  {check_quorum, true},	  {check_fencing, true},
+    {check_pacemaker, true}, {check_fence_devices, true}, {check_reservations, true},
+    {check_dlm, true},	     {check_fence_program, true}, {check_lvm, true},
+    {check_mounts, false},   {check_sbd, true},		  {check_resources, true},
+};
+
+void setup_check(struct setup *setup)
 {
-	check_corosync(setup);
-	check_fencing(setup);
-	check_pacemaker(setup);
-	check_dlm(setup);
-	check_fence_program(setup);
-	check_lvm(setup);
-	check_resources(setup);
+	for (size_t i = 0; i < sizeof(CHECKS) / sizeof(CHECKS[0]); i++)
+		if (!CHECKS[i].needs_cluster || (setup->has_options && !setup->is_alone))
+			CHECKS[i].check_fn(setup);
+	if (!setup->has_options)
+		report_unchecked(setup->report, "cluster", "the daemon's options are unknown");
+	scheduler_end(setup);
 	xml_free(setup->cib);
+	free(setup->corosync_keys);
 	json_object_put(setup->volume_groups);
+	json_object_put(setup->mounts);
 }
 
 static void check_all(struct setup *setup, const struct arguments *arguments)
 {
 	queries_begin();
 	if (!inventory_take_quietly(arguments, &setup->found)) {
-		report_give_up(setup->report, "the search for disks has failed");
+		report_gap(setup->report, GAP_NO_ANSWER, "all", "the search for disks has failed");
 		return;
 	}
 	note_silent_disks(setup);
 	ask_daemon(setup, arguments->run_dir);
-	check_options(setup);
-	check_kernel(setup);
-	check_notifications(setup);
-	check_queueing(setup);
-	check_start_after(setup);
-	if (!setup->has_options)
-		report_unchecked(setup->report, "cluster", "the daemon's options are unknown");
-	else if (!setup->is_alone)
-		check_cluster(setup);
+	setup_check(setup);
 	json_object_put(setup->status);
 	inventory_free(&setup->found);
 }
@@ -81,7 +88,7 @@ enum exit_status command_check_setup(const struct arguments *arguments)
 	if (geteuid() == 0)
 		check_all(&setup, arguments);
 	else
-		report_give_up(setup.report, "only root can check the setup");
+		report_gap(setup.report, GAP_NO_ANSWER, "all", "only root can check the setup");
 	health = report_print(setup.report, arguments->json);
 	report_free(setup.report);
 	free(accepted);

@@ -19,7 +19,8 @@
 
 struct setup_node {
 	node_id_t id;
-	const char *name;
+	const char *name, *pacemaker_name;
+	uint32_t votes;
 };
 
 /* Texts belong to the report or the status. */
@@ -35,29 +36,45 @@ struct setup {
 	const char *fence_program;
 	uint64_t hang_timeout_s, fence_timeout_s;
 
-	/* From check_corosync(). Without a node list, `own.name` is NULL. */
-	struct setup_node own, peers[NODE_LIST_MAX];
-	size_t peer_count;
+	/* From check_corosync(). Without a node list, `own` is NULL. */
+	struct setup_node nodes[NODE_LIST_MAX], *own;
+	size_t node_count;
+	char *corosync_keys;
 	bool has_two_node;
 
-	/* From check_pacemaker(). If it is unknown whether Pacemaker runs, neither is set. */
+	uint64_t quorum_device_sync_s; /* from check_quorum(); 0: there is no device */
+	uint64_t watchdog_wait_s;      /* from check_sbd(); 0: Pacemaker does not rely on it */
+
+	/* From check_pacemaker(): <configuration>. If it is unknown whether Pacemaker runs, neither is set. */
 	xmlNode *cib;
 	bool lacks_pacemaker;
 
-	/* From check_lvm(): for the name of each mirror, an array with the names of its volume groups. */
-	struct json_object *volume_groups;
+	/* Arrays of objects, each with the name of a `mirror`. From check_lvm(), with `name` and `is_guarded`; and from
+	 * check_mounts(), with `directory`. */
+	struct json_object *volume_groups, *mounts;
+
+	/* Only for scheduler.c. */
+	struct json_object *plans;
+	int started_cib;
 };
 
+#define FOR_NODES(node, setup)                                                                               \
+	for (struct setup_node * (node) = (setup)->nodes; (node) < (setup)->nodes + (setup)->node_count;     \
+	     (node)++)
 #define FOR_PEERS(peer, setup)                                                                               \
-	for (const struct setup_node *(peer) = (setup)->peers;                                               \
-	     (peer) < (setup)->peers + (setup)->peer_count; (peer)++)
+	FOR_NODES (peer, setup)                                                                              \
+		if ((peer) != (setup)->own)
 
 typedef void setup_check_fn(struct setup *setup);
 
-setup_check_fn check_options, check_kernel, check_queueing, check_start_after, check_notifications;
+setup_check_fn check_options, check_kernel, check_queueing, check_start_after, check_notifications,
+    check_mirrors, check_mounts;
 
 /* Only in a cluster. */
-setup_check_fn check_corosync, check_fencing, check_pacemaker, check_dlm, check_fence_program, check_lvm,
-    check_resources;
+setup_check_fn check_corosync, check_quorum, check_fencing, check_pacemaker, check_fence_devices,
+    check_reservations, check_dlm, check_fence_program, check_lvm, check_sbd, check_resources;
+
+/* Runs all checks that apply, and frees what they have learnt. */
+void setup_check(struct setup *setup);
 
 #endif

@@ -11,13 +11,9 @@ static void check_forecast(struct report *report, const char *name, struct json_
 {
 	const char *cause = member_text(forecast, "cause");
 
-	if (forecast == NULL || member_flag(forecast, "possible"))
+	/* A missing leg has a finding of its own. */
+	if (forecast == NULL || member_flag(forecast, "possible") || strcmp(cause, "legs") == 0)
 		return;
-	/* The first is a choice, and `check` reports the second. */
-	if (strcmp(cause, "off") == 0 || strcmp(cause, "legs") == 0) {
-		report_unchecked(report, CODE, "%s: %s", name, member_text(forecast, "text"));
-		return;
-	}
 	report_add(
 	    report,
 	    (struct finding){
@@ -28,6 +24,7 @@ static void check_forecast(struct report *report, const char *name, struct json_
 		.consequence =
 		    "if a disk does not return from a power cut, the mirror waits for an administrator",
 		.help = member_text(forecast, "help"),
+		.is_passing = strcmp(cause, "no-answer") == 0 || strcmp(cause, "no-record") == 0,
 	    });
 }
 

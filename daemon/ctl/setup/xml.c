@@ -36,16 +36,37 @@ bool xml_has(const xmlNode *element, const char *attribute, const char *value)
 	return strcmp(xml_get(element, attribute), value) == 0;
 }
 
-xmlNode *xml_select(xmlNode *from, const char *path)
+static xmlXPathObject *evaluate(xmlNode *from, const char *path)
 {
 	xmlXPathContext *context = from != NULL ? xmlXPathNewContext(from->doc) : NULL;
 	xmlXPathObject *result = context != NULL ? xmlXPathNodeEval(from, (const xmlChar *)path, context)
 						 : NULL;
+
+	xmlXPathFreeContext(context);
+	return result;
+}
+
+xmlNode *xml_select(xmlNode *from, const char *path)
+{
+	xmlXPathObject *result = evaluate(from, path);
 	xmlNode *first = result != NULL ? xmlXPathNodeSetItem(result->nodesetval, 0) : NULL;
 
 	xmlXPathFreeObject(result);
-	xmlXPathFreeContext(context);
 	return first;
+}
+
+/* From the last one, because it may lie within an earlier one. */
+void xml_remove(xmlNode *from, const char *path)
+{
+	xmlXPathObject *result = evaluate(from, path);
+
+	while (result != NULL && result->nodesetval != NULL && result->nodesetval->nodeNr > 0) {
+		xmlNode *element = result->nodesetval->nodeTab[--result->nodesetval->nodeNr];
+
+		xmlUnlinkNode(element);
+		xmlFreeNode(element);
+	}
+	xmlXPathFreeObject(result);
 }
 
 static xmlNode *following(const xmlNode *root, xmlNode *element)

@@ -20,6 +20,9 @@ bool xml_has(const xmlNode *element, const char *attribute, const char *value);
 /* The first element that an XPath expression selects from there; NULL if there is none. */
 xmlNode *xml_select(xmlNode *from, const char *path);
 
+/* Removes all that it selects. */
+void xml_remove(xmlNode *from, const char *path);
+
 /* The next element of that name within `root`, which counts itself. `previous` is NULL for the first. */
 xmlNode *xml_find(xmlNode *root, xmlNode *previous, const char *name);
 

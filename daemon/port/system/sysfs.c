@@ -184,30 +184,47 @@ static dev_t first_device(dev_t device, const char *directory)
 	return first;
 }
 
+struct stack_walk {
+	sysfs_visit_fn *visit;
+	void *context;
+	unsigned depth;
+};
+
+static void walk_stack(void *context, dev_t device)
+{
+	struct stack_walk *walk = context;
+	dev_t disk = sysfs_whole_disk(device);
+
+	walk->visit(walk->context, disk);
+	if (walk->depth == STACK_DEPTH_MAX)
+		return;
+	walk->depth++;
+	sysfs_visit(disk, "slaves", walk_stack, walk);
+	walk->depth--;
+}
+
+void sysfs_visit_stack(dev_t device, sysfs_visit_fn *visit, void *context)
+{
+	walk_stack(&(struct stack_walk){.visit = visit, .context = context}, device);
+}
+
 struct stack_search {
 	bool (*match_fn)(dev_t disk);
-	unsigned depth;
 	bool matches;
 };
 
-static void search_stack(void *context, dev_t device)
+static void match_disk(void *context, dev_t disk)
 {
 	struct stack_search *search = context;
-	dev_t disk = sysfs_whole_disk(device);
 
 	search->matches = search->matches || search->match_fn(disk);
-	if (search->matches || search->depth == STACK_DEPTH_MAX)
-		return;
-	search->depth++;
-	sysfs_visit(disk, "slaves", search_stack, search);
-	search->depth--;
 }
 
 bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk))
 {
 	struct stack_search search = {.match_fn = match_fn};
 
-	search_stack(&search, device);
+	sysfs_visit_stack(device, match_disk, &search);
 	return search.matches;
 }
 
@@ -243,6 +260,15 @@ void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES])
 		return;
 	(void)snprintf(text, sizeof(text), "%s%s%s", wwid, partition[0] == '\0' ? "" : "-part", partition);
 	(void)printable(text, ret_wwid, WWID_BYTES);
+}
+
+bool sysfs_is_same_disk(dev_t a, dev_t b)
+{
+	char wwid_a[WWID_BYTES], wwid_b[WWID_BYTES];
+
+	sysfs_wwid(a, wwid_a);
+	sysfs_wwid(b, wwid_b);
+	return a == b || (wwid_a[0] != '\0' && strcmp(wwid_a, wwid_b) == 0);
 }
 
 bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const char *wwid)

@@ -51,7 +51,13 @@ void sysfs_model(dev_t device, char *ret_text, size_t size);
  */
 void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES]);
 
-/* True if `match_fn` accepts the device or any device below it. It gets the whole disk in place of a partition. */
+/* Two paths to one disk have one WWID, also where no multipath device joins them. */
+bool sysfs_is_same_disk(dev_t a, dev_t b);
+
+/* Visits the device and then all below it, with the whole disk in place of a partition. */
+void sysfs_visit_stack(dev_t device, sysfs_visit_fn *visit, void *context);
+
+/* True if `match_fn` accepts one of those. */
 bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk));
 
 /* True if the device is an NVMe namespace with the kernel's native multipathing, or lies on one. */

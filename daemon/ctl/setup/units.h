@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* check-setup: units that systemd starts although Pacemaker should. */
+#ifndef DAEMON_CTL_SETUP_UNITS_H
+#define DAEMON_CTL_SETUP_UNITS_H
+
+#include "daemon/ctl/setup/setup.h"
+
+/* Whether the answer of systemctl begins like this. */
+bool unit_is(struct report *report, const char *question, const char *unit, const char *beginning,
+	     bool if_unknown);
+
+/* `word` is the mirror's name or UUID. */
+void check_mirror_units(struct report *report, const char *name, const char *word);
+void check_service_unit(struct report *report, const char *unit);
+
+#endif
