@@ -15,6 +15,7 @@ from .shared_lvm_tests import LVM_CONF
 
 CTL = f"{BUILD}/mirrorlogctl"
 LIMIT_SECONDS = 180
+HIDING = 'devices { global_filter = ["r|/dev/mapper/data|"] }'
 RESOURCES = """<resources>
   <clone id="storage-clone"><group id="storage">
     <primitive id="daemon" class="ocf" provider="mirrorlog" type="daemon"/>
@@ -24,6 +25,7 @@ RESOURCES = """<resources>
   </group></clone>
   <primitive id="files" class="ocf" provider="heartbeat" type="Filesystem">
     <instance_attributes id="b"><nvpair id="b1" name="device" value="/dev/mapper/my--vg-files"/></instance_attributes>
+    <meta_attributes id="c"><nvpair id="c1" name="target-role" value="Stopped"/></meta_attributes>
   </primitive>
 </resources>"""
 
@@ -43,6 +45,17 @@ def configure(node: Node, options: str) -> None:
     node.shell(f"echo 'MIRRORLOGD_OPTIONS={options}' >/etc/default/mirrorlogd")
 
 
+def check_shared_device(node: Node) -> None:
+    node.shell(f"""{CTL} destroy data
+        dmsetup create pool --table '0 30720 linear /dev/mapper/b1 0'
+        dmsetup create one --table '0 15360 linear /dev/mapper/pool 0'
+        dmsetup create two --table '0 15360 linear /dev/mapper/pool 15360'""")
+    said = node.shell(f"{CTL} create data --leg /dev/mapper/one --leg /dev/mapper/two 2>&1")
+    expect(f"`create` names the shared device: {said}", "both lie on pool" in said, True)
+    expect_findings(node, "shared-device:data")
+    node.shell(f"{CTL} destroy data")
+
+
 def check_modules(node: Node) -> None:
     node.run("rmmod", "dm-delay")
     node.shell(f"mount -n -t overlay -o lowerdir={MODULE_ROOT}/lib:/usr/lib none /usr/lib")
@@ -57,7 +70,7 @@ def check_modules(node: Node) -> None:
 @test
 @needs("multipath-tools")
 def setup_of_a_host(lab: Lab) -> None:
-    """Without a daemon, check-setup finds disks that queue for ever, and modules that are missing or forbidden."""
+    """Without a daemon, check-setup finds disks that queue for ever, legs on one device, and missing or forbidden modules."""
     (node,) = lab.cluster(1, corosync=False, leg_mib=16).nodes
     node.make_etc_writable()
     configure(node, "--cluster=none")
@@ -76,12 +89,26 @@ def setup_of_a_host(lab: Lab) -> None:
     node.shell("dmsetup message b 0 fail_if_no_path")
     expect_findings(node, "endless-queueing:/dev/mapper/a")
     configure(node, "--cluster=none")
+    node.shell("dmsetup message a 0 fail_if_no_path")
+    check_shared_device(node)
     check_modules(node)
+
+
+def check_users_of_a_volume(node: Node) -> None:
+    node.shell("""lvchange --activate y my-vg/files; mkswap /dev/mapper/my--vg-files; swapon /dev/mapper/my--vg-files
+        mkdir -p /dev/disk/by-label; ln -s /dev/mapper/my--vg-files /dev/disk/by-label/files
+        echo LABEL=files /mnt xfs defaults >/etc/fstab""")
+    expect_findings(node, "swap:data", "cloned-mount:/mnt")
+    node.shell("swapoff /dev/mapper/my--vg-files; lvchange --activate n my-vg/files")
+    expect_findings(node, unchecked="/etc/fstab names LABEL=files")
 
 
 def check_volume_groups(node: Node) -> None:
     node.shell(LVM_CONF + "vgcreate -s 1M my-vg /dev/mapper/data; lvcreate -an -Zn -l 1 -n files --addtag ha my-vg")
     expect_findings(node, "autoactivation:my-vg")
+    for setting in HIDING, "global { event_activation = 0 }":
+        node.shell(f"echo '{setting}' >/etc/lvm/lvmlocal.conf")
+        expect_findings(node)
     node.shell("""echo 'activation { auto_activation_volume_list = ["root", "@h"] }' >/etc/lvm/lvmlocal.conf""")
     expect_findings(node)
     node.shell("sed -i s/@h/@ha/ /etc/lvm/lvmlocal.conf")
@@ -89,7 +116,11 @@ def check_volume_groups(node: Node) -> None:
     node.file_put("cib.xml", node.run("cibadmin", "--empty").replace("<resources/>", RESOURCES))
     expect_findings(node, "resource-order:data/files", "resource-colocation:data/files", "start-timeout:data",
                     "daemon-group:storage-clone", "quorum-policy:no-quorum-policy", env={"CIB_file": "/run/share/cib.xml"})
-    node.shell("vgchange --setautoactivation y my-vg; vgchange --yes --systemid node2 my-vg")
+    check_users_of_a_volume(node)
+    node.shell(f"echo '{HIDING}' >/etc/lvm/lvmlocal.conf")
+    expect_findings(node, "volume-group:my-vg")
+    node.shell(": >/etc/lvm/lvmlocal.conf; vgchange --setautoactivation y my-vg; vgchange --yes --systemid node2 my-vg")
+    node.shell(expect_findings(node, "autoactivation:my-vg", "volume-group:my-vg")[0])
     expect_findings(node, "autoactivation:my-vg")
 
 
@@ -119,7 +150,10 @@ def setup_of_a_cluster(lab: Lab) -> None:
     node.shell("echo MIRRORLOGD_ACCEPT=options-differ >/etc/default/mirrorlogd")
     check_volume_groups(node)
 
+    mirror.tell(node, "fail", "data", "1")
+    expect_findings(node, "autoactivation:my-vg", "degraded:data")
+
     mirror.disk_hang(node, "leg0")
     node.shell("mkdir /run/bin; echo 'sleep 1000' >/run/bin/cibadmin; chmod +x /run/bin/cibadmin")
-    expect_findings(node, unchecked="cibadmin has not answered", env={"PATH": "/run/bin"})
+    expect_findings(node, "degraded:data", unchecked="cibadmin has not answered", env={"PATH": "/run/bin"})
     mirror.disk_mend(node, "leg0")
