@@ -85,7 +85,10 @@ static const char *find_obstacle(struct setup *setup, const char *agent)
 	if (setup->lacks_pacemaker)
 		return DLM_CONF " connects it to no device, and Pacemaker does not run";
 	library = missing_library(report, agent);
-	return library != NULL ? report_format(report, "%s cannot load %s", agent, library) : NULL;
+	return library != NULL
+		   ? report_format(report, "%s cannot load %s, which needs a link to the installed version",
+				   agent, library)
+		   : NULL;
 }
 
 static void check_peer(struct setup *setup, const struct setup_node *peer, const char *agent)
@@ -102,7 +105,7 @@ static void check_peer(struct setup *setup, const struct setup_node *peer, const
 			       .text = report_format(report, "DLM cannot fence %s (node %u): %s", peer->name,
 						     peer->id, cause),
 			       .consequence = UNFENCED_CONSEQUENCE,
-			       .help = "see SETUP or WITHOUT PACEMAKER in mirrorlog(7)",
+			       .help = "see \"GFS2 on all nodes\" or WITHOUT PACEMAKER in mirrorlog(7)",
 			   });
 }
 
