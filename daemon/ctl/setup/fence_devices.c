@@ -21,7 +21,8 @@ static const char *entry_of(struct report *report, const char *list, const char 
 	for (size_t length; *list != '\0'; list += length + (list[length] != '\0')) {
 		size_t name = strcspn(list, ":=");
 
-		length = strcspn(list, separators);
+		for (length = 0; list[length] != '\0' && strchr(separators, list[length]) == NULL; length++)
+			length += list[length] == '\\' && list[length + 1] != '\0';
 		if (MIN(name, length) == strlen(node) && strncasecmp(list, node, strlen(node)) == 0)
 			return name < length
 				   ? report_format(report, "%.*s", (int)(length - name - 1), list + name + 1)
@@ -195,8 +196,7 @@ static void check_peer(struct setup *setup, const char *name)
 	query_free(&devices);
 }
 
-/* A device for the watchdog restricts it to some nodes. */
-static bool watchdog_covers(struct setup *setup, const char *node)
+bool watchdog_covers(struct setup *setup, const char *node)
 {
 	FOR_FENCE_DEVICES (device, setup->cib)
 		if (cib_has_agent(setup->cib, device, "", "fence_watchdog") &&
@@ -224,7 +224,8 @@ static void check_device(struct setup *setup, xmlNode *device)
 {
 	struct report *report = setup->report;
 
-	if (strcmp(cib_parameter(setup->cib, device, "method"), "cycle") == 0)
+	if (strcmp(cib_parameter(setup->cib, device, "method"), "cycle") == 0 &&
+	    !cib_has_agent(setup->cib, device, "", "fence_sbd") && !is_passive(setup, device))
 		report_false_success(report, device,
 				     "has method=cycle, which can succeed before the node is off",
 				     advise_parameter(report, device, "method", "onoff"));

@@ -19,4 +19,7 @@ unsigned long fence_last_level(struct setup *setup, const char *node, xmlNode *d
 /* Pacemaker takes a node for dead when SBD's watchdog must have expired. */
 bool has_watchdog_fencing(struct setup *setup);
 
+/* A device of the type fence_watchdog restricts that to some nodes. */
+bool watchdog_covers(struct setup *setup, const char *node);
+
 #endif

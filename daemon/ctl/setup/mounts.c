@@ -96,7 +96,8 @@ static void check_resource(struct setup *setup, xmlNode *resource)
 				    cib_parameter(setup->cib, resource, "fstype"),
 				    cib_parameter(setup->cib, resource, "options")};
 
-	if (cib_clone_of(resource) == NULL)
+	if (cib_clone_of(resource) == NULL ||
+	    xml_select(cib_clone_of(resource), "*/nvpair[@name = 'clone-max' and @value = '1']") != NULL)
 		check_guard(setup, &mount);
 	else if (locate(setup, &mount).mirror != NULL && is_local(setup, &mount))
 		report_cloned(setup->report, &mount, xml_get(resource, "id"),

@@ -126,13 +126,19 @@ static void take_absent(struct search *search, const char *path)
 	search->place.is_tag = fnmatch("/dev/disk/by-?(part)@(label|uuid)/*", path, FNM_EXTMATCH) == 0;
 }
 
+bool is_within(const char *path, const char *directory)
+{
+	const char *rest = *directory == '/' ? after_prefix(path, directory) : NULL;
+
+	return rest != NULL && (*rest == '\0' || *rest == '/' || rest[-1] == '/');
+}
+
 static void take_file(struct search *search, const char *path)
 {
 	for (size_t i = 0; i < array_count(search->setup->mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(search->setup->mounts, i);
-		const char *rest = after_prefix(path, member_text(mount, "directory"));
 
-		if (rest != NULL && (*rest == '\0' || *rest == '/'))
+		if (is_within(path, member_text(mount, "directory")))
 			(void)take(search, member_text(mount, "mirror"));
 	}
 }

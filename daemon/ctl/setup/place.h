@@ -15,4 +15,6 @@ struct place {
 /* `text` is any word of a configuration, or a list of devices. Only the mirror `wanted` counts, unless that is NULL. */
 struct place place_of(struct setup *setup, const char *text, const char *wanted);
 
+bool is_within(const char *path, const char *directory);
+
 #endif

@@ -10,6 +10,10 @@
 #define OCF_ERR_GENERIC	  1
 #define OCF_ERR_INSTALLED 5
 
+#define IGNORED_STOP                                                                                         \
+	"operations/op[@name = 'stop'][@on-fail = 'ignore' or .//nvpair[@name = 'on-fail' and @value = "     \
+	"'ignore']]"
+
 static bool has_action(struct setup *setup, struct json_object *plan, xmlNode *resource, const char *verb,
 		       const char *node)
 {
@@ -170,6 +174,7 @@ void check_failover(struct setup *setup, xmlNode *resource)
 			.help = report_format(report, "correct its location constraints. After a move: %s %s",
 					      advise("pcs resource clear", "crm resource clear"),
 					      cib_outer_id(resource)),
+			.is_passing = xml_select(setup->cib, "constraints/rsc_location/rule") != NULL,
 		    });
 	else if (!plan_orders(plan,
 			      report_format(report, "stonith '%s' %s", *action != '\0' ? action : "reboot",
@@ -177,7 +182,9 @@ void check_failover(struct setup *setup, xmlNode *resource)
 			      plan_action(setup, resource, "start", next)))
 		report_early_start(report, resource, "that was lost",
 				   advise_meta(report, id, "requires", "fencing"));
-	if (xml_select(resource, "operations/op[@name = 'stop' and @on-fail = 'ignore']") != NULL)
+	if (xml_select(resource, IGNORED_STOP) != NULL ||
+	    xml_select(cib_template(setup->cib, resource), IGNORED_STOP) != NULL ||
+	    xml_select(setup->cib, "op_defaults//nvpair[@name = 'on-fail' and @value = 'ignore']") != NULL)
 		report_early_start(report, resource, "on which its stop has failed",
-				   "remove on-fail=ignore from its stop operation");
+				   "remove on-fail=ignore from its stop operation, and from the defaults");
 }

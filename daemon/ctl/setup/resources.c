@@ -100,6 +100,19 @@ static void check_daemon_stays(struct report *report, xmlNode *daemon, xmlNode *
 	    });
 }
 
+static void check_file_system(struct setup *setup, xmlNode *files)
+{
+	const char *directory = cib_parameter(setup->cib, files, "directory");
+
+	if (setup->watchdog_wait_s != 0)
+		check_timeout(setup, files, "stop", setup->watchdog_wait_s + PAUSE_MARGIN_S,
+			      "fencing by the watchdog");
+	FOR_PRIMITIVES (user, setup->cib)
+		FOR_ELEMENTS (pair, user, "nvpair")
+			if (user != files && is_within(xml_get(pair, "value"), directory))
+				check_follows(setup, user, files);
+}
+
 static void check_mirror(struct setup *setup, xmlNode *resource, xmlNode *daemon)
 {
 	const char *name = cib_parameter(setup->cib, resource, "name"), *id = xml_get(resource, "id");
@@ -134,9 +147,8 @@ static void check_mirror(struct setup *setup, xmlNode *resource, xmlNode *daemon
 			continue;
 		check_follows(setup, user, resource);
 		check_failover(setup, user);
-		if (setup->watchdog_wait_s != 0 && cib_has_agent(setup->cib, user, "heartbeat", "Filesystem"))
-			check_timeout(setup, user, "stop", setup->watchdog_wait_s + PAUSE_MARGIN_S,
-				      "fencing by the watchdog");
+		if (cib_has_agent(setup->cib, user, "heartbeat", "Filesystem"))
+			check_file_system(setup, user);
 	}
 }
 

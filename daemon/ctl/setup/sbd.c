@@ -77,6 +77,15 @@ static void check_timeouts(struct setup *setup)
 			     "a healthy node can be reset, or a running one can count as dead", HELP);
 }
 
+static bool is_needless(struct setup *setup, xmlNode *device)
+{
+	FOR_NODES (node, setup)
+		if (fence_device_covers(setup, device, node->pacemaker_name) &&
+		    !watchdog_covers(setup, node->pacemaker_name))
+			return false;
+	return !cib_has_agent(setup->cib, device, "", "fence_watchdog");
+}
+
 static void check_watchdog(struct setup *setup)
 {
 	struct report *report = setup->report;
@@ -93,7 +102,7 @@ static void check_watchdog(struct setup *setup)
 			     FALSE_DEATH_CONSEQUENCE, HELP);
 	check_timeouts(setup);
 	FOR_FENCE_DEVICES (device, setup->cib)
-		if (!cib_has_agent(setup->cib, device, "", "fence_watchdog"))
+		if (is_needless(setup, device))
 			report_fault(report, HEALTH_WARNING, xml_get(device, "id"),
 				     report_format(report,
 						   "Pacemaker tries the fence device %s before the watchdog",

@@ -13,18 +13,22 @@
 #define ACTION_BYTES  512
 #define ACTION_FORMAT "\"%511[^\"]\""
 
-/* All that keeps a resource or a node from running today, and the settings that have findings of their own. */
-static const char OBSTACLES[] = "//lrm | //nvpair[starts-with(@name, 'fail-count') or (contains(' "
-				"target-role is-managed is-managed-default maintenance "
-				"maintenance-mode standby shutdown terminate stop-all-resources "
-				"resource-stickiness stonith-enabled fencing-enabled ', "
-				"concat(' ', @name, ' ')) and not(ancestor::*[@class = 'stonith']))]";
+/* All that keeps a resource or a node from running or recovering, and the settings that have findings of their own. */
+static const char OBSTACLES[] =
+    "//lrm | //op/@on-fail | //nvpair[starts-with(@name, 'fail-count') or (contains(' target-role is-managed "
+    "is-managed-default "
+    "maintenance maintenance-mode standby shutdown terminate stop-all-resources on-fail resource-stickiness "
+    "enable-startup-probes "
+    "stonith-enabled fencing-enabled ', concat(' ', @name, ' ')) and not(ancestor::*[@class = 'stonith']))]";
 
-/* Without a fence device nothing starts. With this stickiness, a resource moves only if it must. */
+/* Without a fence device nothing starts. With this stickiness, a resource moves only if it must. Probes take most time. */
 static const char DEVICE[] = "<primitive id='check-setup' class='stonith' type='none'/>";
 static const char STICKINESS[] =
     "<meta_attributes id='check-setup-a'>"
     "<nvpair id='check-setup-b' name='resource-stickiness' value='999999'/></meta_attributes>";
+static const char NO_PROBES[] =
+    "<cluster_property_set id='check-setup-c'>"
+    "<nvpair id='check-setup-d' name='enable-startup-probes' value='false'/></cluster_property_set>";
 
 static void append(xmlNode *configuration, const char *name, const char *text)
 {
@@ -41,9 +45,8 @@ static void write_copy(xmlNode *cib, const char *path)
 	xmlNode *root = xmlDocGetRootElement(xmlCopyDoc(cib->doc, 1));
 	xmlNode *configuration = xml_find(root, NULL, "configuration");
 
-	if (configuration == NULL)
-		return;
 	xml_remove(root, OBSTACLES);
+	append(configuration, "crm_config", NO_PROBES);
 	append(configuration, "resources", DEVICE);
 	append(configuration, "rsc_defaults", STICKINESS);
 	(void)xmlSaveFile(path, root->doc);
@@ -93,7 +96,7 @@ static const char *path_of(struct setup *setup, int fd)
 	return report_format(setup->report, "/proc/%d/fd/%d", (int)getpid(), fd);
 }
 
-/* `words` has room for two more. */
+/* `words` has room for two more. Without an output, crm_simulate would use a file in /var. */
 static struct json_object *simulate(struct setup *setup, const char **words, size_t count, int output)
 {
 	int graph = memfd_create("graph", MFD_CLOEXEC);
