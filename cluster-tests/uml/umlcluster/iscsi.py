@@ -39,7 +39,7 @@ INITIATOR = f"""
 modprobe -a sd_mod iscsi_tcp
 mkdir -p /etc/iscsi /dev/disk/by-id
 echo InitiatorName=iqn.2026-01.org.example:$(hostname) >/etc/iscsi/initiatorname.iscsi
-touch /etc/iscsi/iscsid.conf
+echo 'node.session.timeo.replacement_timeout = 15' >/etc/iscsi/iscsid.conf  # see "Timeouts" in mirrorlog-sites(7)
 iscsid
 iscsiadm --mode discovery --type sendtargets --portal array --login
 lun=0
