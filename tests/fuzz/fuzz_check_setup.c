@@ -54,16 +54,16 @@ bool __wrap_multipath_map_queues(dev_t device)
 }
 
 /* Both forms are printable, and the result is that of the worst finding. An incomplete one is not OK. */
-static void check_report(struct report *report)
+static void check_report(void)
 {
 	enum health health, worst = HEALTH_OK;
 	struct json_object *all, *findings;
 
 	output_begin();
-	(void)report_print(report, false);
+	(void)report_print(false);
 	(void)output_end();
 	output_begin();
-	health = report_print(report, true);
+	health = report_print(true);
 	all = json_tokener_parse(output_end());
 	findings = member(all, "findings");
 	for (size_t i = 0; i < array_count(findings) && worst != HEALTH_CRITICAL; i++)
@@ -92,11 +92,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			      .has_all_disks = true};
 
 	files_load(data, size);
-	setup.report = report_new(files_text(ACCEPT_VARIABLE));
+	report_begin(files_text(ACCEPT_VARIABLE));
 	setup.status = json_tokener_parse(files_text("status"));
 	setup_check(&setup);
-	check_report(setup.report);
+	check_report();
 	json_object_put(setup.status);
-	report_free(setup.report);
+	report_end();
 	return 0;
 }

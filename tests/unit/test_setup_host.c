@@ -168,29 +168,29 @@ enum disk_role inventory_role(const struct found_mirror *mirror, const struct la
 	return ROLE_MEMBER;
 }
 
-const char *report_format(struct report *report, const char *format, ...)
+const char *report_format(const char *format, ...)
 {
 	static char text[512];
 	va_list arguments;
 
-	(void)report;
 	va_start(arguments, format);
 	(void)vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
 	return text;
 }
 
-void report_add(struct report *report, struct finding finding)
+void report_add(const char *code, enum health severity, const char *subject, const char *text,
+		const char *consequence, const char *help)
 {
 	size_t used = strlen(findings);
 
-	(void)report;
-	(void)snprintf(findings + used, sizeof(findings) - used, "%s:%s ", finding.code, finding.subject);
+	(void)severity, (void)text, (void)consequence, (void)help;
+	(void)snprintf(findings + used, sizeof(findings) - used, "%s:%s ", code, subject);
 }
 
-void report_unchecked(struct report *report, const char *code, const char *format, ...)
+void report_unchecked(const char *code, const char *format, ...)
 {
-	(void)report, (void)code, (void)format;
+	(void)code, (void)format;
 }
 
 static int make_programs(void **state)

@@ -8,11 +8,10 @@
 /* Returns one of the two. */
 const char *advise(const char *with_pcs, const char *with_crmsh);
 
-const char *advise_property(struct report *report, const char *name, const char *value);
-const char *advise_parameter(struct report *report, xmlNode *device, const char *name, const char *value);
-const char *advise_meta(struct report *report, const char *id, const char *name, const char *value);
-const char *advise_timeout(struct report *report, xmlNode *resource, const char *operation,
-			   uint64_t timeout_s);
+const char *advise_property(const char *name, const char *value);
+const char *advise_parameter(xmlNode *device, const char *name, const char *value);
+const char *advise_meta(const char *id, const char *name, const char *value);
+const char *advise_timeout(xmlNode *resource, const char *operation, uint64_t timeout_s);
 
 /* A mandatory order or colocation of two primitives, in place of any that they have. */
 const char *advise_order(struct setup *setup, xmlNode *follower, xmlNode *needed);

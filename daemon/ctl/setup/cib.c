@@ -6,6 +6,7 @@
 
 #include "common/duration.h"
 #include "daemon/ctl/setup/query.h"
+#include "daemon/ctl/setup/report.h"
 
 xmlNode *cib_section(xmlNode *cib, const char *name)
 {
@@ -56,10 +57,10 @@ const char *cib_property(xmlNode *cib, const char *name)
 	return property_value(cib, cib_property_name(cib, name));
 }
 
-uint64_t cib_seconds(struct report *report, const char *text, uint64_t fallback_s)
+uint64_t cib_seconds(const char *text, uint64_t fallback_s)
 {
 	if (*text != '\0' && !duration_parse_seconds(text, UINT32_MAX, &fallback_s))
-		report_unchecked(report, "pacemaker", "the time %s has an unknown form", text);
+		report_unchecked("pacemaker", "the time %s has an unknown form", text);
 	return fallback_s;
 }
 

@@ -5,7 +5,6 @@
 
 #include <stdint.h>
 
-#include "daemon/ctl/setup/report.h"
 #include "daemon/ctl/setup/xml.h"
 
 /* A child of <configuration>, or NULL. */
@@ -16,7 +15,7 @@ const char *cib_property_name(xmlNode *cib, const char *name);
 const char *cib_property(xmlNode *cib, const char *name);
 
 /* An empty text gives the fallback, and so does an unknown form, which is listed as not checked. */
-uint64_t cib_seconds(struct report *report, const char *text, uint64_t fallback_s);
+uint64_t cib_seconds(const char *text, uint64_t fallback_s);
 
 xmlNode *cib_template(xmlNode *cib, xmlNode *resource); /* NULL: none */
 

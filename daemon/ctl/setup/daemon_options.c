@@ -16,16 +16,10 @@
 
 static void on_fault(void *context, unsigned line, const char *text)
 {
-	struct report *report = context;
+	(void)context;
 
-	report_add(report, (struct finding){
-			       .code = "defaults-file",
-			       .severity = HEALTH_WARNING,
-			       .subject = report_format(report, "%u", line),
-			       .text = text,
-			       .consequence = "a setting is not what it seems to be",
-			       .help = EDIT_HELP,
-			   });
+	report_add("defaults-file", HEALTH_WARNING, report_format("%u", line), text,
+		   "a setting is not what it seems to be", EDIT_HELP);
 }
 
 static uint64_t timeout_s(uint64_t option_ns, uint64_t default_s)
@@ -48,21 +42,14 @@ static bool read_file(struct setup *setup)
 		words[count++] = word;
 	setup->has_options = options_parse(count, words, &options) == OPTIONS_RUN;
 	if (!setup->has_options)
-		report_add(setup->report,
-			   (struct finding){
-			       .code = "invalid-options",
-			       .severity = HEALTH_CRITICAL,
-			       .subject = "MIRRORLOGD_OPTIONS",
-			       .text = report_format(setup->report, "MIRRORLOGD_OPTIONS: %s",
-						     *options.error != '\0'
-							 ? options.error
-							 : "--help and --version end the daemon"),
-			       .consequence = "the daemon does not start or restart, and writes wait for it",
-			       .help = EDIT_HELP,
-			   });
+		report_add("invalid-options", HEALTH_CRITICAL, "MIRRORLOGD_OPTIONS",
+			   report_format("MIRRORLOGD_OPTIONS: %s",
+					 *options.error != '\0' ? options.error
+								: "--help and --version end the daemon"),
+			   "the daemon does not start or restart, and writes wait for it", EDIT_HELP);
 	setup->is_alone = options.cluster == CLUSTER_NONE;
 	setup->fencing = options.fencing;
-	setup->fence_program = report_format(setup->report, "%s", options.fence_program);
+	setup->fence_program = report_format("%s", options.fence_program);
 	setup->hang_timeout_s = timeout_s(options.hang_timeout_ns, HANG_TIMEOUT_DEFAULT_S);
 	setup->fence_timeout_s = timeout_s(options.fence_timeout_ns, FENCE_TIMEOUT_DEFAULT_S);
 	free(words);
@@ -112,18 +99,12 @@ static const char *first_difference(const struct setup *a, const struct setup *b
 	return a->fence_timeout_s != b->fence_timeout_s ? "--fence-timeout" : NULL;
 }
 
-static void report_pending(struct report *report, const char *option)
+static void report_pending(const char *option)
 {
-	report_add(
-	    report,
-	    (struct finding){
-		.code = "options-pending",
-		.severity = HEALTH_WARNING,
-		.subject = option,
-		.text = report_format(report, "the configured value of %s is not the one in effect", option),
-		.consequence = "the node behaves differently after its next start, and that was not checked",
-		.help = "restart the daemon; for --fencing see \"Changing the mode\" in mirrorlogd(8)",
-	    });
+	report_add("options-pending", HEALTH_WARNING, option,
+		   report_format("the configured value of %s is not the one in effect", option),
+		   "the node behaves differently after its next start, and that was not checked",
+		   "restart the daemon; for --fencing see \"Changing the mode\" in mirrorlogd(8)");
 }
 
 /* --- the other nodes --- */
@@ -149,7 +130,6 @@ static const struct shared_option {
 
 static void compare_node(struct setup *setup, struct json_object *own, struct json_object *other)
 {
-	struct report *report = setup->report;
 	unsigned node = (unsigned)member_number(other, "node");
 	const char *name = member_text(entry_of(setup->status, "node_list", node), "name");
 	bool have_program = setup->fencing == FENCING_PROGRAM &&
@@ -163,18 +143,13 @@ static void compare_node(struct setup *setup, struct json_object *own, struct js
 		if (here == NULL || there == NULL || strcmp(here, there) == 0 ||
 		    strcmp(there, "unknown") == 0 || (option->needs_program && !have_program))
 			continue;
-		report_add(report,
-			   (struct finding){
-			       .code = "options-differ",
-			       .severity = option->severity,
-			       .subject = report_format(report, "%u/%s", node, option->name),
-			       .text = report_format(report, "%s is %s%s here, but %s%s on node %u (%s)",
-						     option->name, here, option->unit, there, option->unit,
-						     node, *name != '\0' ? name : "not listed"),
-			       .consequence = option->consequence,
-			       .help = "use the same value in " DEFAULTS_FILE
-				       " on all nodes; see FILES in mirrorlogd(8)",
-			   });
+		report_add("options-differ", option->severity, report_format("%u/%s", node, option->name),
+			   report_format("%s is %s%s here, but %s%s on node %u (%s)", option->name, here,
+					 option->unit, there, option->unit, node,
+					 *name != '\0' ? name : "not listed"),
+			   option->consequence,
+			   "use the same value in " DEFAULTS_FILE
+			   " on all nodes; see FILES in mirrorlogd(8)");
 	}
 }
 
@@ -184,14 +159,14 @@ static void compare_nodes(struct setup *setup, struct json_object *own)
 	struct json_object *nodes = member(setup->status, "node_list");
 
 	if (array_count(nodes) == 0)
-		report_unchecked(setup->report, "options-differ", "the daemon does not list the other nodes");
+		report_unchecked("options-differ", "the daemon does not list the other nodes");
 	for (size_t i = 0; i < array_count(nodes); i++) {
 		struct json_object *node = json_object_array_get_idx(nodes, i);
 		struct json_object *other = entry_of(setup->status, "node_options",
 						     member_number(node, "node"));
 
 		if (other == NULL) {
-			report_unchecked(setup->report, "options-differ", "%s has not reported its options",
+			report_unchecked("options-differ", "%s has not reported its options",
 					 member_text(node, "name"));
 			other = entry_of(setup->status, "other_fencing", member_number(node, "node"));
 		}
@@ -206,14 +181,14 @@ void check_options(struct setup *setup)
 	bool is_configured = read_file(setup);
 	const struct setup configured = *setup;
 
-	defaults_file_check(DEFAULTS_FILE, on_fault, setup->report);
+	defaults_file_check(DEFAULTS_FILE, on_fault, NULL);
 	if (setup->status == NULL)
 		return;
 	read_daemon(setup, own);
 	if (member(setup->status, "pending_fencing") != NULL)
-		report_pending(setup->report, "--fencing");
+		report_pending("--fencing");
 	if (is_configured && first_difference(&configured, setup) != NULL)
-		report_pending(setup->report, first_difference(&configured, setup));
+		report_pending(first_difference(&configured, setup));
 	if (!setup->is_alone)
 		compare_nodes(setup, own);
 }

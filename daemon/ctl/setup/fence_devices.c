@@ -16,7 +16,7 @@
 #define WINNER_DELAY_S 15
 
 /* The value of a node in "node1:1;node2:2", or empty for one in "node1 node2". NULL if it is not listed. */
-static const char *entry_of(struct report *report, const char *list, const char *node, const char *separators)
+static const char *entry_of(const char *list, const char *node, const char *separators)
 {
 	for (size_t length; *list != '\0'; list += length + (list[length] != '\0')) {
 		size_t name = strcspn(list, ":=");
@@ -25,7 +25,7 @@ static const char *entry_of(struct report *report, const char *list, const char 
 			length += list[length] == '\\' && list[length + 1] != '\0';
 		if (MIN(name, length) == strlen(node) && strncasecmp(list, node, strlen(node)) == 0)
 			return name < length
-				   ? report_format(report, "%.*s", (int)(length - name - 1), list + name + 1)
+				   ? report_format("%.*s", (int)(length - name - 1), list + name + 1)
 				   : "";
 	}
 	return NULL;
@@ -33,14 +33,13 @@ static const char *entry_of(struct report *report, const char *list, const char 
 
 static const char *plug_of(struct setup *setup, xmlNode *device, const char *node)
 {
-	return entry_of(setup->report, cib_parameter(setup->cib, device, "pcmk_host_map"), node, "; \t");
+	return entry_of(cib_parameter(setup->cib, device, "pcmk_host_map"), node, "; \t");
 }
 
 static bool names_node(struct setup *setup, xmlNode *device, const char *node)
 {
 	return plug_of(setup, device, node) != NULL ||
-	       entry_of(setup->report, cib_parameter(setup->cib, device, "pcmk_host_list"), node, ",; \t") !=
-		   NULL;
+	       entry_of(cib_parameter(setup->cib, device, "pcmk_host_list"), node, ",; \t") != NULL;
 }
 
 bool fence_device_covers(struct setup *setup, xmlNode *device, const char *node)
@@ -77,7 +76,7 @@ unsigned long fence_last_level(struct setup *setup, const char *node, xmlNode *d
 	FOR_ELEMENTS (level, setup->cib, "fencing-level")
 		if (level_applies(level, node) &&
 		    (device == NULL ||
-		     entry_of(setup->report, xml_get(level, "devices"), xml_get(device, "id"), ",") != NULL))
+		     entry_of(xml_get(level, "devices"), xml_get(device, "id"), ",") != NULL))
 			last = MAX(last, strtoul(xml_get(level, "index"), NULL, 10));
 	return last;
 }
@@ -111,9 +110,7 @@ static bool is_used_by_third_node(const struct target *target, xmlNode *device)
 
 	return setup->node_count > 2 && device != NULL && names_node(setup, device, target->name) &&
 	       (plan_node(setup, scheduler_start(setup), device, "start", target->name) != NULL ||
-		plan_node(setup,
-			  scheduler_react(setup,
-					  report_format(setup->report, "--node-fail=%s", target->name)),
+		plan_node(setup, scheduler_react(setup, report_format("--node-fail=%s", target->name)),
 			  device, "start", target->name) != NULL);
 }
 
@@ -136,7 +133,7 @@ static bool level_works(const struct target *target, const char *devices)
 		const char *id;
 
 		length = strcspn(devices, ",");
-		id = report_format(setup->report, "%.*s", (int)length, devices);
+		id = report_format("%.*s", (int)length, devices);
 		if (!is_usable(target, id))
 			return false;
 		fences = fences || !is_passive(setup, device_called(setup->cib, id));
@@ -165,33 +162,25 @@ static bool can_be_fenced(const struct target *target, bool has_levels)
 
 static void check_peer(struct setup *setup, const char *name)
 {
-	struct report *report = setup->report;
-	struct query devices = QUERY("stonith_admin", report_format(report, "--list=%s", name),
-				     "--output-as=xml");
+	struct query devices = QUERY("stonith_admin", report_format("--list=%s", name), "--output-as=xml");
 	const struct target target = {setup, name, devices.status == 0 ? xml_parse(devices.output) : NULL};
 	bool has_levels = fence_last_level(setup, name, NULL) != 0;
 
 	if (target.answer == NULL)
-		report_gap(report, GAP_NO_ANSWER, "unfenced-node",
-			   report_format(report, "Pacemaker's fencer has not named the devices for %s",
-					 name));
+		report_gap(GAP_NO_ANSWER, "unfenced-node",
+			   report_format("Pacemaker's fencer has not named the devices for %s", name));
 	else if (!can_be_fenced(&target, has_levels))
 		report_add(
-		    report,
-		    (struct finding){
-			.code = "unfenced-node",
-			.severity = HEALTH_CRITICAL,
-			.subject = name,
-			.text = report_format(report, "Pacemaker has no %s with which this node can fence %s",
-					      has_levels ? "fencing level" : "device", name),
-			.consequence = UNFENCED_CONSEQUENCE,
-			.help = report_format(
-			    report, "%s: %s",
-			    has_levels
-				? "give it a level whose devices all exist and can fence it"
-				: "create or enable a fence device, and name that node in its pcmk_host_map",
-			    advise("pcs stonith config", "crm configure show")),
-		    });
+		    "unfenced-node", HEALTH_CRITICAL, name,
+		    report_format("Pacemaker has no %s with which this node can fence %s",
+				  has_levels ? "fencing level" : "device", name),
+		    UNFENCED_CONSEQUENCE,
+		    report_format(
+			"%s: %s",
+			has_levels
+			    ? "give it a level whose devices all exist and can fence it"
+			    : "create or enable a fence device, and name that node in its pcmk_host_map",
+			advise("pcs stonith config", "crm configure show")));
 	xml_free(target.answer);
 	query_free(&devices);
 }
@@ -207,28 +196,19 @@ bool watchdog_covers(struct setup *setup, const char *node)
 
 /* --- each device --- */
 
-static void report_false_success(struct report *report, xmlNode *device, const char *text, const char *help)
+static void report_false_success(xmlNode *device, const char *text, const char *help)
 {
-	report_add(report,
-		   (struct finding){
-		       .code = "fence-device",
-		       .severity = HEALTH_CRITICAL,
-		       .subject = xml_get(device, "id"),
-		       .text = report_format(report, "the fence device %s %s", xml_get(device, "id"), text),
-		       .consequence = FALSE_DEATH_CONSEQUENCE,
-		       .help = help,
-		   });
+	report_add("fence-device", HEALTH_CRITICAL, xml_get(device, "id"),
+		   report_format("the fence device %s %s", xml_get(device, "id"), text),
+		   FALSE_DEATH_CONSEQUENCE, help);
 }
 
 static void check_device(struct setup *setup, xmlNode *device)
 {
-	struct report *report = setup->report;
-
 	if (strcmp(cib_parameter(setup->cib, device, "method"), "cycle") == 0 &&
 	    !cib_has_agent(setup->cib, device, "", "fence_sbd") && !is_passive(setup, device))
-		report_false_success(report, device,
-				     "has method=cycle, which can succeed before the node is off",
-				     advise_parameter(report, device, "method", "onoff"));
+		report_false_success(device, "has method=cycle, which can succeed before the node is off",
+				     advise_parameter(device, "method", "onoff"));
 	FOR_NODES (node, setup) {
 		const char *plug = plug_of(setup, device, node->pacemaker_name);
 
@@ -236,8 +216,8 @@ static void check_device(struct setup *setup, xmlNode *device)
 			const char *same = plug_of(setup, device, other->pacemaker_name);
 
 			if (same != NULL && strcmp(plug, same) == 0)
-				report_false_success(report, device,
-						     report_format(report, "has the same port for %s and %s",
+				report_false_success(device,
+						     report_format("has the same port for %s and %s",
 								   other->pacemaker_name,
 								   node->pacemaker_name),
 						     "correct its pcmk_host_map");
@@ -252,15 +232,13 @@ static void check_device(struct setup *setup, xmlNode *device)
 static uint64_t delay_of_device(struct setup *setup, xmlNode *device, const char *node)
 {
 	const char *base = cib_parameter(setup->cib, device, "pcmk_delay_base");
-	const char *own = strchr(base, ':') != NULL ? entry_of(setup->report, base, node, "; \t") : base;
-	uint64_t base_s = cib_seconds(setup->report, own != NULL ? own : "", 0);
-	uint64_t limit_s = cib_seconds(setup->report, cib_parameter(setup->cib, device, "pcmk_delay_max"),
-				       base_s);
+	const char *own = strchr(base, ':') != NULL ? entry_of(base, node, "; \t") : base;
+	uint64_t base_s = cib_seconds(own != NULL ? own : "", 0);
+	uint64_t limit_s = cib_seconds(cib_parameter(setup->cib, device, "pcmk_delay_max"), base_s);
 
 	if (limit_s > base_s)
 		return RANDOM_DELAY;
-	return (limit_s != 0 ? limit_s : base_s) +
-	       cib_seconds(setup->report, cib_parameter(setup->cib, device, "delay"), 0);
+	return (limit_s != 0 ? limit_s : base_s) + cib_seconds(cib_parameter(setup->cib, device, "delay"), 0);
 }
 
 static bool is_for(struct setup *setup, xmlNode *device, const char *node)
@@ -290,7 +268,6 @@ static uint64_t delay_of(struct setup *setup, const char *node)
 /* priority-fencing-delay does not help, because it does not apply to the requests of DLM or a fence program. */
 static void check_race(struct setup *setup)
 {
-	struct report *report = setup->report;
 	bool is_first = strcmp(setup->nodes[0].pacemaker_name, setup->nodes[1].pacemaker_name) < 0;
 	const char *winner = setup->nodes[!is_first].pacemaker_name,
 		   *loser = setup->nodes[is_first].pacemaker_name, *help = "", *delays;
@@ -298,22 +275,16 @@ static void check_race(struct setup *setup)
 
 	if (delay_s == RANDOM_DELAY || delay_s != delay_of(setup, loser))
 		return;
-	delays = report_format(report, "%s:%" PRIu64 "s;%s:0s", winner, delay_s + WINNER_DELAY_S, loser);
+	delays = report_format("%s:%" PRIu64 "s;%s:0s", winner, delay_s + WINNER_DELAY_S, loser);
 	FOR_FENCE_DEVICES (device, setup->cib)
 		if (is_for(setup, device, winner))
-			help = report_format(report, "%s%s%s", help, *help != '\0' ? " && " : "",
-					     advise_parameter(report, device, "pcmk_delay_base", delays));
-	report_add(report, (struct finding){
-			       .code = "fence-race",
-			       .severity = HEALTH_WARNING,
-			       .subject = "two_node",
-			       .text = report_format(report,
-						     "the cluster has two_node, and fences each node after "
-						     "the same delay, instead of letting one win, such as %s",
-						     winner),
-			       .consequence = "when the network fails, both nodes can switch each other off",
-			       .help = help,
-			   });
+			help = report_format("%s%s%s", help, *help != '\0' ? " && " : "",
+					     advise_parameter(device, "pcmk_delay_base", delays));
+	report_add("fence-race", HEALTH_WARNING, "two_node",
+		   report_format("the cluster has two_node, and fences each node after the same delay, "
+				 "instead of letting one win, such as %s",
+				 winner),
+		   "when the network fails, both nodes can switch each other off", help);
 }
 
 void check_fence_devices(struct setup *setup)

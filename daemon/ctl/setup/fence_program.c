@@ -18,45 +18,28 @@ static void export_peers(struct setup *setup)
 
 static void take_line(struct setup *setup, const char *line)
 {
-	struct report *report = setup->report;
 	const char *warning = after_prefix(line, "warning: "), *unchecked = after_prefix(line, "unchecked: ");
 
 	if (unchecked != NULL)
-		report_unchecked(report, "fence-program", "%s", unchecked);
+		report_unchecked("fence-program", "%s", unchecked);
 	if (warning != NULL)
-		report_add(report, (struct finding){
-				       .code = "fence-warning",
-				       .severity = HEALTH_WARNING,
-				       .subject = warning,
-				       .text = report_format(report, "the fence program warns: %s", warning),
-				       .consequence = "fencing may fail when it is needed",
-				       .help = "correct that, and test the fencing",
-				   });
+		report_add("fence-warning", HEALTH_WARNING, warning,
+			   report_format("the fence program warns: %s", warning),
+			   "fencing may fail when it is needed", "correct that, and test the fencing");
 	FOR_PEERS (peer, setup)
-		if (after_prefix(line, report_format(report, "cannot fence %s: ", peer->name)) != NULL)
-			report_add(report, (struct finding){
-					       .code = "unfenced-node",
-					       .severity = HEALTH_CRITICAL,
-					       .subject = peer->name,
-					       .text = report_format(report, "this node %s", line),
-					       .consequence = UNFENCED_CONSEQUENCE,
-					       .help = "configure the fencing of every node on every node; "
-						       "see WITHOUT PACEMAKER in mirrorlog(7)",
-					   });
+		if (after_prefix(line, report_format("cannot fence %s: ", peer->name)) != NULL)
+			report_add("unfenced-node", HEALTH_CRITICAL, peer->name,
+				   report_format("this node %s", line), UNFENCED_CONSEQUENCE,
+				   "configure the fencing of every node on every node; see WITHOUT PACEMAKER "
+				   "in mirrorlog(7)");
 }
 
 static void report_failure(struct setup *setup, const char *why)
 {
-	report_add(
-	    setup->report,
-	    (struct finding){
-		.code = "fence-program",
-		.severity = HEALTH_CRITICAL,
-		.subject = setup->fence_program,
-		.text = report_format(setup->report, "the fence program %s", why),
-		.consequence = "this node cannot activate its first mirror, and may be unable to fence",
-		.help = "correct that, or --fence-program; see \"Fencing with a program\" in mirrorlogd(8)",
-	    });
+	report_add("fence-program", HEALTH_CRITICAL, setup->fence_program,
+		   report_format("the fence program %s", why),
+		   "this node cannot activate its first mirror, and may be unable to fence",
+		   "correct that, or --fence-program; see \"Fencing with a program\" in mirrorlogd(8)");
 }
 
 static void run_check(struct setup *setup)
@@ -66,9 +49,9 @@ static void run_check(struct setup *setup)
 	export_peers(setup);
 	/* Under systemd, the program inherits these variables from the daemon. */
 	check = QUERY_WITH(DEFAULTS_FILE, setup->fence_program, "check", setup->own->name,
-			   report_format(setup->report, "%u", setup->own->id));
+			   report_format("%u", setup->own->id));
 	if (check.status == QUERY_NO_ANSWER)
-		report_unchecked(setup->report, "fence-program", "%s", check.why);
+		report_unchecked("fence-program", "%s", check.why);
 	else if (check.status != 0)
 		report_failure(setup, check.why);
 	FOR_LINES (line, check.output)
@@ -83,8 +66,7 @@ void check_fence_program(struct setup *setup)
 	if (setup->fencing != FENCING_PROGRAM)
 		return;
 	if (!program_is_installed(setup->fence_program))
-		report_failure(setup, report_format(setup->report, "%s is missing or not executable",
-						    setup->fence_program));
+		report_failure(setup, report_format("%s is missing or not executable", setup->fence_program));
 	else if (setup->own != NULL)
 		run_check(setup);
 }

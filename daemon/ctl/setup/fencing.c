@@ -8,18 +8,11 @@ static void check_timeouts(struct setup *setup)
 {
 	if (setup->fence_timeout_s == 0 || setup->hang_timeout_s < setup->fence_timeout_s)
 		return;
-	report_add(
-	    setup->report,
-	    (struct finding){
-		.code = "timeouts",
-		.severity = HEALTH_WARNING,
-		.subject = "--hang-timeout",
-		.text = report_format(setup->report,
-				      "--hang-timeout=%" PRIu64 " is not below --fence-timeout=%" PRIu64,
-				      setup->hang_timeout_s, setup->fence_timeout_s),
-		.consequence = "when a disk hangs, a healthy node can be fenced before the leg is failed",
-		.help = "make --fence-timeout twice as long as --hang-timeout, on all nodes",
-	    });
+	report_add("timeouts", HEALTH_WARNING, "--hang-timeout",
+		   report_format("--hang-timeout=%" PRIu64 " is not below --fence-timeout=%" PRIu64,
+				 setup->hang_timeout_s, setup->fence_timeout_s),
+		   "when a disk hangs, a healthy node can be fenced before the leg is failed",
+		   "make --fence-timeout twice as long as --hang-timeout, on all nodes");
 }
 
 void check_fencing(struct setup *setup)
@@ -28,19 +21,12 @@ void check_fencing(struct setup *setup)
 
 	check_timeouts(setup);
 	if (!assumes && setup->fencing != FENCING_NONE) {
-		report_unchecked(setup->report, "fence-device",
-				 "only fencing a node shows that the device works");
+		report_unchecked("fence-device", "only fencing a node shows that the device works");
 		return;
 	}
-	report_add(
-	    setup->report,
-	    (struct finding){
-		.code = "fencing-mode",
-		.severity = assumes ? HEALTH_CRITICAL : HEALTH_WARNING,
-		.subject = FENCING_NAMES[setup->fencing],
-		.text = report_format(setup->report, "with --fencing=%s the daemon has no node fenced",
-				      FENCING_NAMES[setup->fencing]),
-		.consequence = assumes ? FALSE_DEATH_CONSEQUENCE : UNFENCED_CONSEQUENCE,
-		.help = "use --fencing=dlm or --fencing=program; see \"Changing the mode\" in mirrorlogd(8)",
-	    });
+	report_add("fencing-mode", assumes ? HEALTH_CRITICAL : HEALTH_WARNING, FENCING_NAMES[setup->fencing],
+		   report_format("with --fencing=%s the daemon has no node fenced",
+				 FENCING_NAMES[setup->fencing]),
+		   assumes ? FALSE_DEATH_CONSEQUENCE : UNFENCED_CONSEQUENCE,
+		   "use --fencing=dlm or --fencing=program; see \"Changing the mode\" in mirrorlogd(8)");
 }

@@ -11,85 +11,70 @@
 #include "daemon/port/system/kernel_modules.h"
 #include "daemon/port/system/sysfs.h"
 
-static void report_module(struct report *report, const char *name, const char *cause, const char *help)
+static void report_module(const char *name, const char *cause, const char *help)
 {
 	bool is_optional = strcmp(name, kernel_module_name(MODULE_SWITCH)) == 0;
 
-	report_add(report,
-		   (struct finding){
-		       .code = "kernel-module",
-		       .severity = is_optional ? HEALTH_WARNING : HEALTH_CRITICAL,
-		       .subject = name,
-		       .text = report_format(report, "the kernel module %s %s", name, cause),
-		       .consequence = is_optional
-					  ? "--spread-reads has no effect on this node"
-					  : "a mirror cannot be activated here, or stops when a disk fails",
-		       .help = help,
-		   });
+	report_add("kernel-module", is_optional ? HEALTH_WARNING : HEALTH_CRITICAL, name,
+		   report_format("the kernel module %s %s", name, cause),
+		   is_optional ? "--spread-reads has no effect on this node"
+			       : "a mirror cannot be activated here, or stops when a disk fails",
+		   help);
 }
 
 /* For a module that is not loaded. "install NAME /bin/false" is the usual way to forbid one. */
-static void check_loadable(struct report *report, const char *name)
+static void check_loadable(const char *name)
 {
 	struct query plan = QUERY("modprobe", "--dry-run", "--show-depends", name);
 
 	if (plan.status < 0)
-		report_unchecked(report, "kernel-module", "%s: %s", name, plan.why);
+		report_unchecked("kernel-module", "%s: %s", name, plan.why);
 	else if (plan.status != 0)
-		report_module(report, name, "is missing", KERNEL_MODULE_HELP);
+		report_module(name, "is missing", KERNEL_MODULE_HELP);
 	FOR_LINES (line, plan.output)
 		if (fnmatch("install *@(true|false)*( )", line, FNM_EXTMATCH) == 0)
-			report_module(report, name, "is disabled",
-				      "remove its `install` line from /etc/modprobe.d");
+			report_module(name, "is disabled", "remove its `install` line from /etc/modprobe.d");
 		else if (after_prefix(line, "insmod ") != NULL &&
 			 sysfs_any_reads("/proc/sys/kernel/modules_disabled", "1"))
-			report_module(report, name,
-				      "cannot be loaded, because kernel.modules_disabled is set",
+			report_module(name, "cannot be loaded, because kernel.modules_disabled is set",
 				      "list it in /etc/modules-load.d, and reboot");
 	query_free(&plan);
 }
 
-static void check_module(struct report *report, enum kernel_module module)
+static void check_module(enum kernel_module module)
 {
 	const char *name = kernel_module_name(module);
 
 	switch (kernel_module_state("", module)) {
 	case MODULE_PRESENT: break;
-	case MODULE_INSTALLED: check_loadable(report, name); break;
-	case MODULE_MISSING: report_module(report, name, "is missing", KERNEL_MODULE_HELP); break;
+	case MODULE_INSTALLED: check_loadable(name); break;
+	case MODULE_MISSING: report_module(name, "is missing", KERNEL_MODULE_HELP); break;
 	case MODULE_UNKNOWN:
-		report_unchecked(report, "kernel-module", "%s: the kernel has no module list", name);
+		report_unchecked("kernel-module", "%s: the kernel has no module list", name);
 		break;
 	}
 }
 
-static void check_defect(struct report *report, enum kernel_defect defect, const char *keyword,
-			 const char *consequence)
+static void check_defect(enum kernel_defect defect, const char *keyword, const char *consequence)
 {
 	const char *warning = kernel_defect_warning(defect, NULL);
 
 	if (warning == NULL)
 		return;
-	report_add(report, (struct finding){
-			       .code = "kernel-defect",
-			       .severity = HEALTH_WARNING,
-			       .subject = keyword,
-			       .text = warning,
-			       .consequence = consequence,
-			       .help = report_format(report,
-						     "boot a kernel with the fix. If this one has it, add "
-						     "kernel-defect:%s to " ACCEPT_VARIABLE,
-						     keyword),
-			   });
+	report_add(
+	    "kernel-defect", HEALTH_WARNING, keyword, warning, consequence,
+	    report_format(
+		"boot a kernel with the fix. If this one has it, add kernel-defect:%s to " ACCEPT_VARIABLE,
+		keyword));
 }
 
 /* For a defect that may not matter here, or that no kernel has fixed, so that a finding could never be cleared. */
-static void mention_defect(struct report *report, enum kernel_defect defect)
+static void mention_defect(enum kernel_defect defect)
 {
 	const char *warning = kernel_defect_warning(defect, NULL);
 
 	if (warning != NULL)
-		report_unchecked(report, "kernel-defect", "%s", warning);
+		report_unchecked("kernel-defect", "%s", warning);
 }
 
 static bool has_large_sectors(const struct found_disks *found)
@@ -112,25 +97,23 @@ static bool spreads_reads(const struct setup *setup)
 
 void check_kernel(struct setup *setup)
 {
-	struct report *report = setup->report;
-
 	for (unsigned module = 0; module < KERNEL_MODULES; module++)
 		if (module != MODULE_SWITCH || spreads_reads(setup))
-			check_module(report, (enum kernel_module)module);
+			check_module((enum kernel_module)module);
 	if (setup->has_options && !setup->is_alone && setup->fencing == FENCING_DLM &&
 	    access("/sys/kernel/dlm", F_OK) != 0)
-		check_loadable(report, "dlm");
-	check_defect(report, DEFECT_MISALIGNED_IO, "misaligned-io", "I/O then hangs until the node reboots");
+		check_loadable("dlm");
+	check_defect(DEFECT_MISALIGNED_IO, "misaligned-io", "I/O then hangs until the node reboots");
 	if (sysfs_any_reads("/proc/sys/kernel/hung_task_panic", "1"))
-		check_defect(report, DEFECT_HUNG_TASK, "hung-task", "a node with an active mirror panics");
+		check_defect(DEFECT_HUNG_TASK, "hung-task", "a node with an active mirror panics");
 	if (has_large_sectors(&setup->found))
-		check_defect(report, DEFECT_LARGE_SECTORS, "large-sectors",
+		check_defect(DEFECT_LARGE_SECTORS, "large-sectors",
 			     "an application gets errors, or a healthy leg is failed");
 	if (array_count(member(setup->status, "logs")) > 0)
-		check_defect(report, DEFECT_FAILED_FLUSH, "failed-flush",
+		check_defect(DEFECT_FAILED_FLUSH, "failed-flush",
 			     "later writes then reach one leg only, and can be lost");
 	else
-		mention_defect(report, DEFECT_FAILED_FLUSH);
-	mention_defect(report, DEFECT_IGNORED_ERRORS);
-	mention_defect(report, DEFECT_OPEN_GROUP);
+		mention_defect(DEFECT_FAILED_FLUSH);
+	mention_defect(DEFECT_IGNORED_ERRORS);
+	mention_defect(DEFECT_OPEN_GROUP);
 }

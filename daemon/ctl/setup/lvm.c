@@ -15,8 +15,8 @@
 
 #define CODE "autoactivation"
 
-static const char FIELDS[] = "vg_name,vg_tags,vg_shared,vg_systemid,vg_autoactivation,"
-			     "lv_name,lv_tags,lv_autoactivation,lv_skip_activation";
+static const char FIELDS[] = "vg_name,vg_tags,vg_shared,vg_systemid,vg_autoactivation,lv_name,lv_tags,lv_"
+			     "autoactivation,lv_skip_activation";
 
 struct walk {
 	struct setup *setup;
@@ -55,11 +55,11 @@ static void read_settings(struct walk *walk)
 }
 
 /* "@*" stands for the tags of the host. Any tag is assumed to be one. */
-static bool list_admits(struct report *report, struct json_object *list, struct json_object *volume)
+static bool list_admits(struct json_object *list, struct json_object *volume)
 {
 	const char *group = member_text(volume, "vg_name");
-	const char *path = report_format(report, "%s/%s", group, member_text(volume, "lv_name"));
-	const char *tags = report_format(report, ",%s,%s,", member_text(volume, "vg_tags"),
+	const char *path = report_format("%s/%s", group, member_text(volume, "lv_name"));
+	const char *tags = report_format(",%s,%s,", member_text(volume, "vg_tags"),
 					 member_text(volume, "lv_tags"));
 
 	for (size_t i = 0; i < array_count(list); i++) {
@@ -69,7 +69,7 @@ static bool list_admits(struct report *report, struct json_object *list, struct 
 			continue;
 		if (strcmp(item, group) == 0 || strcmp(item, path) == 0 ||
 		    (strcmp(item, "@*") == 0 && tags[strspn(tags, ",")] != '\0') ||
-		    (item[0] == '@' && strstr(tags, report_format(report, ",%s,", item + 1)) != NULL))
+		    (item[0] == '@' && strstr(tags, report_format(",%s,", item + 1)) != NULL))
 			return true;
 	}
 	return list == NULL;
@@ -87,8 +87,7 @@ static bool activates_itself(struct walk *walk, struct json_object *volume)
 	    !is_set(volume, "vg_autoactivation") || !is_set(volume, "lv_autoactivation") ||
 	    is_set(volume, "lv_skip_activation"))
 		return false;
-	return list_admits(walk->setup->report, walk->allowed, volume) &&
-	       list_admits(walk->setup->report, walk->automatic, volume);
+	return list_admits(walk->allowed, volume) && list_admits(walk->automatic, volume);
 }
 
 /* A guest's volume group is hidden on purpose. It has no resource, and would activate by itself. */
@@ -102,17 +101,10 @@ static bool is_for_cluster(struct walk *walk, struct json_object *volume)
 
 static void report_unusable(struct walk *walk, const char *group, const char *cause, const char *help)
 {
-	report_add(walk->setup->report,
-		   (struct finding){
-		       .code = "volume-group",
-		       .severity = HEALTH_WARNING,
-		       .subject = group,
-		       .text = report_format(walk->setup->report,
-					     "LVM refuses the volume group %s on %s, because %s", group,
-					     walk->mirror, cause),
-		       .consequence = "this node cannot take over",
-		       .help = help,
-		   });
+	report_add("volume-group", HEALTH_WARNING, group,
+		   report_format("LVM refuses the volume group %s on %s, because %s", group, walk->mirror,
+				 cause),
+		   "this node cannot take over", help);
 }
 
 static void note_group(struct walk *walk, const char *name, bool is_guarded)
@@ -131,36 +123,28 @@ static void note_group(struct walk *walk, const char *name, bool is_guarded)
 
 static void check_volume(struct walk *walk, const char *path, struct json_object *volume)
 {
-	struct report *report = walk->setup->report;
 	const char *group = member_text(volume, "vg_name");
 	bool has_owner = *member_text(volume, "vg_systemid") != '\0';
 
 	note_group(walk, group, has_owner || is_set(volume, "vg_shared") || walk->allowed != NULL);
 	if (walk->is_hidden && is_for_cluster(walk, volume))
 		report_unusable(walk, group, "its filter or devices file excludes the mirror",
-				report_format(report, "admit it in lvm.conf, or: lvmdevices --adddev %s",
+				report_format("admit it in lvm.conf, or: lvmdevices --adddev %s",
 					      shell_word(path, "DEVICE").text));
 	else if (!walk->is_hidden && has_owner && !walk->has_system_id)
 		report_unusable(walk, group, "this node has no system ID",
 				"echo 'global { system_id_source = \"uname\" }' >>/etc/lvm/lvmlocal.conf");
 	if (!activates_itself(walk, volume))
 		return;
-	report_add(report,
-		   (struct finding){
-		       .code = CODE,
-		       .severity = has_owner ? HEALTH_WARNING : HEALTH_CRITICAL,
-		       .subject = group,
-		       .text = report_format(report,
-					     "the volume group %s activates by itself with the mirror %s",
-					     group, walk->mirror),
-		       .consequence = has_owner ? "it keeps the mirror from stopping, and can stay active "
-						  "when another node takes it over"
-						: "it keeps the mirror from stopping, and is active on all "
-						  "nodes, where a second mount destroys data",
-		       .help = report_format(report, "%svgchange --setautoactivation n %s",
-					     has_owner ? "on the node that owns it: " : "",
-					     shell_word(group, "VG").text),
-		   });
+	report_add(
+	    CODE, has_owner ? HEALTH_WARNING : HEALTH_CRITICAL, group,
+	    report_format("the volume group %s activates by itself with the mirror %s", group, walk->mirror),
+	    has_owner
+		? "it keeps the mirror from stopping, and can stay active when another node takes it over"
+		: "it keeps the mirror from stopping, and is active on all nodes, where a second mount "
+		  "destroys data",
+	    report_format("%svgchange --setautoactivation n %s",
+			  has_owner ? "on the node that owns it: " : "", shell_word(group, "VG").text));
 }
 
 /* Without --devices, LVM applies its filters. It may then read all disks, so none must hang. */
@@ -174,7 +158,7 @@ static bool is_hidden(struct walk *walk, const char *path)
 	listing = QUERY("lvm", "pvs", "--readonly", "--nolocking", "--foreign", "--shared", path);
 	is_refused = listing.status > 0;
 	if (listing.status < 0)
-		report_unchecked(walk->setup->report, "volume-group", "%s: %s", path, listing.why);
+		report_unchecked("volume-group", "%s: %s", path, listing.why);
 	query_free(&listing);
 	return is_refused;
 }
@@ -191,7 +175,7 @@ static void check_device(struct walk *walk, const char *path)
 					  : NULL;
 
 	if (listing.status != 0 || volumes == NULL)
-		report_unchecked(walk->setup->report, CODE, "%s: %s", path, listing.why);
+		report_unchecked(CODE, "%s: %s", path, listing.why);
 	if (array_count(volumes) > 0 && !walk->has_settings)
 		read_settings(walk);
 	walk->is_hidden = array_count(volumes) > 0 && is_hidden(walk, path);
@@ -221,7 +205,7 @@ static void check_stack(void *context, dev_t device)
 	if (after_prefix(uuid, "LVM-") != NULL || !sysfs_read(device, "dm/name", name, sizeof(name)))
 		return;
 	if (!has_other_content(walk->udev, device))
-		check_device(walk, report_format(walk->setup->report, "/dev/mapper/%s", name));
+		check_device(walk, report_format("/dev/mapper/%s", name));
 	if (++walk->depth < STACK_DEPTH_MAX)
 		sysfs_visit(device, "holders", check_stack, walk);
 	walk->depth--;
@@ -247,7 +231,7 @@ static void check_if_mirror(void *context, dev_t device)
 		return;
 	if (sysfs_stack_matches(device, may_block) ||
 	    strcmp(member_text(status_mirror(walk->setup->status, walk->mirror), "state"), "failed") == 0)
-		report_unchecked(walk->setup->report, CODE, "a read from %s could hang", walk->mirror);
+		report_unchecked(CODE, "a read from %s could hang", walk->mirror);
 	else
 		check_stack(walk, device);
 }
@@ -263,8 +247,8 @@ void check_lvm(struct setup *setup)
 	sysfs_visit_all(check_if_mirror, &walk);
 	FOR_FOUND_MIRRORS (mirror, &setup->found)
 		if (!mirror->is_mapped)
-			report_unchecked(setup->report, CODE,
-					 "%s is not active, so its volume groups are unknown", mirror->word);
+			report_unchecked(CODE, "%s is not active, so its volume groups are unknown",
+					 mirror->word);
 	json_object_put(walk.allowed);
 	json_object_put(walk.automatic);
 	udev_unref(walk.udev);

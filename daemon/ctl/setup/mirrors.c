@@ -14,21 +14,13 @@
 
 #define TEXT_BYTES 2048
 
-static void report_degraded(struct report *report, enum health severity, const char *name, const char *text,
-			    const char *help)
+static void report_degraded(enum health severity, const char *name, const char *text, const char *help)
 {
-	report_add(report, (struct finding){
-			       .code = "degraded",
-			       .severity = severity,
-			       .subject = name,
-			       .text = text,
-			       .consequence = "the mirror may not survive another failure",
-			       .help = help,
-			       .is_passing = true,
-			   });
+	report_add("degraded", severity, name, text, "the mirror may not survive another failure", help);
+	report_mark_passing();
 }
 
-static void check_active(struct report *report, struct json_object *mirrors)
+static void check_active(struct json_object *mirrors)
 {
 	for (size_t i = 0; i < array_count(mirrors); i++) {
 		struct json_object *mirror = json_object_array_get_idx(mirrors, i);
@@ -43,29 +35,21 @@ static void check_active(struct report *report, struct json_object *mirrors)
 		advice = strstr(text, ". Next");
 		if (advice != NULL)
 			*advice = '\0';
-		report_degraded(report, check_mirror_health(mirror), log_title(mirror), text,
-				"mirrorlogctl status");
+		report_degraded(check_mirror_health(mirror), log_title(mirror), text, "mirrorlogctl status");
 	}
 }
 
-static void check_pair(struct report *report, const struct labelled_disk *one,
-		       const struct labelled_disk *other)
+static void check_pair(const struct labelled_disk *one, const struct labelled_disk *other)
 {
 	char shared[NAME_BYTES];
 
 	if (one != NULL && other != NULL && one->major != 0 &&
 	    shared_device_find(makedev(one->major, one->minor), makedev(other->major, other->minor), shared,
 			       sizeof(shared)))
-		report_add(report,
-			   (struct finding){
-			       .code = "shared-device",
-			       .severity = HEALTH_WARNING,
-			       .subject = one->label.name,
-			       .text = report_format(report, "the legs %s and %s of %s both lie on %s",
-						     one->path, other->path, one->label.name, shared),
-			       .consequence = "they fail together",
-			       .help = "replace one by an independent disk: mirrorlogctl replace",
-			   });
+		report_add("shared-device", HEALTH_WARNING, one->label.name,
+			   report_format("the legs %s and %s of %s both lie on %s", one->path, other->path,
+					 one->label.name, shared),
+			   "they fail together", "replace one by an independent disk: mirrorlogctl replace");
 }
 
 static bool any_table(const char *table)
@@ -87,48 +71,33 @@ static void check_cache(struct setup *setup, const struct labelled_disk *disk)
 {
 	if (!setup->is_alone && disk != NULL && disk->major != 0 &&
 	    sysfs_stack_matches(makedev(disk->major, disk->minor), is_cache))
-		report_add(setup->report,
-			   (struct finding){
-			       .code = "local-cache",
-			       .severity = HEALTH_CRITICAL,
-			       .subject = disk->path,
-			       .text = report_format(setup->report, "%s of %s has a cache on this node",
-						     disk->path, disk->label.name),
-			       .consequence = "the nodes read different data",
-			       .help = "replace it by a disk without that cache: mirrorlogctl replace",
-			   });
+		report_add("local-cache", HEALTH_CRITICAL, disk->path,
+			   report_format("%s of %s has a cache on this node", disk->path, disk->label.name),
+			   "the nodes read different data",
+			   "replace it by a disk without that cache: mirrorlogctl replace");
 }
 
 static void check_mirror(struct setup *setup, const struct found_mirror *mirror)
 {
-	struct report *report = setup->report;
 	const struct superblock *label = &mirror->current->label;
 	const uint32_t *settings = label->upkeep.settings.values;
 
 	if (!mirror->is_mapped && (mirror->missing | superblock_failed(label)) != 0)
-		report_degraded(report, HEALTH_WARNING, label->name,
-				report_format(report, "a leg of %s is out, or missing on this node",
-					      mirror->word),
+		report_degraded(HEALTH_WARNING, label->name,
+				report_format("a leg of %s is out, or missing on this node", mirror->word),
 				"mirrorlogctl scan");
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		check_cache(setup, mirror->legs[leg]);
 		for (unsigned other = leg + 1; other < LEGS; other++)
-			check_pair(report, mirror->legs[leg], mirror->legs[other]);
+			check_pair(mirror->legs[leg], mirror->legs[other]);
 	}
 	if (settings[SETTING_SPARE_AFTER] != 0 &&
 	    settings[SETTING_SPARE_AFTER] <= settings[SETTING_RE_ADD_AFTER])
-		report_add(report,
-			   (struct finding){
-			       .code = "timeouts",
-			       .severity = HEALTH_WARNING,
-			       .subject = label->name,
-			       .text = report_format(report,
-						     "--spare-after of %s is not above --re-add-after",
-						     mirror->word),
-			       .consequence = "a disk that fails briefly is replaced for good",
-			       .help = report_format(report, "mirrorlogctl set %s --spare-after %u",
-						     mirror->word, 2 * settings[SETTING_RE_ADD_AFTER]),
-			   });
+		report_add("timeouts", HEALTH_WARNING, label->name,
+			   report_format("--spare-after of %s is not above --re-add-after", mirror->word),
+			   "a disk that fails briefly is replaced for good",
+			   report_format("mirrorlogctl set %s --spare-after %u", mirror->word,
+					 2 * settings[SETTING_RE_ADD_AFTER]));
 }
 
 static bool ignores_errors(const char *table)
@@ -139,29 +108,22 @@ static bool ignores_errors(const char *table)
 
 static void check_table(void *context, dev_t device)
 {
-	struct report *report = context;
+	(void)context;
 	char name[NAME_BYTES];
 
 	if (sysfs_read(device, "dm/name", name, sizeof(name)) &&
 	    dm_table_contains(device, "mirror", ignores_errors))
-		report_add(report,
-			   (struct finding){
-			       .code = "external-table",
-			       .severity = HEALTH_CRITICAL,
-			       .subject = name,
-			       .text = report_format(report,
-						     "the table of %s lacks handle_errors, or has keep_log",
-						     name),
-			       .consequence = "the kernel acknowledges writes that have missed a leg",
-			       .help = "reload it; see mirrorlog-external(7)",
-			   });
+		report_add("external-table", HEALTH_CRITICAL, name,
+			   report_format("the table of %s lacks handle_errors, or has keep_log", name),
+			   "the kernel acknowledges writes that have missed a leg",
+			   "reload it; see mirrorlog-external(7)");
 }
 
 void check_mirrors(struct setup *setup)
 {
-	check_active(setup->report, member(setup->status, "mirrors"));
-	check_active(setup->report, member(setup->status, "logs"));
+	check_active(member(setup->status, "mirrors"));
+	check_active(member(setup->status, "logs"));
 	FOR_FOUND_MIRRORS (mirror, &setup->found)
 		check_mirror(setup, mirror);
-	sysfs_visit_all(check_table, setup->report);
+	sysfs_visit_all(check_table, NULL);
 }

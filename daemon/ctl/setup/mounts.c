@@ -30,8 +30,7 @@ static bool is_local(struct setup *setup, const struct mount *mount)
 	if (setup->is_alone || has_option(mount, "?(r)bind"))
 		return false;
 	if (*mount->type == '\0' || strcmp(mount->type, "auto") == 0) {
-		report_unchecked(setup->report, "cloned-mount", "the type of %s is not given",
-				 mount->directory);
+		report_unchecked("cloned-mount", "the type of %s is not given", mount->directory);
 		return false;
 	}
 	return fnmatch("@(gfs2|ocfs2)", mount->type, FNM_EXTMATCH) != 0 ||
@@ -59,34 +58,18 @@ static void check_guard(struct setup *setup, const struct mount *mount)
 
 	if (place.mirror == NULL || place.is_guarded || !is_local(setup, mount))
 		return;
-	report_add(setup->report,
-		   (struct finding){
-		       .code = "unguarded-mount",
-		       .severity = HEALTH_WARNING,
-		       .subject = place.mirror,
-		       .text = report_format(
-			   setup->report,
-			   "no system ID or lock of LVM keeps another node from mounting the %s on %s",
-			   mount->type, mount->source),
-		       .consequence = TWICE_CONSEQUENCE,
-		       .help = RECIPE_HELP,
-		   });
+	report_add("unguarded-mount", HEALTH_WARNING, place.mirror,
+		   report_format("no system ID or lock of LVM keeps another node from mounting the %s on %s",
+				 mount->type, mount->source),
+		   TWICE_CONSEQUENCE, RECIPE_HELP);
 }
 
-static void report_cloned(struct report *report, const struct mount *mount, const char *subject,
-			  const char *help)
+static void report_cloned(const struct mount *mount, const char *subject, const char *help)
 {
-	report_add(report,
-		   (struct finding){
-		       .code = "cloned-mount",
-		       .severity = HEALTH_CRITICAL,
-		       .subject = subject,
-		       .text = report_format(
-			   report, "each node can mount the %s on %s by itself, but it has no cluster locks",
-			   mount->type, mount->source),
-		       .consequence = TWICE_CONSEQUENCE,
-		       .help = help,
-		   });
+	report_add("cloned-mount", HEALTH_CRITICAL, subject,
+		   report_format("each node can mount the %s on %s by itself, but it has no cluster locks",
+				 mount->type, mount->source),
+		   TWICE_CONSEQUENCE, help);
 }
 
 static void check_resource(struct setup *setup, xmlNode *resource)
@@ -100,9 +83,8 @@ static void check_resource(struct setup *setup, xmlNode *resource)
 	    xml_select(cib_clone_of(resource), "*/nvpair[@name = 'clone-max' and @value = '1']") != NULL)
 		check_guard(setup, &mount);
 	else if (locate(setup, &mount).mirror != NULL && is_local(setup, &mount))
-		report_cloned(setup->report, &mount, xml_get(resource, "id"),
-			      report_format(setup->report,
-					    "create that resource outside %s, or use GFS2 with lock_dlm",
+		report_cloned(&mount, xml_get(resource, "id"),
+			      report_format("create that resource outside %s, or use GFS2 with lock_dlm",
 					    cib_outer_id(resource)));
 }
 
@@ -111,16 +93,10 @@ static void check_swap(struct setup *setup, const struct mount *mount)
 	const char *mirror = place_of(setup, mount->source, NULL).mirror;
 
 	if (mirror != NULL)
-		report_add(setup->report,
-			   (struct finding){
-			       .code = "swap",
-			       .severity = HEALTH_CRITICAL,
-			       .subject = mirror,
-			       .text = report_format(setup->report, "the swap area %s lies on the mirror %s",
-						     mount->source, mirror),
-			       .consequence = "when memory is short, the node can hang",
-			       .help = "turn it off with swapoff, and remove it from /etc/fstab",
-			   });
+		report_add("swap", HEALTH_CRITICAL, mirror,
+			   report_format("the swap area %s lies on the mirror %s", mount->source, mirror),
+			   "when memory is short, the node can hang",
+			   "turn it off with swapoff, and remove it from /etc/fstab");
 }
 
 /* Returns true if there is a finding. */
@@ -128,51 +104,35 @@ static bool check_started_twice(struct setup *setup, const char *file, const cha
 {
 	if (mirror == NULL || !cib_manages_mirrors(setup->cib))
 		return false;
-	report_add(setup->report,
-		   (struct finding){
-		       .code = "managed-twice",
-		       .severity = HEALTH_CRITICAL,
-		       .subject = name,
-		       .text = report_format(setup->report,
-					     "by %s, systemd opens the mirror %s without Pacemaker", file,
-					     mirror),
-		       .consequence = "Pacemaker cannot stop the mirror, and fences the node",
-		       .help = report_format(setup->report,
-					     "give %s the option noauto there, and a resource of its own",
-					     name),
-		   });
+	report_add("managed-twice", HEALTH_CRITICAL, name,
+		   report_format("by %s, systemd opens the mirror %s without Pacemaker", file, mirror),
+		   "Pacemaker cannot stop the mirror, and fences the node",
+		   report_format("give %s the option noauto there, and a resource of its own", name));
 	return true;
 }
 
 static void check_fstab(struct setup *setup, const struct mount *mount)
 {
-	struct report *report = setup->report;
 	struct place place = locate(setup, mount);
 
 	if (has_option(mount, "noauto") && !has_option(mount, "x-systemd.automount"))
 		return;
 	if (place.is_unknown)
-		report_unchecked(report, "unknown-device",
-				 "/etc/fstab names %s, which this node does not have now", mount->source);
+		report_unchecked("unknown-device", "/etc/fstab names %s, which this node does not have now",
+				 mount->source);
 	if (place.mirror == NULL)
 		return;
 	if (strcmp(mount->type, "swap") == 0)
 		check_swap(setup, mount);
 	else if (!place.is_guarded && is_local(setup, mount))
-		report_cloned(report, mount, mount->directory, "remove it from /etc/fstab; " RECIPE_HELP);
+		report_cloned(mount, mount->directory, "remove it from /etc/fstab; " RECIPE_HELP);
 	else if (!check_started_twice(setup, "/etc/fstab", mount->directory, place.mirror) &&
 		 !(has_option(mount, "_netdev") && has_option(mount, "nofail")))
-		report_add(report,
-			   (struct finding){
-			       .code = "fstab-options",
-			       .severity = HEALTH_WARNING,
-			       .subject = mount->directory,
-			       .text = report_format(
-				   report, "/etc/fstab mounts %s before the mirror %s can be active",
-				   mount->directory, place.mirror),
-			       .consequence = "the boot can fail",
-			       .help = "add the options _netdev,nofail,x-systemd.device-timeout=infinity",
-			   });
+		report_add("fstab-options", HEALTH_WARNING, mount->directory,
+			   report_format("/etc/fstab mounts %s before the mirror %s can be active",
+					 mount->directory, place.mirror),
+			   "the boot can fail",
+			   "add the options _netdev,nofail,x-systemd.device-timeout=infinity");
 }
 
 /* Its fields are the name, the device, the key and the options. */
@@ -204,17 +164,11 @@ static void check_state_directory(struct setup *setup)
 	defaults_file_directory(DEFAULTS_FILE, "--state-dir", STATE_DIR_DEFAULT, path);
 	mirror = place_of(setup, path, NULL).mirror;
 	if (mirror != NULL)
-		report_add(setup->report,
-			   (struct finding){
-			       .code = "state-dir",
-			       .severity = HEALTH_CRITICAL,
-			       .subject = mirror,
-			       .text = report_format(setup->report,
-						     "the daemon's state directory %s lies on the mirror %s",
-						     path, mirror),
-			       .consequence = "when a disk fails, all writes wait for ever",
-			       .help = "move it to a local disk; see --state-dir in mirrorlogd(8)",
-			   });
+		report_add("state-dir", HEALTH_CRITICAL, mirror,
+			   report_format("the daemon's state directory %s lies on the mirror %s", path,
+					 mirror),
+			   "when a disk fails, all writes wait for ever",
+			   "move it to a local disk; see --state-dir in mirrorlogd(8)");
 }
 
 void check_mounts(struct setup *setup)

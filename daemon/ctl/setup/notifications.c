@@ -16,17 +16,12 @@ void check_notifications(struct setup *setup)
 	char *fix = check.output;
 	const char *cause = strsep(&fix, "\n");
 
+	(void)setup;
 	if (check.status == 1 && fix != NULL)
-		report_add(setup->report, (struct finding){
-					      .code = "notifications",
-					      .severity = HEALTH_WARNING,
-					      .subject = NOTIFIER,
-					      .text = cause,
-					      .consequence = "nobody is told when a disk fails",
-					      .help = fix,
-					  });
+		report_add("notifications", HEALTH_WARNING, NOTIFIER, cause,
+			   "nobody is told when a disk fails", fix);
 	else
-		report_unchecked(setup->report, "notifications", "%s",
+		report_unchecked("notifications", "%s",
 				 check.status != 0 ? check.why
 						   : "only `" NOTIFIER
 						     " --test` shows that the mailer runs and delivers");

@@ -15,14 +15,9 @@ static void check_enabled(struct setup *setup, const char *property)
 
 	if (!cib_is_false(cib_property(setup->cib, name)))
 		return;
-	report_add(setup->report, (struct finding){
-				      .code = "pacemaker-fencing",
-				      .severity = HEALTH_CRITICAL,
-				      .subject = property,
-				      .text = report_format(setup->report, "Pacemaker has %s=false", name),
-				      .consequence = FALSE_DEATH_CONSEQUENCE,
-				      .help = advise_property(setup->report, name, "true"),
-				  });
+	report_add("pacemaker-fencing", HEALTH_CRITICAL, property,
+		   report_format("Pacemaker has %s=false", name), FALSE_DEATH_CONSEQUENCE,
+		   advise_property(name, "true"));
 }
 
 static void check_quorum_policy(struct setup *setup)
@@ -35,18 +30,12 @@ static void check_quorum_policy(struct setup *setup)
 	if (!ignores && !(stops && cib_manages_mirrors(setup->cib)))
 		return;
 	report_add(
-	    setup->report,
-	    (struct finding){
-		.code = "quorum-policy",
-		.severity = ignores ? HEALTH_CRITICAL : HEALTH_WARNING,
-		.subject = "no-quorum-policy",
-		.text = report_format(setup->report, "Pacemaker has no-quorum-policy=%s", policy),
-		.consequence =
-		    ignores ? "a node without quorum can fence the others, and then cannot activate a mirror"
-			    : "without quorum Pacemaker stops the mirror's users, which can hang and get the "
-			      "node fenced",
-		.help = advise_property(setup->report, "no-quorum-policy", "freeze"),
-	    });
+	    "quorum-policy", ignores ? HEALTH_CRITICAL : HEALTH_WARNING, "no-quorum-policy",
+	    report_format("Pacemaker has no-quorum-policy=%s", policy),
+	    ignores
+		? "a node without quorum can fence the others, and then cannot activate a mirror"
+		: "without quorum Pacemaker stops the mirror's users, which can hang and get the node fenced",
+	    advise_property("no-quorum-policy", "freeze"));
 }
 
 /* If corosync has only an address, Pacemaker uses the host name. */
@@ -54,7 +43,7 @@ static void read_names(struct setup *setup)
 {
 	FOR_NODES (node, setup)
 		FOR_ELEMENTS (entry, cib_section(setup->cib, "nodes"), "node")
-			if (xml_has(entry, "id", report_format(setup->report, "%u", node->id)) &&
+			if (xml_has(entry, "id", report_format("%u", node->id)) &&
 			    !xml_has(entry, "uname", ""))
 				node->pacemaker_name = xml_get(entry, "uname");
 }
@@ -73,10 +62,8 @@ static void note_unknown_forms(struct setup *setup)
 		xmlNode *element;
 
 		for (unsigned n = 1;
-		     (element = xml_select(setup->cib,
-					   report_format(setup->report, "(%s)[%u]", FORMS[i], n))) != NULL;
-		     n++)
-			report_unchecked(setup->report, "pacemaker",
+		     (element = xml_select(setup->cib, report_format("(%s)[%u]", FORMS[i], n))) != NULL; n++)
+			report_unchecked("pacemaker",
 					 "the settings of the %s %s have a form that is not evaluated",
 					 (const char *)element->name, xml_get(element, "id"));
 	}
@@ -85,15 +72,12 @@ static void note_unknown_forms(struct setup *setup)
 /* A cluster without Pacemaker may still have its package. */
 static void note_no_cib(struct setup *setup, const struct query *cib)
 {
-	struct report *report = setup->report;
-
 	if (!setup->lacks_pacemaker)
-		report_gap(report, GAP_NO_ANSWER, "pacemaker", cib->why);
-	else if (cib->status != QUERY_NOT_RUN &&
-		 unit_is(report, "is-enabled", "pacemaker.service", "enabled", true))
-		report_gap(report, GAP_STOPPED, "pacemaker", "Pacemaker does not run");
+		report_gap(GAP_NO_ANSWER, "pacemaker", cib->why);
+	else if (cib->status != QUERY_NOT_RUN && unit_is("is-enabled", "pacemaker.service", "enabled", true))
+		report_gap(GAP_STOPPED, "pacemaker", "Pacemaker does not run");
 	else if (cib->status != QUERY_NOT_RUN)
-		report_unchecked(report, "pacemaker", "Pacemaker does not run");
+		report_unchecked("pacemaker", "Pacemaker does not run");
 }
 
 static void read_cib(struct setup *setup)

@@ -31,7 +31,7 @@ static const char *const ALIASES[][2] = {
     {"/dev/disk/by-id/dm-name-", MAPPER},
 };
 
-static const char *path_of(struct report *report, const char *word)
+static const char *path_of(const char *word)
 {
 	for (size_t i = 0; i < sizeof(ALIASES) / sizeof(ALIASES[0]); i++) {
 		const char *name = after_prefix(word, ALIASES[i][0]);
@@ -39,7 +39,7 @@ static const char *path_of(struct report *report, const char *word)
 		if (name == NULL)
 			continue;
 		name += strspn(name, " =\"");
-		return report_format(report, "%s%.*s", ALIASES[i][1], (int)strcspn(name, "\""), name);
+		return report_format("%s%.*s", ALIASES[i][1], (int)strcspn(name, "\""), name);
 	}
 	return word;
 }
@@ -48,7 +48,7 @@ static bool take(struct search *search, const char *mirror)
 {
 	if (search->place.mirror != NULL || (search->wanted != NULL && strcmp(mirror, search->wanted) != 0))
 		return false;
-	search->place.mirror = report_format(search->setup->report, "%s", mirror);
+	search->place.mirror = report_format("%s", mirror);
 	return true;
 }
 
@@ -95,7 +95,7 @@ static void take_device(void *context, dev_t device)
 		return;
 	(void)sysfs_read(device, "dm/uuid", uuid, sizeof(uuid));
 	if (after_prefix(uuid, "LVM-") != NULL)
-		take_volume(search, report_format(search->setup->report, MAPPER "%s", name));
+		take_volume(search, report_format(MAPPER "%s", name));
 	if (after_prefix(uuid, DEVICE_UUID_PREFIX) != NULL ||
 	    dm_table_contains(device, "mirror", has_userspace_log))
 		(void)take(search, name);
@@ -159,13 +159,12 @@ static void take_path(struct search *search, const char *path)
 struct place place_of(struct setup *setup, const char *text, const char *wanted)
 {
 	struct search search = {.setup = setup, .wanted = wanted};
-	const char *list = path_of(setup->report, text);
+	const char *list = path_of(text);
 
 	while (*list == '/') {
 		size_t length = strcspn(list, ",; ");
 
-		take_path(&search,
-			  path_of(setup->report, report_format(setup->report, "%.*s", (int)length, list)));
+		take_path(&search, path_of(report_format("%.*s", (int)length, list)));
 		list += length + strspn(list + length, ",; ");
 	}
 	return search.place;

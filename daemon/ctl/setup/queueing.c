@@ -42,10 +42,10 @@ static bool has_no_limit(struct walk *walk, const char *map)
 	if (walk->maps.output == NULL)
 		walk->maps = QUERY("multipathd", "show", "maps", "raw", "format", "%n/%Q");
 	if (is_busy(&walk->maps)) {
-		report_unchecked(walk->setup->report, "endless-queueing", "%s: %s", map, walk->maps.why);
+		report_unchecked("endless-queueing", "%s: %s", map, walk->maps.why);
 		return false;
 	}
-	queueing = line_after_prefix(walk->maps.output, report_format(walk->setup->report, "%s/", map));
+	queueing = line_after_prefix(walk->maps.output, report_format("%s/", map));
 	return queueing == NULL ||
 	       (!isdigit((unsigned char)*queueing) && after_prefix(queueing, "off") == NULL);
 }
@@ -53,28 +53,20 @@ static bool has_no_limit(struct walk *walk, const char *map)
 static void check_map(void *context, dev_t device)
 {
 	struct walk *walk = context;
-	struct report *report = walk->setup->report;
 	char map[NAME_BYTES];
 
 	if (multipath_map_queues(device) && sysfs_read(device, "dm/name", map, sizeof(map)) &&
 	    has_no_limit(walk, map))
-		report_add(
-		    report,
-		    (struct finding){
-			.code = "endless-queueing",
-			.severity = HEALTH_CRITICAL,
-			.subject = walk->path,
-			.text = report_format(
-			    report,
-			    "%s of %s queues for ever when the map %s has no path, and --hang-timeout %s",
-			    walk->path, walk->mirror, map,
-			    walk->setup->hang_timeout_s == 0
-				? "is 0"
-				: "applies only to a managed leg that is a whole map"),
-			.consequence = CONSEQUENCE,
-			.help = "set no_path_retry to a number in multipath.conf; see \"Timeouts\" in "
-				"mirrorlog-sites(7)",
-		    });
+		report_add("endless-queueing", HEALTH_CRITICAL, walk->path,
+			   report_format(
+			       "%s of %s queues for ever when the map %s has no path, and --hang-timeout %s",
+			       walk->path, walk->mirror, map,
+			       walk->setup->hang_timeout_s == 0
+				   ? "is 0"
+				   : "applies only to a managed leg that is a whole map"),
+			   CONSEQUENCE,
+			   "set no_path_retry to a number in multipath.conf; see \"Timeouts\" in "
+			   "mirrorlog-sites(7)");
 }
 
 /* How long a path that is lost holds I/O: the first of these that is a number. FC, iSCSI and NVMe over fabrics. */
@@ -105,7 +97,6 @@ static bool read_path_timeout(dev_t disk, uint64_t *ret_s)
 static void check_path(void *context, dev_t disk)
 {
 	struct walk *walk = context;
-	struct report *report = walk->setup->report;
 	uint64_t timeout_s,
 	    limit_s = walk->setup->is_alone ? 0 : walk->setup->fence_timeout_s / (walk->has_map ? 1 : 3);
 	char uuid[2 * NAME_BYTES];
@@ -113,43 +104,29 @@ static void check_path(void *context, dev_t disk)
 	walk->has_map = walk->has_map ||
 			(sysfs_read(disk, "dm/uuid", uuid, sizeof(uuid)) && multipath_is_map_uuid(uuid));
 	if (limit_s != 0 && read_path_timeout(disk, &timeout_s) && timeout_s >= limit_s)
-		report_add(report,
-			   (struct finding){
-			       .code = "path-timeout",
-			       .severity = HEALTH_WARNING,
-			       .subject = walk->path,
-			       .text = report_format(report,
-						     "a lost path to %s of %s holds I/O for %" PRIu64
-						     " s, but --fence-timeout allows less than %" PRIu64,
-						     walk->path, walk->mirror, timeout_s, limit_s),
-			       .consequence = "when this disk is lost, a healthy node can be fenced",
-			       .help = "lower replacement_timeout of iSCSI, or fast_io_fail_tmo; see "
-				       "\"Timeouts\" in mirrorlog-sites(7)",
-			   });
+		report_add("path-timeout", HEALTH_WARNING, walk->path,
+			   report_format("a lost path to %s of %s holds I/O for %" PRIu64
+					 " s, but with this --fence-timeout it must be less than %" PRIu64
+					 " s",
+					 walk->path, walk->mirror, timeout_s, limit_s),
+			   "when this disk is lost, a healthy node can be fenced",
+			   "lower replacement_timeout of iSCSI, or fast_io_fail_tmo; see \"Timeouts\" in "
+			   "mirrorlog-sites(7)");
 }
 
 static void check_scheduler(void *context, const char *queue)
 {
 	const struct walk *walk = context;
-	struct report *report = walk->setup->report;
 
 	if (disk_queue_has_bfq(queue))
-		report_add(report,
-			   (struct finding){
-			       .code = "io-scheduler",
-			       .severity = HEALTH_WARNING,
-			       .subject = queue,
-			       .text = report_format(
-				   report, "the writes to %s of %s pass through the I/O scheduler bfq of %s",
-				   walk->path, walk->mirror, queue),
-			       .consequence = QUEUE_BFQ_CONSEQUENCE,
-			       .help = report_format(report, QUEUE_BFQ_HELP, queue),
-			   });
+		report_add("io-scheduler", HEALTH_WARNING, queue,
+			   report_format("the writes to %s of %s pass through the I/O scheduler bfq of %s",
+					 walk->path, walk->mirror, queue),
+			   QUEUE_BFQ_CONSEQUENCE, report_format(QUEUE_BFQ_HELP, queue));
 }
 
 static void check_disk(struct walk *walk, const struct labelled_disk *disk)
 {
-	struct report *report = walk->setup->report;
 	dev_t device = makedev(disk->major, disk->minor);
 	char uuid[2 * NAME_BYTES];
 
@@ -162,19 +139,13 @@ static void check_disk(struct walk *walk, const struct labelled_disk *disk)
 		sysfs_visit_stack(device, check_map, walk);
 	disk_queues_visit(device, check_scheduler, walk);
 	if (sysfs_is_nvme_multipath(device))
-		report_add(report,
-			   (struct finding){
-			       .code = "nvme-multipath",
-			       .severity = HEALTH_WARNING,
-			       .subject = disk->path,
-			       .text = report_format(report,
-						     "%s of %s has native NVMe multipathing, which queues "
-						     "for ever while all paths are inaccessible",
-						     disk->path, disk->label.name),
-			       .consequence = CONSEQUENCE,
-			       .help = "boot with nvme_core.multipath=N, and use dm-multipath. If the kernel "
-				       "lacks that parameter, add nvme-multipath to " ACCEPT_VARIABLE,
-			   });
+		report_add("nvme-multipath", HEALTH_WARNING, disk->path,
+			   report_format("%s of %s has native NVMe multipathing, which queues for ever while "
+					 "all paths are inaccessible",
+					 disk->path, disk->label.name),
+			   CONSEQUENCE,
+			   "boot with nvme_core.multipath=N, and use dm-multipath. If the kernel lacks that "
+			   "parameter, add nvme-multipath to " ACCEPT_VARIABLE);
 }
 
 static void check_tables(struct walk *walk, struct json_object *tables)
@@ -183,7 +154,7 @@ static void check_tables(struct walk *walk, struct json_object *tables)
 
 	for (size_t i = 0; i < array_count(tables); i++) {
 		walk->mirror = member_text(json_object_array_get_idx(tables, i), "name");
-		walk->path = report_format(walk->setup->report, "/dev/mapper/%s", walk->mirror);
+		walk->path = report_format("/dev/mapper/%s", walk->mirror);
 		if (stat(walk->path, &info) == 0 && S_ISBLK(info.st_mode))
 			sysfs_visit_stack(info.st_rdev, check_map, walk);
 	}

@@ -16,17 +16,6 @@ struct votes {
 	unsigned long expected, needed;
 };
 
-static void report_quorum(struct report *report, enum health severity, const char *subject, const char *text,
-			  const char *consequence, const char *help)
-{
-	report_add(report, (struct finding){.code = "quorum",
-					    .severity = severity,
-					    .subject = subject,
-					    .text = text,
-					    .consequence = consequence,
-					    .help = help});
-}
-
 static unsigned long number_after(const char *text, const char *label)
 {
 	const char *number = line_after_prefix(text, label);
@@ -43,10 +32,9 @@ static void check_device(struct setup *setup, char *status)
 	FOR_LINES (line, status)
 		if (strstr(line, "(local)") != NULL && strstr(line, " A,V,") != NULL)
 			return;
-	report_quorum(setup->report, HEALTH_WARNING, "device",
-		      "the quorum device does not vote for this node",
-		      "the loss of one node or site can leave the others without quorum",
-		      "systemctl enable --now corosync-qdevice. If it runs: corosync-qdevice-tool -s");
+	report_add("quorum", HEALTH_WARNING, "device", "the quorum device does not vote for this node",
+		   "the loss of one node or site can leave the others without quorum",
+		   "systemctl enable --now corosync-qdevice. If it runs: corosync-qdevice-tool -s");
 }
 
 /* With last_man_standing, votequorum lowers the number itself. Returns false if there is a finding. */
@@ -59,11 +47,10 @@ static bool check_expected(struct setup *setup, struct votes votes)
 	if (corosync_number(setup, "quorum.expected_votes", UINT32_MAX) >= all &&
 	    (votes.expected >= all || corosync_number(setup, "quorum.last_man_standing", 0) != 0))
 		return true;
-	report_quorum(setup->report, HEALTH_CRITICAL, "expected_votes",
-		      report_format(setup->report, "the nodes have %lu votes, but expected_votes is lower",
-				    all),
-		      "two parts of the cluster can have quorum at once, and fence each other",
-		      "remove expected_votes from corosync.conf, then: corosync-cfgtool -R");
+	report_add("quorum", HEALTH_CRITICAL, "expected_votes",
+		   report_format("the nodes have %lu votes, but expected_votes is lower", all),
+		   "two parts of the cluster can have quorum at once, and fence each other",
+		   "remove expected_votes from corosync.conf, then: corosync-cfgtool -R");
 	return false;
 }
 
@@ -72,16 +59,13 @@ static void check_node(struct setup *setup, const struct setup_node *node, struc
 	if (setup->has_two_node || votes.expected >= votes.needed + node->votes)
 		return;
 	if (setup->node_count == 2)
-		report_quorum(
-		    setup->report, HEALTH_WARNING, "two_node",
-		    "the cluster has two nodes, but neither two_node nor the vote of a quorum device",
-		    LOSS_CONSEQUENCE, HELP);
+		report_add("quorum", HEALTH_WARNING, "two_node",
+			   "the cluster has two nodes, but neither two_node nor the vote of a quorum device",
+			   LOSS_CONSEQUENCE, HELP);
 	else
-		report_quorum(setup->report, HEALTH_WARNING, node->name,
-			      report_format(setup->report,
-					    "the others have too few votes for quorum without %s",
-					    node->name),
-			      LOSS_CONSEQUENCE, HELP);
+		report_add("quorum", HEALTH_WARNING, node->name,
+			   report_format("the others have too few votes for quorum without %s", node->name),
+			   LOSS_CONSEQUENCE, HELP);
 }
 
 /* --- sites --- */
@@ -106,18 +90,11 @@ static uint32_t tie_site(const struct found_mirror *mirror)
 	return leg != 0 && leg <= LEGS ? settings_of(mirror)[SETTING_LEG0_NODES + leg - 1] : 0;
 }
 
-static void report_sites(struct report *report, const struct found_mirror *mirror, const char *text)
+static void report_sites(const struct found_mirror *mirror, const char *text)
 {
-	report_add(
-	    report,
-	    (struct finding){
-		.code = "sites",
-		.severity = HEALTH_WARNING,
-		.subject = mirror->word,
-		.text = report_format(report, "%s %s", mirror->word, text),
-		.consequence = "when a site or the link between them is lost, the mirror can stop at both",
-		.help = "see TWO NODES AND TWO SITES in mirrorlog-sites(7)",
-	    });
+	report_add("sites", HEALTH_WARNING, mirror->word, report_format("%s %s", mirror->word, text),
+		   "when a site or the link between them is lost, the mirror can stop at both",
+		   "see TWO NODES AND TWO SITES in mirrorlog-sites(7)");
 }
 
 static void check_site(struct setup *setup, const struct found_mirror *mirror, uint32_t site,
@@ -132,17 +109,13 @@ static void check_site(struct setup *setup, const struct found_mirror *mirror, u
 			    ? node->votes
 			    : 0;
 	if (setup->has_two_node || votes.expected < votes.needed + lost)
-		report_sites(setup->report, mirror,
-			     "has sites, but no quorum device outweighs the loss of one");
+		report_sites(mirror, "has sites, but no quorum device outweighs the loss of one");
 	else if (*corosync_text(setup, "quorum.device.model") != '\0' &&
 		 (strstr(setup->corosync_keys, "check-site") == NULL ||
 		  (strcmp(mode, "sync") != 0 && strcmp(mode, "on") != 0)))
-		report_sites(setup->report, mirror,
-			     "has sites, but the quorum device lacks the heuristic check-site");
+		report_sites(mirror, "has sites, but the quorum device lacks the heuristic check-site");
 	else if (!has_site(first, site) || tie_site(first) != tie_site(mirror))
-		report_sites(setup->report, mirror,
-			     report_format(setup->report, "and %s differ in their sites or --tie-leg",
-					   first->word));
+		report_sites(mirror, report_format("and %s differ in their sites or --tie-leg", first->word));
 }
 
 static void check_mirror(struct setup *setup, const struct found_mirror *mirror, struct votes votes)
@@ -157,24 +130,17 @@ static void check_mirror(struct setup *setup, const struct found_mirror *mirror,
 			check_site(setup, mirror, *site, votes);
 	}
 	if (!has_sites && strstr(setup->corosync_keys, "check-site") != NULL)
-		report_sites(setup->report, mirror, "has no sites, so the heuristic check-site ignores it");
+		report_sites(mirror, "has no sites, so the heuristic check-site ignores it");
 	if ((settings[SETTING_LOCAL_READS] != 0 || settings[SETTING_SPREAD_READS] != 0) &&
 	    (uint64_t)corosync_number(setup, "runtime.config.totem.token", DEATH_NOTICE_MIN_MS) +
 		    corosync_number(setup, "runtime.config.totem.consensus", 0) <
 		DEATH_NOTICE_MIN_MS)
-		report_add(
-		    setup->report,
-		    (struct finding){
-			.code = "timeouts",
-			.severity = HEALTH_WARNING,
-			.subject = "token",
-			.text = report_format(setup->report,
-					      "%s has local or spread reads, and corosync's token and "
-					      "consensus are below their defaults",
-					      mirror->word),
-			.consequence = "after a node has died, a block can read as new and later as old",
-			.help = "remove both from corosync.conf, then: corosync-cfgtool -R",
-		    });
+		report_add("timeouts", HEALTH_WARNING, "token",
+			   report_format("%s has local or spread reads, and corosync's token and consensus "
+					 "are below their defaults",
+					 mirror->word),
+			   "after a node has died, a block can read as new and later as old",
+			   "remove both from corosync.conf, then: corosync-cfgtool -R");
 }
 
 void check_quorum(struct setup *setup)
@@ -188,8 +154,8 @@ void check_quorum(struct setup *setup)
 	votes = (struct votes){number_after(status.output, "Expected votes:"),
 			       number_after(status.output, "Quorum:")};
 	if (votes.needed == 0)
-		report_gap(setup->report, GAP_NO_ANSWER, "quorum",
-			   report_format(setup->report, "votequorum does not answer: %s", status.why));
+		report_gap(GAP_NO_ANSWER, "quorum",
+			   report_format("votequorum does not answer: %s", status.why));
 	else if (*corosync_text(setup, "quorum.device.model") != '\0')
 		check_device(setup, status.output);
 	query_free(&status);

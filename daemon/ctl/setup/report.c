@@ -2,10 +2,8 @@
 #include "daemon/ctl/setup/report.h"
 
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "common/memory.h"
 #include "common/printable.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/fold.h"
@@ -15,51 +13,47 @@
 static const char *const keywords[] = {"ok", "warning", "critical", "unknown"};
 static const char *const titles[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
 
-struct report {
+static struct {
 	enum health health;
 	enum gap gap;
 	const char *accepted;
 	struct json_object *findings, *unchecked, *texts;
-};
+	struct json_object *last; /* of the findings; NULL: it was not added */
+} report;
 
-struct report *report_new(const char *accepted)
+void report_begin(const char *accepted)
 {
-	struct report *report = memory_new(sizeof(*report));
-
-	report->accepted = accepted != NULL ? accepted : "";
-	report->findings = json_object_new_array();
-	report->unchecked = json_object_new_array();
-	report->texts = json_object_new_array();
-	return report;
+	report = (typeof(report)){.accepted = accepted,
+				  .findings = json_object_new_array(),
+				  .unchecked = json_object_new_array(),
+				  .texts = json_object_new_array()};
 }
 
-void report_free(struct report *report)
+void report_end(void)
 {
-	json_object_put(report->findings);
-	json_object_put(report->unchecked);
-	json_object_put(report->texts);
-	free(report);
+	json_object_put(report.findings);
+	json_object_put(report.unchecked);
+	json_object_put(report.texts);
 }
 
-__attribute__((format(printf, 2, 0))) static const char *keep_text(struct report *report, const char *format,
-								   va_list arguments)
+__attribute__((format(printf, 1, 0))) static const char *keep_text(const char *format, va_list arguments)
 {
 	char text[TEXT_BYTES];
 	struct json_object *copy;
 
 	(void)vsnprintf(text, sizeof(text), format, arguments);
 	copy = json_object_new_string(text);
-	(void)json_object_array_add(report->texts, copy);
+	(void)json_object_array_add(report.texts, copy);
 	return json_object_get_string(copy);
 }
 
-const char *report_format(struct report *report, const char *format, ...)
+const char *report_format(const char *format, ...)
 {
 	va_list arguments;
 	const char *text;
 
 	va_start(arguments, format);
-	text = keep_text(report, format, arguments);
+	text = keep_text(format, arguments);
 	va_end(arguments);
 	return text;
 }
@@ -72,78 +66,85 @@ static void add_text(struct json_object *object, const char *key, const char *te
 				     json_object_new_string(printable(text, shown, sizeof(shown))));
 }
 
-void report_unchecked(struct report *report, const char *code, const char *format, ...)
+void report_unchecked(const char *code, const char *format, ...)
 {
 	struct json_object *entry = json_object_new_object();
 	va_list arguments;
 
 	add_text(entry, "code", code);
 	va_start(arguments, format);
-	add_text(entry, "text", keep_text(report, format, arguments));
+	add_text(entry, "text", keep_text(format, arguments));
 	va_end(arguments);
-	for (size_t i = 0; i < array_count(report->unchecked); i++)
-		if (json_object_equal(entry, json_object_array_get_idx(report->unchecked, i)))
-			(void)json_object_array_del_idx(report->unchecked, i, 1);
-	(void)json_object_array_add(report->unchecked, entry);
+	for (size_t i = 0; i < array_count(report.unchecked); i++)
+		if (json_object_equal(entry, json_object_array_get_idx(report.unchecked, i)))
+			(void)json_object_array_del_idx(report.unchecked, i, 1);
+	(void)json_object_array_add(report.unchecked, entry);
 }
 
-void report_gap(struct report *report, enum gap gap, const char *code, const char *why)
+void report_gap(enum gap gap, const char *code, const char *why)
 {
-	report_unchecked(report, code, "%s", why);
-	report->gap = gap > report->gap ? gap : report->gap;
+	report_unchecked(code, "%s", why);
+	report.gap = gap > report.gap ? gap : report.gap;
 }
 
-static bool is_accepted(struct report *report, const struct finding *finding)
+static bool is_accepted(const char *code, const char *subject)
 {
-	const char *list = report_format(report, " %s ", report->accepted);
+	const char *list = report_format(" %s ", report.accepted);
 
-	return strstr(list, report_format(report, " %s ", finding->code)) != NULL ||
-	       strstr(list, report_format(report, " %s:%s ", finding->code, finding->subject)) != NULL;
+	return strstr(list, report_format(" %s ", code)) != NULL ||
+	       strstr(list, report_format(" %s:%s ", code, subject)) != NULL;
 }
 
-static bool is_listed(const struct report *report, const struct finding *finding)
+static bool is_listed(const char *code, const char *subject)
 {
-	char subject[TEXT_BYTES];
+	char shown[TEXT_BYTES];
 
-	(void)printable(finding->subject, subject, sizeof(subject));
-	for (size_t i = 0; i < array_count(report->findings); i++) {
-		struct json_object *entry = json_object_array_get_idx(report->findings, i);
+	(void)printable(subject, shown, sizeof(shown));
+	for (size_t i = 0; i < array_count(report.findings); i++) {
+		struct json_object *entry = json_object_array_get_idx(report.findings, i);
 
-		if (strcmp(member_text(entry, "code"), finding->code) == 0 &&
-		    strcmp(member_text(entry, "subject"), subject) == 0)
+		if (strcmp(member_text(entry, "code"), code) == 0 &&
+		    strcmp(member_text(entry, "subject"), shown) == 0)
 			return true;
 	}
 	return false;
 }
 
-void report_add(struct report *report, struct finding finding)
+void report_add(const char *code, enum health severity, const char *subject, const char *text,
+		const char *consequence, const char *help)
 {
 	struct json_object *entry;
 
-	if (is_accepted(report, &finding)) {
-		report_unchecked(report, finding.code, "accepted by the administrator: %s", finding.text);
+	report.last = NULL;
+	if (is_accepted(code, subject)) {
+		report_unchecked(code, "accepted by the administrator: %s", text);
 		return;
 	}
-	if (is_listed(report, &finding))
+	if (is_listed(code, subject))
 		return;
 	entry = json_object_new_object();
-	add_text(entry, "code", finding.code);
-	add_text(entry, "severity", keywords[finding.severity]);
-	add_text(entry, "subject", finding.subject);
-	add_text(entry, "text", finding.text);
-	add_text(entry, "consequence", finding.consequence);
-	add_text(entry, "help", finding.help);
-	if (finding.is_passing)
-		(void)json_object_object_add(entry, "passing", json_object_new_boolean(true));
-	(void)json_object_array_add(report->findings, entry);
-	if (finding.severity > report->health)
-		report->health = finding.severity;
+	add_text(entry, "code", code);
+	add_text(entry, "severity", keywords[severity]);
+	add_text(entry, "subject", subject);
+	add_text(entry, "text", text);
+	add_text(entry, "consequence", consequence);
+	add_text(entry, "help", help);
+	report.last = entry;
+	(void)json_object_array_add(report.findings, entry);
+	if (severity > report.health)
+		report.health = severity;
 }
 
-static void print_findings(struct report *report, enum health severity, size_t width)
+void report_mark_passing(void)
 {
-	for (size_t i = 0; i < array_count(report->findings); i++) {
-		struct json_object *entry = json_object_array_get_idx(report->findings, i);
+	if (report.last != NULL)
+		(void)json_object_object_add(report.last, "passing", json_object_new_boolean(true));
+}
+
+static void print_findings(enum health severity, size_t width)
+{
+	for (size_t i = 0; i < array_count(report.findings); i++) {
+		struct json_object *entry = json_object_array_get_idx(report.findings, i);
 
 		if (strcmp(member_text(entry, "severity"), keywords[severity]) != 0)
 			continue;
@@ -151,51 +152,50 @@ static void print_findings(struct report *report, enum health severity, size_t w
 		       member_text(entry, "subject"));
 		fold_print(stdout, width, 2, member_text(entry, "text"));
 		fold_print(stdout, width, 2,
-			   report_format(report, "Consequence: %s", member_text(entry, "consequence")));
-		fold_print(stdout, width, 2, report_format(report, "Next: %s", member_text(entry, "help")));
+			   report_format("Consequence: %s", member_text(entry, "consequence")));
+		fold_print(stdout, width, 2, report_format("Next: %s", member_text(entry, "help")));
 	}
 }
 
-static void print_text(struct report *report)
+static void print_text(void)
 {
-	size_t width = fold_width(stdout), unchecked = array_count(report->unchecked);
+	size_t width = fold_width(stdout), unchecked = array_count(report.unchecked);
 
-	printf("%s: findings: %zu, not checked: %zu\n", titles[report->health], array_count(report->findings),
+	printf("%s: findings: %zu, not checked: %zu\n", titles[report.health], array_count(report.findings),
 	       unchecked);
-	print_findings(report, HEALTH_CRITICAL, width);
-	print_findings(report, HEALTH_WARNING, width);
+	print_findings(HEALTH_CRITICAL, width);
+	print_findings(HEALTH_WARNING, width);
 	if (unchecked > 0)
 		puts("\nNot checked:");
 	for (size_t i = 0; i < unchecked; i++) {
-		struct json_object *entry = json_object_array_get_idx(report->unchecked, i);
+		struct json_object *entry = json_object_array_get_idx(report.unchecked, i);
 
 		fold_print(stdout, width, 2,
-			   report_format(report, "%s: %s", member_text(entry, "code"),
-					 member_text(entry, "text")));
+			   report_format("%s: %s", member_text(entry, "code"), member_text(entry, "text")));
 	}
 }
 
-static void print_json(const struct report *report)
+static void print_json(void)
 {
 	struct json_object *all = json_object_new_object();
 
-	add_text(all, "health", keywords[report->health]);
-	if (report->gap != GAP_NONE)
-		add_text(all, "incomplete", report->gap == GAP_STOPPED ? "stopped" : "no-answer");
-	(void)json_object_object_add(all, "findings", json_object_get(report->findings));
-	(void)json_object_object_add(all, "unchecked", json_object_get(report->unchecked));
+	add_text(all, "health", keywords[report.health]);
+	if (report.gap != GAP_NONE)
+		add_text(all, "incomplete", report.gap == GAP_STOPPED ? "stopped" : "no-answer");
+	(void)json_object_object_add(all, "findings", json_object_get(report.findings));
+	(void)json_object_object_add(all, "unchecked", json_object_get(report.unchecked));
 	puts(json_object_to_json_string_ext(all, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
 						     JSON_C_TO_STRING_NOSLASHESCAPE));
 	json_object_put(all);
 }
 
-enum health report_print(struct report *report, bool as_json)
+enum health report_print(bool as_json)
 {
-	if (report->health == HEALTH_OK && report->gap != GAP_NONE)
-		report->health = HEALTH_UNKNOWN;
+	if (report.health == HEALTH_OK && report.gap != GAP_NONE)
+		report.health = HEALTH_UNKNOWN;
 	if (as_json)
-		print_json(report);
+		print_json();
 	else
-		print_text(report);
-	return report->health;
+		print_text();
+	return report.health;
 }

@@ -8,26 +8,18 @@
 #define UNFENCED_DISK "a fenced node can still write, which corrupts data"
 
 /* Only the first one of a device is shown. */
-static void report_fault(struct report *report, xmlNode *device, enum health severity, const char *text,
-			 const char *consequence)
+static void report_fault(xmlNode *device, enum health severity, const char *text, const char *consequence)
 {
-	report_add(report,
-		   (struct finding){
-		       .code = "scsi-fencing",
-		       .severity = severity,
-		       .subject = xml_get(device, "id"),
-		       .text = report_format(report, "the fence device %s %s", xml_get(device, "id"), text),
-		       .consequence = consequence,
-		       .help = "see \"Fencing with SCSI reservations\" in mirrorlog-sites(7)",
-		   });
+	report_add("scsi-fencing", severity, xml_get(device, "id"),
+		   report_format("the fence device %s %s", xml_get(device, "id"), text), consequence,
+		   "see \"Fencing with SCSI reservations\" in mirrorlog-sites(7)");
 }
 
 static bool lists_disk(struct setup *setup, const char *list, const struct labelled_disk *disk)
 {
 	for (size_t length; *list != '\0'; list += length + (list[length] != '\0')) {
 		length = strcspn(list, ", ");
-		if (leg_has_uuid(inventory_disk(&setup->found,
-						report_format(setup->report, "%.*s", (int)length, list)),
+		if (leg_has_uuid(inventory_disk(&setup->found, report_format("%.*s", (int)length, list)),
 				 leg_uuid(disk)))
 			return true;
 	}
@@ -36,56 +28,50 @@ static bool lists_disk(struct setup *setup, const char *list, const struct label
 
 static void check_disk(struct setup *setup, xmlNode *device, const struct labelled_disk *disk)
 {
-	struct report *report = setup->report;
-	const char *name = report_format(report, "%s of %s", disk->path, disk->label.name);
+	const char *name = report_format("%s of %s", disk->path, disk->label.name);
 	struct query held = QUERY("sg_persist", "--no-inquiry", "--readonly", "--in", "--read-reservation",
 				  disk->path);
 
 	if (!lists_disk(setup, cib_parameter(setup->cib, device, "devices"), disk))
-		report_fault(report, device, HEALTH_CRITICAL, report_format(report, "does not list %s", name),
-			     UNFENCED_DISK);
+		report_fault(device, HEALTH_CRITICAL, report_format("does not list %s", name), UNFENCED_DISK);
 	else if (held.status != 0)
-		report_unchecked(report, "scsi-fencing", "the reservation of %s: %s", name, held.why);
+		report_unchecked("scsi-fencing", "the reservation of %s: %s", name, held.why);
 	else if (strstr(held.output, "Reservation follows") == NULL)
-		report_fault(report, device, HEALTH_CRITICAL,
-			     report_format(report, "has no reservation on %s", name), UNFENCED_DISK);
+		report_fault(device, HEALTH_CRITICAL, report_format("has no reservation on %s", name),
+			     UNFENCED_DISK);
 	query_free(&held);
 }
 
 static void check_settings(struct setup *setup, xmlNode *device)
 {
-	struct report *report = setup->report;
-
 	if (strstr(cib_parameter(setup->cib, device, "sg_persist_path"), "sg_persist-keep-key") == NULL)
 		report_fault(
-		    report, device, HEALTH_WARNING,
-		    "lacks sg_persist_path with the script sg_persist-keep-key",
+		    device, HEALTH_WARNING, "lacks sg_persist_path with the script sg_persist-keep-key",
 		    "the node that fences can lose its own key for a moment, and fail a healthy leg");
 	FOR_NODES (node, setup)
 		if (fence_device_covers(setup, device, node->pacemaker_name) &&
 		    fence_last_level(setup, node->pacemaker_name, NULL) ==
 			fence_last_level(setup, node->pacemaker_name, device))
-			report_fault(report, device, HEALTH_WARNING,
-				     report_format(report, "is followed by no other fencing level for %s",
+			report_fault(device, HEALTH_WARNING,
+				     report_format("is followed by no other fencing level for %s",
 						   node->pacemaker_name),
 				     "while a listed disk is unreadable, no node can be fenced");
 	if (!cib_is_true(cib_parameter(setup->cib, device, "aptpl")))
-		report_fault(report, device, HEALTH_WARNING, "lacks aptpl=1",
+		report_fault(device, HEALTH_WARNING, "lacks aptpl=1",
 			     "after a power cut of an array, " UNFENCED_DISK);
 }
 
 static void check_device(struct setup *setup, xmlNode *device)
 {
 	if (setup->has_two_node)
-		report_fault(setup->report, device, HEALTH_CRITICAL,
-			     "uses reservations, and the cluster has two_node",
+		report_fault(device, HEALTH_CRITICAL, "uses reservations, and the cluster has two_node",
 			     "a fenced node keeps quorum and can register again, which corrupts data");
 	FOR_FOUND_MIRRORS (mirror, &setup->found)
 		FOR_DISKS (disk, mirror->disks)
 			if (!inventory_has_left(mirror, disk))
 				check_disk(setup, device, disk);
 	if (cib_has_agent(setup->cib, device, "", "fence_mpath"))
-		report_fault(setup->report, device, HEALTH_WARNING, "cannot make its reservations persistent",
+		report_fault(device, HEALTH_WARNING, "cannot make its reservations persistent",
 			     "after a power cut of an array, " UNFENCED_DISK);
 	check_settings(setup, device);
 }

@@ -16,7 +16,7 @@
 static xmlNode *find_service(struct setup *setup, const char *provider, const char *type, const char *unit)
 {
 	xmlNode *cib = setup->cib;
-	const char *full_name = report_format(setup->report, "%s.service", unit);
+	const char *full_name = report_format("%s.service", unit);
 
 	FOR_PRIMITIVES (resource, cib)
 		if (cib_has_agent(cib, resource, provider, type) || cib_has_agent(cib, resource, "", unit) ||
@@ -36,7 +36,7 @@ static bool has_value_on(struct setup *setup, xmlNode *owner, const char *mirror
 /* `mirror` is NULL for any. */
 static bool uses_mirror(struct setup *setup, xmlNode *resource, const char *mirror)
 {
-	const char *group = report_format(setup->report, "/dev/%s/", cib_volume_group(setup->cib, resource));
+	const char *group = report_format("/dev/%s/", cib_volume_group(setup->cib, resource));
 
 	return !cib_is_fence_device(setup->cib, resource) &&
 	       (place_of(setup, group, mirror).mirror != NULL || has_value_on(setup, resource, mirror) ||
@@ -47,26 +47,18 @@ static bool uses_mirror(struct setup *setup, xmlNode *resource, const char *mirr
 static void check_timeout(struct setup *setup, xmlNode *resource, const char *operation, uint64_t needed_s,
 			  const char *why)
 {
-	struct report *report = setup->report;
 	const char *timeout = cib_timeout(setup->cib, resource, operation), *id = xml_get(resource, "id");
 
-	if (cib_seconds(report, timeout, needed_s) < needed_s)
-		report_add(report,
-			   (struct finding){
-			       .code = report_format(report, "%s-timeout", operation),
-			       .severity = HEALTH_WARNING,
-			       .subject = id,
-			       .text = report_format(report,
-						     "%s has a %s timeout of %s, but %s needs %" PRIu64 " s",
-						     id, operation, timeout, why, needed_s),
-			       .consequence =
-				   "Pacemaker can give up while the mirror waits for a disk or for fencing",
-			       .help = advise_timeout(report, resource, operation, needed_s),
-			   });
+	if (cib_seconds(timeout, needed_s) < needed_s)
+		report_add(report_format("%s-timeout", operation), HEALTH_WARNING, id,
+			   report_format("%s has a %s timeout of %s, but %s needs %" PRIu64 " s", id,
+					 operation, timeout, why, needed_s),
+			   "Pacemaker can give up while the mirror waits for a disk or for fencing",
+			   advise_timeout(resource, operation, needed_s));
 }
 
 /* The advice moves the daemon, and what precedes it in its group, in one change of the CIB. That restarts nothing. */
-static void check_daemon_stays(struct report *report, xmlNode *daemon, xmlNode *resource)
+static void check_daemon_stays(xmlNode *daemon, xmlNode *resource)
 {
 	const char *clone = cib_outer_id(resource), *moved = "";
 
@@ -75,29 +67,20 @@ static void check_daemon_stays(struct report *report, xmlNode *daemon, xmlNode *
 	FOR_ELEMENTS (each, daemon->parent, "primitive") {
 		if (each == resource)
 			return; /* resource-order comes first */
-		moved = report_format(report, "%s %s", moved, xml_get(each, "id"));
+		moved = report_format("%s %s", moved, xml_get(each, "id"));
 		if (each == daemon)
 			break;
 	}
 	report_add(
-	    report,
-	    (struct finding){
-		.code = "daemon-group",
-		.severity = HEALTH_WARNING,
-		.subject = clone,
-		.text = report_format(report, "a failed start of a mirror in %s also stops the daemon",
-				      clone),
-		.consequence = "with a disk missing, --start-after can wait for ever for a stopped daemon",
-		.help = advise(report_format(report,
-					     "f=$(mktemp) && pcs cluster cib $f && "
-					     "pcs -f $f resource group add daemons%s && "
-					     "pcs -f $f resource clone daemons meta interleave=true && "
-					     "pcs -f $f constraint order daemons-clone then %s && "
-					     "pcs -f $f constraint colocation add %s with daemons-clone && "
-					     "pcs cluster cib-push $f --config",
-					     moved, clone, clone),
-			       "with `crm configure edit`, give the daemon a clone of its own; see NEWS"),
-	    });
+	    "daemon-group", HEALTH_WARNING, clone,
+	    report_format("a failed start of a mirror in %s also stops the daemon", clone),
+	    "with a disk missing, --start-after can wait for ever for a stopped daemon",
+	    advise(report_format("f=$(mktemp) && pcs cluster cib $f && pcs -f $f resource group add "
+				 "daemons%s && pcs -f $f resource clone daemons meta interleave=true && pcs "
+				 "-f $f constraint order daemons-clone then %s && pcs -f $f constraint "
+				 "colocation add %s with daemons-clone && pcs cluster cib-push $f --config",
+				 moved, clone, clone),
+		   "with `crm configure edit`, give the daemon a clone of its own; see NEWS"));
 }
 
 static void check_file_system(struct setup *setup, xmlNode *files)
@@ -122,26 +105,20 @@ static void check_mirror(struct setup *setup, xmlNode *resource, xmlNode *daemon
 		uint64_t delay_s = mirror->current->label.upkeep.settings.values[SETTING_START_AFTER];
 
 		name = mirror->current->label.name;
-		check_mirror_units(setup->report, name, mirror->uuid);
+		check_mirror_units(name, mirror->uuid);
 		if (delay_s != 0) {
 			check_timeout(setup, resource, "start", delay_s + START_MARGIN_S, "--start-after");
-			check_daemon_stays(setup->report, daemon, resource);
+			check_daemon_stays(daemon, resource);
 		}
 	} else if (setup->has_all_disks) {
 		report_add(
-		    setup->report,
-		    (struct finding){
-			.code = "unknown-mirror",
-			.severity = HEALTH_WARNING,
-			.subject = id,
-			.text = report_format(
-			    setup->report,
-			    "the resource %s names the mirror %s, of which this node sees no disk", id, name),
-			.consequence = "this node cannot take over",
-			.help = "correct the name, or present the disks to this node: mirrorlogctl scan",
-		    });
+		    "unknown-mirror", HEALTH_WARNING, id,
+		    report_format("the resource %s names the mirror %s, of which this node sees no disk", id,
+				  name),
+		    "this node cannot take over",
+		    "correct the name, or present the disks to this node: mirrorlogctl scan");
 	}
-	check_mirror_units(setup->report, name, name);
+	check_mirror_units(name, name);
 	FOR_PRIMITIVES (user, setup->cib) {
 		if (user == resource || !uses_mirror(setup, user, name))
 			continue;
@@ -159,16 +136,11 @@ static void check_daemon(struct setup *setup, xmlNode *daemon)
 	if (daemon != NULL && dlm != NULL && setup->fencing == FENCING_DLM)
 		check_follows(setup, daemon, dlm);
 	if (daemon != NULL ? cib_clone_of(daemon) != NULL
-			   : unit_is(setup->report, "is-enabled", "mirrorlogd.service", "enabled", true))
+			   : unit_is("is-enabled", "mirrorlogd.service", "enabled", true))
 		return;
-	report_add(setup->report, (struct finding){
-				      .code = "daemon-resource",
-				      .severity = HEALTH_CRITICAL,
-				      .subject = "mirrorlogd",
-				      .text = "Pacemaker has no clone of ocf:mirrorlog:daemon",
-				      .consequence = "a node without the daemon cannot activate a mirror",
-				      .help = "see SETUP in mirrorlog(7)",
-				  });
+	report_add("daemon-resource", HEALTH_CRITICAL, "mirrorlogd",
+		   "Pacemaker has no clone of ocf:mirrorlog:daemon",
+		   "a node without the daemon cannot activate a mirror", "see SETUP in mirrorlog(7)");
 }
 
 static bool follows_a_mirror(struct setup *setup, xmlNode *resource)
@@ -180,21 +152,14 @@ static bool follows_a_mirror(struct setup *setup, xmlNode *resource)
 	return false;
 }
 
-static void report_unknown_device(struct report *report, const char *id, const char *device)
+static void report_unknown_device(const char *id, const char *device)
 {
-	report_add(
-	    report,
-	    (struct finding){
-		.code = "unknown-device",
-		.severity = HEALTH_WARNING,
-		.subject = id,
-		.text = report_format(
-		    report,
-		    "%s follows no mirror, and names its device as %s, which this node does not have now", id,
-		    device),
-		.consequence = "if that lies on a mirror, its start can fail, and so can the mirror's stop",
-		.help = "name the device as /dev/mapper/NAME or /dev/VG/LV",
-	    });
+	report_add("unknown-device", HEALTH_WARNING, id,
+		   report_format(
+		       "%s follows no mirror, and names its device as %s, which this node does not have now",
+		       id, device),
+		   "if that lies on a mirror, its start can fail, and so can the mirror's stop",
+		   "name the device as /dev/mapper/NAME or /dev/VG/LV");
 }
 
 /* For a resource that names nothing on a mirror. Returns false if it might use one nevertheless. */
@@ -206,9 +171,9 @@ static bool check_other(struct setup *setup, xmlNode *resource)
 	bool follows = follows_a_mirror(setup, resource);
 
 	if (follows && strcmp(cib_attribute(setup->cib, resource, "class"), "systemd") == 0)
-		check_service_unit(setup->report, type);
+		check_service_unit(type);
 	if (!follows && place.is_unknown && place.is_tag)
-		report_unknown_device(setup->report, xml_get(resource, "id"), device);
+		report_unknown_device(xml_get(resource, "id"), device);
 	return !place.is_unknown && (follows || *device != '\0');
 }
 
@@ -222,10 +187,9 @@ static void check_others(struct setup *setup, xmlNode *daemon)
 		    !cib_has_agent(setup->cib, resource, "mirrorlog", "mirror") &&
 		    !cib_is_fence_device(setup->cib, resource) && !uses_mirror(setup, resource, NULL) &&
 		    !check_other(setup, resource))
-			unknown = report_format(setup->report, "%s %s", unknown, xml_get(resource, "id"));
+			unknown = report_format("%s %s", unknown, xml_get(resource, "id"));
 	if (*unknown != '\0')
-		report_unchecked(setup->report, "resource-order", "whether these resources use a mirror:%s",
-				 unknown);
+		report_unchecked("resource-order", "whether these resources use a mirror:%s", unknown);
 }
 
 void check_resources(struct setup *setup)

@@ -40,12 +40,21 @@ static void append(xmlNode *configuration, const char *name, const char *text)
 	xml_free(added);
 }
 
-static void write_copy(xmlNode *cib, const char *path)
+static bool is_simulated(const struct setup *setup, const struct setup_node *node)
 {
-	xmlNode *root = xmlDocGetRootElement(xmlCopyDoc(cib->doc, 1));
+	return node - setup->own + (node < setup->own ? (ptrdiff_t)setup->node_count : 0) <
+	       SCHEDULER_NODES_MAX;
+}
+
+static void write_copy(struct setup *setup, const char *path)
+{
+	xmlNode *root = xmlDocGetRootElement(xmlCopyDoc(setup->cib->doc, 1));
 	xmlNode *configuration = xml_find(root, NULL, "configuration");
 
 	xml_remove(root, OBSTACLES);
+	FOR_NODES (node, setup)
+		if (!is_simulated(setup, node))
+			xml_remove(root, report_format("(//node | //node_state)[@id = '%u']", node->id));
 	append(configuration, "crm_config", NO_PROBES);
 	append(configuration, "resources", DEVICE);
 	append(configuration, "rsc_defaults", STICKINESS);
@@ -91,25 +100,25 @@ static struct json_object *read_plan(const char *path)
 }
 
 /* The files are in memory, so that nothing is left behind, and a full disk does not matter. */
-static const char *path_of(struct setup *setup, int fd)
+static const char *path_of(int fd)
 {
-	return report_format(setup->report, "/proc/%d/fd/%d", (int)getpid(), fd);
+	return report_format("/proc/%d/fd/%d", (int)getpid(), fd);
 }
 
 /* `words` has room for two more. Without an output, crm_simulate would use a file in /var. */
-static struct json_object *simulate(struct setup *setup, const char **words, size_t count, int output)
+static struct json_object *simulate(const char **words, size_t count, int output)
 {
 	int graph = memfd_create("graph", MFD_CLOEXEC);
 	struct json_object *plan = NULL;
 	struct query run;
 
-	words[count++] = report_format(setup->report, "--save-output=%s", path_of(setup, output));
-	words[count++] = report_format(setup->report, "--save-dotfile=%s", path_of(setup, graph));
+	words[count++] = report_format("--save-output=%s", path_of(output));
+	words[count++] = report_format("--save-dotfile=%s", path_of(graph));
 	run = query_run(words, NULL);
 	if (run.status == 0)
-		plan = read_plan(path_of(setup, graph));
+		plan = read_plan(path_of(graph));
 	else
-		report_gap(setup->report, GAP_NO_ANSWER, "scheduler", run.why);
+		report_gap(GAP_NO_ANSWER, "scheduler", run.why);
 	query_free(&run);
 	close(graph);
 	return plan;
@@ -117,20 +126,25 @@ static struct json_object *simulate(struct setup *setup, const char **words, siz
 
 struct json_object *scheduler_start(struct setup *setup)
 {
-	const char *words[NODE_LIST_MAX + 9] = {"crm_simulate", "--simulate", "--quiet", "--quorum=true"};
+	const char *words[SCHEDULER_NODES_MAX + 8] = {"crm_simulate", "--simulate", "--quiet",
+						      "--quorum=true"};
 	size_t count = 4;
 	int copy;
 
-	if (setup->plans != NULL || setup->node_count == 0)
+	if (setup->plans != NULL || setup->own == NULL)
 		return member(setup->plans, "");
 	setup->plans = json_object_new_object();
 	setup->started_cib = memfd_create("started", MFD_CLOEXEC);
 	copy = memfd_create("copy", MFD_CLOEXEC);
-	write_copy(setup->cib, path_of(setup, copy));
-	words[count++] = report_format(setup->report, "--xml-file=%s", path_of(setup, copy));
+	write_copy(setup, path_of(copy));
+	words[count++] = report_format("--xml-file=%s", path_of(copy));
 	FOR_NODES (node, setup)
-		words[count++] = report_format(setup->report, "--node-up=%s", node->pacemaker_name);
-	(void)json_object_object_add(setup->plans, "", simulate(setup, words, count, setup->started_cib));
+		if (is_simulated(setup, node))
+			words[count++] = report_format("--node-up=%s", node->pacemaker_name);
+	if (setup->node_count > SCHEDULER_NODES_MAX)
+		report_unchecked("no-failover", "only this node and the next %d were simulated",
+				 SCHEDULER_NODES_MAX - 1);
+	(void)json_object_object_add(setup->plans, "", simulate(words, count, setup->started_cib));
 	close(copy);
 	return member(setup->plans, "");
 }
@@ -142,9 +156,9 @@ struct json_object *scheduler_react(struct setup *setup, const char *option)
 
 	if (scheduler_start(setup) == NULL || json_object_object_get_ex(setup->plans, option, NULL))
 		return member(setup->plans, option);
-	words[4] = report_format(setup->report, "--xml-file=%s", path_of(setup, setup->started_cib));
+	words[4] = report_format("--xml-file=%s", path_of(setup->started_cib));
 	output = memfd_create("output", MFD_CLOEXEC);
-	(void)json_object_object_add(setup->plans, option, simulate(setup, words, 5, output));
+	(void)json_object_object_add(setup->plans, option, simulate(words, 5, output));
 	close(output);
 	return member(setup->plans, option);
 }
@@ -156,9 +170,9 @@ void scheduler_end(struct setup *setup)
 	json_object_put(setup->plans);
 }
 
-const char *plan_action(struct setup *setup, xmlNode *resource, const char *verb, const char *node)
+const char *plan_action(xmlNode *resource, const char *verb, const char *node)
 {
-	return report_format(setup->report, "%s_%s_0 %s", xml_get(resource, "id"), verb, node);
+	return report_format("%s_%s_0 %s", xml_get(resource, "id"), verb, node);
 }
 
 const char *plan_node(struct setup *setup, struct json_object *plan, xmlNode *resource, const char *verb,
@@ -166,7 +180,7 @@ const char *plan_node(struct setup *setup, struct json_object *plan, xmlNode *re
 {
 	FOR_NODES (node, setup)
 		if (strcmp(node->pacemaker_name, except) != 0 &&
-		    member(plan, plan_action(setup, resource, verb, node->pacemaker_name)) != NULL)
+		    member(plan, plan_action(resource, verb, node->pacemaker_name)) != NULL)
 			return node->pacemaker_name;
 	return NULL;
 }

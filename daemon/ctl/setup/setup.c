@@ -20,9 +20,8 @@ static void ask_daemon(struct setup *setup, const char *run_dir)
 		setup->status = answer.object;
 		return;
 	}
-	report_gap(setup->report, GAP_STOPPED, "daemon",
-		   report_format(setup->report,
-				 "the daemon %s, so only the options in " DEFAULTS_FILE " are known",
+	report_gap(GAP_STOPPED, "daemon",
+		   report_format("the daemon %s, so only the options in " DEFAULTS_FILE " are known",
 				 answer.is_absent ? "does not run" : "is not ready"));
 	json_object_put(answer.object);
 }
@@ -34,7 +33,7 @@ static void note_silent_disks(struct setup *setup)
 		if (disk->error != -ETIMEDOUT)
 			continue;
 		setup->has_all_disks = false;
-		report_unchecked(setup->report, "disks", "%s does not answer", disk->path);
+		report_unchecked("disks", "%s does not answer", disk->path);
 	}
 }
 
@@ -57,7 +56,7 @@ void setup_check(struct setup *setup)
 		if (!CHECKS[i].needs_cluster || (setup->has_options && !setup->is_alone))
 			CHECKS[i].check_fn(setup);
 	if (!setup->has_options)
-		report_unchecked(setup->report, "cluster", "the daemon's options are unknown");
+		report_unchecked("cluster", "the daemon's options are unknown");
 	scheduler_end(setup);
 	xml_free(setup->cib);
 	free(setup->corosync_keys);
@@ -69,7 +68,7 @@ static void check_all(struct setup *setup, const struct arguments *arguments)
 {
 	queries_begin();
 	if (!inventory_take_quietly(arguments, &setup->found)) {
-		report_gap(setup->report, GAP_NO_ANSWER, "all", "the search for disks has failed");
+		report_gap(GAP_NO_ANSWER, "all", "the search for disks has failed");
 		return;
 	}
 	note_silent_disks(setup);
@@ -82,15 +81,16 @@ static void check_all(struct setup *setup, const struct arguments *arguments)
 enum exit_status command_check_setup(const struct arguments *arguments)
 {
 	char *accepted = defaults_file_get(DEFAULTS_FILE, ACCEPT_VARIABLE);
-	struct setup setup = {.report = report_new(accepted)};
+	struct setup setup = {.status = NULL};
 	enum health health;
 
+	report_begin(accepted);
 	if (geteuid() == 0)
 		check_all(&setup, arguments);
 	else
-		report_gap(setup.report, GAP_NO_ANSWER, "all", "only root can check the setup");
-	health = report_print(setup.report, arguments->json);
-	report_free(setup.report);
+		report_gap(GAP_NO_ANSWER, "all", "only root can check the setup");
+	health = report_print(arguments->json);
+	report_end();
 	free(accepted);
 	return (enum exit_status)health;
 }

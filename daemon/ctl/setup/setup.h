@@ -23,9 +23,8 @@ struct setup_node {
 	uint32_t votes;
 };
 
-/* Texts belong to the report or the status. */
+/* Texts belong to the report, the status or the CIB. */
 struct setup {
-	struct report *report;
 	struct json_object *status; /* of the daemon; NULL: it does not answer */
 	struct found_disks found;
 	bool has_all_disks; /* each one has answered the search */

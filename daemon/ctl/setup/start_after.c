@@ -7,25 +7,18 @@
 
 #define CODE "start-after"
 
-static void check_forecast(struct report *report, const char *name, struct json_object *forecast)
+static void check_forecast(const char *name, struct json_object *forecast)
 {
 	const char *cause = member_text(forecast, "cause");
 
 	/* A missing leg has a finding of its own. */
 	if (forecast == NULL || member_flag(forecast, "possible") || strcmp(cause, "legs") == 0)
 		return;
-	report_add(
-	    report,
-	    (struct finding){
-		.code = CODE,
-		.severity = HEALTH_WARNING,
-		.subject = name,
-		.text = report_format(report, "%s: %s", name, member_text(forecast, "text")),
-		.consequence =
-		    "if a disk does not return from a power cut, the mirror waits for an administrator",
-		.help = member_text(forecast, "help"),
-		.is_passing = strcmp(cause, "no-answer") == 0 || strcmp(cause, "no-record") == 0,
-	    });
+	report_add(CODE, HEALTH_WARNING, name, report_format("%s: %s", name, member_text(forecast, "text")),
+		   "if a disk does not return from a power cut, the mirror waits for an administrator",
+		   member_text(forecast, "help"));
+	if (strcmp(cause, "no-answer") == 0 || strcmp(cause, "no-record") == 0)
+		report_mark_passing();
 }
 
 void check_start_after(struct setup *setup)
@@ -35,11 +28,10 @@ void check_start_after(struct setup *setup)
 	for (size_t i = 0; i < array_count(mirrors); i++) {
 		struct json_object *mirror = json_object_array_get_idx(mirrors, i);
 
-		check_forecast(setup->report, member_text(mirror, "name"), member(mirror, "safe_start"));
+		check_forecast(member_text(mirror, "name"), member(mirror, "safe_start"));
 	}
 	FOR_FOUND_MIRRORS (mirror, &setup->found)
 		if (mirror->current->label.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
 		    member(status_mirror(setup->status, mirror->uuid), "safe_start") == NULL)
-			report_unchecked(setup->report, CODE, "%s: only a daemon that has it active can tell",
-					 mirror->word);
+			report_unchecked(CODE, "%s: only a daemon that has it active can tell", mirror->word);
 }

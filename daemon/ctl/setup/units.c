@@ -8,71 +8,57 @@
 #include "daemon/ctl/setup/query.h"
 
 /* The exit status does not tell: in a chroot, it is 0 for is-active. */
-bool unit_is(struct report *report, const char *question, const char *unit, const char *beginning,
-	     bool if_unknown)
+bool unit_is(const char *question, const char *unit, const char *beginning, bool if_unknown)
 {
 	struct query answer = QUERY("systemctl", question, unit);
 	bool matches = after_prefix(answer.output, beginning) != NULL;
 
 	if (answer.status == QUERY_NO_ANSWER) {
-		report_unchecked(report, "systemd", "%s: %s", unit, answer.why);
+		report_unchecked("systemd", "%s: %s", unit, answer.why);
 		matches = if_unknown;
 	}
 	query_free(&answer);
 	return matches;
 }
 
-static void check_unit(struct report *report, const char *name, const char *instance)
+static void check_unit(const char *name, const char *instance)
 {
-	const char *unit = report_format(report, "mirrorlog@%s.service", instance), *help;
+	const char *unit = report_format("mirrorlog@%s.service", instance), *help;
 
-	if (unit_is(report, "is-enabled", unit, "enabled", false))
-		help = report_format(report, "systemctl disable %s", shell_word(unit, "UNIT").text);
-	else if (unit_is(report, "is-active", unit, "activ", false)) /* also "activating" */
-		help = report_format(report, "%s && systemctl stop %s && %s",
+	if (unit_is("is-enabled", unit, "enabled", false))
+		help = report_format("systemctl disable %s", shell_word(unit, "UNIT").text);
+	else if (unit_is("is-active", unit, "activ", false)) /* also "activating" */
+		help = report_format("%s && systemctl stop %s && %s",
 				     advise("pcs node standby --wait", "crm --wait node standby"),
 				     shell_word(unit, "UNIT").text,
 				     advise("pcs node unstandby", "crm node online"));
 	else
 		return;
-	report_add(
-	    report,
-	    (struct finding){
-		.code = "managed-twice",
-		.severity = HEALTH_CRITICAL,
-		.subject = name,
-		.text = report_format(report, "both Pacemaker and systemd manage the mirror %s", name),
-		.consequence =
-		    "systemd activates and deactivates it without Pacemaker, which can get the node fenced",
-		.help = help,
-	    });
+	report_add("managed-twice", HEALTH_CRITICAL, name,
+		   report_format("both Pacemaker and systemd manage the mirror %s", name),
+		   "systemd activates and deactivates it without Pacemaker, which can get the node fenced",
+		   help);
 }
 
 /* A unit works with the plain word and with the escaped one. systemctl escapes all but hyphens itself. */
-void check_mirror_units(struct report *report, const char *name, const char *word)
+void check_mirror_units(const char *name, const char *word)
 {
 	struct query escaped;
 
-	check_unit(report, name, word);
+	check_unit(name, word);
 	if (strchr(word, '-') == NULL)
 		return;
 	escaped = QUERY("systemd-escape", "--", word);
 	if (escaped.status == 0)
-		check_unit(report, name, escaped.output);
+		check_unit(name, escaped.output);
 	query_free(&escaped);
 }
 
-void check_service_unit(struct report *report, const char *unit)
+void check_service_unit(const char *unit)
 {
-	if (unit_is(report, "is-enabled", unit, "enabled", false))
-		report_add(report,
-			   (struct finding){
-			       .code = "managed-twice",
-			       .severity = HEALTH_WARNING,
-			       .subject = unit,
-			       .text = report_format(report, "both Pacemaker and systemd start %s", unit),
-			       .consequence = "each node starts it at boot, without the mirror",
-			       .help = report_format(report, "systemctl disable %s",
-						     shell_word(unit, "UNIT").text),
-			   });
+	if (unit_is("is-enabled", unit, "enabled", false))
+		report_add("managed-twice", HEALTH_WARNING, unit,
+			   report_format("both Pacemaker and systemd start %s", unit),
+			   "each node starts it at boot, without the mirror",
+			   report_format("systemctl disable %s", shell_word(unit, "UNIT").text));
 }

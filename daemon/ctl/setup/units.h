@@ -6,11 +6,10 @@
 #include "daemon/ctl/setup/setup.h"
 
 /* Whether the answer of systemctl begins like this. */
-bool unit_is(struct report *report, const char *question, const char *unit, const char *beginning,
-	     bool if_unknown);
+bool unit_is(const char *question, const char *unit, const char *beginning, bool if_unknown);
 
 /* `word` is the mirror's name or UUID. */
-void check_mirror_units(struct report *report, const char *name, const char *word);
-void check_service_unit(struct report *report, const char *unit);
+void check_mirror_units(const char *name, const char *word);
+void check_service_unit(const char *unit);
 
 #endif
