@@ -80,6 +80,17 @@ static void note_no_cib(struct setup *setup, const struct query *cib)
 		report_unchecked("pacemaker", "Pacemaker does not run");
 }
 
+static void check_left_running(struct setup *setup)
+{
+	FOR_FOUND_MIRRORS (mirror, &setup->found)
+		if (mirror->is_mapped && unit_is("is-active", "sbd.service", "active", false))
+			report_add(
+			    "pacemaker-fencing", HEALTH_CRITICAL, "sbd",
+			    report_format("%s is active, but without Pacemaker SBD does not reset this node",
+					  mirror->word),
+			    FALSE_DEATH_CONSEQUENCE, "systemctl start pacemaker");
+}
+
 static void read_cib(struct setup *setup)
 {
 	struct query cib = QUERY("cibadmin", "--query");
@@ -97,6 +108,8 @@ static void read_cib(struct setup *setup)
 void check_pacemaker(struct setup *setup)
 {
 	read_cib(setup);
+	if (setup->lacks_pacemaker)
+		check_left_running(setup);
 	if (setup->cib == NULL)
 		return;
 	read_names(setup);
