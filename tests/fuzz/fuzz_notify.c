@@ -103,10 +103,10 @@ static void check_survey(const struct channel *channel, struct json_object *surv
 	{
 		FUZZ_CHECK(output_is_printable(member_text(each.val, "text")));
 	}
-	(void)problems_update(problems, survey, true);
-	FUZZ_CHECK(!problems_update(problems, survey, true));
+	(void)problems_update(state, survey, true);
+	FUZZ_CHECK(!problems_update(state, survey, true));
 	(void)report(channel, problems);
-	FUZZ_CHECK(!problems_update(problems, survey, false) && !report(channel, problems));
+	FUZZ_CHECK(!problems_update(state, survey, false) && !report(channel, problems));
 	json_object_put(state);
 	json_object_put(survey);
 }
