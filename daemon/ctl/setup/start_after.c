@@ -14,6 +14,13 @@ static void check_forecast(const char *name, struct json_object *forecast)
 	/* A missing leg has a finding of its own. */
 	if (forecast == NULL || member_flag(forecast, "possible") || strcmp(cause, "legs") == 0)
 		return;
+	if (strcmp(cause, "off") == 0) {
+		report_unchecked(CODE,
+				 "whether %s lacks --start-after on purpose. With a disk missing, it starts "
+				 "only by command",
+				 name);
+		return;
+	}
 	report_add(CODE, HEALTH_WARNING, name, report_format("%s: %s", name, member_text(forecast, "text")),
 		   "if a disk does not return from a power cut, the mirror waits for an administrator",
 		   member_text(forecast, "help"));
