@@ -14,9 +14,11 @@
 /* Shared between a worker and its parent. */
 struct progress {
 	uint64_t seed, done, steps, failed;
-	uint64_t failures[FAILURE_CLASSES];
+	struct seed_result result; /* of that seed */
+	struct scope_counts {
+		uint64_t seeds, faults, failures[FAILURE_CLASSES], excused_seeds[SEEDS_EXCUSES_MAX];
+	} scopes[SCOPES];
 	uint64_t reached[SEEDS_SITUATIONS_MAX], crossed[SEEDS_CROSSINGS_MAX];
-	uint64_t excuse_uses[SEEDS_EXCUSES_MAX], excused_seeds[SEEDS_EXCUSES_MAX];
 };
 
 const char *failure_class_name(enum failure_class which)
@@ -32,7 +34,7 @@ const char *failure_class_name(enum failure_class which)
 static void count_failure(struct progress *progress, enum failure_class which)
 {
 	progress->failed++;
-	progress->failures[which]++;
+	progress->scopes[progress->result.scope].failures[which]++;
 }
 
 static double now_seconds(void)
@@ -53,21 +55,22 @@ static pid_t worker_start(const struct seeds *seeds, struct progress *progress)
 	if (pid)
 		return pid;
 	for (; progress->seed <= seeds->last; progress->seed += seeds->jobs) {
-		struct seed_result result = {0};
+		struct seed_result *result = &progress->result;
 
-		if (!seeds->run(seeds->context, progress->seed, &result))
-			count_failure(progress, result.failure);
+		*result = (struct seed_result){0};
+		if (!seeds->run(seeds->context, progress->seed, result))
+			count_failure(progress, result->failure);
 		fflush(stdout);
 		progress->done++;
-		progress->steps += result.steps;
+		progress->steps += result->steps;
+		progress->scopes[result->scope].seeds++;
+		progress->scopes[result->scope].faults += result->faults;
 		for (unsigned i = 0; i < SEEDS_SITUATIONS_MAX; i++)
-			progress->reached[i] += result.reached[i];
+			progress->reached[i] += result->reached[i];
 		for (unsigned i = 0; i < seeds->crossing_count; i++)
-			progress->crossed[i] += result.crossings >> i & 1;
-		for (unsigned i = 0; i < seeds->excuse_count; i++) {
-			progress->excuse_uses[i] += result.excuses[i];
-			progress->excused_seeds[i] += result.excuses[i] > 0;
-		}
+			progress->crossed[i] += result->crossings >> i & 1;
+		for (unsigned i = 0; i < seeds->excuse_count; i++)
+			progress->scopes[result->scope].excused_seeds[i] += result->excuses[i] > 0;
 		if (progress->failed && seeds->fail_fast)
 			break;
 	}
@@ -82,6 +85,7 @@ static bool worker_crashed(const struct seeds *seeds, struct progress *progress,
 	       WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
 	count_failure(progress, FAILURE_OTHER);
 	progress->done++;
+	progress->scopes[progress->result.scope].seeds++;
 	progress->seed += seeds->jobs;
 	return !seeds->fail_fast && progress->seed <= seeds->last;
 }
@@ -110,35 +114,56 @@ static void print_crossings(const struct seeds *seeds, const struct progress *pr
 	}
 }
 
+static struct scope_counts sum_scope(const struct seeds *seeds, const struct progress *progress,
+				     enum fault_scope scope)
+{
+	struct scope_counts sum = {0};
+
+	for (unsigned job = 0; job < seeds->jobs; job++) {
+		const struct scope_counts *counts = &progress[job].scopes[scope];
+
+		sum.seeds += counts->seeds;
+		sum.faults += counts->faults;
+		for (unsigned i = 0; i < FAILURE_CLASSES; i++)
+			sum.failures[i] += counts->failures[i];
+		for (unsigned i = 0; i < seeds->excuse_count; i++)
+			sum.excused_seeds[i] += counts->excused_seeds[i];
+	}
+	return sum;
+}
+
 static void print_excuses(const struct seeds *seeds, const struct progress *progress)
 {
-	if (seeds->excuse_count > 0)
-		printf("%-20s %9s %7s\n", "excuse", "uses", "seeds");
+	if (seeds->excuse_count == 0)
+		return;
+	printf("%-20s", "seeds with excuse");
+	for (enum fault_scope scope = 0; scope < SCOPES; scope++)
+		printf(" %12s", scope_name(scope));
+	putchar('\n');
 	for (unsigned i = 0; i < seeds->excuse_count; i++) {
-		uint64_t uses = 0, excused = 0;
-
-		for (unsigned job = 0; job < seeds->jobs; job++) {
-			uses += progress[job].excuse_uses[i];
-			excused += progress[job].excused_seeds[i];
-		}
-		printf("%-20s %9" PRIu64 " %7" PRIu64 "  %s\n", seeds->excuses[i].name, uses, excused,
-		       seeds->excuses[i].text);
+		printf("%-20s", seeds->excuses[i].name);
+		for (enum fault_scope scope = 0; scope < SCOPES; scope++)
+			printf(" %12" PRIu64, sum_scope(seeds, progress, scope).excused_seeds[i]);
+		printf("  %s\n", seeds->excuses[i].text);
 	}
 }
 
-static void print_failures(const struct seeds *seeds, const struct progress *progress)
+static void print_scopes(const struct seeds *seeds, const struct progress *progress)
 {
 	static const enum failure_class order[FAILURE_CLASSES] = {FAILURE_DATA, FAILURE_HANG, FAILURE_STATUS,
 								  FAILURE_OTHER};
 
-	for (unsigned i = 0; i < FAILURE_CLASSES; i++) {
-		uint64_t count = 0;
+	for (enum fault_scope scope = 0; scope < SCOPES; scope++) {
+		struct scope_counts sum = sum_scope(seeds, progress, scope);
 
-		for (unsigned job = 0; job < seeds->jobs; job++)
-			count += progress[job].failures[order[i]];
-		printf("%s%s %" PRIu64, i == 0 ? " (" : ", ", failure_class_name(order[i]), count);
+		if (sum.seeds == 0)
+			continue;
+		printf("%s: %" PRIu64 " seeds, %" PRIu64 " faults", scope_name(scope), sum.seeds, sum.faults);
+		for (unsigned i = 0; i < FAILURE_CLASSES; i++)
+			printf("%s %s %" PRIu64, i == 0 ? ";" : ",", failure_class_name(order[i]),
+			       sum.failures[order[i]]);
+		putchar('\n');
 	}
-	puts(")");
 }
 
 int seeds_run(const struct seeds *seeds)
@@ -178,11 +203,11 @@ int seeds_run(const struct seeds *seeds)
 	}
 	print_excuses(seeds, progress);
 	print_crossings(seeds, progress);
+	print_scopes(seeds, progress);
 	printf("%" PRIu64 " seeds, ", done);
 	print_situations(seeds, progress);
-	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed", steps,
+	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", steps,
 	       (double)steps / (now_seconds() - start), failed);
-	print_failures(seeds, progress);
 	munmap(progress, seeds->jobs * sizeof(*progress));
 	return failed ? 1 : 0;
 }

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "tests/sim/fault_log.h"
+
 #define SEEDS_JOBS_MAX	     64
 #define SEEDS_SITUATIONS_MAX 6
 #define SEEDS_CROSSINGS_MAX  32
@@ -27,8 +29,9 @@ enum failure_class {
 const char *failure_class_name(enum failure_class which);
 
 struct seed_result {
+	enum fault_scope scope;	    /* set it first: a crash is counted there too */
 	enum failure_class failure; /* if the seed has failed */
-	uint64_t steps;
+	uint64_t steps, faults;
 	bool reached[SEEDS_SITUATIONS_MAX];
 	uint32_t crossings;		     /* by bit */
 	uint64_t excuses[SEEDS_EXCUSES_MAX]; /* how often each was used */
