@@ -7,6 +7,7 @@
 
 #include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
@@ -301,7 +302,8 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 		unsigned leg = truth_random_leg(sim, mirror);
 		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
-		if (!disk || !fault_must_stay(sim, disk))
+		if ((!disk || !fault_must_stay(sim, disk)) &&
+		    model_admits_stop(sim, "fail", mask_of(number), disk))
 			admin_change(sim, number, mirror, superblock_number_of(truth_label(sim, mirror), leg),
 				     LEG_OUT);
 		break;
@@ -321,7 +323,7 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 static void reshape(struct sim *sim, unsigned node, unsigned mirror)
 {
 	if (!sim->options.legs || sim->settling || !(sim->options.faults & 1u << FAULT_LIFE) ||
-	    !sim_chance(sim, sim->restless ? 40 : 20))
+	    !sim_chance(sim, sim->restless ? 40 : 20) || !model_admits_leg_command(sim))
 		return;
 	do {
 		unsigned leg = truth_random_leg(sim, mirror), choice = (unsigned)sim_below(sim, 10);

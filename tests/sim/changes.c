@@ -3,6 +3,7 @@
 #include "tests/sim/changes.h"
 
 #include "tests/sim/machines.h"
+#include "tests/sim/model.h"
 
 #define POLL_NS	    (500 * MS)
 #define PATIENCE_NS (30 * SECOND)
@@ -117,7 +118,8 @@ static bool wait_long(struct sim *sim)
 {
 	unsigned number = (unsigned)sim_between(sim, 1, sim->node_count);
 
-	if (sim->nodes[number].core != NULL && !sim->settling && sim_chance(sim, 10)) {
+	if (sim->nodes[number].core != NULL && !sim->settling && sim_chance(sim, 10) &&
+	    model_admits_stop(sim, "kill", mask_of(number), NULL)) {
 		host_daemon_kill(sim, number);
 		sim_plan(sim, SIM_DAEMON_START, number, sim_between(sim, 10 * MS, SECOND));
 	}
@@ -265,7 +267,7 @@ static bool lose_leg(struct sim *sim)
 {
 	const struct sim_disk *disk = truth_disk(sim, 0, truth_random_leg(sim, 0));
 
-	if (disk != NULL) {
+	if (disk != NULL && model_admits_stop(sim, "disk", EVERY_NODE, disk)) {
 		sim->changes.lost_disks = 1U << disk->number;
 		fault_disk(sim, disk->number, EVERY_NODE);
 	}
@@ -282,7 +284,7 @@ static bool maybe_fail_leg(struct sim *sim)
 {
 	node_mask_t machines = machines_of(sim, CLUSTER_HOME);
 
-	if (machines != 0 && sim_chance(sim, 40))
+	if (machines != 0 && sim_chance(sim, 40) && model_admits_stop(sim, "fail", 0, NULL))
 		admin_change(sim, draw(sim, machines), 0, (unsigned)sim_below(sim, truth_leg_count(sim, 0)),
 			     LEG_OUT);
 	return true;
@@ -330,6 +332,20 @@ static const struct {
       await_write}},
 };
 
+/* A change that is still refused when the other faults have ended is dropped. */
+static bool is_admitted(struct sim *sim)
+{
+	struct changes *changes = &sim->changes;
+	bool (*first)(struct sim *) = KINDS[changes->kind].steps[0];
+
+	if (first == cut_off || first == share_disks
+		? model_awaits_lie(sim, FAULT_MISTAKE, changes->subject, NULL)
+		: model_admits_stop(sim, CHANGE_NAMES[changes->kind], mask_of(changes->subject), NULL))
+		return true;
+	changes->remaining -= sim->settling && sim_chance(sim, 10);
+	return false;
+}
+
 static bool begin(struct sim *sim)
 {
 	struct changes *changes = &sim->changes;
@@ -350,6 +366,8 @@ static bool begin(struct sim *sim)
 	}
 	changes->kind = draw(sim, kinds);
 	changes->subject = draw(sim, nodes);
+	if (!is_admitted(sim))
+		return false;
 	sim_trace(sim, changes->subject, "machine: the change `%s` begins", CHANGE_NAMES[changes->kind]);
 	return true;
 }

@@ -20,6 +20,7 @@
 #include "tests/sim/causes.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
@@ -567,6 +568,31 @@ static bool is_in_force(const struct truth *truth, node_id_t node, const struct 
 	       (on_source->state != SLOT_EMPTY && on_source->life == header->life);
 }
 
+static bool has_unclean_slot(const struct truth *truth, bool counts_dead_nodes)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
+			const struct slot_header *header = disk_header(truth->disks[leg], node);
+
+			if (!is_in_force(truth, node, header))
+				continue;
+			if (header->reconnect_open || header->lock.count ||
+			    has_resync_bits(truth, truth->disks[leg], node) ||
+			    (counts_dead_nodes && header->state == SLOT_IN_USE &&
+			     machines_running(truth->sim, header->boot) == 0))
+				return true;
+		}
+	return false;
+}
+
+bool check_needs_resync(struct sim *sim, unsigned mirror)
+{
+	const struct truth truth = truth_of(sim, mirror);
+
+	return superblock_rebuilding(truth.label) != 0 || truth.disks[truth.label->source] == NULL ||
+	       has_unclean_slot(&truth, true);
+}
+
 static const char *mirror_trouble(const struct truth *truth)
 {
 	if (truth->label->proposal.wanted || superblock_in_sync(truth->label) != truth->label->listed)
@@ -578,16 +604,8 @@ static const char *mirror_trouble(const struct truth *truth)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(truth->label->listed, leg) && truth->disks[leg] == NULL)
 			return WRONG_DISK;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
-			const struct slot_header *header = disk_header(truth->disks[leg], node);
-
-			if (!is_in_force(truth, node, header))
-				continue;
-			if (header->reconnect_open || header->lock.count ||
-			    has_resync_bits(truth, truth->disks[leg], node))
-				return "is not clean";
-		}
+	if (has_unclean_slot(truth, false))
+		return "is not clean";
 	for (unsigned watched = 0; watched < truth->mirror->watched_count; watched++)
 		if (holds_for_a_pair(truth, watched, pair_differs))
 			return LEGS_DIFFER;
@@ -627,10 +645,13 @@ static void check_well(struct sim *sim)
 	if (trouble)
 		sim->well_since_ns = sim->now_ns;
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
-		if (!sim_has_faults_in_force(sim) &&
-		    sim->now_ns >= sim->well_since_ns + slow_legs_time_ns(sim, FOLLOW_REQUESTS))
+		if (sim_has_faults_in_force(sim) ||
+		    sim->now_ns < sim->well_since_ns + slow_legs_time_ns(sim, FOLLOW_REQUESTS))
+			return;
+		if (model_admits_stop(sim, lasting_name(sim->options.lasting), 0, NULL)) {
 			lasting_begin(sim);
-		return;
+			return;
+		}
 	}
 	sim->finished = !trouble;
 	if (sim->finished)
@@ -648,6 +669,7 @@ void check_look(struct sim *sim)
 		availability_look(sim, i);
 		move_pause_look(sim, i);
 	}
+	model_look(sim);
 	alarm_look(sim);
 	advice_look(sim);
 	if (sim->options.sites || sim->options.spread)

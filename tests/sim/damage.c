@@ -2,6 +2,8 @@
 /* The fault `damage`: a block changes silently on one leg. And the administrators who find and repair that, as the manual says. */
 #include "tests/sim/damage.h"
 
+#include "tests/sim/model.h"
+
 #include <string.h>
 
 #define DAMAGED_BLOCKS_MAX 2 /* of a mirror, so that a small one keeps blocks for its writers */
@@ -31,7 +33,7 @@ static bool is_damaged(const struct sim *sim, unsigned mirror, const struct supe
 	return false;
 }
 
-static unsigned damaged_blocks(struct sim *sim, unsigned mirror)
+unsigned damage_count_blocks(struct sim *sim, unsigned mirror)
 {
 	unsigned count = 0;
 
@@ -51,7 +53,8 @@ static void strike(struct sim *sim, unsigned mirror)
 	if (truth_is_in_sync(label, leg, disk) && leg_set_count(superblock_in_sync(label)) > 1 &&
 	    sim->mirrors[mirror].watched[at / SIM_BLOCKS] < superblock_regions(label) &&
 	    sim->mirrors[mirror].differences[at].stage == DIFFERENCE_NONE &&
-	    !sim->mirrors[mirror].expected[at / SIM_BLOCKS][at % SIM_BLOCKS].locked)
+	    !sim->mirrors[mirror].expected[at / SIM_BLOCKS][at % SIM_BLOCKS].locked &&
+	    model_awaits_lie(sim, FAULT_DAMAGE, 0, disk))
 		damage(sim, disk, at, sim_between(sim, SECOND, 300 * SECOND));
 }
 
@@ -146,7 +149,7 @@ static void change_disk(struct sim *sim, unsigned node, unsigned mirror)
 	unsigned leg = sim_chance(sim, 50) ? label->source : truth_random_leg(sim, mirror);
 	const struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
-	if (disk != NULL && fault_must_stay(sim, disk))
+	if ((disk != NULL && fault_must_stay(sim, disk)) || !model_admits_leg_command(sim))
 		return;
 	if (sim_chance(sim, 30))
 		(void)tool_start(sim, node, mirror, 0, TOOL_ADD, 0);
@@ -194,7 +197,7 @@ void damage_look(struct sim *sim)
 		release_repaired_blocks(sim, mirror);
 		if (!strikes)
 			continue;
-		unsigned count = damaged_blocks(sim, mirror);
+		unsigned count = damage_count_blocks(sim, mirror);
 		unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
 
 		if (count < DAMAGED_BLOCKS_MAX && sim_chance(sim, count == 0 ? 60 : 5))

@@ -38,7 +38,8 @@ extern const char *const CROSSING_NAMES[CROSSINGS];
 /* damage.c */
 void damage_look(struct sim *sim);
 bool damage_is_left_alone(const struct sim *sim, unsigned mirror, unsigned watched,
-			  unsigned block); /* by writers */
+			  unsigned block);			/* by writers */
+unsigned damage_count_blocks(struct sim *sim, unsigned mirror); /* of legs in sync */
 bool damage_is_verifying(const struct sim *sim, unsigned node, unsigned mirror);
 bool damage_verbs_run(struct sim *sim, const char *verb, unsigned first, unsigned second);
 

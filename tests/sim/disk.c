@@ -14,6 +14,7 @@
 #include "tests/sim/causes.h"
 #include "tests/sim/areas.h"
 #include "tests/sim/damage.h"
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
@@ -281,10 +282,14 @@ static int note_error(struct sim *sim, struct sim_disk *disk, unsigned node, int
 /* Returns 0 or -EIO: what the cache had may be lost then. `daemon` is the one that can learn the result. */
 static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node, uint64_t daemon)
 {
-	bool fails = disk_is_broken(disk, node) || disk->unflushable >> node & 1;
 	bool loses = disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1;
+	bool fails;
 
-	fails |= disk->flush_fails_once >> node & 1;
+	if (loses && !model_admits_cache_loss(sim, disk)) {
+		disk->unflushable &= ~mask_of(node);
+		loses = false;
+	}
+	fails = disk_is_broken(disk, node) || (disk->unflushable | disk->flush_fails_once) >> node & 1;
 	disk->flush_fails_once &= ~mask_of(node);
 	if (fails)
 		disk->flush_error_ns = sim->now_ns;
@@ -1265,6 +1270,15 @@ static int meet_bad_block(struct sim_disk *disk, struct disk_io *io)
 		io->salvaged = true;
 	}
 	return error;
+}
+
+bool disk_event_reads(const struct sim_event *event)
+{
+	const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
+
+	if (event->type == SIM_LEG)
+		return ((const struct kernel_io *)event->data)->type == KERNEL_LEG_READ;
+	return io->type == EFFECT_READ;
 }
 
 void disk_io_event(struct sim *sim, const struct sim_event *event)

@@ -86,8 +86,42 @@ const struct seed_excuse *excuse_find(const char *name)
 	return NULL;
 }
 
+/* The exceptions that protocol/GUARANTEES states are all that a run inside the model may need. */
+static bool is_stated(enum excuse which, enum fault_scope scope)
+{
+	switch (which) {
+	case EXCUSE_MISTAKE:
+	case EXCUSE_MISLED_RESYNC:
+	case EXCUSE_WRONG_SOURCE:
+	case EXCUSE_EPOCH_REUSED:
+	case EXCUSE_RECONNECT:
+	case EXCUSE_CACHE_LOSS:
+	case EXCUSE_CACHE_DIFFERENCE:
+	case EXCUSE_CACHE_FLUSHED:
+	case EXCUSE_SILENT_INTERRUPTED:
+	case EXCUSE_SILENT_UNREADABLE:
+	case EXCUSE_SILENT_COPIED:
+	case EXCUSE_SILENT_MASKED:
+	case EXCUSE_LATE_WRITE:
+	case EXCUSE_DIFFERENCE_BAD_DISK:
+	case EXCUSE_DIFFERENCE_LEG_LOST:
+	case EXCUSE_DIFFERENCE_HIDDEN_TIE:
+	case EXCUSE_END_NO_LEG:
+	case EXCUSE_END_HIDDEN:
+	case EXCUSE_END_UNPROVEN:
+	case EXCUSE_END_CLONE:
+	case EXCUSE_END_FORMER_DISKS:
+	case EXCUSE_END_DEGRADED: return scope == SCOPE_UNRESTRICTED;
+	case EXCUSE_INHERITED_ERROR:
+	case EXCUSE_JOINING_LEG: return scope != SCOPE_TWO_FAULTS;
+	default: return true;
+	}
+}
+
 void excuse_count(struct sim *sim, enum excuse which)
 {
+	if (!is_stated(which, sim->options.scope) && !sim->is_trial)
+		sim_fail(sim, 0, "inside the fault model: %s", EXCUSE_TABLE[which].text);
 	if (sim->options.forbidden == &EXCUSE_TABLE[which] && !sim->is_trial)
 		sim_fail(sim, 0, "forbidden excuse: %s", EXCUSE_TABLE[which].text);
 	if (sim->excuses[which]++ == 0)

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -87,9 +88,41 @@ void fault_start(struct sim *sim)
 
 /* --- daemons, nodes, the network --- */
 
+static bool admits(struct sim *sim, enum fault_kind kind, node_mask_t nodes, const struct sim_disk *disk)
+{
+	return model_admits_stop(sim, names[kind], nodes, disk);
+}
+
+void fault_lose_socket(struct sim *sim, unsigned node)
+{
+	sim->socket_kept = false;
+	host_daemon_kill(sim, node);
+	sim->socket_kept = true;
+}
+
+static void restart_later(struct sim *sim, unsigned node)
+{
+	sim_plan(sim, SIM_DAEMON_START, node, sim_between(sim, 10 * MS, sim_chance(sim, 50) ? SECOND : 20 * SECOND));
+}
+
+/* Within the model, only these kills lose the socket. In an unrestricted run, all or none do. */
+static void socket_lose(struct sim *sim, unsigned node)
+{
+	if (!sim->nodes[node].core || !model_awaits_lie(sim, FAULT_SOCKET, node, NULL))
+		return;
+	fault_lose_socket(sim, node);
+	restart_later(sim, node);
+}
+
 static void daemon_kill(struct sim *sim, unsigned node)
 {
-	if (!sim->nodes[node].core)
+	if (model_is_restricted(sim) && is_enabled(sim, FAULT_SOCKET) && sim_chance(sim, 30)) {
+		socket_lose(sim, node);
+		return;
+	}
+	if (!sim->nodes[node].core ||
+	    !(sim->socket_kept ? admits(sim, FAULT_KILL, mask_of(node), NULL)
+			       : model_admits_lie(sim, FAULT_SOCKET, node, NULL)))
 		return;
 	if (sim_chance(sim, 25)) {
 		sim->nodes[node].kill_at_io = true;
@@ -99,8 +132,7 @@ static void daemon_kill(struct sim *sim, unsigned node)
 		if (sim_chance(sim, 60))
 			tables_hand_over(sim, node);
 		host_daemon_kill(sim, node);
-		sim_plan(sim, SIM_DAEMON_START, node,
-			 sim_between(sim, 10 * MS, sim_chance(sim, 50) ? SECOND : 20 * SECOND));
+		restart_later(sim, node);
 	}
 }
 
@@ -108,7 +140,7 @@ static void daemon_pause(struct sim *sim, unsigned node)
 {
 	uint64_t ns = sim_between(sim, MS, sim_chance(sim, 30) ? 40 * SECOND : SECOND);
 
-	if (!sim->nodes[node].core)
+	if (!sim->nodes[node].core || !admits(sim, FAULT_PAUSE, mask_of(node), NULL))
 		return;
 	sim_trace(sim, node, "the daemon stands still for %.3f s", (double)ns / 1e9);
 	/* What waits for the end of a longer pause must not be overtaken. */
@@ -135,7 +167,8 @@ void fault_split(struct sim *sim, node_mask_t nodes)
 
 static void corosync_restart(struct sim *sim, unsigned node)
 {
-	if (!sim->nodes[node].up || !sim->nodes[node].corosync_up)
+	if (!sim->nodes[node].up || !sim->nodes[node].corosync_up ||
+	    !admits(sim, FAULT_COROSYNC, mask_of(node), NULL))
 		return;
 	sim_trace(sim, node, "corosync stops");
 	group_stop(sim, node);
@@ -211,7 +244,8 @@ static void disk_break(struct sim *sim, unsigned node, struct sim_disk *disk, bo
 {
 	node_mask_t nodes = choose_nodes(sim, node);
 
-	if (fault_must_stay(sim, disk))
+	if (fault_must_stay(sim, disk) ||
+	    !(loses_cache ? model_awaits_lie(sim, FAULT_CACHE, 0, disk) : admits(sim, FAULT_DISK, nodes, disk)))
 		return;
 	if (loses_cache || sim_chance(sim, 10)) {
 		flushes_break(sim, disk, nodes, loses_cache);
@@ -230,10 +264,14 @@ static void disk_break(struct sim *sim, unsigned node, struct sim_disk *disk, bo
 static void disk_hang(struct sim *sim, unsigned node, struct sim_disk *disk)
 {
 	uint64_t duration_ns = sim_between(sim, SECOND, 25 * SECOND);
+	node_mask_t nodes;
 
 	if (disk->hung_until_ns > sim->now_ns || fault_must_stay(sim, disk))
 		return;
-	disk->hung = choose_nodes(sim, node);
+	nodes = choose_nodes(sim, node);
+	if (!admits(sim, FAULT_HANG, nodes, disk))
+		return;
+	disk->hung = nodes;
 	disk->hung_until_ns = sim->now_ns + duration_ns;
 	disk->no_multipath = sim_chance(sim, 40);
 	sim_trace(sim, 0, "disk %u hangs for %.3f s (nodes %x)%s", disk->number, (double)duration_ns / 1e9,
@@ -249,6 +287,8 @@ static void writes_slow_down(struct sim *sim, unsigned node)
 {
 	node_mask_t nodes = choose_nodes(sim, node);
 
+	if (!admits(sim, FAULT_SLOW, nodes, NULL))
+		return;
 	for (struct sim_node *slow = &sim->nodes[1]; slow <= &sim->nodes[sim->node_count]; slow++)
 		if (nodes >> slow->id & 1)
 			*(sim_chance(sim, 70) ? &slow->slow_superblock_ns
@@ -269,21 +309,29 @@ static bool is_readable_elsewhere(struct sim *sim, const struct sim_disk *disk, 
 }
 
 /* Never on all legs in sync: what none has is lost. */
+bool fault_can_break_sector(struct sim *sim, const struct sim_disk *disk, unsigned watched)
+{
+	return truth_state_of(truth_label(sim, disk->mirror), disk) == LEG_GOOD &&
+	       is_readable_elsewhere(sim, disk, watched) && !fault_must_stay(sim, disk);
+}
+
+void fault_break_sector(struct sim *sim, struct sim_disk *disk, unsigned watched)
+{
+	disk->blocks[watched][0].unreadable = disk->troubled = true;
+	/* A write of a dead node that was read there, and had reached no other leg, is lost with it. */
+	sim->mirrors[disk->mirror].expected[watched][0].seen_on = 0;
+	sim_trace(sim, 0, "disk %u: region %u has a block that cannot be read", disk->number,
+		  sim->mirrors[disk->mirror].watched[watched]);
+}
+
 static void sector_break(struct sim *sim)
 {
 	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count), leg = truth_random_leg(sim, mirror);
 	unsigned watched = (unsigned)sim_below(sim, sim->mirrors[mirror].watched_count);
 	struct sim_disk *disk = truth_disk(sim, mirror, leg);
-	const struct superblock *label = truth_label(sim, mirror);
 
-	if (!disk || label->legs[leg].state != LEG_GOOD || !is_readable_elsewhere(sim, disk, watched) ||
-	    fault_must_stay(sim, disk))
-		return;
-	disk->blocks[watched][0].unreadable = disk->troubled = true;
-	/* A write of a dead node that was read there, and had reached no other leg, is lost with it. */
-	sim->mirrors[mirror].expected[watched][0].seen_on = 0;
-	sim_trace(sim, 0, "disk %u: region %u has a block that cannot be read", disk->number,
-		  sim->mirrors[mirror].watched[watched]);
+	if (disk && fault_can_break_sector(sim, disk, watched) && admits(sim, FAULT_SECTOR, 0, disk))
+		fault_break_sector(sim, disk, watched);
 }
 
 /* Most blocks are never read, so those that the nodes use are chosen more often. */
@@ -302,7 +350,7 @@ static void metadata_break(struct sim *sim)
 {
 	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim_disk_count(sim))];
 
-	if (fault_must_stay(sim, disk) || disk->has_bad_block)
+	if (fault_must_stay(sim, disk) || disk->has_bad_block || !model_awaits_lie(sim, FAULT_METADATA, 0, disk))
 		return;
 	disk_break_block(disk, metadata_block(sim, disk));
 	sim_trace(sim, 0, "disk %u: metadata block %llu cannot be read", disk->number,
@@ -323,6 +371,8 @@ static enum fault_kind choose_kind(struct sim *sim, uint32_t kinds)
 
 static void partition(struct sim *sim, node_mask_t nodes)
 {
+	if (!admits(sim, FAULT_PARTITION, nodes, NULL))
+		return;
 	fault_split(sim, nodes);
 	sim_plan(sim, SIM_HEAL, 0, sim_between(sim, 100 * MS, 40 * SECOND));
 }
@@ -333,6 +383,8 @@ static void storage_split(struct sim *sim, node_mask_t nodes, unsigned mirror)
 	const struct superblock *label = truth_label(sim, mirror);
 	unsigned count = leg_set_count(label->listed);
 
+	if (!model_admits_stop(sim, "storage link", nodes, NULL))
+		return;
 	for (unsigned i = 0, first = (unsigned)sim_below(sim, count); i < count; i++, nodes = ~nodes) {
 		const struct sim_disk *disk = truth_disk(sim, mirror,
 							 superblock_leg_of(label, (first + i) % count));
@@ -378,7 +430,10 @@ static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct 
 		}
 		break;
 	case FAULT_PAUSE: daemon_pause(sim, node); break;
+	case FAULT_SOCKET: socket_lose(sim, node); break;
 	case FAULT_NODE:
+		if (!admits(sim, kind, mask_of(node), NULL))
+			break;
 		if (sim_chance(sim, 50))
 			sim->nodes[node].die_at_write = true;
 		else
@@ -387,7 +442,7 @@ static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct 
 	case FAULT_PARTITION: sites_split(sim, sim_random(sim), disk->mirror); break;
 	case FAULT_COROSYNC: corosync_restart(sim, node); break;
 	case FAULT_POWER:
-		if (sim_chance(sim, 30))
+		if (sim_chance(sim, 30) && admits(sim, kind, 0, NULL))
 			fault_power_cut(sim);
 		break;
 	case FAULT_DISK:
@@ -396,7 +451,10 @@ static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct 
 	case FAULT_SECTOR: sector_break(sim); break;
 	case FAULT_METADATA: metadata_break(sim); break;
 	case FAULT_SLOW: writes_slow_down(sim, node); break;
-	case FAULT_CLOCK: clock_step(sim, node); break;
+	case FAULT_CLOCK:
+		if (admits(sim, kind, mask_of(node), NULL))
+			clock_step(sim, node);
+		break;
 	default: break;
 	}
 }
@@ -444,7 +502,8 @@ static void give_command(struct sim *sim, unsigned node, unsigned mirror)
 		if (device->bios == 0)
 			admin_command(sim, node, mirror,
 				      (struct control_request){.type = CONTROL_DEACTIVATE});
-	} else if (disk != NULL && !fault_must_stay(sim, disk)) {
+	} else if (disk != NULL && !fault_must_stay(sim, disk) &&
+		   model_admits_stop(sim, "fail", mask_of(node), disk)) {
 		if (sim->options.legs && sim_chance(sim, 40))
 			admin_remove(sim, node, mirror, number);
 		else
@@ -457,7 +516,7 @@ static void strike_aimed(struct sim *sim, enum fault_kind kind, unsigned node, s
 {
 	struct sim_disk *leg = truth_disk(sim, disk->mirror, truth_random_leg(sim, disk->mirror));
 
-	if (sim->settling)
+	if (sim->settling || ((kind == FAULT_NODE || kind == FAULT_POWER) && !admits(sim, kind, mask_of(node), NULL)))
 		return;
 	sim_trace(sim, node, "aimed fault: %s", fault_name(kind));
 	if (kind == FAULT_NODE)
@@ -508,7 +567,8 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 		return delay_ns;
 	kind = choose_kind(sim, aimed_kinds(sim));
 	/* A write that is late matters most if its node is replaced meanwhile. */
-	if (kind == FAULT_SLOW || (aimed_kinds(sim) >> FAULT_SLOW & 1 && sim_chance(sim, 30)))
+	if ((kind == FAULT_SLOW || (aimed_kinds(sim) >> FAULT_SLOW & 1 && sim_chance(sim, 30))) &&
+	    admits(sim, FAULT_SLOW, mask_of(number), disk))
 		delay_ns += slow_ns(sim);
 	if (kind == FAULT_SLOW)
 		return delay_ns;
@@ -529,11 +589,12 @@ static void fault_do(struct sim *sim)
 {
 	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
 	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim_disk_count(sim))];
+	enum fault_kind awaited = model_awaited_lie(sim);
 
 	if (sim->settling)
 		return;
 	next_fault(sim);
-	strike(sim, choose_kind(sim, sim->options.faults & EVENTS), node, disk);
+	strike(sim, awaited != FAULT_KINDS ? awaited : choose_kind(sim, sim->options.faults & EVENTS), node, disk);
 	aim_again(sim, node, disk);
 }
 
@@ -543,7 +604,7 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 
 	switch (event->type) {
 	case SIM_FAULT:
-		if (sim_is_in_lull(sim))
+		if (sim_is_in_lull(sim) && model_awaited_lie(sim) == FAULT_KINDS)
 			next_fault(sim);
 		else
 			fault_do(sim);
@@ -569,7 +630,7 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 
 static void disk_lose(struct sim *sim, const struct sim_disk *disk, node_mask_t nodes)
 {
-	if (disk == NULL || fault_must_stay(sim, disk))
+	if (disk == NULL || fault_must_stay(sim, disk) || !admits(sim, FAULT_DISK, nodes, disk))
 		return;
 	fault_disk(sim, disk->number, nodes);
 	sim->users_until_ns = sim->now_ns + PATHS_LOST_NS;
@@ -580,8 +641,10 @@ static void array_dies_with_power(struct sim *sim)
 {
 	const struct sim_disk *disk = truth_disk(sim, 0, truth_random_leg(sim, 0));
 
+	if (!admits(sim, FAULT_POWER, 0, NULL))
+		return;
 	fault_power_cut(sim);
-	if (disk == NULL || fault_must_stay(sim, disk))
+	if (disk == NULL || fault_must_stay(sim, disk) || !admits(sim, FAULT_DISK, EVERY_NODE, disk))
 		return;
 	fault_disk(sim, disk->number, EVERY_NODE);
 	sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 30 * SECOND, 70 * SECOND))->a = disk->number;
@@ -615,17 +678,21 @@ void fault_begin_hold(struct sim *sim)
 {
 	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
 
-	if (is_enabled(sim, FAULT_KILL) && sim->nodes[node].core != NULL && sim_chance(sim, 25)) {
+	if (is_enabled(sim, FAULT_KILL) && sim->nodes[node].core != NULL && sim_chance(sim, 25) &&
+	    admits(sim, FAULT_KILL, mask_of(node), NULL)) {
 		host_daemon_kill(sim, node);
 		sim_plan(sim, SIM_DAEMON_START, node, sim->hold_until_ns - sim->now_ns - SECOND);
 	}
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
 		for (unsigned leg = 0; leg < LEGS; leg++) {
 			const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+			node_mask_t nodes;
 
-			if (disk && !fault_must_stay(sim, disk) && sim_chance(sim, 60))
-				fault_disk(sim, disk->number,
-					   sim_chance(sim, 30) ? EVERY_NODE : sim_random(sim));
+			if (!disk || fault_must_stay(sim, disk) || !sim_chance(sim, 60))
+				continue;
+			nodes = sim_chance(sim, 30) ? EVERY_NODE : sim_random(sim);
+			if (admits(sim, FAULT_DISK, nodes, disk))
+				fault_disk(sim, disk->number, nodes);
 		}
 }
 

@@ -33,6 +33,8 @@ void mix_draw(struct sim_options *options)
 	struct random random;
 
 	options->mixed = false;
+	if (options->scope == SCOPES)
+		options->scope = scope_draw(options->seed);
 	random_seed(&random, ~options->seed);
 	options->nodes_min = node_counts[random_below(&random, sizeof(node_counts) / sizeof(*node_counts))];
 	options->nodes_max = options->nodes_min;

@@ -8,6 +8,7 @@
 
 #include "tests/sim/machines.h"
 #include "protocol/node_record.h"
+#include "tests/sim/model.h"
 #include "tests/sim/sim.h"
 
 static bool is_enabled(const struct sim *sim)
@@ -38,13 +39,15 @@ void node_records_store(struct sim *sim, struct sim_node *node, const struct eff
 	while (!uuid_equal(&sim->mirrors[record - node->records].label.mirror, &effect->store.mirror))
 		record++;
 	record->token = effect->token;
-	if (strikes(sim, 10))
+	if (strikes(sim, 10) && model_admits_stop(sim, "record", mask_of(node->id), NULL))
 		input->event.store_error = -EIO;
 	else
 		memcpy(record->cached, effect->store.sector, SECTOR_BYTES);
 	if (input->event.store_error != 0 && record == node->records)
 		wrong_disk_record_is_lost(sim, node->id);
-	host_post(sim, node->id, input, NULL, strikes(sim, 20) ? sim_below(sim, 8 * SECOND) : 2 * MS);
+	bool is_slow = strikes(sim, 20) && model_admits_stop(sim, "slow record", mask_of(node->id), NULL);
+
+	host_post(sim, node->id, input, NULL, is_slow ? sim_below(sim, 8 * SECOND) : 2 * MS);
 }
 
 void node_records_stored(struct sim_node *node, const struct event *event)
@@ -58,7 +61,7 @@ void node_records_boot(struct sim *sim, struct sim_node *node)
 {
 	if (memcmp(node->records[0].cached, node->records[0].durable, SECTOR_BYTES) != 0)
 		wrong_disk_record_is_lost(sim, node->id);
-	if (node->life > 1 && strikes(sim, 10)) {
+	if (node->life > 1 && strikes(sim, 10) && model_admits_lie(sim, FAULT_RECORD, node->id, NULL)) {
 		sim_trace(sim, node->id, "has lost its records");
 		wrong_disk_record_is_lost(sim, node->id);
 		memset(node->records, 0, sizeof(node->records));

@@ -36,8 +36,9 @@ static const char USAGE[] =
 struct tally {
 	struct {
 		uint64_t parts, possible, runs, failed;
+		uint64_t outside, failed_outside; /* of those, outside the fault model */
 	} stories[SEARCH_STORIES_MAX];
-	uint64_t excused_runs[SEEDS_EXCUSES_MAX];
+	uint64_t excused_runs[SEEDS_EXCUSES_MAX][SCOPES];
 };
 
 static struct {
@@ -76,11 +77,13 @@ static const char *strike_name(unsigned strike)
 	return strike == SEARCH_NONE ? "none" : search.space->strikes[strike];
 }
 
-static void report_failure(unsigned strike, const char *class_name, const char *text)
+static void report_failure(unsigned strike, const struct seed_result *result, const char *text)
 {
+	COUNT(stories[search.story.story].failed_outside, result->scope == SCOPE_UNRESTRICTED);
 	COUNT(stories[search.story.story].failed, 1);
-	printf("run %s,%s,%" PRIu64 ",%s: %s: %s\n", search.space->stories[search.story.story],
-	       strike_name(search.story.standing), search.point, strike_name(strike), class_name, text);
+	printf("run %s,%s,%" PRIu64 ",%s: %s, %s: %s\n", search.space->stories[search.story.story],
+	       strike_name(search.story.standing), search.point, strike_name(strike),
+	       scope_name(result->scope), failure_class_name(result->failure), text);
 }
 
 static bool has_crashed(int status)
@@ -136,7 +139,7 @@ unsigned search_branch(bool (*applies)(void *context, unsigned strike), void *co
 			return strike;
 		}
 		if (waitpid(pid, &status, 0) != pid || has_crashed(status))
-			report_failure(strike, failure_class_name(FAILURE_OTHER), "crashed");
+			report_failure(strike, &(struct seed_result){.scope = SCOPE_MODEL}, "crashed");
 	}
 	COUNT(stories[search.story.story].possible, possible);
 	return SEARCH_NONE;
@@ -149,9 +152,11 @@ static bool tell(void)
 	bool is_good = search.space->tell(&search.story, &outcome);
 
 	if (!is_good)
-		report_failure(search.strike, failure_class_name(outcome.result.failure), outcome.text);
+		report_failure(search.strike, &outcome.result, outcome.text);
+	COUNT(stories[search.story.story].outside,
+	      search.strike != SEARCH_NONE && outcome.result.scope == SCOPE_UNRESTRICTED);
 	for (unsigned i = 0; i < search.space->excuse_count && search.strike != SEARCH_NONE; i++)
-		COUNT(excused_runs[i], outcome.result.excuses[i] > 0);
+		COUNT(excused_runs[i][outcome.result.scope], outcome.result.excuses[i] > 0);
 	return is_good;
 }
 
@@ -179,15 +184,17 @@ static uint64_t print_stories(void)
 {
 	uint64_t all_runs = 0, all_possible = 0, all_failed = 0;
 
-	printf("%-20s %10s %10s %7s\n", "story", "runs", "of", "failed");
+	printf("%-20s %10s %10s %7s %14s %7s\n", "story", "runs", "of", "failed", "outside model", "failed");
 	for (unsigned i = 0; i < search.space->story_count; i++) {
 		uint64_t parts = search.tally->stories[i].parts, possible;
 
 		if (parts == 0)
 			continue;
 		possible = search.tally->stories[i].possible * standing_count() / parts;
-		printf("%-20s %10" PRIu64 " %10" PRIu64 " %7" PRIu64 "\n", search.space->stories[i],
-		       search.tally->stories[i].runs, possible, search.tally->stories[i].failed);
+		printf("%-20s %10" PRIu64 " %10" PRIu64 " %7" PRIu64 " %14" PRIu64 " %7" PRIu64 "\n",
+		       search.space->stories[i], search.tally->stories[i].runs, possible,
+		       search.tally->stories[i].failed, search.tally->stories[i].outside,
+		       search.tally->stories[i].failed_outside);
 		all_runs += search.tally->stories[i].runs;
 		all_possible += possible;
 		all_failed += search.tally->stories[i].failed;
@@ -199,10 +206,9 @@ static uint64_t print_stories(void)
 
 static void print_excuses(void)
 {
+	excuses_print_heading("runs with excuse");
 	for (unsigned i = 0; i < search.space->excuse_count; i++)
-		if (search.tally->excused_runs[i] > 0)
-			printf("excuse %-20s %9" PRIu64 " runs  %s\n", search.space->excuses[i].name,
-			       search.tally->excused_runs[i], search.space->excuses[i].text);
+		excuses_print_row(&search.space->excuses[i], search.tally->excused_runs[i]);
 }
 
 struct worker {

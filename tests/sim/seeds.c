@@ -132,19 +132,33 @@ static struct scope_counts sum_scope(const struct seeds *seeds, const struct pro
 	return sum;
 }
 
-static void print_excuses(const struct seeds *seeds, const struct progress *progress)
+void excuses_print_heading(const char *title)
 {
-	if (seeds->excuse_count == 0)
-		return;
-	printf("%-20s", "seeds with excuse");
+	printf("%-20s", title);
 	for (enum fault_scope scope = 0; scope < SCOPES; scope++)
 		printf(" %12s", scope_name(scope));
 	putchar('\n');
+}
+
+void excuses_print_row(const struct seed_excuse *excuse, const uint64_t counts[SCOPES])
+{
+	if (counts[SCOPE_UNRESTRICTED] + counts[SCOPE_MODEL] + counts[SCOPE_TWO_FAULTS] == 0)
+		return;
+	printf("%-20s", excuse->name);
+	for (enum fault_scope scope = 0; scope < SCOPES; scope++)
+		printf(" %12" PRIu64, counts[scope]);
+	printf("  %s\n", excuse->text);
+}
+
+static void print_excuses(const struct seeds *seeds, const struct progress *progress)
+{
+	excuses_print_heading("seeds with excuse");
 	for (unsigned i = 0; i < seeds->excuse_count; i++) {
-		printf("%-20s", seeds->excuses[i].name);
+		uint64_t counts[SCOPES];
+
 		for (enum fault_scope scope = 0; scope < SCOPES; scope++)
-			printf(" %12" PRIu64, sum_scope(seeds, progress, scope).excused_seeds[i]);
-		printf("  %s\n", seeds->excuses[i].text);
+			counts[scope] = sum_scope(seeds, progress, scope).excused_seeds[i];
+		excuses_print_row(&seeds->excuses[i], counts);
 	}
 }
 

@@ -56,6 +56,10 @@ struct seeds {
 /* Prints a summary and returns the exit status: 0 if all seeds passed, 1 if one failed, 2 on other errors. */
 int seeds_run(const struct seeds *seeds);
 
+/* A table of how many runs of each scope have needed each excuse. It omits those that none has. */
+void excuses_print_heading(const char *title);
+void excuses_print_row(const struct seed_excuse *excuse, const uint64_t counts[SCOPES]);
+
 /* Parses "N" or "A..B". */
 bool seeds_parse_range(const char *text, uint64_t *ret_first, uint64_t *ret_last);
 

@@ -9,6 +9,7 @@
 
 #include "tests/sim/changes.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 #include "tests/sim/writers.h"
 
@@ -366,6 +367,21 @@ static bool is_held(const struct sim *sim, const struct sim_event *event)
 	       (type == SIM_USER && sim->options.seed % 2 == 0);
 }
 
+static bool has_outside_effect(const struct sim_event *event)
+{
+	switch (event->type) {
+	case SIM_IO:
+	case SIM_LEG: return !disk_event_reads(event);
+	case SIM_INPUT: return ((const struct input *)event->data)->event.type == EVENT_STORED;
+	case SIM_REPLY:
+	case SIM_HELPER:
+	case SIM_ORDER:
+	case SIM_TOOL:
+	case SIM_FENCE: return true;
+	default: return false;
+	}
+}
+
 void sim_step(struct sim *sim)
 {
 	struct sim_event *event;
@@ -392,6 +408,7 @@ void sim_step(struct sim *sim)
 		return;
 	}
 	sim->steps++;
+	sim->effects += has_outside_effect(event);
 	sim->trace_hash = (sim->trace_hash ^ (sim->now_ns + (uint64_t)event->type)) * UINT64_C(0x100000001b3);
 	if (is_fault_or_repair(event->type))
 		request_rate_note_change(sim, 0);
@@ -439,7 +456,8 @@ static void setup(struct sim *sim)
 	sim->opens_fail = sim_chance(sim, 30);
 	sim->restless = sim_chance(sim, 20);
 	sim->fence_delay_ns = sim_between(sim, 100 * MS, 20 * SECOND);
-	sim->socket_kept = !(sim->options.faults & (1u << FAULT_SOCKET)) || sim_chance(sim, 30);
+	sim->socket_kept = !(sim->options.faults & (1u << FAULT_SOCKET)) || sim_chance(sim, 30) ||
+			   model_is_restricted(sim);
 	sim->seeks_route = sim_chance(sim, 90);
 	choose_limits(sim);
 	if (sim->options.script)
@@ -488,7 +506,7 @@ static void end_faults(struct sim *sim)
 
 static bool has_used_its_steps(const struct sim *sim)
 {
-	if (sim->steps < sim->options.steps)
+	if (sim->steps < sim->options.steps || model_awaited_lie(sim) != FAULT_KINDS)
 		return false;
 	return sim->hold_until_ns != 0 || (!sim_is_in_lull(sim) && sim->steps >= sim->least_steps);
 }
@@ -517,4 +535,18 @@ bool sim_run(const struct sim_options *options, struct sim *sim)
 	}
 	teardown(sim);
 	return good;
+}
+
+void sim_fill_result(const struct sim *sim, struct seed_result *ret_result)
+{
+	*ret_result = (struct seed_result){.scope = sim->options.scope,
+					   .failure = sim->failure_class,
+					   .faults = sim->model.log.count,
+					   .steps = sim->steps,
+					   .crossings = sim->crossings,
+					   .reached = {sim->routed_writes > 0,
+						       sim->degraded_routed_writes > 0, sim->ends_with_alarm,
+						       sim->ends_with_needless_alarm, sim->move_proposals > 0,
+						       sim->moves > 0}};
+	memcpy(ret_result->excuses, sim->excuses, sizeof(sim->excuses));
 }

@@ -710,8 +710,24 @@ struct changes {
 	node_mask_t exposed; /* machines that only their heartbeats protect */
 };
 
+/* model.c */
+struct model {
+	struct fault_log log;
+	uint64_t troubled_ns; /* when a fault last began, or an active node lacked its daemon or a disk */
+	struct lie {
+		uint64_t begun_ns; /* 0: none awaits its detection */
+		enum fault_kind kind;
+		unsigned node;
+		const struct sim_disk *disk;
+		bool was_member, has_struck;
+	} lie;
+	enum fault_kind awaited;
+	uint64_t awaited_until_ns;
+};
+
 struct sim_options {
 	uint64_t seed;
+	enum fault_scope scope; /* SCOPES: a mixed seed draws it */
 	unsigned nodes_min, nodes_max; /* the seed says which */
 	uint64_t steps;		       /* events before the faults stop */
 	uint32_t faults;	       /* by bit of enum fault_kind */
@@ -737,12 +753,14 @@ struct sim {
 	struct sim_options options;
 	struct random random;
 	uint64_t now_ns, order, steps;
+	uint64_t effects; /* steps that have changed a disk or a device, or have told another party something */
 	struct sim_event **heap;
 	size_t heap_count, heap_room;
 	unsigned node_count; /* machines, including spare ones; also the slots of a mirror */
 	bool has_spares;
 	node_set_t node_lists[CLUSTERS];
 	struct changes changes;
+	struct model model;
 	struct sim_node nodes[SIM_NODES + 1]; /* by id, from 1 */
 	unsigned mirror_count, mirror_disks;
 	struct sim_mirror mirrors[SIM_MIRRORS];
@@ -829,6 +847,7 @@ bool sim_is_holding(const struct sim *sim);
 void sim_step(struct sim *sim); /* the next event */
 /* Returns true when no guarantee broke; else sim->failure_* say which. */
 bool sim_run(const struct sim_options *options, struct sim *sim);
+void sim_fill_result(const struct sim *sim, struct seed_result *ret_result);
 
 /* group.c */
 void group_start(struct sim *sim, unsigned node);
@@ -887,6 +906,7 @@ bool disk_holds_data_io(struct sim *sim, unsigned node, unsigned mirror);
 void disk_fail_queued(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_kernel_land(struct sim *sim, const struct sim_event *event);
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect);
+bool disk_event_reads(const struct sim_event *event); /* SIM_IO or SIM_LEG */
 void disk_io_event(struct sim *sim, const struct sim_event *event);
 void disk_find(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_find_event(struct sim *sim, struct sim_event *event);
@@ -1012,10 +1032,13 @@ void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);
 int fault_parse_names(const char *list, const char *const *kinds, unsigned count, uint32_t *ret_mask);
+void fault_lose_socket(struct sim *sim, unsigned node); /* together with its daemon */
 void fault_split(struct sim *sim, node_mask_t nodes);
 void fault_power_cut(struct sim *sim);
 void fault_disk(struct sim *sim, unsigned disk, node_mask_t nodes);
 void fault_hang(struct sim *sim, unsigned disk, node_mask_t nodes); /* without an end */
+bool fault_can_break_sector(struct sim *sim, const struct sim_disk *disk, unsigned watched);
+void fault_break_sector(struct sim *sim, struct sim_disk *disk, unsigned watched);
 bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
 bool fault_hides_disk(const struct sim_disk *disk, unsigned node);
 
@@ -1056,6 +1079,7 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 
 /* wrong_disk.c */
 void wrong_disk_step(struct sim *sim);
+void wrong_disk_copy(struct sim_disk *to, const struct sim_disk *from); /* its content */
 /* Erases the leg after that time. For a rollback, restores its present state then, or as soon as a receipt can show that. */
 void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64_t delay_ns);
 bool wrong_disk_is_hidden(struct sim *sim); /* all evidence against it is in its unreadable block */
@@ -1144,6 +1168,7 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 /* check.c */
 const struct slot_header *disk_header(struct sim_disk *disk, node_id_t node);
 bool check_reconnect_is_open(struct sim *sim, unsigned mirror);
+bool check_needs_resync(struct sim *sim, unsigned mirror); /* one runs, or a dead node's slot will cause one */
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io);
 void check_step(struct sim *sim);
 void check_look(struct sim *sim);

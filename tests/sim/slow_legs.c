@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The fault `lag`: disks that are slow for a long time. And the checks of each epoch in which the source moves. */
 #include "tests/sim/damage.h"
+#include "tests/sim/model.h"
 #include "tests/sim/sim.h"
 
 /* In sequence: for the marks and writes that are queued before a write, and for its own. */
@@ -46,7 +47,7 @@ static void slow_down(struct sim *sim, unsigned mirror)
 	struct sim_disk *disk = truth_disk(sim, mirror, leg);
 	node_mask_t nodes = sim_chance(sim, 90) ? EVERY_NODE : sim_random(sim);
 
-	if (disk == NULL)
+	if (disk == NULL || !model_admits_stop(sim, "lag", nodes, disk))
 		return;
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		sim->disks[i].slow_for = 0;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/helper.h"
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 
 #define ID_STATUS 1 /* of `dmsetup status`; the helper's commands have higher ones */
@@ -25,7 +26,8 @@ static bool draw_fault(const struct work *work, enum kernel_command_type type)
 	if (type == KERNEL_LOAD && work->node->failing_load > 0)
 		return --work->node->failing_load == 0;
 	return work->sim->options.faults >> FAULT_TABLE & 1 && !work->sim->settling &&
-	       (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2);
+	       (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2) &&
+	       model_admits_stop(work->sim, "table", mask_of(work->node->id), NULL);
 }
 
 enum result command(const struct work *work, int device, enum kernel_command_type type,
@@ -566,7 +568,8 @@ static bool is_killed(const struct work *work)
 		return true;
 	}
 	return sim->options.faults >> FAULT_HELPER & 1 && !sim->settling && !sim->is_trial &&
-	       sim_chance(sim, has_resumed_top ? 20 : 1);
+	       sim_chance(sim, has_resumed_top ? 20 : 1) &&
+	       model_admits_stop(sim, "helper", mask_of(work->node->id), NULL);
 }
 
 static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
@@ -815,7 +818,8 @@ void tables_table_event(struct sim *sim, unsigned number, unsigned kernel_device
 	int mirror = tables_mirror(sim, number, kernel_device);
 
 	if (mirror >= 0 && node->devices[mirror].direct == (int)kernel_device && !sim->settling &&
-	    sim->options.faults >> FAULT_TABLE & 1 && sim_chance(sim, 10))
+	    sim->options.faults >> FAULT_TABLE & 1 && sim_chance(sim, 10) &&
+	    model_admits_stop(sim, "suspend", mask_of(number), NULL))
 		sim_plan(sim, SIM_CYCLE, number, sim_below(sim, MS))->a = (unsigned)mirror;
 	if (node->core && mirror >= 0 && node->devices[mirror].watched)
 		health_event(sim, node, (unsigned)mirror);

@@ -14,6 +14,7 @@
 #include "protocol/disk/selection.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/model.h"
 
 #define AWAITS_TOOL UINT64_MAX /* in place of the token of a command */
 
@@ -86,7 +87,8 @@ static void plan_step(struct sim *sim, struct tool *tool, enum tool_step step)
 	const uint32_t kills = 1u << FAULT_KILL | 1u << FAULT_LIFE;
 
 	tool->step = step;
-	tool->killed = !is_calm(sim) && (sim->options.faults & kills) != 0 && sim_chance(sim, 5);
+	tool->killed = !is_calm(sim) && (sim->options.faults & kills) != 0 && sim_chance(sim, 5) &&
+		       model_admits_stop(sim, "killed command", mask_of(tool->node), NULL);
 	plan(sim, tool,
 	     !is_calm(sim) && sim_chance(sim, 15) ? sim_between(sim, MS, 5 * SECOND) : sim_latency(sim, MS));
 }
@@ -403,7 +405,7 @@ static void request_change(struct sim *sim, struct tool *tool)
 {
 	/* Others see a new disk later. */
 	if (tool->job != TOOL_RE_ADD && sim->options.faults >> FAULT_DISK & 1 && !is_calm(sim) &&
-	    sim_chance(sim, 40)) {
+	    sim_chance(sim, 40) && model_admits_stop(sim, "disk", 0, tool->disk)) {
 		fault_disk(sim, tool->disk->number, sim_random(sim) & ~mask_of(tool->node));
 		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = tool->disk
 												 ->number;

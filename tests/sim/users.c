@@ -4,6 +4,7 @@
 
 #include "tests/sim/causes.h"
 #include "tests/sim/damage.h"
+#include "tests/sim/model.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -127,6 +128,8 @@ static uint64_t pace_ns(const struct sim *sim, const struct sim_node *node)
 		return sim->now_ns > sim->lasting.begun_ns + 2 * SECOND ? 3 * SECOND : node->pace_ns;
 	if (sim_is_holding(sim) && sim->now_ns > sim->hold_from_ns + 2 * SECOND)
 		return 3 * SECOND;
+	if (model_is_marking_time(sim))
+		return CHANGE_PACE_NS;
 	return sim_is_in_lull(sim) ? LULL_PACE_NS
 				   : node->pace_ns + (sim->options.changes != 0 ? CHANGE_PACE_NS : 0);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/model.h"
 #include "tests/sim/sim.h"
 
 static bool is_enabled(const struct sim *sim, enum fault_kind kind)
@@ -13,7 +14,7 @@ static bool is_enabled(const struct sim *sim, enum fault_kind kind)
 	return (sim->options.faults >> kind & 1) != 0;
 }
 
-static void copy_content(struct sim_disk *to, const struct sim_disk *from)
+void wrong_disk_copy(struct sim_disk *to, const struct sim_disk *from)
 {
 	memcpy(to->metadata, from->metadata, from->metadata_bytes);
 	memcpy(to->blocks, from->blocks, sizeof(to->blocks));
@@ -29,7 +30,7 @@ static void take_snapshot(struct sim *sim, struct sim_disk *disk)
 	*snapshot = *disk;
 	snapshot->number = SIM_SNAPSHOT;
 	snapshot->metadata = sim_alloc(disk->metadata_bytes);
-	copy_content(snapshot, disk);
+	wrong_disk_copy(snapshot, disk);
 	sim_trace(sim, 0, "snapshot of disk %u", disk->number);
 }
 
@@ -213,6 +214,20 @@ static bool moment_has_come(struct sim *sim)
 	return false;
 }
 
+static bool is_admitted(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+
+	if (incident->moment == MOMENT_POWER_CUT && model_is_restricted(sim))
+		incident->moment = MOMENT_ANY;
+	if (incident->moment == MOMENT_POWER_CUT)
+		(void)model_admits_stop(sim, "power", 0, NULL);
+	if (model_awaits_lie(sim, incident->kind, 0, incident->disk))
+		return true;
+	incident->due_ns = sim->now_ns + 50 * MS;
+	return false;
+}
+
 static void strike(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
@@ -223,7 +238,7 @@ static void strike(struct sim *sim)
 	sim_trace(sim, 0, "%s of disk %u, leg %u, which is %s", fault_name(incident->kind), disk->number,
 		  incident->leg, leg_state_name(truth_label(sim, 0)->legs[incident->leg].state));
 	if (incident->kind == FAULT_ROLLBACK) {
-		copy_content(disk, &sim->disks[SIM_SNAPSHOT]);
+		wrong_disk_copy(disk, &sim->disks[SIM_SNAPSHOT]);
 	} else {
 		/* Zeroes everywhere, or another program's superblock in the blocks of node 1. */
 		if (sim->options.script != NULL || sim_chance(sim, 50))
@@ -263,8 +278,11 @@ static void show_clone(struct sim *sim, unsigned joiner)
 	for (unsigned peer = 1; peer <= sim->node_count; peer++)
 		if (can_answer(sim, peer, joiner))
 			incident->peer = peer;
-	if (incident->peer == 0)
+	if (incident->peer == 0 ||
+	    !model_admits_lie(sim, FAULT_CLONE, joiner, truth_disk(sim, 0, incident->leg))) {
+		incident->peer = 0;
 		return;
+	}
 	incident->disk = truth_disk(sim, 0, incident->leg);
 	take_snapshot(sim, incident->disk);
 	sim->disks[SIM_SNAPSHOT].wrong = true;
@@ -374,7 +392,7 @@ void wrong_disk_step(struct sim *sim)
 		track_window(sim);
 		if (truth_disk(sim, 0, incident->leg) != incident->disk)
 			end_incident(sim);
-		else if (moment_has_come(sim))
+		else if (moment_has_come(sim) && is_admitted(sim))
 			strike(sim);
 		break;
 	case INCIDENT_STRUCK: follow_wrong_leg(sim); break;
