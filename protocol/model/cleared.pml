@@ -4,7 +4,7 @@
  * succeeds, so it clears its mark. It may die or deactivate the mirror at any time, and return. The region must get a resync bit
  * all the same.
  *
- * The witness does not die, and learns of the error while the events before it are recent ("Write caches" in LIMITS).
+ * The witness does not die, and learns of the error while the events before it are recent (LIMITS 1).
  *
  * rule REMEMBERS  a voter also schedules the regions that it has cleared recently
  * rule COPIES_ALL the witness schedules every region if the writer is gone

@@ -489,7 +489,7 @@ AT_EACH_LATENCY(writes_get_past_a_verify)
 		pass_ms(trial->cluster, trial->request_ms);
 	}
 	clears(trial->cluster, 2, 0);
-	/* A quick writer always returns before the lock of a slow node is stored (protocol/LIMITS). */
+	/* A quick writer always returns before the lock of a slow node is stored (protocol/LEG-CHANGES 8). */
 	if (trial->node == 1 && trial->request_ms > 5000) {
 		for (unsigned i = 0; !command_is_answered(trial->cluster, 1); i++)
 			tick(trial, i, 30, "the end of the verify");

@@ -2,7 +2,7 @@
 /*
  * Where cache.c excuses the loss of an acknowledged write, it must not stay silent: at the end of the run, every node reports it.
  * No administrator clears the alarm here, so it has to survive all later restarts, reactivations and leg changes.
- * An alarm without a loss needs an error that the daemon cannot tell from one (protocol/LIMITS).
+ * An alarm without a loss needs an error that the daemon cannot tell from one (protocol/LEG-CHANGES 3.3).
  */
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/status.h"

@@ -123,7 +123,7 @@ static bool is_needed(struct sim *sim, unsigned node, unsigned mirror, unsigned 
 
 /*
  * A disk that cannot be failed, and on which the slot header of `id` is unreadable; NULL if there is none. That header may hide a
- * range lock, unless there is no leg to copy to ("Unreadable metadata" in protocol/LIMITS).
+ * range lock, unless there is no leg to copy to ("Slot header" in protocol/FORMATS).
  */
 static struct sim_disk *disk_with_locking_header(struct sim *sim, unsigned waiter, node_id_t id,
 						 unsigned mirror)
@@ -268,7 +268,7 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
 }
 
-/* Only its daemon, DLM or `confirm-dead` shows that a slot with an unreadable header is unused (protocol/LIMITS). */
+/* Only its daemon, DLM or `confirm-dead` shows that a slot with an unreadable header is unused (protocol/FORMATS). */
 static bool has_unclaimed_header(struct sim *sim, unsigned node, unsigned mirror)
 {
 	node_set_t absent = ALL_NODES;

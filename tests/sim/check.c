@@ -418,7 +418,7 @@ static bool has_met_bad_block(const struct truth *truth, uint64_t since_ns)
 	return false;
 }
 
-/* Such a disk counts as missing ("Unreadable metadata" in protocol/LIMITS), also between the searches that get its error. */
+/* Such a disk counts as missing ("Unreadable blocks" in protocol/HEARTBEAT), also between the searches that get its error. */
 static bool misses_unreadable_disk(const struct truth *truth, const struct sim_node *node)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {

@@ -696,7 +696,7 @@ void fault_begin_hold(struct sim *sim)
 		}
 }
 
-/* Version 1 stores a superblock only once, so the block may really have the newest one; see protocol/LIMITS. */
+/* Version 1 stores a superblock only once, so the block may really have the newest one; see protocol/HEARTBEAT. */
 static bool may_hide_version_1(const struct sim_disk *disk)
 {
 	static const uint8_t zeroes[BLOCK_BYTES];

@@ -23,7 +23,7 @@ bool sample_clock_tick(struct sample_clock *clock, uint64_t until_ns, uint64_t *
 /* `counts_at_start`: as older kernels do (hazard K20). The counters are zero if the device does not exist. */
 struct io_counters sample_device(const struct kernel *kernel, int device, bool is_open, bool counts_at_start);
 
-/* The statistics do not tell which request has completed, so protocol/LIMITS allows one that took `completed_ns` to hide
+/* The statistics do not tell which request has completed, so hazard K20 allows one that took `completed_ns` to hide
  * twice as much of the wait of another in the same direction. Returns the time from which that wait now counts. */
 uint64_t discount_wait(uint64_t since_ns, uint64_t now_ns, uint64_t completed_ns);
 

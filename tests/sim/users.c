@@ -266,7 +266,7 @@ static bool is_joining(const struct sim *sim, const struct sim_node *node, const
 {
 	const struct sim_device *device = &node->devices[disk->mirror];
 
-	/* The reload needs a daemon ("Restarts of the daemon" in protocol/LIMITS). */
+	/* The reload needs a daemon (protocol/ACTIVATION 3). */
 	if (device->built_by != node->daemon && leg_set_has(device->unread_legs, leg))
 		return true;
 	return disk->behind_ns >= sim_before(sim->mirrors[disk->mirror].causes.rest_ns, 0) &&

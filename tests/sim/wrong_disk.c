@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The faults `rollback`, `clone` and `overwrite`. They hit the first mirror, one incident at a time. A rollback happens only
- * outside the detection window of protocol/LIMITS, so wrong_disk_check.c can require that each incident is detected.
+ * outside the detection window of protocol/HEARTBEAT, so wrong_disk_check.c can require that each incident is detected.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "tests/sim/helper.h"
 #include "tests/sim/writers.h"
 
-/* The window of protocol/LIMITS: until the next check. That takes a few I/Os, and then the leg is suspended. */
+/* The window of protocol/HEARTBEAT: until the next check. That takes a few I/Os, and then the leg is suspended. */
 #define CHECK_NS     (200 * MS)
 #define DETECTION_NS (HEARTBEAT_INTERVAL_S * SECOND + CHECK_NS)
 #define SLOW_NS	     (50 * MS) /* an I/O that takes longer is not covered by CHECK_NS */
