@@ -58,7 +58,7 @@ static bool keeps_tables(const struct context *context, bool last_failed)
 
 	return plan_has_voted(context) ||
 	       (proposal->state == LEG_OUT && (context_devices_are_known(context) || last_failed ||
-					       (leg_change_legs(proposal) & ~disks_present(context)) != 0));
+					       (leg_change_legs(proposal) & ~disks_for_slot(context)) != 0));
 }
 
 /*
@@ -67,6 +67,7 @@ static bool keeps_tables(const struct context *context, bool last_failed)
  *
  * A failing leg is suspended with the table that it has, because the kernel loads none for a dead disk. But inherited devices may
  * have the tables of a much older superblock, so this daemon first tries to replace those, unless its pledge excludes the leg.
+ * It cannot if that disk is missing, or has not passed the heartbeat check.
  */
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
