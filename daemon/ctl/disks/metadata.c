@@ -6,6 +6,7 @@
 #include <sys/random.h>
 
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/salvage.h"
 #include "protocol/disk/signature.h"
 #include "protocol/disk/superblock_v1.h"
 
@@ -68,6 +69,25 @@ bool metadata_write_label(const struct disk *disk, const struct superblock *labe
 	return good;
 }
 
+/*
+ * To rewrite the heartbeats in `before` would conceal a rollback since they were read. So they are left out, except in an
+ * unreadable block, and where direct I/O may need whole blocks: on larger sectors, and in a file.
+ */
+static bool write_blocks(const struct disk *disk, const uint8_t *bytes, const uint8_t *before,
+			 uint64_t offset, size_t size)
+{
+	bool good = true;
+
+	if (before == NULL || disk->number == 0 || disk->traits.sector_bytes != SECTOR_BYTES)
+		return disk_write(disk, bytes + offset, size, offset);
+	for (uint64_t at = offset; good && at < offset + size; at += BLOCK_BYTES)
+		if (salvage_is_marker(before + at + HEARTBEAT_OFFSET))
+			good = disk_write(disk, bytes + at, BLOCK_BYTES, at);
+		else if (memcmp(bytes + at, before + at, HEARTBEAT_OFFSET) != 0)
+			good = disk_write(disk, bytes + at, HEARTBEAT_OFFSET, at);
+	return good;
+}
+
 bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats)
 {
 	uint64_t offset = offset_of(label);
@@ -83,8 +103,8 @@ bool metadata_reset_label(const struct disk *disk, const struct superblock *labe
 	if (disk->has_signature)
 		signature_encode(&label->mirror, bytes + SIGNATURE_OFFSET);
 	/* The new superblock is durable before the old ones go, so the disk always has one. */
-	good = disk_write(disk, bytes + offset, BLOCK_BYTES, offset) && disk_flush(disk) &&
-	       disk_write(disk, bytes, SUPERBLOCK_AREA_BYTES, 0) && disk_flush(disk);
+	good = write_blocks(disk, bytes, heartbeats, offset, BLOCK_BYTES) && disk_flush(disk) &&
+	       write_blocks(disk, bytes, heartbeats, 0, SUPERBLOCK_AREA_BYTES) && disk_flush(disk);
 	free(bytes);
 	return good;
 }
