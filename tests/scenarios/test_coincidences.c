@@ -34,10 +34,56 @@ static void a_failed_activation_votes_to_fail_an_unchecked_disk(void **state)
 	cluster_free(cluster);
 }
 
+/*
+ * Disk 1 was rolled back before the first heartbeat of node 2, which cannot read the receipts on disk 0. Its
+ * `activate --degraded` waits for node 1, whose daemon is gone.
+ */
+static struct small_cluster *waiting_with_rolled_back_disk(void)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	snapshot_take(cluster, 1);
+	writes_byte(cluster, 1, 5, 0xab);
+	pass_ms(cluster, 4 * INTERVAL_MS);
+	node_kill_daemon(cluster, 1);
+	snapshot_restore(cluster, 1);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	assert_false(command_is_answered(cluster, 2));
+	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[1].stored, 2);
+	return cluster;
+}
+
+/* The death of node 1 ends the wait, either before the next periodic check or after it. */
+static void a_waiting_start_honours_the_rejection_of_another_node(void **state)
+{
+	(void)state;
+	for (uint64_t wait_ms = 0; wait_ms <= 2 * INTERVAL_MS; wait_ms += 2 * INTERVAL_MS) {
+		struct small_cluster *cluster = waiting_with_rolled_back_disk();
+
+		assert_activation_refused(cluster, 3, disk_fault_text(DISK_STALE));
+		pass_ms(cluster, wait_ms);
+		node_is_dead(cluster, 1);
+		pass_ms(cluster, 30000);
+		assert_contains(warnings_of(cluster, 2), disk_fault_text(DISK_STALE));
+		assert_int_equal(table_of(cluster, 2), 0);
+		assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+
+		leg_fails(cluster, 0, 2, false);
+		assert_int_not_equal(command_ends(cluster, 2, NULL), 0);
+		assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+		await_legs(cluster, "go");
+		assert_int_equal(*data_read_by(cluster, 2, 5), 0xab);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_failed_activation_votes_to_fail_an_unchecked_disk),
+	    cmocka_unit_test(a_waiting_start_honours_the_rejection_of_another_node),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

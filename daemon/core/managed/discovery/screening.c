@@ -77,18 +77,12 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 		   : DISK_INTACT;
 }
 
-/* A node that uses a disk and can read it all has better evidence than the record of another, which may have seen a copy. */
 static enum disk_fault_kind recorded_fault(const struct context *context, const struct screened_disk *disk)
 {
-	bool is_used = disk->disk->in_mirror ||
-		       replica_running_node(&context->host->replica, &disk->superblock.mirror,
-					    ~node_bit(context->node)) != NODE_NONE;
 	struct heartbeats heartbeats;
 
 	heartbeats_init(&heartbeats, &disk->superblock, disk->disk->label);
-	for (unsigned i = 0; i < SLOTS_MAX; i++)
-		is_used &= !heartbeats.nodes[i].has_marker;
-	return rejections_find(context, &heartbeats, is_used ? node_bit(context->node) : ALL_NODES);
+	return rejections_judge(context, &heartbeats, disk->disk->in_mirror).kind;
 }
 
 /* --- bystanders --- */

@@ -525,6 +525,10 @@ static bool check(const struct context *context, unsigned leg)
 
 	forget_erased(context, cycle, leg);
 	fault = judge(context, leg);
+	/* An activation can wait for long after its search, and another node may reject the disk meanwhile. */
+	if (fault.kind == DISK_INTACT && !context_devices_exist(context) &&
+	    !phase_has(context, TRAIT_DEACTIVATING))
+		fault = rejections_judge(context, &cycle->disk, false);
 	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected)) {
 		/* Another node may have a heartbeat in flight. */
 		rejections_note(context, &cycle->disk, fault.kind,

@@ -55,7 +55,7 @@ void rejections_note(const struct context *context, const struct heartbeats *dis
 	const struct heartbeat_history *history = &disk->nodes[node - 1];
 
 	if ((kind != DISK_STALE && (kind != DISK_OVERWRITTEN || !was_used(context->host, disk))) ||
-	    rejections_find(context, disk, node_bit(context->node)) != DISK_INTACT)
+	    find(context, disk, node_bit(context->node)).kind != DISK_INTACT)
 		return;
 	store(context, disk,
 	      (struct rejection){.kind = kind,
@@ -71,8 +71,17 @@ void rejections_adopt(const struct context *context, const struct heartbeats *di
 		store(context, disk, rejection);
 }
 
-enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
-				     node_set_t nodes)
+/* A node that uses a disk and can read it all has better evidence than the record of another, which may have seen a copy. */
+struct disk_fault rejections_judge(const struct context *context, const struct heartbeats *disk,
+				   bool is_mapped)
 {
-	return find(context, disk, nodes).kind;
+	bool is_used = is_mapped || replica_running_node(&context->host->replica, &disk->mirror,
+							 ~node_bit(context->node)) != NODE_NONE;
+	struct rejection rejection;
+
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
+		is_used &= !disk->nodes[i].has_marker;
+	rejection = find(context, disk, is_used ? node_bit(context->node) : ALL_NODES);
+	return rejection.kind != DISK_INTACT ? heartbeats_fault(disk, rejection.kind, rejection.node)
+					     : (struct disk_fault){.kind = DISK_INTACT};
 }

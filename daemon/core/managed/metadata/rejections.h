@@ -12,8 +12,8 @@ void rejections_note(const struct context *context, const struct heartbeats *dis
 /* Copies another node's rejection of a refused disk, because that node may be absent at the next attempt. */
 void rejections_adopt(const struct context *context, const struct heartbeats *disk);
 
-/* Why one of these nodes has rejected the disk; DISK_INTACT if none has. */
-enum disk_fault_kind rejections_find(const struct context *context, const struct heartbeats *disk,
-				     node_set_t nodes);
+/* The recorded rejection that counts against the disk; DISK_INTACT if there is none. `is_mapped`: this node's devices use it. */
+struct disk_fault rejections_judge(const struct context *context, const struct heartbeats *disk,
+				   bool is_mapped);
 
 #endif
