@@ -79,11 +79,64 @@ static void a_waiting_start_honours_the_rejection_of_another_node(void **state)
 	}
 }
 
+/* The table of node 1 shows an error of leg 0, whose path is gone when the daemon examines that. It then returns. */
+static void path_fails_briefly(struct small_cluster *cluster)
+{
+	leg_fails(cluster, 0, 1, true);
+	health_is(cluster, 1, "DA");
+	leg_fails(cluster, 0, 1, false);
+	assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+}
+
+/*
+ * A failed helper has left a reload pending, which returns no errors. The suspended leg may have withheld a flush that reports a
+ * lost cache, and the table would show the same.
+ */
+static void a_reload_that_repeats_failed_io_examines_the_error_again(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	writes(cluster, 1, 5);
+	helper_gets_stuck(cluster);
+	failure_awaits_votes(cluster, leg_bit(1));
+	stuck_helper_ends(cluster, 1, -EIO);
+	pass_ms(cluster, 1500);
+	assert_true(leg_is_suspended(cluster, 1, 1));
+	path_fails_briefly(cluster);
+	votes_resume(cluster);
+	await_legs(cluster, "go");
+	pass_ms(cluster, INTERVAL_MS);
+	assert_false(last_plan_of(cluster, 1).fail_held);
+	assert_int_not_equal(status_on(cluster, 1).lost_writes_s, 0);
+	cluster_free(cluster);
+}
+
+static void a_reload_that_returns_the_errors_raises_no_alarm(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	writes(cluster, 1, 5);
+	table = table_of(cluster, 1);
+	path_fails_briefly(cluster);
+	assert_int_equal(table_of(cluster, 1), table);
+	pass_ms(cluster, 15000);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_failed_activation_votes_to_fail_an_unchecked_disk),
 	    cmocka_unit_test(a_waiting_start_honours_the_rejection_of_another_node),
+	    cmocka_unit_test(a_reload_that_repeats_failed_io_examines_the_error_again),
+	    cmocka_unit_test(a_reload_that_returns_the_errors_raises_no_alarm),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

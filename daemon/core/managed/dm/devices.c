@@ -167,6 +167,12 @@ bool devices_are_suspending(const struct devices *devices)
 	return is_applying(devices) && (devices->plan.replace || devices->plan.suspended);
 }
 
+bool devices_repeat_failed_io(const struct devices *devices)
+{
+	return is_applying(devices) && devices->plan.replace && !devices->plan.fail_held &&
+	       !context_devices_are_halted(devices->context);
+}
+
 int devices_error(const struct devices *devices)
 {
 	return devices->error;

@@ -72,6 +72,9 @@ const struct table_plan *devices_last_plan(const struct devices *devices);
 /* This daemon is suspending the mirror, to reload it or to hold its I/O. */
 bool devices_are_suspending(const struct devices *devices);
 
+/* It is reloading a running mirror, and the kernel will repeat the failed writes and flushes instead of returning their errors. */
+bool devices_repeat_failed_io(const struct devices *devices);
+
 /* The result of the last change: 0, or a negative errno and its message. */
 int devices_error(const struct devices *devices);
 const char *devices_error_text(const struct devices *devices);

@@ -108,9 +108,11 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 
 /*
  * The kernel shows a failed flush like any failed write, and without the cause, so a write of the slot header tests for a
- * reservation conflict. A table repeats an error until it is replaced, perhaps after the path has returned.
+ * reservation conflict. A table repeats an error until it is replaced, perhaps after the path has returned. So an error is
+ * examined once, and again only if the application will not get it: it may stand for a failed flush too, whose repetition succeeds.
  */
-void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters)
+void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
+				bool is_repeated)
 {
 	leg_set_t flagged = 0;
 
@@ -120,7 +122,7 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 		lost->flagged_ns = lost->context->host->now_ns;
 		(void)slot_rewrite_header(lost->context->slot);
 	}
-	lost->failed |= flagged & ~lost->flagged;
+	lost->failed |= is_repeated ? flagged : flagged & ~lost->flagged;
 	lost->flagged = flagged;
 }
 

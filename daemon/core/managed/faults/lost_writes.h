@@ -32,7 +32,10 @@ struct lost_writes {
 /* For each request of the daemon, including the reads of this module. */
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
 			  const struct event *event);
-void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters);
+
+/* `is_repeated`: a reload is about to repeat the I/O that has failed in this table. */
+void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
+				bool is_repeated);
 void lost_writes_advance(struct lost_writes *lost);
 
 /* An error is still being examined, or its alarm is not on a disk yet. */

@@ -582,7 +582,8 @@ bool mirror_distrust_is_stored(const struct mirror *mirror)
 void mirror_handle_health(struct mirror *mirror, const struct event *event)
 {
 	devices_health_arrived(&mirror->devices, &event->health.letters, event->token != 0);
-	lost_writes_health_arrived(&mirror->lost_writes, &event->health.letters);
+	lost_writes_health_arrived(&mirror->lost_writes, &event->health.letters,
+				   devices_repeat_failed_io(&mirror->devices));
 }
 
 void mirror_handle_healed(struct mirror *mirror, const struct event *event)
