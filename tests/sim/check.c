@@ -568,8 +568,11 @@ static bool is_in_force(const struct truth *truth, node_id_t node, const struct 
 	       (on_source->state != SLOT_EMPTY && on_source->life == header->life);
 }
 
+/* While a leg is out, the resync bitmaps also keep the regions that it lacks. */
 static bool has_unclean_slot(const struct truth *truth, bool counts_dead_nodes)
 {
+	bool counts_bits = superblock_failed(truth->label) == 0;
+
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
 			const struct slot_header *header = disk_header(truth->disks[leg], node);
@@ -577,7 +580,7 @@ static bool has_unclean_slot(const struct truth *truth, bool counts_dead_nodes)
 			if (!is_in_force(truth, node, header))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
-			    has_resync_bits(truth, truth->disks[leg], node) ||
+			    (counts_bits && has_resync_bits(truth, truth->disks[leg], node)) ||
 			    (counts_dead_nodes && header->state == SLOT_IN_USE &&
 			     machines_running(truth->sim, header->boot) == 0))
 				return true;

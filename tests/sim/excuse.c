@@ -108,7 +108,6 @@ static bool is_stated(enum excuse which, enum fault_scope scope)
 	case EXCUSE_DIFFERENCE_HIDDEN_TIE:
 	case EXCUSE_END_NO_LEG:
 	case EXCUSE_END_HIDDEN:
-	case EXCUSE_END_UNPROVEN:
 	case EXCUSE_END_CLONE:
 	case EXCUSE_END_FORMER_DISKS:
 	case EXCUSE_END_DEGRADED: return scope == SCOPE_UNRESTRICTED;

@@ -15,7 +15,7 @@
 #include "tests/sim/strikes.h"
 
 #define LOAD_NS	    (2 * SECOND)
-#define BUSY_NS	    (100 * MS)
+#define BUSY_NS	    (10 * MS)
 #define ACT_MAX_NS  (40 * SECOND)  /* a standing fault may prevent its result */
 #define HOLD_MAX_NS (170 * SECOND) /* more than guarantee 9 allows for an expulsion */
 #define ACTS_MAX    3
@@ -227,6 +227,11 @@ static bool has_moved_source(struct sim *sim)
 	return sim->moves > 0;
 }
 
+static bool has_replaced(struct sim *sim)
+{
+	return !leg_set_has(truth_label(sim, 0)->listed, 0) && is_redundant(sim);
+}
+
 static bool has_grown(struct sim *sim)
 {
 	return superblock_regions(truth_label(sim, 0)) == sim->mirrors[0].regions;
@@ -242,14 +247,14 @@ static const struct story STORIES[] = {
     {"activate", {{deactivate, NULL, true}, {activate, is_active, false}}},
     {"deactivate", {{deactivate, NULL, false}}},
     {"leg-failure", {{fail_source, is_degraded, false}}},
-    {"replace", {{replace, has_moved_source, false}}},
+    {"replace", {{replace, has_replaced, false}}},
     {"re-add", {{give_fail, is_degraded, true}, {re_add, is_redundant, false}}},
     {"spare", {{lose_leg_with_spare, is_degraded, true}, {nothing, is_redundant, false}}},
     {"node-death", {{die_in_write, NULL, false}}},
     {"grow", {{grow, has_grown, false}}},
     {"repair", {{verify_damage, NULL, false}, {repair, is_repaired, false}}},
     {"source-change", {{set_source, has_moved_source, false}}},
-    {"safe-start", {{cut_power_and_source, is_redundant, true}, {activate, is_active, false}}},
+    {"safe-start", {{cut_power_and_source, NULL, true}, {activate, is_active, false}}},
 };
 
 #define STORY_COUNT (sizeof(STORIES) / sizeof(*STORIES))

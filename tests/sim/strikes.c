@@ -408,7 +408,8 @@ void strikes_end(struct sim *sim)
 	request_rate_note_change(sim, 0);
 	for (unsigned disk = 1; disk <= STRIKE_DISKS; disk++) {
 		sim->disks[disk].hung = 0;
-		sim->disks[disk].hung_until_ns = 0;
+		if (sim->disks[disk].hung_until_ns > sim->now_ns)
+			sim->disks[disk].hung_until_ns = sim->now_ns;
 	}
 	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[STRIKE_NODES]; node++) {
 		node->doomed_helpers = node->failing_load = 0;
