@@ -111,8 +111,7 @@ static bool is_stated(enum excuse which, enum fault_scope scope)
 	case EXCUSE_END_CLONE:
 	case EXCUSE_END_FORMER_DISKS:
 	case EXCUSE_END_DEGRADED: return scope == SCOPE_UNRESTRICTED;
-	case EXCUSE_INHERITED_ERROR:
-	case EXCUSE_JOINING_LEG: return scope != SCOPE_TWO_FAULTS;
+	case EXCUSE_INHERITED_ERROR: return scope != SCOPE_TWO_FAULTS;
 	default: return true;
 	}
 }
