@@ -268,8 +268,9 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 			heartbeats->rebuilding = heartbeats->nodes[i].last_rebuilding ==
 						 heartbeats->generation;
 		}
+	/* No signature: the users of the new disk keep changing its blocks, and no torn read looks like this. */
 	if (is_reassigned(heartbeats, bytes))
-		heartbeats->fault = heartbeats_fault(heartbeats, DISK_REASSIGNED, 1);
+		heartbeats->fault = (struct disk_fault){.kind = DISK_REASSIGNED, .node = 1};
 	for (node_id_t node = 1; node <= nodes && heartbeats->fault.kind == DISK_INTACT; node++)
 		if (lacks_predecessor(heartbeats, node, bytes))
 			heartbeats->fault = heartbeats_fault(heartbeats, DISK_STALE, node);

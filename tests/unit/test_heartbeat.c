@@ -265,6 +265,23 @@ static void fault_is_confirmed_only_by_unchanged_blocks(void **state)
 	assert_false(disk_faults_are_equal(&first.fault, &second.fault));
 }
 
+static void reassignment_is_confirmed_while_the_new_disk_is_in_use(void **state)
+{
+	struct heartbeats first = read_image(&legs[0]), second = first;
+	struct heartbeat heartbeat = {.disk = {{7}}, .count = 1};
+
+	(void)state;
+	memset(legs[0].bytes, 0, sizeof(legs[0].bytes));
+	legs[0].label.legs[0].disk = heartbeat.disk;
+	legs[0].label.generation = 1;
+	write_label(&legs[0]);
+	heartbeats_update(&first, legs[0].bytes, NODE);
+	heartbeat_encode(&heartbeat, 1, legs[0].bytes + heartbeat_block_offset(1, heartbeat.count));
+	heartbeats_update(&second, legs[0].bytes, NODE);
+	assert_int_equal(first.fault.kind, DISK_REASSIGNED);
+	assert_true(disk_faults_are_equal(&first.fault, &second.fault));
+}
+
 static void fault_names_the_first_node_whose_blocks_show_it(void **state)
 {
 	struct disk_fault before = {.kind = DISK_INTACT};
@@ -652,6 +669,7 @@ int main(void)
 	    cmocka_unit_test_setup(heartbeat_of_another_disk_is_an_overwrite, use_mirror),
 	    cmocka_unit_test_setup(erased_heartbeats_make_the_disk_stale, use_mirror),
 	    cmocka_unit_test_setup(fault_is_confirmed_only_by_unchanged_blocks, use_mirror),
+	    cmocka_unit_test_setup(reassignment_is_confirmed_while_the_new_disk_is_in_use, use_mirror),
 	    cmocka_unit_test_setup(power_cut_between_the_legs_is_no_fault, use_mirror),
 	    cmocka_unit_test(rollback_of_either_leg_is_stale),
 	    cmocka_unit_test(rollback_to_before_the_first_heartbeat_is_stale),
