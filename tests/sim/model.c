@@ -114,9 +114,24 @@ static bool has_leg_command(struct sim *sim, unsigned mirror)
 	return tool_runs_anywhere(sim, mirror) || replacement_is_open(sim, mirror);
 }
 
+/* It lasts until each member has the decision. */
+static bool has_open_ballot(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (truth_is_in_sync(label, leg, disk) && disk_label(disk) != NULL &&
+		    disk_label(disk)->generation < generation_decided(label->generation))
+			return true;
+	}
+	return label->proposal.wanted;
+}
+
 bool model_is_at_rest(struct sim *sim, unsigned mirror)
 {
-	return !truth_label(sim, mirror)->proposal.wanted && !has_leg_command(sim, mirror) &&
+	return !has_open_ballot(sim, mirror) && !has_leg_command(sim, mirror) &&
 	       !check_needs_resync(sim, mirror);
 }
 

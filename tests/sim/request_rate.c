@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Check 11: a daemon does not keep its disks busy while nothing changes. A change is a fault, a repair, a command, a new view, a
- * new superblock, or data that the node has written or copied. Failed I/O is none, except the first errors of a disk that has hung.
+ * new superblock, data that the node has written or copied, or a window that it locks further on. Failed I/O is none, except the first
+ * errors of a disk that has hung.
  */
 #include "tests/sim/sim.h"
 
@@ -11,6 +12,9 @@
 
 void request_rate_note_change(struct sim *sim, unsigned node)
 {
+	for (unsigned i = 1; i <= sim->node_count && node == 0; i++)
+		for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+			sim->nodes[i].devices[mirror].locked_end = 0;
 	if (node == 0)
 		sim->changed_ns = sim->now_ns;
 	for (unsigned i = 1; i <= sim->node_count; i++)
@@ -66,11 +70,24 @@ void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *dis
 	disk->unread_by &= ~bit;
 }
 
+/* A paced verify can rest for long between its windows. A repeated attempt is no change. */
+static void note_lock(struct sim *sim, struct sim_node *node, unsigned mirror)
+{
+	struct sim_disk *source = truth_disk(sim, mirror, truth_label(sim, mirror)->source);
+	const struct window *lock = source == NULL ? NULL : &disk_header(source, node->node_id)->lock;
+
+	if (lock == NULL || lock->count == 0 || lock->first < node->devices[mirror].locked_end)
+		return;
+	node->devices[mirror].locked_end = lock->first + lock->count;
+	request_rate_note_change(sim, node->id);
+}
+
 void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 {
 	struct sim_node *node = &sim->nodes[number];
 	struct sim_device *device = &node->devices[mirror];
 
+	note_lock(sim, node, mirror);
 	/* A daemon that stood still learns of changes only afterwards. */
 	if (sim->now_ns < node->changed_ns + CALM_NS || sim->now_ns < node->paused_until_ns + CALM_NS)
 		return;

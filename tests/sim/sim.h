@@ -481,6 +481,7 @@ struct sim_device {
 	struct tool tool;
 	uint64_t window_ns; /* request_rate.c */
 	unsigned window_requests;
+	region_t locked_end;
 	uint64_t
 	    lost_read_ns; /* since when reads have failed on the only leg, which is still broken; 0: none has */
 };
