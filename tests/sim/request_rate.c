@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Check 11: a daemon does not keep its disks busy while nothing changes. A change is a fault, a repair, a command, a new view, a
- * new superblock, data that the node has written or copied, or a window that it locks further on. Failed I/O is none, except the first
- * errors of a disk that has hung.
+ * new superblock, data that the node has written or copied, the incarnation that follows a change, or a window locked further on.
+ * Failed I/O is none, except the first errors of a disk that has hung.
  */
 #include "tests/sim/sim.h"
 
@@ -12,9 +12,6 @@
 
 void request_rate_note_change(struct sim *sim, unsigned node)
 {
-	for (unsigned i = 1; i <= sim->node_count && node == 0; i++)
-		for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-			sim->nodes[i].devices[mirror].locked_end = 0;
 	if (node == 0)
 		sim->changed_ns = sim->now_ns;
 	for (unsigned i = 1; i <= sim->node_count; i++)
@@ -70,16 +67,36 @@ void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *dis
 	disk->unread_by &= ~bit;
 }
 
-/* A paced verify can rest for long between its windows. A repeated attempt is no change. */
-static void note_lock(struct sim *sim, struct sim_node *node, unsigned mirror)
+static const struct slot_header *own_header(struct sim *sim, const struct sim_node *node, unsigned mirror)
 {
-	struct sim_disk *source = truth_disk(sim, mirror, truth_label(sim, mirror)->source);
-	const struct window *lock = source == NULL ? NULL : &disk_header(source, node->node_id)->lock;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
-	if (lock == NULL || lock->count == 0 || lock->first < node->devices[mirror].locked_end)
+		if (truth_is_in_sync(truth_label(sim, mirror), leg, disk) && !disk_is_broken(disk, node->id))
+			return disk_header(disk, node->node_id);
+	}
+	return NULL;
+}
+
+/* An incarnation, or the next window of a paced verify, can come long after its command. Repeated attempts are no change. */
+static void note_slot(struct sim *sim, struct sim_node *node, unsigned mirror)
+{
+	const struct slot_header *header = own_header(sim, node, mirror);
+	struct slot_progress *seen = &node->devices[mirror].slot_progress;
+
+	if (header == NULL)
 		return;
-	node->devices[mirror].locked_end = lock->first + lock->count;
-	request_rate_note_change(sim, node->id);
+	if (header->life != seen->life && seen->entered_ns <= sim->changed_ns) {
+		seen->entered_ns = sim->now_ns;
+		request_rate_note_change(sim, node->id);
+	}
+	seen->life = header->life;
+	if (header->lock.count != 0 &&
+	    (header->lock.first >= seen->locked_end || seen->locked_ns <= sim->changed_ns)) {
+		seen->locked_end = header->lock.first + header->lock.count;
+		seen->locked_ns = sim->now_ns;
+		request_rate_note_change(sim, node->id);
+	}
 }
 
 void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
@@ -87,7 +104,7 @@ void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 	struct sim_node *node = &sim->nodes[number];
 	struct sim_device *device = &node->devices[mirror];
 
-	note_lock(sim, node, mirror);
+	note_slot(sim, node, mirror);
 	/* A daemon that stood still learns of changes only afterwards. */
 	if (sim->now_ns < node->changed_ns + CALM_NS || sim->now_ns < node->paused_until_ns + CALM_NS)
 		return;

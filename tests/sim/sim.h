@@ -481,7 +481,10 @@ struct sim_device {
 	struct tool tool;
 	uint64_t window_ns; /* request_rate.c */
 	unsigned window_requests;
-	region_t locked_end;
+	struct slot_progress {
+		uint64_t life, entered_ns, locked_ns;
+		region_t locked_end;
+	} slot_progress;
 	uint64_t
 	    lost_read_ns; /* since when reads have failed on the only leg, which is still broken; 0: none has */
 };
