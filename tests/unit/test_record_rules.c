@@ -263,7 +263,7 @@ static bool rejection_is_kept(enum disk_fault_kind kind)
 
 	rejections_note(here, &disk, kind, SELF);
 	disk.nodes[SELF - 1].has_marker = true;
-	return rejections_find(here, &disk, ALL_NODES) == kind;
+	return rejections_judge(here, &disk, false).kind == kind;
 }
 
 static void disk_that_is_being_prepared_is_not_recorded_as_overwritten(void **state)
@@ -277,7 +277,7 @@ static void disk_that_is_being_prepared_is_not_recorded_as_overwritten(void **st
 	assert_false(rejection_is_kept(DISK_CONTENDED));
 	assert_true(rejection_is_kept(DISK_OVERWRITTEN));
 	/* Readable blocks without the foreign data are those of the original. */
-	assert_int_equal(rejections_find(here, heartbeat_disk(here, 0), ALL_NODES), DISK_INTACT);
+	assert_int_equal(rejections_judge(here, heartbeat_disk(here, 0), false).kind, DISK_INTACT);
 }
 
 static void first_rejection_lasts_until_a_later_heartbeat(void **state)
