@@ -65,7 +65,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 		sim_trace(sim, number, "leg number %u %s%s, replaces %#x", command.change.leg,
 			  leg_change_name(command.change.state), command.change.removes ? " for good" : "",
 			  command.change.replaces);
-	differences_note_command(sim, mirror, &command);
+	differences_note_command(sim, number, mirror, &command);
 	if (command.type == CONTROL_ACTIVATE)
 		writers_note_activation(sim, number, mirror);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);

@@ -44,7 +44,8 @@ bool damage_is_verifying(const struct sim *sim, unsigned node, unsigned mirror);
 bool damage_verbs_run(struct sim *sim, const char *verb, unsigned first, unsigned second);
 
 /* differences.c; `at` is the watched region * SIM_BLOCKS + the block */
-void differences_note_command(struct sim *sim, unsigned mirror, const struct control_request *command);
+void differences_note_command(struct sim *sim, unsigned node, unsigned mirror,
+			      const struct control_request *command);
 void differences_note_answer(struct sim *sim, unsigned node, const struct sim_command *command,
 			     const struct effect *answer);
 void differences_copy_begins(struct sim *sim, const struct disk_io *io);

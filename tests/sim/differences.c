@@ -233,6 +233,7 @@ void differences_block_differs(struct sim *sim, const struct disk_io *io)
 	if (is_known(&place))
 		return;
 	place.difference->stage = DIFFERENCE_SHOWN;
+	place.difference->may_be_dropped = sim->nodes[io->node].devices[io->mirror].has_ended_verify;
 	place.difference->finder = io->node;
 	place.difference->daemon = io->daemon;
 	place.difference->calm_s = 0;
@@ -292,8 +293,11 @@ void differences_copy_begins(struct sim *sim, const struct disk_io *io)
 
 /* --- commands --- */
 
-void differences_note_command(struct sim *sim, unsigned mirror, const struct control_request *command)
+void differences_note_command(struct sim *sim, unsigned node, unsigned mirror,
+			      const struct control_request *command)
 {
+	if (command->type == CONTROL_VERIFY)
+		sim->nodes[node].devices[mirror].has_ended_verify = false;
 	if (command->degraded)
 		sim->mirrors[mirror].degraded_ns = sim->now_ns;
 	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
@@ -309,6 +313,7 @@ void differences_note_answer(struct sim *sim, unsigned node, const struct sim_co
 		sim->mirrors[command->mirror].degraded_ns = sim->now_ns;
 	if (command->type != CONTROL_VERIFY || answer->answer.result.code == RESULT_SKIPPED)
 		return;
+	sim->nodes[node].devices[command->mirror].has_ended_verify = answer->answer.error != 0;
 	for (unsigned at = 0; at < block_count(sim, command->mirror); at++) {
 		const struct place place = place_of(sim, command->mirror, at);
 
@@ -581,7 +586,8 @@ void differences_epoch_lands(struct sim *sim, unsigned mirror, const struct supe
 		if (previous->generation == 0 || lacks_a_disk(&after))
 			continue;
 		review(&before);
-		if (before.difference->stage != DIFFERENCE_NONE)
+		if (before.difference->stage == DIFFERENCE_KNOWN ||
+		    (before.difference->stage == DIFFERENCE_SHOWN && !before.difference->may_be_dropped))
 			check_no_move_for_slowness(&before, &after);
 		if (before.difference->stage != DIFFERENCE_KNOWN)
 			continue;

@@ -32,14 +32,20 @@ static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
 	return a_ns != 0 && a_ns < b_ns ? a_ns : b_ns;
 }
 
+static enum io_direction direction_of(const struct user_bio *bio)
+{
+	return bio->type == KERNEL_READ ? IO_READS : IO_WRITES;
+}
+
 /*
  * Known limits: a suspended device counts as waiting. And the statistics do not tell the requests that a suspend has completed from
  * those that it has requeued, so the requests that follow inherit the wait. Up to 10 s of it outlast them, until the device
- * is found idle or later completions account for that time.
+ * has no request in that direction, or later completions in it account for that time.
  */
 static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspended, uint64_t at_ns)
 {
 	struct sim_device *device = &node->devices[mirror];
+	bool is_busy[IO_DIRECTIONS] = {false};
 	uint64_t inherited_ns;
 
 	is_suspended |= device->helpers && (device->helpers->reloads || device->helpers->plan.suspended);
@@ -54,12 +60,15 @@ static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspende
 		if (bio->id && bio->mirror == mirror) {
 			bio->earliest_ns = earlier(inherited_ns, bio->earliest_ns);
 			device->earliest_ns = earlier(device->earliest_ns, bio->earliest_ns);
+			is_busy[direction_of(bio)] = true;
 		}
-	if (device->earliest_ns == 0)
-		device->kept_ns = 0;
-	else if (inherited_ns != 0)
-		device->kept_ns = later(inherited_ns, sim_before(at_ns, IO_OUTAGE_NS));
-	device->earliest_ns = earlier(device->kept_ns, device->earliest_ns);
+	for (unsigned i = 0; i < IO_DIRECTIONS; i++) {
+		if (!is_busy[i] && !is_suspended)
+			device->kept_ns[i] = 0;
+		else if (inherited_ns != 0)
+			device->kept_ns[i] = later(inherited_ns, sim_before(at_ns, IO_OUTAGE_NS));
+		device->earliest_ns = earlier(device->kept_ns[i], device->earliest_ns);
+	}
 }
 
 /* A known limit: the writes of a saturated leg hide up to twice their duration, even if the kernel then holds them. */
@@ -394,13 +403,12 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 {
 	struct sim_device *device = &node->devices[ended->mirror];
 
-	if (device->kept_ns != 0 && ended->earliest_ns >= ended->begun_ns)
-		device->kept_ns += sim->now_ns - ended->begun_ns;
+	if (device->kept_ns[direction_of(ended)] != 0 && ended->earliest_ns >= ended->begun_ns)
+		device->kept_ns[direction_of(ended)] += sim->now_ns - ended->begun_ns;
 	if (out->bio.error != 0)
 		note_error(sim, node, ended, out);
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
-		if (bio->id && bio->mirror == ended->mirror &&
-		    (bio->type == KERNEL_READ) == (ended->type == KERNEL_READ))
+		if (bio->id && bio->mirror == ended->mirror && direction_of(bio) == direction_of(ended))
 			bio->visible_ns = discount_wait(later(bio->visible_ns, watching_since_ns(node)),
 							sim->now_ns, sim->now_ns - ended->begun_ns);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Check 11: a daemon does not keep its disks busy while nothing changes. A change is a fault, a repair, a command, a new view, a
- * new superblock, data that the node has written or copied, the incarnation that follows a change, or a window locked further on.
+ * new superblock, a write that begins or ends, a copy, the incarnation that follows a change, or a window locked further on.
  * Failed I/O is none, except the first errors of a disk that has hung.
  */
 #include "tests/sim/sim.h"

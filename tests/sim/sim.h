@@ -305,7 +305,8 @@ struct difference {
 	uint64_t daemon, known_ns;
 	uint64_t kept; /* the `damage` of the copy that a repair must keep */
 	unsigned calm_s;
-	bool is_lasting; /* the superblock has it, or must have it by now */
+	bool is_lasting;     /* the superblock has it, or must have it by now */
+	bool may_be_dropped; /* its window has outlasted a verify that was cancelled or has failed */
 	bool is_chosen, was_read_elsewhere;
 	struct uuid lost_source;     /* has failed with the copy that was to be kept ... */
 	uint64_t lost_in_epoch;	     /* ... then */
@@ -445,8 +446,8 @@ struct sim_device {
 	uint64_t draining_ns;		 /* when a sample last found a table helper at work */
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
-	uint64_t kept_ns;     /* the same for what is left of an inherited wait */
-	leg_set_t unread_legs; /* have been rebuilding since the last reload */
+	uint64_t kept_ns[IO_DIRECTIONS]; /* the same for what is left of an inherited wait */
+	leg_set_t unread_legs;		 /* have been rebuilding since the last reload */
 	struct leg_load loads[LEGS];
 	unsigned bios;
 	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
@@ -485,6 +486,7 @@ struct sim_device {
 		uint64_t life, entered_ns, locked_ns;
 		region_t locked_end;
 	} slot_progress;
+	bool has_ended_verify; /* differences.c: early */
 	uint64_t
 	    lost_read_ns; /* since when reads have failed on the only leg, which is still broken; 0: none has */
 };
@@ -731,7 +733,7 @@ struct model {
 
 struct sim_options {
 	uint64_t seed;
-	enum fault_scope scope; /* SCOPES: a mixed seed draws it */
+	enum fault_scope scope;	       /* SCOPES: a mixed seed draws it */
 	unsigned nodes_min, nodes_max; /* the seed says which */
 	uint64_t steps;		       /* events before the faults stop */
 	uint32_t faults;	       /* by bit of enum fault_kind */
@@ -757,7 +759,8 @@ struct sim {
 	struct sim_options options;
 	struct random random;
 	uint64_t now_ns, order, steps;
-	uint64_t effects; /* steps that have changed a disk or a device, or have told another party something */
+	uint64_t
+	    effects; /* steps that have changed a disk or a device, or have told another party something */
 	struct sim_event **heap;
 	size_t heap_count, heap_room;
 	unsigned node_count; /* machines, including spare ones; also the slots of a mirror */
@@ -1172,7 +1175,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 /* check.c */
 const struct slot_header *disk_header(struct sim_disk *disk, node_id_t node);
 bool check_reconnect_is_open(struct sim *sim, unsigned mirror);
-bool check_needs_resync(struct sim *sim, unsigned mirror); /* one runs, or a dead node's slot will cause one */
+bool check_needs_resync(struct sim *sim,
+			unsigned mirror); /* one runs, or a dead node's slot will cause one */
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io);
 void check_step(struct sim *sim);
 void check_look(struct sim *sim);

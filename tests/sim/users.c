@@ -82,6 +82,8 @@ static bool begin_io(struct sim *sim, unsigned number, unsigned mirror, region_t
 	if (kernel_submit(node->kernel, (unsigned)device->number, &submit))
 		return false;
 	device->bios++;
+	if (changes(type))
+		request_rate_note_change(sim, number);
 	*bio = (struct user_bio){.id = submit.id,
 				 .type = type,
 				 .mirror = mirror,
