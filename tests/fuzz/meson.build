@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The sources are compiled again with coverage and sanitizers, so that a build for fuzzing needs no other options.
-fuzz_compile_args = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all',
-  '-fno-omit-frame-pointer']
-fuzz_link_args = ['-fsanitize=fuzzer,address,undefined']
+# Without -Dfuzzers, each fuzzer is linked with replay.c in place of libFuzzer, and runs its corpus once as a unit test.
 fuzz_deps = [roaring_dep, uuid_dep, xxhash_dep]
 fuzz_sources = [common_sources, protocol_sources]
+plain_libs = [core_lib, protocol_lib, common_lib]
 
 fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'mirror_target',
   'node_record', 'region_set', 'superblock', 'table_plan', 'transit', 'typed_values', 'ulog']
@@ -12,18 +10,32 @@ if json_dep.found()
   fuzzers += 'control'
   fuzz_deps += json_dep
   fuzz_sources += control_sources
+  plain_libs += control_lib
 endif
 
-fuzz_lib = static_library('fuzzed', fuzz_sources,
-  include_directories: root_include,
-  c_args: fuzz_compile_args,
-  override_options: ['optimization=2'],
-  dependencies: fuzz_deps)
-# The fuzzers reach little of the core, so it is optimized only if the rest of the build is.
-fuzz_core_lib = static_library('fuzzed_core', core_sources,
-  include_directories: root_include,
-  c_args: fuzz_compile_args,
-  dependencies: fuzz_deps)
+if build_fuzzers
+  # The sources are compiled again with coverage and sanitizers, so that a build for fuzzing needs no other options.
+  fuzz_compile_args = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all',
+    '-fno-omit-frame-pointer']
+  fuzz_link_args = ['-fsanitize=fuzzer,address,undefined']
+  fuzz_options = []
+  fuzz_lib = static_library('fuzzed', fuzz_sources,
+    include_directories: root_include,
+    c_args: fuzz_compile_args,
+    override_options: ['optimization=2'],
+    dependencies: fuzz_deps)
+  # The fuzzers reach little of the core, so it is optimized only if the rest of the build is.
+  fuzz_core_lib = static_library('fuzzed_core', core_sources,
+    include_directories: root_include,
+    c_args: fuzz_compile_args,
+    dependencies: fuzz_deps)
+  fuzz_libs = [fuzz_core_lib, fuzz_lib]
+else
+  fuzz_compile_args = []
+  fuzz_link_args = []
+  fuzz_options = barely_optimized
+  fuzz_libs = [static_library('replay', 'replay.c', include_directories: root_include), plain_libs]
+endif
 
 # The fuzzers of the programs use files.h and output.h. Each lists the other functions that it replaces.
 program_fuzzers = {}
@@ -53,6 +65,7 @@ if build_daemon
   fuzz_program_lib = static_library('fuzzed_programs', 'files.c', 'output.c', program_sources,
     include_directories: root_include,
     c_args: fuzz_compile_args,
+    override_options: fuzz_options,
     dependencies: fuzz_deps)
 endif
 
@@ -62,24 +75,29 @@ seeds = executable('seeds', 'seeds.c',
 
 fuzz_programs = [seeds]
 foreach name : fuzzers + program_fuzzers.keys()
-  libraries = [fuzz_core_lib, fuzz_lib]
+  libraries = fuzz_libs
   wraps = []
   if name in program_fuzzers
     # The linker takes from the ordinary libraries only what those before them lack.
     libraries = [fuzz_program_lib, libraries, ctl_lib, disk_scan_lib, recorder_lib]
     wraps = '-Wl,--wrap=' + ',--wrap='.join(['access', 'fopen64', 'open64'] + program_fuzzers[name])
   endif
-  fuzzer = executable('fuzz_' + name, 'fuzz_@0@.c'.format(name),
+  fuzzer = executable((build_fuzzers ? 'fuzz_' : 'replay_') + name, 'fuzz_@0@.c'.format(name),
     include_directories: root_include,
     c_args: fuzz_compile_args,
     link_args: [fuzz_link_args, wraps],
     link_with: libraries,
+    override_options: fuzz_options,
     dependencies: fuzz_deps)
-  test('fuzz_' + name, find_program('run'),
-    args: ['5', meson.project_build_root(), name],
-    depends: [fuzzer, seeds],
-    suite: 'fuzz',
-    timeout: 120)
+  if build_fuzzers
+    test('fuzz_' + name, find_program('run'),
+      args: ['5', meson.project_build_root(), name],
+      depends: [fuzzer, seeds],
+      suite: 'fuzz',
+      timeout: 120)
+  else
+    test('corpus ' + name, find_program('replay'), args: [name, fuzzer, seeds], suite: 'unit')
+  endif
   fuzz_programs += fuzzer
 endforeach
 alias_target('fuzzers', fuzz_programs)
