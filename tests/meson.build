@@ -78,6 +78,6 @@ if build_tests
   subdir('sim')
   subdir('counts')
 endif
-if build_fuzzers
+if build_tests or build_fuzzers
   subdir('fuzz')
 endif
