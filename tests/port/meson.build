@@ -29,6 +29,9 @@ test('copy', executable('test_port_copy', 'test_copy.c', '../../daemon/port/disk
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('apply', executable('test_port_apply', 'test_apply.c', '../../daemon/tables/apply.c', '../../daemon/tables/failure.c',
   '../../daemon/tables/table_lines.c', dependencies: [core_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+test('stack', executable('test_port_stack', 'test_stack.c', '../../daemon/tables/stack.c', '../../daemon/tables/spec.c',
+  '../../daemon/tables/shortcut.c', '../../daemon/tables/spread.c', '../../daemon/tables/failure.c',
+  '../../daemon/tables/table_lines.c', dependencies: [core_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
 foreach name : ['health', 'launcher', 'tables', 'writeback']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
@@ -39,7 +42,7 @@ test('health_events', executable('test_port_health_events', 'test_health_events.
   link_args: '-Wl,--wrap=open64,--wrap=ioctl,--wrap=qb_loop_poll_add,--wrap=qb_loop_timer_add'),
   suite: 'unit', protocol: 'exitcode')
 test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state_files.c',
-  dependencies: port_test_dep, link_args: '-Wl,--wrap=opendir'), suite: 'unit', protocol: 'exitcode')
+  dependencies: port_test_dep, link_args: '-Wl,--wrap=opendir'), suite: ['unit', 'leaks'], protocol: 'exitcode')
 test('kept_identity', executable('test_port_kept_identity', 'test_kept_identity.c', '../../daemon/kept_identity.c',
   dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
 test('node_id', executable('test_port_node_id', 'test_node_id.c', '../../daemon/node_id.c',

@@ -185,6 +185,43 @@ static void deactivation_answers_the_command(void **state)
 	cluster_free(cluster);
 }
 
+static void loss_of_quorum_answers_the_command_during_its_ballot(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	const struct control_request choice = choice_of(cluster, 1);
+
+	(void)state;
+	tables_of_node_wait(cluster, 3);
+	command_begins(cluster, 2, &choice);
+	assert_true(newest_label(cluster).proposal.moves_source);
+	assert_false(command_is_answered(cluster, 2));
+	members_are(cluster, 0x2);
+	assert_true(command_is_answered(cluster, 2));
+	assert_contains(last_answer_of(cluster, 2), "without quorum");
+	cluster_free(cluster);
+}
+
+/* A node may have begun a verify since it named its successors. Only its broadcast under the proposal excludes that. */
+static void votes_on_the_disks_move_nothing_without_the_confirmations(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	const struct control_request choice = choice_of(cluster, 1);
+	uint64_t ballot;
+
+	(void)state;
+	labels_wait(cluster, 3);
+	command_begins(cluster, 1, &choice);
+	assert_true(newest_label(cluster).proposal.moves_source);
+	ballot = newest_label(cluster).generation;
+	group_stalls(cluster);
+	labels_come(cluster);
+	pass_ms(cluster, 5000);
+	for (node_id_t node = 1; node <= 3; node++)
+		assert_int_equal(header_on_disk(cluster, 0, node).vote, ballot);
+	assert_int_equal(newest_label(cluster).source, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -198,6 +235,8 @@ int main(void)
 	    cmocka_unit_test(stuck_daemon_fails_the_command_without_a_ballot),
 	    cmocka_unit_test(late_vote_fails_the_command),
 	    cmocka_unit_test(deactivation_answers_the_command),
+	    cmocka_unit_test(loss_of_quorum_answers_the_command_during_its_ballot),
+	    cmocka_unit_test(votes_on_the_disks_move_nothing_without_the_confirmations),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

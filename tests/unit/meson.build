@@ -57,7 +57,7 @@ test('core_host', executable('test_core_host', 'test_core_host.c', dependencies:
 test('replica', executable('test_replica', 'test_replica.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 situation_lib = static_library('situation', 'situation.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
-foreach name : ['degraded_rules', 'disk_rules', 'heartbeat_rules', 'pacing_rules', 'peer_rules', 'record_rules',
+foreach name : ['degraded_rules', 'disk_rules', 'heartbeat_rules', 'leg_rules', 'pacing_rules', 'peer_rules', 'record_rules',
     'search_rules', 'slot_rules']
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: situation_lib, dependencies: [core_dep, cmocka_dep],
     override_options: barely_optimized), suite: ['unit', 'leaks'], protocol: 'exitcode')

@@ -298,6 +298,16 @@ static void what_does_not_fit_into_a_frame_goes_into_the_next(void **state)
 	assert_int_equal(total, 9);
 }
 
+/* A slot header that was never written names boot 0, and so does the blank report of an absent node. */
+static void an_absent_node_is_no_member_under_any_boot(void **state)
+{
+	(void)state;
+	assert_true(host_has_member(host, MEMBER, BOOT));
+	assert_false(host_has_member(host, MEMBER, 0));
+	assert_false(host_has_member(host, ABSENT, BOOT));
+	assert_false(host_has_member(host, ABSENT, 0));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -316,6 +326,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(failed_stores_are_reported_and_each_is_retried_in_its_time, begin,
 					    end),
 	    cmocka_unit_test_setup_teardown(what_does_not_fit_into_a_frame_goes_into_the_next, begin, end),
+	    cmocka_unit_test_setup_teardown(an_absent_node_is_no_member_under_any_boot, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -237,6 +237,29 @@ static void node_with_an_empty_pledge_follows_only_what_keeps_all_legs(void **st
 	}
 }
 
+static void grant_forces_nothing_once_the_disk_has_returned(void **state)
+{
+	(void)state;
+	assert_true(degraded_forces(granted_with(LACKS_1)));
+	search_finds(FIRST_LEGS);
+	assert_false(degraded_forces(here));
+}
+
+static void command_lapses_beside_a_user_unless_the_next_superblock_drops_the_disk(void **state)
+{
+	(void)state;
+	for (unsigned is_dropped = 0; is_dropped <= 1; is_dropped++) {
+		struct superblock next = is_dropped ? sample_failed(epoch(6), 0, 1)
+						    : sample_superblock(epoch(6));
+
+		superblock_learn(given(PHASE_SURVEYING, LACKS_1 | COMMANDED | PEER_LEADS), &next);
+		degraded_advance(here);
+		pass_s(60);
+		degraded_advance(here);
+		assert_int_equal(says(degraded_lapse(here), "other nodes use the disk"), !is_dropped);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -254,6 +277,8 @@ int main(void)
 	    cmocka_unit_test(lapsed_command_is_refused_only_after_its_ballot),
 	    cmocka_unit_test(stopped_node_requests_the_grant_only_if_it_could_use_it),
 	    cmocka_unit_test(node_with_an_empty_pledge_follows_only_what_keeps_all_legs),
+	    cmocka_unit_test(grant_forces_nothing_once_the_disk_has_returned),
+	    cmocka_unit_test(command_lapses_beside_a_user_unless_the_next_superblock_drops_the_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

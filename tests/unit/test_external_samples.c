@@ -169,6 +169,58 @@ static void a_wait_is_kept_while_a_copy_delays_presuspend(void **state)
 	}
 }
 
+static void an_unseen_suspend_has_blocked_nobody_before_the_last_open(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	post((struct event){.type = EVENT_DISTRUST});
+	for (unsigned i = 0; i < 30; i++)
+		take(&(struct io_sample){.mirror.open = i != 26});
+	ask(1, ULOG_POSTSUSPEND);
+	take(&(struct io_sample){.mirror = {.open = true, .suspended = true}});
+	assert_int_equal(table_status(1)->io_wait_ns, 3 * CORE_NS_PER_S / 2);
+}
+
+static void failed_table_holds_a_write(void)
+{
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	post((struct event){.type = EVENT_DISTRUST});
+	for (unsigned i = 0; i < 30; i++)
+		take(&(struct io_sample){.mirror.queues[IO_WRITES].in_flight = 1});
+}
+
+/* The statistics count it as completed, and as a new one. */
+static const struct io_sample REQUEUED = {.mirror.queues[IO_WRITES] = {1, 1, 15000}};
+
+static void a_requeued_write_keeps_its_wait_if_presuspend_was_lost(void **state)
+{
+	(void)state;
+	failed_table_holds_a_write();
+	ask(1, ULOG_POSTSUSPEND);
+	ask(1, ULOG_RESUME);
+	take(&REQUEUED);
+	assert_int_equal(table_status(1)->io_wait_ns, 15 * CORE_NS_PER_S);
+}
+
+static void a_requeued_write_keeps_its_wait_through_a_second_suspend_before_the_next_sample(void **state)
+{
+	(void)state;
+	failed_table_holds_a_write();
+	ask(1, ULOG_PRESUSPEND);
+	ask(1, ULOG_POSTSUSPEND);
+	construct(2, SYNCED);
+	list_target(2, SYNCED, 1);
+	ask(2, ULOG_RESUME);
+	ask(1, ULOG_DTR);
+	ask(2, ULOG_PRESUSPEND);
+	ask(2, ULOG_POSTSUSPEND);
+	ask(2, ULOG_RESUME);
+	take(&REQUEUED);
+	assert_int_equal(table_status(2)->io_wait_ns, 15 * CORE_NS_PER_S);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -179,6 +231,9 @@ int main(void)
 	    cmocka_unit_test(a_wait_that_ends_between_two_tables_is_not_inherited),
 	    cmocka_unit_test(only_a_failed_table_passes_a_wait_through_its_suspend),
 	    cmocka_unit_test(a_wait_is_kept_while_a_copy_delays_presuspend),
+	    cmocka_unit_test(an_unseen_suspend_has_blocked_nobody_before_the_last_open),
+	    cmocka_unit_test(a_requeued_write_keeps_its_wait_if_presuspend_was_lost),
+	    cmocka_unit_test(a_requeued_write_keeps_its_wait_through_a_second_suspend_before_the_next_sample),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, lone_end);

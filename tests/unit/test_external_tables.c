@@ -420,6 +420,16 @@ static void an_adopted_table_with_keep_log_copies_nothing(void **state)
 	}
 }
 
+static void a_stored_sync_owes_nothing_after_a_restart(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, ON_DISK " sync");
+	lone_restart();
+	assert_non_null(table_status(1));
+	assert_int_equal(lone.effects[EFFECT_DEBT], 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -446,6 +456,7 @@ int main(void)
 	    cmocka_unit_test(a_table_that_was_suspended_without_a_daemon_leaves_without_io),
 	    cmocka_unit_test(a_table_whose_resume_was_lost_is_not_adopted),
 	    cmocka_unit_test(an_adopted_table_with_keep_log_copies_nothing),
+	    cmocka_unit_test(a_stored_sync_owes_nothing_after_a_restart),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, lone_end);

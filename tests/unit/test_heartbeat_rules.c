@@ -298,6 +298,97 @@ static void first_heartbeat_in_version_1_waits_for_the_superblock_that_admits_th
 	}
 }
 
+static void inherited_devices_spare_the_watch_for_a_twin(void **state)
+{
+	(void)state;
+	for (unsigned facts = 0; facts <= HAS_DEVICES; facts += HAS_DEVICES) {
+		given(PHASE_LOADING, INHERITED | ALONE | facts);
+		heartbeats_are(0, PEER, 2);
+		heartbeats_are(1, PEER, 2);
+		assert_int_equal(request(), facts == HAS_DEVICES ? ADMISSION_GRANTED : ADMISSION_PENDING);
+	}
+}
+
+static void challenge_hurries_the_search_only_without_a_disk_to_answer_for(void **state)
+{
+	(void)state;
+	for (unsigned has_failed = 0; has_failed <= 1; has_failed++) {
+		admitted_with(OUT_1);
+		if (has_failed)
+			disks_fail(here, 0, "error");
+		assert_false(search_start(here, ""));
+		node_reports(PEER, (struct record){.type = RECORD_HEARTBEAT,
+						   .heartbeat = {.mirror = here->id,
+								 .role = HEARTBEAT_JOINING,
+								 .challenge = 7}});
+		assert_true(admission_advance(here));
+		assert_int_equal(search_start(here, ""), has_failed);
+	}
+}
+
+/* Nothing else would end that pause, because a closed disk is not read. */
+static void later_epoch_on_another_disk_stops_heartbeats_only_while_that_is_open(void **state)
+{
+	struct superblock next;
+	uint64_t count;
+
+	(void)state;
+	admitted_with(0);
+	next = here->superblock;
+	next.generation = epoch(6);
+	next.self = 1;
+	for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
+		superblock_encode(&next, areas[1] + block * BLOCK_BYTES);
+	assert_int_equal(next_check(1), DISK_INTACT);
+	count = last_count();
+	assert_int_equal(next_check(0), DISK_INTACT);
+	assert_int_equal(last_count(), count);
+	heartbeat_disk_closed(here, 1);
+	assert_int_equal(next_check(0), DISK_INTACT);
+	assert_true(last_count() > count);
+}
+
+static void read_from_before_a_verification_delays_the_heartbeat_only_during_the_admission(void **state)
+{
+	(void)state;
+	for (unsigned is_active = 0; is_active <= 1; is_active++) {
+		struct disk_request read;
+		unsigned writes;
+
+		admitted_with(OUT_1);
+		here->phase = is_active ? PHASE_ACTIVE : PHASE_LOADING;
+		pass_s(HEARTBEAT_INTERVAL_S);
+		(void)heartbeat_advance(here);
+		heartbeat_verify(here, 0);
+		writes = count_effects(EFFECT_WRITE);
+		read = disk_io_ended(here,
+				     &(struct event){.token = disks_leg_token(here, FOR_HEARTBEATS, 0)});
+		heartbeat_read_ended(here, &read, areas[0], SELF * HEARTBEAT_NODE_BYTES);
+		assert_int_equal(count_effects(EFFECT_WRITE), writes + is_active);
+	}
+}
+
+/* The pair with a leg that the mirror has never had must stay blank. */
+static void rejection_raises_only_the_receipts_that_exist(void **state)
+{
+	const struct heartbeat *last;
+	uint64_t shared;
+
+	(void)state;
+	admitted_with(0);
+	last = &here->heartbeat->legs[0].own.last;
+	shared = last->pairs[0].shared;
+	heartbeat_encode(&(struct heartbeat){.disk = last->disk,
+					     .count = last->count + 1,
+					     .boot = SELF + 1,
+					     .pairs[0].shared = shared},
+			 SELF, areas[0] + heartbeat_block_offset(SELF, last->count + 1));
+	assert_int_equal(next_check(0), DISK_CONTENDED);
+	assert_int_equal(last->pairs[0].shared, shared + BLOCKS_PER_NODE);
+	for (unsigned leg = LEGS_MIN; leg < LEGS; leg++)
+		assert_int_equal(last->pairs[heartbeat_pair_index(0, leg)].shared, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -315,6 +406,11 @@ int main(void)
 	    cmocka_unit_test(joiner_waits_one_interval_for_a_second_answer_and_a_second_disk),
 	    cmocka_unit_test(periodic_read_omits_only_nodes_that_have_never_used_the_mirror),
 	    cmocka_unit_test(first_heartbeat_in_version_1_waits_for_the_superblock_that_admits_the_disk),
+	    cmocka_unit_test(inherited_devices_spare_the_watch_for_a_twin),
+	    cmocka_unit_test(challenge_hurries_the_search_only_without_a_disk_to_answer_for),
+	    cmocka_unit_test(later_epoch_on_another_disk_stops_heartbeats_only_while_that_is_open),
+	    cmocka_unit_test(read_from_before_a_verification_delays_the_heartbeat_only_during_the_admission),
+	    cmocka_unit_test(rejection_raises_only_the_receipts_that_exist),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

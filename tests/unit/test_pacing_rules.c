@@ -258,6 +258,34 @@ static void report_is_complete_only_with_a_challenge_that_did_not_fit_at_first(v
 	assert_int_equal(here->reports->heartbeats[SELF - 1].record.challenge, 7);
 }
 
+/* --- the write shortcut --- */
+
+/* Returns the pause that follows. */
+static uint64_t route_grows(struct traffic *traffic)
+{
+	struct region_set added = window_regions((struct window){5, 1});
+
+	traffic_note_write(traffic, 5, false);
+	assert_true(traffic_justifies(traffic, &added));
+	region_set_fini(&added);
+	return traffic->next_ns - here->host->now_ns;
+}
+
+static void pause_between_swaps_doubles_until_the_route_has_rested(void **state)
+{
+	static const unsigned PAUSES_MS[] = {100, 200, 400, 800, 1600, 3200, 4000, 4000};
+	struct traffic traffic = {.context = given(PHASE_ACTIVE, 0)};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(PAUSES_MS) / sizeof(*PAUSES_MS); i++) {
+		assert_int_equal(route_grows(&traffic), PAUSES_MS[i] * NS_PER_MS);
+		here->host->now_ns = traffic.next_ns;
+	}
+	pass_s(4);
+	assert_int_equal(route_grows(&traffic), PAUSES_MS[0] * NS_PER_MS);
+	traffic_fini(&traffic);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -272,6 +300,7 @@ int main(void)
 	    cmocka_unit_test(report_that_a_new_view_repeats_is_no_progress),
 	    cmocka_unit_test(marks_wait_for_their_pause_but_delay_no_other_report),
 	    cmocka_unit_test(report_is_complete_only_with_a_challenge_that_did_not_fit_at_first),
+	    cmocka_unit_test(pause_between_swaps_doubles_until_the_route_has_rested),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

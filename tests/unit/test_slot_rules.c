@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What a node writes to its slot, and how it reads the bitmaps of one. */
 #include "daemon/core/managed/metadata/slot_io.h"
+#include "daemon/core/managed/mirror/own_standing.h"
 #include "tests/unit/situation.h"
 
 static struct slot_round write_round(void)
@@ -257,6 +258,58 @@ static void queued_write_begins_again_in_a_new_incarnation(void **state)
 	assert_true(requests_advance(mirror));
 }
 
+static void round_reaches(leg_set_t legs)
+{
+	pass_s(60);
+	(void)slot_begin_round(here->slot, here->host, &here->superblock);
+	slot_end_round(here->slot, here->host, &here->superblock, legs, here->host->now_ns);
+}
+
+static void leg_that_has_rejoined_no_longer_lacks_what_it_missed_before(void **state)
+{
+	struct slot *slot = given(PHASE_ACTIVE, 0)->slot;
+
+	(void)state;
+	assert_int_equal(superblock_lay_out(&here->superblock, UINT64_C(1) << 40), 0);
+	slot_mark(slot, 100 * REGIONS_IN_BLOCK);
+	round_reaches(leg_bit(0));
+	here->superblock.legs[1].state = LEG_OUT;
+	round_reaches(leg_bit(0));
+	here->superblock.legs[1].state = LEG_GOOD;
+	slot_mark(slot, 5);
+	round_reaches(FIRST_LEGS);
+
+	/* Leg 1 alone can then carry a grow. */
+	slot->growth_version = slot_rewrite_header(slot);
+	round_reaches(leg_bit(1));
+	assert_int_equal(slot_legs_with_growth(slot) & FIRST_LEGS, leg_bit(1));
+}
+
+static void earlier_incarnation_is_reported_only_when_drained_and_for_legs_in_sync(void **state)
+{
+	enum { DRAINED, REBUILDING, FROZEN, END };
+
+	(void)state;
+	for (unsigned kind = DRAINED; kind < END; kind++) {
+		struct mirror *mirror = mirror_of(given(PHASE_STOPPED,
+							kind == REBUILDING ? REBUILDING_1 : 0));
+		uint64_t earlier;
+
+		here->incarnation = INCARNATION_NEW;
+		(void)slot_begin_incarnation(here->slot, here->host);
+		earlier = slot_header(here->slot)->life;
+		round_reaches(FIRST_LEGS);
+		(void)slot_begin_incarnation(here->slot, here->host);
+		round_reaches(leg_bit(0));
+		if (kind == FROZEN)
+			here->service->state = SERVICE_FROZEN;
+		own_standing_update(mirror);
+		assert_int_equal(own_standing(mirror), kind == FROZEN ? STANDING_FROZEN : STANDING_DRAINED);
+		assert_int_equal(own_standing_ended_record(mirror).lives[0], 0);
+		assert_int_equal(own_standing_ended_record(mirror).lives[1], kind == DRAINED ? earlier : 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -272,6 +325,8 @@ int main(void)
 	    cmocka_unit_test(cleared_regions_age_only_under_known_tables),
 	    cmocka_unit_test(proposer_of_a_re_add_takes_the_work_of_the_members),
 	    cmocka_unit_test(queued_write_begins_again_in_a_new_incarnation),
+	    cmocka_unit_test(leg_that_has_rejoined_no_longer_lacks_what_it_missed_before),
+	    cmocka_unit_test(earlier_incarnation_is_reported_only_when_drained_and_for_legs_in_sync),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

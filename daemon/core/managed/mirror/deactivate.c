@@ -234,7 +234,7 @@ static bool release_slot(struct mirror *mirror)
 	INVARIANT(region_set_is_subset(slot_marks(context->slot), slot_resync_bits(context->slot)));
 	INVARIANT(IMPLIES(context_participates(context),
 			  region_set_is_empty(slot_marks(context->slot)) && disks_all_work(context) &&
-			      linger_is_idle(&mirror->linger) &&
+			      slot_resync_is_durable(context->slot) && linger_is_idle(&mirror->linger) &&
 			      peers_answered(context->peers, mirror->lifecycle.headers_ticket)));
 	lost_writes_conclude(&mirror->lost_writes);
 	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,

@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The order in which the table helper changes the devices above the legs, and their flag for stable pages. device.h is a fake. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/sysmacros.h>
+
+#include "daemon/port/system/sysfs.h"
+#include "daemon/tables/cache_anchor.h"
+#include "daemon/tables/failure.h"
+#include "daemon/tables/shortcut.h"
+#include "daemon/tables/spread.h"
+#include "daemon/tables/stack.h"
+#include "daemon/tables/suspend_timeout.h"
+#include "daemon/tables/write_counters.h"
+#include "tests/unit/unit.h"
+
+/* --- fakes --- */
+
+/* The minor number of a device is its index. */
+#define MAJOR 254
+
+static struct fake {
+	struct device device;
+	struct table_line inactive;
+	unsigned below, below_inactive; /* a bit for each device in the table */
+	bool is_stable, is_doomed, refuses_tables;
+} fakes[DEVICES];
+
+static const struct device_number LEG_NUMBERS[LEGS] = {{MAJOR, 0}, {MAJOR, 1}};
+static struct table_plan plan;
+static bool has_loop_devices;
+static char steps[1024];
+
+static unsigned index_of(const char *name)
+{
+	char known[DEVICE_NAME_BYTES];
+
+	for (unsigned index = 0; index < DEVICES; index++) {
+		device_name(plan.name, index, known);
+		if (strcmp(name, known) == 0)
+			return index;
+	}
+	fail_msg("%s is no device of the mirror", name);
+	return 0;
+}
+
+static void note(const char *action, const char *name)
+{
+	size_t used = strlen(steps);
+
+	(void)snprintf(steps + used, sizeof(steps) - used, "%s %s, ", action, name);
+}
+
+int device_identify(const char *name, const char *uuid, struct device_identity *ret_identity)
+{
+	(void)name, (void)uuid;
+	*ret_identity = (struct device_identity){.exists = false};
+	return 0;
+}
+
+int device_read(const char *name, const char *uuid, struct device *ret_device)
+{
+	(void)uuid;
+	*ret_device = fakes[index_of(name)].device;
+	return 0;
+}
+
+int device_read_status(const char *name, struct table_line *ret_status)
+{
+	const struct table_line *line = &fakes[index_of(name)].device.line;
+	const char *first = strstr(line->parameters, "254:");
+
+	assert_non_null(first);
+	*ret_status = *line;
+	(void)snprintf(ret_status->parameters, sizeof(ret_status->parameters),
+		       "2 %.*s 254:99 1/1 1 AA 1 core", (int)strcspn(first, " "), first);
+	return 0;
+}
+
+int device_create(const char *name, const char *uuid, struct device *ret_device)
+{
+	unsigned index = index_of(name);
+
+	(void)uuid;
+	assert_false(fakes[index].device.exists);
+	*ret_device = fakes[index].device = (struct device){.exists = true, .number = {MAJOR, index}};
+	return 0;
+}
+
+int device_load(const char *name, const struct table_line *lines, size_t count)
+{
+	struct fake *fake = &fakes[index_of(name)];
+
+	if (fake->refuses_tables)
+		return failure_set(-EINVAL, "%s is refused", name);
+	note("load", name);
+	fake->below_inactive = 0;
+	for (size_t i = 0; i < count; i++)
+		for (const char *at = lines[i].parameters; (at = strstr(at, "254:")) != NULL; at++)
+			fake->below_inactive |= 1U << strtoul(at + 4, NULL, 10);
+	for (unsigned index = 0; index < DEVICES; index++)
+		assert_true(!(fake->below_inactive >> index & 1) ||
+			    (fakes[index].device.live && !fakes[index].is_doomed));
+	fake->inactive = lines[0];
+	fake->device.loaded = true;
+	return 0;
+}
+
+int device_switch(enum device_action action, const char *name, bool flush, bool internal)
+{
+	struct fake *fake = &fakes[index_of(name)];
+
+	(void)flush, (void)internal;
+	note(action == DEVICE_SUSPEND ? "suspend" : "resume", name);
+	fake->device.suspended = action == DEVICE_SUSPEND;
+	if (action == DEVICE_SUSPEND || !fake->device.loaded)
+		return 0;
+	fake->device.live = true;
+	fake->device.loaded = fake->is_stable = false;
+	fake->device.line = fake->inactive;
+	fake->below = fake->below_inactive;
+	for (unsigned index = 0; index < DEVICES; index++)
+		fake->is_stable |= (fake->below >> index & 1) && fakes[index].is_stable;
+	return 0;
+}
+
+int device_clear(const char *name)
+{
+	fakes[index_of(name)].device.loaded = false;
+	return 0;
+}
+
+int device_message(const char *name, const char *message, char **ret_response)
+{
+	(void)ret_response;
+	assert_string_equal(message, "@cancel_deferred_remove");
+	assert_true(fakes[index_of(name)].device.exists);
+	note("hold", name);
+	fakes[index_of(name)].is_doomed = false;
+	return 0;
+}
+
+int device_remove(const char *name, bool deferred)
+{
+	unsigned index = index_of(name);
+
+	note("remove", name);
+	for (unsigned user = 0; user < DEVICES; user++)
+		if (fakes[user].below >> index & 1) {
+			assert_true(deferred);
+			fakes[index].is_doomed = true;
+			return 0;
+		}
+	fakes[index] = (struct fake){.below = 0};
+	return 0;
+}
+
+int suspend_thread_start(struct suspend_thread *suspend, const struct device_spec *spec)
+{
+	suspend->spec = spec;
+	return device_switch(DEVICE_SUSPEND, spec->name, spec->flush, spec->internal);
+}
+
+void suspend_thread_await_drain(struct suspend_thread *suspend, struct device_number device)
+{
+	if (suspend->spec == NULL)
+		return;
+	assert_int_equal(device.minor, index_of(suspend->spec->name));
+	note("drain", suspend->spec->name);
+}
+
+int suspend_thread_join(struct suspend_thread *suspend)
+{
+	if (suspend->spec != NULL)
+		note("join", suspend->spec->name);
+	return 0;
+}
+
+bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
+{
+	assert_string_equal(name, "queue/stable_writes");
+	*ret_number = fakes[minor(device)].is_stable;
+	return major(device) == MAJOR;
+}
+
+/* Each write pauses the device's I/O. */
+int sysfs_write_number(dev_t device, const char *name, uint64_t number)
+{
+	assert_string_equal(name, "queue/stable_writes");
+	assert_int_not_equal(fakes[minor(device)].is_stable, number);
+	fakes[minor(device)].is_stable = number;
+	return 0;
+}
+
+bool cache_anchor_expose(const struct table_plan *unused, struct cache_anchor *ret_anchor)
+{
+	(void)unused;
+	ret_anchor->number = (struct device_number){MAJOR, DEVICE_ANCHOR};
+	table_line_linear(ret_anchor->number, 0, 8, &ret_anchor->line);
+	fakes[DEVICE_ANCHOR].device.live = has_loop_devices;
+	return has_loop_devices;
+}
+
+void cache_anchor_hide(const struct cache_anchor *anchor)
+{
+	(void)anchor;
+}
+
+void suspend_timeout_start(struct suspend_timeout *timeout, unsigned ms, const struct device_number *draining)
+{
+	(void)timeout, (void)ms, (void)draining;
+}
+
+void suspend_timeout_stop(struct suspend_timeout *timeout)
+{
+	(void)timeout;
+}
+
+void write_counters_create(const char *name, const struct table_plan *unused)
+{
+	(void)name, (void)unused;
+}
+
+void write_counters_take(const char *name, const struct table_plan *unused, struct route_runs *ret_written)
+{
+	(void)name, (void)unused, (void)ret_written;
+}
+
+int device_rename(const char *name, const char *new_name, bool internal)
+{
+	(void)internal;
+	fail_msg("%s is renamed to %s", name, new_name);
+	return 0;
+}
+
+bool device_has_node(const char *name, struct device_number number)
+{
+	(void)name, (void)number;
+	return true;
+}
+
+int device_make_node(const char *name, struct device_number number)
+{
+	(void)name, (void)number;
+	return 0;
+}
+
+void device_wait_for_sync_count(const char *name)
+{
+	(void)name;
+}
+
+void device_load_target_module(const char *target)
+{
+	(void)target;
+}
+
+void device_disable_udev_sync(void)
+{
+}
+
+void device_update_nodes(void)
+{
+}
+
+/* --- steps --- */
+
+static void update(void)
+{
+	steps[0] = '\0';
+	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), 0);
+}
+
+/* Two legs in sync. Each later update is a reload. */
+static void activate(bool has_anchor, leg_set_t preferred)
+{
+	memset(fakes, 0, sizeof(fakes));
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		fakes[leg].device = (struct device){.exists = true, .live = true, .number = LEG_NUMBERS[leg]};
+	has_loop_devices = has_anchor;
+	plan = (struct table_plan){.name = "m",
+				   .listed = FIRST_LEGS,
+				   .preferred = preferred,
+				   .size_bytes = 64 << 20,
+				   .region_bytes = 512 << 10,
+				   .shortcut = true,
+				   .replace = true,
+				   .legs = {[2].state = LEG_OUT, [3].state = LEG_OUT}};
+	update();
+}
+
+static void route_writes(void)
+{
+	static struct route_plan route = {.is_first = true,
+					  .patience_ms = 100,
+					  .runs = {.count = 1, .items = {{0, 1}}}};
+
+	route.tables = plan;
+	assert_int_equal(shortcut_apply(&route), 0);
+}
+
+/* --- the order --- */
+
+static void reload_loads_both_tables_first_and_resumes_from_the_bottom(void **state)
+{
+	(void)state;
+	activate(true, 0);
+	update();
+	assert_string_equal(steps,
+			    "load m:logged, load m:read, suspend m:read, resume m:logged, resume m:read, ");
+}
+
+static void only_reads_of_the_source_continue_while_routed_writes_drain(void **state)
+{
+	(void)state;
+	activate(true, 0);
+	route_writes();
+	update();
+	assert_non_null(strstr(steps, "suspend m:direct, drain m:direct, suspend m:read, join m:direct, "
+				      "resume m:logged, resume m:read, resume m:direct, "));
+	assert_true(shortcut_result()->is_clean);
+	activate(true, leg_bit(1));
+	route_writes();
+	update();
+	assert_non_null(strstr(steps, "suspend m:direct, suspend m:read, join m:direct, "));
+}
+
+static void refused_table_suspends_nothing_and_keeps_its_message(void **state)
+{
+	(void)state;
+	activate(true, FIRST_LEGS);
+	fakes[DEVICE_READER].refuses_tables = true;
+	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), -EINVAL);
+	assert_string_equal(failure_text(), "m:read is refused");
+	for (unsigned index = 0; index < DEVICES; index++)
+		assert_false(fakes[index].device.suspended);
+	assert_true(fakes[DEVICE_SPREAD].is_doomed);
+}
+
+/* --- NAME:spread --- */
+
+static void spread_device_is_held_only_during_a_plan(void **state)
+{
+	(void)state;
+	activate(true, FIRST_LEGS);
+	update();
+	assert_int_equal(fakes[DEVICE_SPREAD].below, FIRST_LEGS);
+	assert_true(fakes[DEVICE_READER].below >> DEVICE_SPREAD & 1);
+	assert_true(fakes[DEVICE_SPREAD].is_doomed);
+	steps[0] = '\0';
+	assert_int_equal(stack_remove(&plan), 0);
+	assert_string_equal(
+	    steps,
+	    "remove m, hold m:spread, remove m:route, remove m:read, remove m:spread, remove m:logged, ");
+}
+
+static void source_is_read_if_the_spread_device_cannot_be_made(void **state)
+{
+	(void)state;
+	activate(true, 0);
+	assert_false(fakes[DEVICE_SPREAD].device.exists);
+	plan.preferred = FIRST_LEGS;
+	fakes[DEVICE_SPREAD].refuses_tables = true;
+	update();
+	assert_string_equal(spread_failure(), "m:spread is refused");
+	assert_int_equal(fakes[DEVICE_READER].below, 1U << 0 | 1U << DEVICE_LOGGED);
+	assert_false(fakes[DEVICE_SPREAD].device.exists);
+}
+
+/* --- stable pages --- */
+
+static void flag_is_set_by_an_activation_and_then_left_to_the_administrator(void **state)
+{
+	(void)state;
+	for (unsigned has_anchor = 0; has_anchor <= 1; has_anchor++) {
+		activate(has_anchor, 0);
+		assert_true(fakes[DEVICE_MIRROR].is_stable);
+		for (unsigned step = 0; step < 4; step++) {
+			fakes[DEVICE_MIRROR].is_stable = step < 2;
+			plan.restack_s = step % 2;
+			update();
+			assert_int_equal(fakes[DEVICE_MIRROR].is_stable, step < 2);
+		}
+	}
+}
+
+static void devices_of_release_0_5_get_the_flag_with_their_first_reload(void **state)
+{
+	(void)state;
+	activate(true, 0);
+	for (unsigned index = 0; index < DEVICES; index++)
+		fakes[index].is_stable = false;
+	update();
+	assert_true(fakes[DEVICE_MIRROR].is_stable);
+	assert_true(fakes[DEVICE_LOGGED].is_stable);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(reload_loads_both_tables_first_and_resumes_from_the_bottom),
+	    cmocka_unit_test(only_reads_of_the_source_continue_while_routed_writes_drain),
+	    cmocka_unit_test(refused_table_suspends_nothing_and_keeps_its_message),
+	    cmocka_unit_test(spread_device_is_held_only_during_a_plan),
+	    cmocka_unit_test(source_is_read_if_the_spread_device_cannot_be_made),
+	    cmocka_unit_test(flag_is_set_by_an_activation_and_then_left_to_the_administrator),
+	    cmocka_unit_test(devices_of_release_0_5_get_the_flag_with_their_first_reload),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

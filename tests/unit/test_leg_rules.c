@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a node concludes about its legs from their speed and errors, what its devices then do, and what its status says. */
+#include <errno.h>
+
+#include "daemon/core/managed/mirror/halt.h"
+#include "daemon/core/managed/node/internal.h"
+#include "daemon/core/managed/status.h"
+#include "daemon/core/managed/upkeep/outage.h"
+#include "daemon/core/timers.h"
+#include "tests/unit/situation.h"
+
+/* --- latency --- */
+
+static void heartbeats_take(unsigned ms, int error)
+{
+	struct disk_request request = {0};
+
+	pass_s(HEARTBEAT_INTERVAL_S);
+	request.begun_ns = here->host->now_ns;
+	here->host->now_ns += ms * NS_PER_MS;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		request.legs = leg_bit(leg);
+		request.token = disks_leg_token(here, FOR_HEARTBEATS, leg);
+		latency_io_ended(here, &request, 0);
+		request.token = disks_leg_token(here, FOR_HEARTBEAT, leg);
+		latency_io_ended(here, &request, error);
+	}
+}
+
+static void lasting_latency_is_the_median_in_any_order(void **state)
+{
+	static const unsigned MS[RECENT_ROUNDS] = {30, 900, 10, 40, 20};
+
+	(void)state;
+	given(PHASE_ACTIVE, 0);
+	for (unsigned first = 0; first < RECENT_ROUNDS; first++) {
+		for (unsigned i = 0; i < RECENT_ROUNDS; i++)
+			heartbeats_take(MS[(first + i) % RECENT_ROUNDS], 0);
+		assert_int_equal(latency_lasting_ns(here, 0), 30 * NS_PER_MS);
+	}
+}
+
+static void failed_heartbeat_is_not_timed(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, 0);
+	heartbeats_take(10, 0);
+	heartbeats_take(900, -EIO);
+	assert_int_equal(latency_longest_ns(here), 10 * NS_PER_MS);
+}
+
+/* --- errors --- */
+
+static leg_set_t requested_after_errors_on_both_legs(unsigned facts)
+{
+	struct mirror *mirror = mirror_of(given(PHASE_ACTIVE, facts));
+
+	mirror->devices.health = (struct mirror_health){.legs = {'A', 'D'}};
+	disks_fail(here, 0, "error");
+	failure_request_change(&mirror->failure);
+	return leg_change_failing(change_request(here));
+}
+
+/* The errors of the table may be over, and a reload will show that. But a proposal that needs the other disk prevents the reload. */
+static void leg_with_errors_in_the_table_is_kept_only_to_end_a_stuck_proposal(void **state)
+{
+	(void)state;
+	assert_int_equal(requested_after_errors_on_both_legs(0), 0);
+	assert_int_equal(requested_after_errors_on_both_legs(FAILING_1), leg_bit(0));
+}
+
+/* --- devices --- */
+
+static void failed_plan_stops_the_legs_again_only_while_the_mirror_is_active(void **state)
+{
+	(void)state;
+	for (unsigned is_active = 0; is_active <= 1; is_active++) {
+		struct devices *own = &mirror_of(given(is_active ? PHASE_ACTIVE : PHASE_LOADING,
+						       INHERITED | HAS_DEVICES | LACKS_1))
+					   ->devices;
+
+		disks_reject_inherited(here, 0);
+		here->devices.now = DEVICES_UNVERIFIED;
+		own->stop = STOP_DONE;
+		own->error = -EIO;
+		(void)devices_advance(own);
+		assert_int_equal(devices_are_stopped(own), is_active);
+	}
+}
+
+static void restarted_daemon_freezes_its_devices_when_others_wait_to_fail_a_leg(void **state)
+{
+	(void)state;
+	for (unsigned facts = 0; facts <= PEER_FAILS_1; facts += PEER_FAILS_1) {
+		struct mirror *mirror = mirror_of(given(PHASE_LOADING,
+							INHERITED | HAS_DEVICES | PEER_LEADS | facts));
+
+		assert_false(halt_advance(mirror));
+		assert_int_not_equal(mirror->devices.stop, STOP_FREEZING);
+		here->host->now_ns += HALT_NS;
+		assert_false(halt_advance(mirror));
+		assert_int_equal(mirror->devices.stop == STOP_FREEZING, facts == PEER_FAILS_1);
+	}
+}
+
+/* The choice changes while the helper runs. It is made only once, so it must not be forgotten. */
+static void failure_to_spread_reads_leaves_a_later_choice_of_one_leg(void **state)
+{
+	static const struct route_result RESULT = {.spread_failure = "no dm-switch"};
+
+	(void)state;
+	for (leg_set_t later = leg_bit(1); later <= FIRST_LEGS; later++) {
+		struct devices *own = &mirror_of(given(PHASE_ACTIVE, 0))->devices;
+
+		devices_prefer(own, FIRST_LEGS);
+		assert_true(devices_advance(own));
+		assert_int_equal(table_plan_spread_legs(devices_applying(own)), FIRST_LEGS);
+		devices_prefer(own, later);
+		devices_applied(own, &(struct event){.tables = {.text = "", .shortcut = &RESULT}});
+		assert_int_equal(devices_preferred(own), 0);
+		assert_int_equal(own->preferred, later == FIRST_LEGS ? 0 : later);
+	}
+}
+
+/* --- the status --- */
+
+static struct status_mirror status_now(void)
+{
+	const struct core *core = (void *)((char *)here->host - offsetof(struct core, host));
+	struct core_status *status = core_status_new(core, here->host->now_ns);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+static void disk_that_was_rejected_before_any_table_had_it_is_not_called_missing(void **state)
+{
+	(void)state;
+	given(PHASE_LOADING, LACKS_1);
+	assert_int_equal(status_now().legs[1].fault, LEG_FAULT_MISSING);
+	given(PHASE_LOADING, 0);
+	disks_reject(here, 1, DISK_STALE);
+	search_close_broken(here);
+	assert_int_equal(status_now().legs[1].fault, LEG_FAULT_REJECTED);
+}
+
+static void deactivation_blames_the_group_only_during_a_ballot(void **state)
+{
+	(void)state;
+	for (unsigned facts = 0; facts <= FAILING_1; facts += FAILING_1) {
+		given(PHASE_DROPPING, NO_QUORUM | PEER_ABSENT | PEER_IN_USE | facts);
+		assert_int_equal(says(status_now().trouble.text, "quorum"), facts == FAILING_1);
+	}
+}
+
+static void cause_of_a_failure_comes_from_the_node_that_requested_it(void **state)
+{
+	(void)state;
+	for (node_id_t requester = 1; requester <= PEER; requester += PEER - 1) {
+		struct outage_memory *memory = outage_new();
+		struct record outage =
+		    {.type = RECORD_OUTAGE,
+		     .outage = {.mirror = given(PHASE_ACTIVE, FAILING_1 | PEER_FOLLOWS)->id,
+				.causes[1] = "error"}};
+
+		node_uses(1, MEMBER_CAN_LEAD, here->superblock.generation, 0);
+		node_reports(1, outage);
+		node_reports(PEER, outage);
+		disks_note_requester(here, 1, requester);
+		outage_advance(memory, here);
+		assert_string_equal(outage_hearsay(memory, 1)->text,
+				    requester == 1 ? "node 1 reports: error" : "node 3 reports: error");
+		outage_free(memory);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(lasting_latency_is_the_median_in_any_order),
+	    cmocka_unit_test(failed_heartbeat_is_not_timed),
+	    cmocka_unit_test(leg_with_errors_in_the_table_is_kept_only_to_end_a_stuck_proposal),
+	    cmocka_unit_test(failed_plan_stops_the_legs_again_only_while_the_mirror_is_active),
+	    cmocka_unit_test(restarted_daemon_freezes_its_devices_when_others_wait_to_fail_a_leg),
+	    cmocka_unit_test(failure_to_spread_reads_leaves_a_later_choice_of_one_leg),
+	    cmocka_unit_test(disk_that_was_rejected_before_any_table_had_it_is_not_called_missing),
+	    cmocka_unit_test(deactivation_blames_the_group_only_during_a_ballot),
+	    cmocka_unit_test(cause_of_a_failure_comes_from_the_node_that_requested_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, situation_end);
+}
