@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
-  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c', 'monitoring.c',
-  'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
+  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c',
+  'monitoring.c', 'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
   '../../../daemon/status/external_diagnosis.c',
   dependencies: [core_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
   dependencies: [core_dep, kernel_model_dep])
 
-simulate_external = executable('simulate-external', 'main.c', dependencies: external_world_dep)
+simulate_external = executable('simulate-external', 'main.c', 'stories.c', 'strikes.c', dependencies: external_world_dep)
 # Divided between the suites as in ../meson.build.
 seed_runs = [['all faults', 1500, []], ['lasting faults', 200, ['--lasting']]]
 foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,user-flush,log', 'socket,files']
