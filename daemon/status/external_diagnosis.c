@@ -13,6 +13,8 @@
 /* A resume that replaces the table must not flush, because the old table may hold writes back. */
 #define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
 
+#define HANG_HELP "look for a device that hangs or is suspended: dmsetup info -c; dmesg"
+
 #define THROTTLE_HELP                                                                                        \
 	"for faster writes during the resync, restart mirrorlogd on each node with --copy-on-access"
 
@@ -271,6 +273,7 @@ static void explain_kernel_wait(struct diagnosis *diagnosis)
 {
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *leg = find_hung_leg(table);
+	const struct shell_word name = shell_word(diagnosis->name, "NAME");
 
 	if (leg == NULL && table->is_throttled) {
 		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_RESYNC);
@@ -288,7 +291,11 @@ static void explain_kernel_wait(struct diagnosis *diagnosis)
 			 table->io_blocked ? "the device is suspended while it is open"
 					   : "I/O in the kernel does not complete");
 	}
-	set_help(diagnosis, "look for a device that hangs or is suspended: dmsetup info -c; dmesg");
+	if (leg != NULL || table->io_blocked)
+		set_help(diagnosis, HANG_HELP);
+	else /* only a reload ends the wait of a flush whose error the kernel has erased (hazard K3) */
+		set_help(diagnosis, HANG_HELP ". If there is none, load the table again: " RELOAD_COMMANDS,
+			 name.text, name.text);
 }
 
 /* Some waits always mean that something is wrong. The others are part of every write or resume. */
