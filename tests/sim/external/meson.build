@@ -21,6 +21,9 @@ foreach run : seed_runs
       timeout: 300)
   endforeach
 endforeach
+foreach name, sample : {'single faults': ['--parts=1..21'], 'pairs of faults': ['--pairs', '--parts=1..21']}
+  test('external tables, a sample of ' + name, simulate_external, args: ['search', '--seed=1'] + sample, suite: 'sim', timeout: 300)
+endforeach
 # The unit tests also run with sanitizers, which find leaked memory.
 test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..2030'], suite: 'unit', timeout: 300)
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
