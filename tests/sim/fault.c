@@ -102,7 +102,8 @@ void fault_lose_socket(struct sim *sim, unsigned node)
 
 static void restart_later(struct sim *sim, unsigned node)
 {
-	sim_plan(sim, SIM_DAEMON_START, node, sim_between(sim, 10 * MS, sim_chance(sim, 50) ? SECOND : 20 * SECOND));
+	sim_plan(sim, SIM_DAEMON_START, node,
+		 sim_between(sim, 10 * MS, sim_chance(sim, 50) ? SECOND : 20 * SECOND));
 }
 
 /* Within the model, only these kills lose the socket. In an unrestricted run, all or none do. */
@@ -120,9 +121,8 @@ static void daemon_kill(struct sim *sim, unsigned node)
 		socket_lose(sim, node);
 		return;
 	}
-	if (!sim->nodes[node].core ||
-	    !(sim->socket_kept ? admits(sim, FAULT_KILL, mask_of(node), NULL)
-			       : model_admits_lie(sim, FAULT_SOCKET, node, NULL)))
+	if (!sim->nodes[node].core || !(sim->socket_kept ? admits(sim, FAULT_KILL, mask_of(node), NULL)
+							 : model_admits_lie(sim, FAULT_SOCKET, node, NULL)))
 		return;
 	if (sim_chance(sim, 25)) {
 		sim->nodes[node].kill_at_io = true;
@@ -244,8 +244,8 @@ static void disk_break(struct sim *sim, unsigned node, struct sim_disk *disk, bo
 {
 	node_mask_t nodes = choose_nodes(sim, node);
 
-	if (fault_must_stay(sim, disk) ||
-	    !(loses_cache ? model_awaits_lie(sim, FAULT_CACHE, 0, disk) : admits(sim, FAULT_DISK, nodes, disk)))
+	if (fault_must_stay(sim, disk) || !(loses_cache ? model_awaits_lie(sim, FAULT_CACHE, 0, disk)
+							: admits(sim, FAULT_DISK, nodes, disk)))
 		return;
 	if (loses_cache || sim_chance(sim, 10)) {
 		flushes_break(sim, disk, nodes, loses_cache);
@@ -350,7 +350,8 @@ static void metadata_break(struct sim *sim)
 {
 	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim_disk_count(sim))];
 
-	if (fault_must_stay(sim, disk) || disk->has_bad_block || !model_awaits_lie(sim, FAULT_METADATA, 0, disk))
+	if (fault_must_stay(sim, disk) || disk->has_bad_block ||
+	    !model_awaits_lie(sim, FAULT_METADATA, 0, disk))
 		return;
 	disk_break_block(disk, metadata_block(sim, disk));
 	sim_trace(sim, 0, "disk %u: metadata block %llu cannot be read", disk->number,
@@ -516,7 +517,8 @@ static void strike_aimed(struct sim *sim, enum fault_kind kind, unsigned node, s
 {
 	struct sim_disk *leg = truth_disk(sim, disk->mirror, truth_random_leg(sim, disk->mirror));
 
-	if (sim->settling || ((kind == FAULT_NODE || kind == FAULT_POWER) && !admits(sim, kind, mask_of(node), NULL)))
+	if (sim->settling ||
+	    ((kind == FAULT_NODE || kind == FAULT_POWER) && !admits(sim, kind, mask_of(node), NULL)))
 		return;
 	sim_trace(sim, node, "aimed fault: %s", fault_name(kind));
 	if (kind == FAULT_NODE)
@@ -594,7 +596,8 @@ static void fault_do(struct sim *sim)
 	if (sim->settling)
 		return;
 	next_fault(sim);
-	strike(sim, awaited != FAULT_KINDS ? awaited : choose_kind(sim, sim->options.faults & EVENTS), node, disk);
+	strike(sim, awaited != FAULT_KINDS ? awaited : choose_kind(sim, sim->options.faults & EVENTS), node,
+	       disk);
 	aim_again(sim, node, disk);
 }
 
