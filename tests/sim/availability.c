@@ -85,6 +85,22 @@ static bool halt_awaits_hanging_io(struct sim *sim, unsigned node, unsigned mirr
 	       disk_holds_data_io(sim, node, mirror);
 }
 
+/* The same holds for its resync, which keeps its range lock meanwhile (LEG-CHANGES 6.3). */
+static bool lock_awaits_hanging_leg(struct sim *sim, unsigned node, unsigned mirror)
+{
+	bool has_lock = false, hangs = false;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk == NULL || !leg_set_has(superblock_members(truth_label(sim, mirror)), leg))
+			continue;
+		has_lock |= disk_header(disk, sim->nodes[node].node_id)->lock.count > 0;
+		hangs |= (disk->hung & mask_of(node)) != 0 && disk->hung_until_ns > sim->now_ns;
+	}
+	return has_lock && hangs && reached_complete_legs(sim, node, mirror) == 0;
+}
+
 static struct status_mirror status_of(const struct sim *sim, unsigned node, unsigned mirror)
 {
 	struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
@@ -162,6 +178,7 @@ static unsigned count_blockers(struct sim *sim, unsigned waiter, unsigned mirror
 			 (!runs(sim, node) || (sim->nodes[waiter].group >> node->id & 1 &&
 					       (reload_awaits_reconnect(sim, node->id, mirror) ||
 						halt_awaits_hanging_io(sim, node->id, mirror) ||
+						lock_awaits_hanging_leg(sim, node->id, mirror) ||
 						header_stays_locked(sim, waiter, node->id, mirror))));
 	return count;
 }
