@@ -111,21 +111,6 @@ static void proof_about_a_damaged_header_ends_when_its_node_uses_the_mirror(void
 	assert_false(standing_has_proof(here, PEER));
 }
 
-static void stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal(void **state)
-{
-	(void)state;
-	given(PHASE_ACTIVE, FAILING_1 | PEER_DAMAGED | PEER_STOPPED);
-	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
-	node_uses(SELF, MEMBER_CAN_LEAD, EPOCH, 0);
-	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
-	node_uses(SELF, MEMBER_CAN_LEAD, here->superblock.generation, 0);
-	assert_int_equal(standing_voters(here, LEG_OUT), 0);
-	node_reports(PEER,
-		     (struct record){.type = RECORD_FEATURES,
-				     .features.compatible = FEATURES_COMPATIBLE & ~FEATURE_NODE_RECORDS});
-	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
-}
-
 static void only_an_active_node_leaves_the_headers_to_the_proposal(void **state)
 {
 	(void)state;
@@ -314,7 +299,6 @@ int main(void)
 	    cmocka_unit_test(legs_in_sync_may_differ_wherever_a_resync_is_owed),
 	    cmocka_unit_test(standing_follows_each_input_without_a_step),
 	    cmocka_unit_test(proof_about_a_damaged_header_ends_when_its_node_uses_the_mirror),
-	    cmocka_unit_test(stop_behind_an_unreadable_header_counts_only_after_the_report_of_the_proposal),
 	    cmocka_unit_test(only_an_active_node_leaves_the_headers_to_the_proposal),
 	    cmocka_unit_test(member_has_left_only_if_its_report_omits_nothing),
 	    cmocka_unit_test(incarnation_of_a_member_that_has_left_ends_after_a_check_of_the_view),

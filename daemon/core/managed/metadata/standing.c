@@ -176,30 +176,13 @@ node_set_t standing_void_marks(const struct context *context)
 	return current(context).void_marks;
 }
 
-/*
- * An unreadable header names no incarnation. But these nodes are halted after this node's report of the open proposal. They will
- * find that proposal, because they read the superblocks only once standing_self_is_announced() (model/unseen_stop.pml).
- */
-static node_set_t halted_unseen(const struct context *context)
-{
-	const struct replica *replica = &context->host->replica;
-	node_set_t nodes = peers_all_unreadable(context->peers) & ~nodes_running(context);
-
-	if (nodes == 0 || !node_set_has(context->reports->users, context->node) ||
-	    context_report(context, context->node)->record.generation != context->superblock.generation)
-		return 0;
-	NODE_FOREACH (node, nodes & ~context->reports->users)
-		node_set_put(&nodes, node, replica_has_frozen(replica, node, &context->id));
-	return nodes & replica_supporting(replica, FEATURE_NODE_RECORDS);
-}
-
 /* A leg becomes in sync only after the slots of finished nodes were recovered. */
 node_set_t standing_voters(const struct context *context, enum leg_state proposed)
 {
 	if (proposed == LEG_GOOD)
 		return peers_in_use(context->peers);
 	if (proposed == LEG_OUT)
-		return standing_nodes(context, STANDING_AWAITED) & ~halted_unseen(context);
+		return standing_nodes(context, STANDING_AWAITED);
 	return standing_nodes(context, STANDING_AWAITED | STANDING_FROZEN);
 }
 

@@ -377,16 +377,6 @@ bool replica_is_frozen(const struct replica *replica, node_id_t node, uint64_t i
 	return false;
 }
 
-bool replica_has_frozen(const struct replica *replica, node_id_t node, const struct uuid *mirror)
-{
-	const struct frozen_incarnation *frozen;
-
-	LIST_FOREACH (frozen, &replica->nodes[node - 1].frozen, entry)
-		if (uuid_equal(&frozen->record.mirror, mirror))
-			return true;
-	return false;
-}
-
 static void apply_frozen(struct replica *replica, node_id_t sender, const struct record_frozen *record)
 {
 	struct node_report *report = replica_node(replica, sender);

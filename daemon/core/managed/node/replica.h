@@ -175,9 +175,6 @@ bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t b
 /* The node has reported that incarnation as frozen. */
 bool replica_is_frozen(const struct replica *replica, node_id_t node, uint64_t incarnation);
 
-/* It has reported that for any incarnation of the mirror. */
-bool replica_has_frozen(const struct replica *replica, node_id_t node, const struct uuid *mirror);
-
 void replica_check_invariants(const struct replica *replica);
 
 #endif
