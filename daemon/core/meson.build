@@ -91,7 +91,6 @@ core_sources = files(
   'managed/faults/error_reload.c',
   'managed/faults/blocker.c',
   'managed/faults/hang.c',
-  'managed/faults/lost_writers.c',
   'managed/faults/lost_writes.c',
   'managed/faults/failure.c',
   'managed/faults/failed_disk.c',

@@ -487,7 +487,7 @@ static void a_dead_writer_costs_a_full_copy_only_if_the_disk_has_a_cache_and_ans
 	}
 }
 
-static void a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy(void **state)
+static void a_lost_cache_costs_a_full_copy_once_another_node_has_used_the_mirror(void **state)
 {
 	(void)state;
 	for (unsigned votes = 0; votes <= 1; votes++) {
@@ -500,7 +500,7 @@ static void a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy(void **s
 		if (!votes)
 			flush_fails_on_node_2(cluster);
 		assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
-		assert_false(dirty_on_disk(cluster, 0, 2, 0));
+		assert_true(dirty_on_disk(cluster, 0, 2, 0));
 		cluster_free(cluster);
 	}
 }
@@ -548,7 +548,7 @@ int main(void)
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware),
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_before_the_report),
 	    cmocka_unit_test(a_dead_writer_costs_a_full_copy_only_if_the_disk_has_a_cache_and_answers),
-	    cmocka_unit_test(a_writer_that_votes_or_has_left_long_ago_costs_no_full_copy),
+	    cmocka_unit_test(a_lost_cache_costs_a_full_copy_once_another_node_has_used_the_mirror),
 	    cmocka_unit_test(a_reservation_conflict_costs_no_full_copy),
 	};
 

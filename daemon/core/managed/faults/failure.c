@@ -71,24 +71,15 @@ static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 	return true;
 }
 
-/*
- * A fence agent revokes this node's reservations one disk after the other, and the first must not be failed meanwhile. The kernel
- * does not say why a write has failed, so the daemon writes its slot header to find out.
- */
-static bool may_be_fenced(struct failure *failure, unsigned leg)
+/* A fence agent revokes this node's reservations one disk after the other, and the first must not be failed meanwhile. */
+static bool may_be_fenced(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
 
 	if (disks_has_conflict(context, leg))
 		return !context_is_due(context, disks_conflict_since_ns(context, leg) + FENCED_NS);
-	if (!devices_leg_fails_writes(failure->devices, leg) || disks_get(context, leg)->handle == 0)
-		return false;
-	if (failure->probe_ns[leg] == 0) {
-		failure->probe_ns[leg] = context->host->now_ns;
-		(void)slot_rewrite_header(context->slot);
-	}
-	return !slot_was_tried_since(context->slot, failure->probe_ns[leg]) &&
-	       !context_is_due(context, failure->probe_ns[leg] + DISK_SLOW_NS);
+	return devices_leg_fails_writes(failure->devices, leg) && disks_get(context, leg)->handle != 0 &&
+	       lost_writes_awaits_conflict(failure->lost_writes);
 }
 
 /* Only a read tells a lost cache from a lost path, and the path may be lost next. */
@@ -126,7 +117,7 @@ static leg_set_t legs_to_fail(const struct failure *failure)
  * Those that may be failed now. An error counts for a while only, but a request for it stays until the epoch ends, unless no
  * other leg could be kept under this node's votes and the open proposal.
  */
-static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_set_t kept)
+static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed, leg_set_t kept)
 {
 	const struct context *context = failure->context;
 	leg_set_t legs = 0,
@@ -166,9 +157,6 @@ void failure_request_change(struct failure *failure)
 	failed = legs_to_fail(failure);
 	unreadable_note_failed(context, failed);
 	kept = superblock_in_sync(&context->superblock) & ~failed;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (!leg_set_has(failed, leg))
-			failure->probe_ns[leg] = 0;
 	if (failed == 0 || kept == 0)
 		return;
 	legs = legs_to_request(failure, failed, kept);

@@ -4,11 +4,12 @@
 #define DAEMON_CORE_MANAGED_LEGS_FAILURE_H
 
 #include "daemon/core/managed/dm/devices.h"
+#include "daemon/core/managed/faults/lost_writes.h"
 
 struct failure {
 	const struct context *context;
 	const struct devices *devices;
-	uint64_t probe_ns[LEGS];       /* see may_be_fenced(); 0: not begun */
+	const struct lost_writes *lost_writes;
 	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
 	uint64_t waiting_ns;	       /* since then, a request waits for probes; 0: none does */
 };

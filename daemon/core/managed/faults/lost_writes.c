@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
@@ -78,20 +79,35 @@ static bool may_report_loss(int error)
 	return error != 0 && error != -ENOLINK && error != -EROFS && error != -EPERM;
 }
 
-/* Another node may have cleared the previous alarm since this one last read the headers. */
-static void probe_succeeded(struct lost_writes *lost, const struct event *event, uint64_t begun_ns)
+static bool others_have_used_mirror(const struct context *context)
 {
+	NODE_FOREACH (node, nodes_with_slot(context) & nodes_others(context))
+		if (peers_header(context->peers, node)->life != 0)
+			return true;
+	return nodes_others_are_present(context);
+}
+
+/* Another node may have used the mirror, or cleared the previous alarm, since this one last read the headers. */
+static void probe_succeeded(struct lost_writes *lost, const struct event *event)
+{
+	const struct context *context = lost->context;
+	leg_set_t leg = leg_bit(TOKEN_LEG(event->token));
+	bool is_shared = others_have_used_mirror(context);
 	struct loss_alarm newest = {.raised_s = 0};
 	struct slot_header header;
 
 	for (size_t i = 0; i < event->io.size / BLOCK_BYTES; i++)
-		if (slot_header_decode(event->io.bytes + i * BLOCK_BYTES, (node_id_t)i + 1, &header) == 0)
+		if (slot_header_decode(event->io.bytes + i * BLOCK_BYTES, (node_id_t)i + 1, &header) == 0) {
 			(void)loss_alarm_merge(&newest, header.alarm);
+			is_shared |= i + 1 != context->node && header.life != 0;
+		}
 	learn(lost, newest);
-	if (!event->io.is_write_through) {
-		lost->doubted |= lost->probed & leg_bit(TOKEN_LEG(event->token));
-		lost_writers_suspect(&lost->writers, lost->context, TOKEN_LEG(event->token), begun_ns);
-	}
+	if (event->io.is_write_through)
+		return;
+	lost->doubted |= lost->probed & leg;
+	/* The other legs get whatever was written to the only member. */
+	if (is_shared && superblock_members(&context->superblock) != leg)
+		lost->outdated |= leg;
 }
 
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
@@ -100,7 +116,7 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 	bool flushes = request->type == EFFECT_FLUSH || request->type == EFFECT_WRITE;
 
 	if (TOKEN_PURPOSE(event->token) == FOR_LOSS_PROBE && event->io.errors[0] == 0)
-		probe_succeeded(lost, event, request->begun_ns);
+		probe_succeeded(lost, event);
 	for (unsigned leg = 0; leg < LEGS && flushes; leg++)
 		if (may_report_loss(disk_io_error(request, event->io.errors, leg)))
 			lost->failed |= leg_bit(leg);
@@ -126,16 +142,11 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 	lost->flagged = flagged;
 }
 
-/*
- * A mark is cleared only after a flush, and an error turns the recently cleared ones into resync bits. Another node may have
- * activated the mirror since this one read the slot headers.
- */
+/* A mark is cleared only after a flush, and an error turns the recently cleared ones into resync bits. */
 static bool may_have_cached_writes(const struct context *context)
 {
 	return !region_set_is_empty(slot_marks(context->slot)) ||
-	       !region_set_is_empty(slot_resync_bits(context->slot)) ||
-	       (peers_in_use(context->peers) & nodes_others(context)) != 0 ||
-	       nodes_others_are_present(context);
+	       !region_set_is_empty(slot_resync_bits(context->slot)) || others_have_used_mirror(context);
 }
 
 /* A cache may have been enabled since the last search. One that has been disabled may still have lost writes. */
@@ -145,8 +156,7 @@ static void probe(const struct lost_writes *lost, unsigned leg)
 	const struct extent headers = peers_extent(context->superblock.slots);
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	if (disk->handle != 0 && (may_have_cached_writes(context) ||
-				  lost_writers_are_recent(&lost->writers, context->host->now_ns)))
+	if (disk->handle != 0 && may_have_cached_writes(context))
 		disk_io_read(context, FOR_LOSS_PROBE, leg, &headers, 1)
 		    ->io.checks_cache = disk->traits.is_write_through;
 }
@@ -161,25 +171,49 @@ static bool loss_is_final(const struct lost_writes *lost)
 	       (lost->doubted & disks_working(context) & ~leaving) != 0;
 }
 
+/* Only each writer knows the regions that it has cleared lately (cleared.h), and it may be gone before it has stored those. */
+static void schedule_full_resync(struct lost_writes *lost)
+{
+	const struct context *context = lost->context;
+	struct region_set all = REGION_SET_EMPTY;
+
+	log_mirror(context, LOG_WARNING,
+		   "a disk may have lost cached writes of other nodes, so it needs a full resync");
+	region_set_add_range(&all, 0, context_regions(context));
+	cleared_add(context, &all);
+	region_set_fini(&all);
+	cleared_invalidate(context, lost->outdated);
+	lost->outdated = 0;
+}
+
 static void judge_errors(struct lost_writes *lost)
 {
 	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
 	leg_set_t members = superblock_members(&lost->context->superblock);
 	/* A read that began before an error says nothing about its cause, so that error waits for the next one. */
-	leg_set_t reading = disk_io_legs(lost->context, FOR_LOSS_PROBE);
+	leg_set_t reading = disk_io_legs(lost->context, FOR_LOSS_PROBE), conflicts = 0;
+	bool knows_conflicts = slot_was_tried_since(lost->context->slot, lost->flagged_ns);
 
 	lost->probed |= lost->failed & in_sync;
 	for (leg_set_t legs = lost->failed & members & ~reading; legs != 0; legs &= legs - 1)
 		probe(lost, leg_set_first(legs));
 	lost->failed &= members & reading;
-	lost->doubted &= in_sync;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (disks_has_conflict(lost->context, leg))
-			lost->doubted &= ~leg_bit(leg);
-	if (!slot_was_tried_since(lost->context->slot, lost->flagged_ns) || !loss_is_final(lost))
+		conflicts |= disks_has_conflict(lost->context, leg) ? leg_bit(leg) : 0;
+	lost->doubted &= in_sync & ~conflicts;
+	lost->outdated &= ~conflicts;
+	if (lost->outdated != 0 && (knows_conflicts || phase_has(lost->context, TRAIT_DEACTIVATING)))
+		schedule_full_resync(lost);
+	if (!knows_conflicts || !loss_is_final(lost))
 		return;
 	lost->doubted = 0;
 	raise_alarm(lost);
+}
+
+bool lost_writes_awaits_conflict(const struct lost_writes *lost)
+{
+	return !slot_was_tried_since(lost->context->slot, lost->flagged_ns) &&
+	       !context_is_due(lost->context, lost->flagged_ns + DISK_SLOW_NS);
 }
 
 bool lost_writes_is_busy(const struct lost_writes *lost)
@@ -252,10 +286,7 @@ void lost_writes_advance(struct lost_writes *lost)
 		slot_record_alarm(context->slot, lost->alarm);
 	/* A probe can hang until its leg has been failed and rebuilt. */
 	lost->probed &= superblock_in_sync(&context->superblock);
-	if (context_is_in_use(context))
-		lost_writers_advance(&lost->writers, context,
-				     slot_was_tried_since(context->slot, lost->flagged_ns));
-	if ((lost->failed | lost->doubted) != 0 && context_is_in_use(context))
+	if ((lost->failed | lost->doubted | lost->outdated) != 0 && context_is_in_use(context))
 		judge_errors(lost);
 	if (lost->command != 0)
 		answer(lost);

@@ -11,7 +11,6 @@
 #ifndef DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 #define DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 
-#include "daemon/core/managed/faults/lost_writers.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 
 struct lost_writes {
@@ -19,10 +18,10 @@ struct lost_writes {
 	leg_set_t failed;      /* a flush has failed there, and the disk is yet to be read */
 	leg_set_t probed;      /* read after such an error, and in sync ever since */
 	leg_set_t doubted;     /* that read has succeeded, so the cause was not the path */
+	leg_set_t outdated;    /* likewise, for any member: it may lack writes of other nodes */
 	leg_set_t flagged;     /* the last status of the table has shown a failed write or flush */
 	uint64_t flagged_ns;   /* when it last showed a new one */
 	unsigned false_deaths; /* of liveness.h, for which it was raised */
-	struct lost_writers writers;
 	struct loss_alarm alarm;
 	node_set_t recalled;	      /* whose node records were last searched for it */
 	uint64_t slot_version;	      /* with which this node has last raised or cleared it */
@@ -37,6 +36,9 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
 				bool is_repeated);
 void lost_writes_advance(struct lost_writes *lost);
+
+/* A write of the slot header has yet to show whether the table's last error was a reservation conflict. */
+bool lost_writes_awaits_conflict(const struct lost_writes *lost);
 
 /* An error is still being examined, or its alarm is not on a disk yet. */
 bool lost_writes_is_busy(const struct lost_writes *lost);

@@ -92,7 +92,9 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
 	slot_recovery_init(&mirror->recovery, context);
 
-	mirror->failure = (struct failure){.context = context, .devices = &mirror->devices};
+	mirror->failure = (struct failure){.context = context,
+					   .devices = &mirror->devices,
+					   .lost_writes = &mirror->lost_writes};
 	mirror->error_reload = (struct error_reload){.context = context,
 						     .devices = &mirror->devices,
 						     .read_repair = &mirror->copier.read_repair};
