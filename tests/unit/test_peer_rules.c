@@ -83,6 +83,8 @@ static void standing_follows_each_input_without_a_step(void **state)
 	(void)replica_view(&here->host->replica, OTHERS, 2);
 	peer_has_become(STANDING_ABSENT);
 	host_set_dead(here->host, PEER, PEER);
+	peer_has_become(STANDING_ABSENT);
+	assert_true(host_confirm_dead(here->host, PEER, true));
 	peer_has_become(STANDING_DEAD);
 	for (uint64_t boot = 1; boot <= FENCE_WATCHES_MAX; boot++)
 		(void)host_suspect(here->host, 1, 1, boot);
@@ -109,6 +111,14 @@ static void proof_about_a_damaged_header_ends_when_its_node_uses_the_mirror(void
 	standing_update(here);
 	(void)replica_view(&here->host->replica, OTHERS, 2);
 	assert_false(standing_has_proof(here, PEER));
+}
+
+static void stop_behind_an_unreadable_header_spares_no_vote(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, FAILING_1 | PEER_DAMAGED | PEER_STOPPED);
+	node_uses(SELF, MEMBER_CAN_LEAD, here->superblock.generation, 0);
+	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
 }
 
 static void only_an_active_node_leaves_the_headers_to_the_proposal(void **state)
@@ -299,6 +309,7 @@ int main(void)
 	    cmocka_unit_test(legs_in_sync_may_differ_wherever_a_resync_is_owed),
 	    cmocka_unit_test(standing_follows_each_input_without_a_step),
 	    cmocka_unit_test(proof_about_a_damaged_header_ends_when_its_node_uses_the_mirror),
+	    cmocka_unit_test(stop_behind_an_unreadable_header_spares_no_vote),
 	    cmocka_unit_test(only_an_active_node_leaves_the_headers_to_the_proposal),
 	    cmocka_unit_test(member_has_left_only_if_its_report_omits_nothing),
 	    cmocka_unit_test(incarnation_of_a_member_that_has_left_ends_after_a_check_of_the_view),

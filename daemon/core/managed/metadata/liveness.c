@@ -91,6 +91,23 @@ static unsigned rank(const struct context *context)
 	return count;
 }
 
+/* A verdict is withdrawn if the heartbeats show a mode that this node cannot judge. */
+static void ask_fencing(const struct context *context, node_id_t node)
+{
+	struct fence_watch *watch = watch_of(context, node);
+
+	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
+	watch->alive_ns = MAX(watch->alive_ns, pulse_outsider_seen_ns(context, node));
+	if (host_proof_for(context->host, node) == FENCING_NONE ||
+	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
+		host_unwatch(context->host, watch);
+	} else if (watch->state != WATCH_REFUTED) {
+		if (may_ask(context, node))
+			host_watch(context->host, watch, rank(context));
+		pulse_keep_polling(context);
+	}
+}
+
 /* --- judging --- */
 
 /* The last write of a node that was powered off may land a little late. */
@@ -127,66 +144,21 @@ static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id
 	return slot_of(context, node)->found_ns + HEARTBEAT_MISSED_NS;
 }
 
-/* A verdict of fencing holds for all mirrors, so the heartbeats of each count. */
-static bool verdict_stands(const struct context *context, const struct fence_watch *watch)
-{
-	struct life_question question = after_proof(watch->node, watch->verdict_ns);
-
-	/* The node may be writing to disks that only the others read. */
-	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
-		return false;
-	pulse_poll_at(context, question.until_ns);
-	question.until_ns = MAX(question.until_ns, watch->alive_ns + HEARTBEAT_MISSED_NS);
-	question.until_ns = MAX(question.until_ns, first_heartbeat_missed_ns(context, watch->node));
-	question.trusts_last = false;
-	return pulse_watch(context, question) == LIFE_SILENT;
-}
-
 /* Rules 1 and 6 of FENCING. */
-static void check_death(const struct context *context, const struct fence_watch *watch)
+static void check_verdict(const struct context *context, node_id_t node)
 {
 	leg_set_t witnesses = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint64_t read_ns = pulse_leg(context, leg)->reading.begun_ns;
 
-		if (read_ns > watch->verdict_ns &&
+		if (read_ns > slot_of(context, node)->proof_ns &&
 		    read_ns >= pulse_leg(context, leg)->since_ns + HEARTBEAT_MISSED_NS &&
-		    read_ns >= pulse_of(context, watch->node)->seen_ns + HEARTBEAT_MISSED_NS)
+		    read_ns >= pulse_outsider_seen_ns(context, node) + HEARTBEAT_MISSED_NS)
 			witnesses |= leg_bit(leg);
 	}
-	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
-	INVARIANT((witnesses & disks_present(context)) != 0);
-	INVARIANT((host_modes_of(context->host, watch->node) & ~fencing_bit(context->host->config.fencing)) ==
-		  0);
-	INVARIANT(watch->node != context->node &&
-		  peers_header(context->peers, watch->node)->boot == watch->boot);
-}
-
-static void judge_by_fencing(const struct context *context, node_id_t node)
-{
-	struct fence_watch *watch = watch_of(context, node);
-
-	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
-	watch->alive_ns = MAX(watch->alive_ns, pulse_of(context, node)->seen_ns);
-	if (watch->state == WATCH_ANSWERED && is_contradicted(context, node, watch->verdict_ns))
-		refute(context, node);
-	if (host_proof_for(context->host, node) == FENCING_NONE ||
-	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
-		host_unwatch(context->host, watch);
-		return;
-	}
-	if (watch->state == WATCH_REFUTED)
-		return;
-	if (may_ask(context, node))
-		host_watch(context->host, watch, rank(context));
-	if (watch->state == WATCH_ANSWERED && verdict_stands(context, watch)) {
-		check_death(context, watch);
-		host_set_dead(context->host, node, watch->boot);
-		context_wake(context, context->host->now_ns + 1);
-		return;
-	}
-	pulse_keep_polling(context);
+	INVARIANT((witnesses & superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
+	INVARIANT((host_modes_of(context->host, node) & ~fencing_bit(context->host->config.fencing)) == 0);
 }
 
 static void track_slot(const struct context *context, node_id_t node)
@@ -230,8 +202,35 @@ static bool has_only_left(const struct context *context, node_id_t node)
 	       !host_hears_dead(context->host, node, header->machine, header->boot);
 }
 
-/* For each proof but a pending verdict of fencing, before and after it has counted. */
-static void judge_by_proof(const struct context *context, node_id_t node)
+/* A fresh verdict is about to be broadcast, and release 0.5 does not check that. So the heartbeats on all mirrors count. */
+static void declare_dead_if_silent(const struct context *context, node_id_t node)
+{
+	uint64_t boot = peers_header(context->peers, node)->boot;
+	struct life_question question = after_proof(node, slot_of(context, node)->proof_ns);
+	bool is_verdict = host_watch_state(context->host, node, boot) == WATCH_ANSWERED;
+
+	if (is_verdict) {
+		/* The node may be writing to disks that only the others read. */
+		if (context_superblock_is_old(context) && nodes_others_can_serve(context))
+			return;
+		pulse_poll_at(context, question.until_ns);
+		question.until_ns = MAX(question.until_ns,
+					watch_of(context, node)->alive_ns + HEARTBEAT_MISSED_NS);
+		question.until_ns = MAX(question.until_ns, first_heartbeat_missed_ns(context, node));
+		question.trusts_last = false;
+	}
+	if (pulse_watch(context, question) != LIFE_SILENT)
+		return;
+	standing_note_silent(context, node, true);
+	context_wake(context, context->host->now_ns + 1);
+	if (is_verdict) {
+		check_verdict(context, node);
+		host_set_dead(context->host, node, boot);
+	}
+}
+
+/* Each proof comes here, before and after it has counted. */
+static void judge_proof(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
 	bool is_dead = standing_is_proven_dead(context, node);
@@ -242,10 +241,8 @@ static void judge_by_proof(const struct context *context, node_id_t node)
 			note_revival(context, node);
 		else
 			refute(context, node);
-	} else if (!is_dead && standing_has_proof(context, node) &&
-		   pulse_watch(context, after_proof(node, slot->proof_ns)) == LIFE_SILENT) {
-		standing_note_silent(context, node, true);
-		context_wake(context, context->host->now_ns + 1);
+	} else if (!is_dead && standing_has_proof(context, node)) {
+		declare_dead_if_silent(context, node);
 	}
 }
 
@@ -321,10 +318,13 @@ void liveness_advance(const struct context *context)
 	struct liveness *liveness = context->liveness;
 
 	pulse_observe(context);
+	track_unreachable(context);
+	NODE_FOREACH (node, liveness->unreachable)
+		ask_fencing(context, node);
 	NODE_FOREACH (node, peers_unreleased(context->peers) & nodes_others(context)) {
 		track_slot(context, node);
 		if (slot_of(context, node)->proof_ns != 0)
-			judge_by_proof(context, node);
+			judge_proof(context, node);
 	}
 	NODE_FOREACH (node, liveness->revived)
 		node_set_put(&liveness->revived, node, stays_revived(context, node));
@@ -332,9 +332,6 @@ void liveness_advance(const struct context *context)
 	NODE_FOREACH (node, doubted_recoveries(context))
 		node_set_put(&liveness->doubted, node,
 			     pulse_watch(context, before_activation(context, node)) != LIFE_SILENT);
-	track_unreachable(context);
-	NODE_FOREACH (node, liveness->unreachable)
-		judge_by_fencing(context, node);
 	NODE_FOREACH (node, liveness_being_confirmed(context))
 		(void)pulse_watch(context, after_confirmation(context, node));
 }
@@ -432,8 +429,7 @@ struct condition liveness_explain(const struct context *context, struct conditio
 		explain_identity(context, state, &wait);
 	if (state == WATCH_REFUTED)
 		wait.code = wait.code == WAIT_UNREACHABLE_NODE ? WAIT_UNFENCED_NODE : CONDITION_UNFENCED_NODE;
-	else if ((state == WATCH_ANSWERED || standing_has_proof(context, wait.node)) &&
-		 wait.code == WAIT_UNREACHABLE_NODE)
+	else if (standing_has_proof(context, wait.node) && wait.code == WAIT_UNREACHABLE_NODE)
 		wait.code = WAIT_SILENCE;
 	else if (wait.advice == ADVICE_DEFAULT && host_proof_for(host, wait.node) != host->config.fencing)
 		wait.advice = ADVICE_OTHER_FENCING;

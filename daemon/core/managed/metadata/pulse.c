@@ -117,11 +117,17 @@ bool pulse_shows_outsider(const struct context *context, node_id_t node)
 	return false;
 }
 
+uint64_t pulse_outsider_seen_ns(const struct context *context, node_id_t node)
+{
+	const struct pulse *pulse = pulse_of(context, node);
+
+	return is_of_peer(context, node, pulse->boot) ? 0 : pulse->seen_ns;
+}
+
 /* A read that begins then shows silence. A rebuilding leg may lack the node's heartbeats, and with them its mode. */
 static uint64_t silent_at_ns(const struct context *context, struct life_question question, unsigned leg)
 {
-	const struct pulse *pulse = pulse_of(context, question.node);
-	uint64_t alive_ns = is_of_peer(context, question.node, pulse->boot) ? 0 : pulse->seen_ns;
+	uint64_t alive_ns = pulse_outsider_seen_ns(context, question.node);
 
 	if (context->superblock.legs[leg].state != LEG_GOOD || pulse_disk(context, leg) == NULL)
 		return NEVER_NS;

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/node/probes.h"
 
+/* LIFE_UNDECIDED: the check was skipped. */
 static void conclude(struct host *host, node_id_t node, uint64_t token, enum life life)
 {
 	struct effect_list *effects = &host->effects;
@@ -19,7 +20,7 @@ static void conclude(struct host *host, node_id_t node, uint64_t token, enum lif
 					  node));
 	} else if (!host->quorate) {
 		effect_answer(effects, &token, -EAGAIN, "without quorum no node can be declared dead");
-	} else if (host_confirm_dead(host, node, life == LIFE_UNREADABLE) || probes_is_pending(host, node)) {
+	} else if (host_confirm_dead(host, node, life == LIFE_UNDECIDED) || probes_is_pending(host, node)) {
 		probes_confirm(host, node);
 		effect_answer(
 		    effects, &token, 0,

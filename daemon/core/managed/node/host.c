@@ -34,12 +34,11 @@ bool host_has_member(const struct host *host, node_id_t node, uint64_t boot)
 	return replica_is_member(&host->replica, node) && host->replica.nodes[node - 1].boot == boot;
 }
 
-bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot)
+bool host_is_forced_dead(const struct host *host, node_id_t node, uint64_t boot)
 {
 	const struct fence_watch *watch = watch_find(host, node, boot);
 
-	return !host_has_member(host, node, boot) && watch != NULL && watch->state == WATCH_DEAD &&
-	       !watch->is_unchecked;
+	return watch != NULL && watch->state == WATCH_DEAD && watch->is_forced;
 }
 
 bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
@@ -49,7 +48,7 @@ bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, 
 
 	if (host_has_member(host, node, boot))
 		return false;
-	if (watch != NULL && watch->state == WATCH_DEAD)
+	if (watch != NULL && (watch->state == WATCH_ANSWERED || watch->state == WATCH_DEAD))
 		return true;
 	if (report->boot != 0 && report->machine == machine &&
 	    (watch == NULL || watch->void_boot != report->boot))
@@ -95,13 +94,13 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 	return watch;
 }
 
-static void declare_dead(struct host *host, struct fence_watch *watch, bool is_unchecked)
+static void declare_dead(struct host *host, struct fence_watch *watch, bool is_forced)
 {
 	assert(!host_has_member(host, watch->node, watch->boot));
 	host_unwatch(host, watch);
 	host->has_new_death |= watch->state != WATCH_DEAD;
 	host->deaths_version++;
-	watch->is_unchecked = is_unchecked && !host_knows_dead(host, watch->node, watch->boot);
+	watch->is_forced = is_forced || host_is_forced_dead(host, watch->node, watch->boot);
 	watch->state = WATCH_DEAD;
 }
 
@@ -119,7 +118,7 @@ struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t mac
 	return watch != NULL ? watch : watch_add(host, node, machine, boot);
 }
 
-bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked)
+bool host_confirm_dead(struct host *host, node_id_t node, bool is_forced)
 {
 	bool found = false;
 
@@ -133,7 +132,7 @@ bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked)
 		    host_hears_dead(host, node, watch->machine, watch->boot))
 			continue;
 		found = true;
-		declare_dead(host, watch, is_unchecked);
+		declare_dead(host, watch, is_forced);
 	}
 	return found;
 }
@@ -162,6 +161,7 @@ void host_unwatch(struct host *host, struct fence_watch *watch)
 {
 	if (watch->state == WATCH_ASKED)
 		(void)add_effect(host, EFFECT_FENCE_UNWATCH, watch);
+	host->deaths_version += watch->state == WATCH_ANSWERED;
 	if (watch->state == WATCH_ASKED || watch->state == WATCH_ANSWERED)
 		watch->state = WATCH_SUSPECTED;
 }
@@ -173,7 +173,7 @@ void host_take_verdict(struct host *host, node_id_t node, uint64_t boot)
 	if (watch == NULL || watch->state != WATCH_ASKED)
 		return;
 	watch->state = WATCH_ANSWERED;
-	watch->verdict_ns = host->now_ns;
+	host->deaths_version++;
 }
 
 enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot)
