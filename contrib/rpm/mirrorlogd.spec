@@ -20,6 +20,7 @@ ExcludeArch:    %{ix86} %{arm}
 BuildRequires:  gcc
 BuildRequires:  meson >= 0.63
 BuildRequires:  pkgconfig(blkid)
+BuildRequires:  pkgconfig(libkmod)
 BuildRequires:  pkgconfig(libxml-2.0)
 BuildRequires:  pkgconfig(devmapper)
 BuildRequires:  pkgconfig(json-c)

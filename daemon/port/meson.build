@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Disks with labels: for the daemon and mirrorlogctl.
-disk_scan_deps = [protocol_dep, threads_dep, udev_dep]
+disk_scan_deps = [protocol_dep, threads_dep, udev_dep, kmod_dep]
 disk_scan_lib = static_library('disk_scan',
   files('disk/called.c', 'disk/find.c', 'disk/holders.c', 'disk/provisioning.c', 
   'disk/traits.c', 'disk/udev_state.c',

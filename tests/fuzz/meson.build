@@ -55,13 +55,13 @@ if build_daemon
     'daemon': ['ctl/journal', 'kept_identity', 'state_files', 'tables/in_flight'],
     'daemon/ctl/input': ['command_line', 'command_table', 'help', 'option_table'],
     'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],
-    'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'kernel_modules', 'multipath_map', 'open_mirrors'],
+    'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'multipath_map', 'open_mirrors'],
   }
     foreach name : names
       program_sources += files('../..' / directory / name + '.c')
     endforeach
   endforeach
-  fuzz_deps += [blkid_dep, xml_dep, qb_dep, sgutils_dep, have_corosync ? cpg_dep : []]
+  fuzz_deps += [blkid_dep, kmod_dep, xml_dep, qb_dep, sgutils_dep, have_corosync ? cpg_dep : []]
   fuzz_program_lib = static_library('fuzzed_programs', 'files.c', 'output.c', program_sources,
     include_directories: root_include,
     c_args: fuzz_compile_args,

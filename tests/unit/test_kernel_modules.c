@@ -11,6 +11,7 @@
 #include "daemon/port/system/kernel_modules.h"
 
 #define IN_MODULES "cd \"$ROOT/lib/modules/$(uname -r)\" && "
+#define DEPMOD	   " && PATH=$PATH:/sbin depmod -b \"$ROOT\" 2>/dev/null"
 
 static char root[] = "/tmp/kernel-modules-XXXXXX";
 
@@ -34,11 +35,11 @@ static void the_state_follows_the_files(void **state)
 	} STEPS[] = {
 	    {"mkdir -p \"$ROOT/lib/modules/$(uname -r)/md\" \"$ROOT/sys/module/dm_mod\"", MODULE_UNKNOWN},
 	    {"touch \"$ROOT/sys/module/dm_mod/initstate\"", MODULE_MISSING},
-	    {IN_MODULES "touch md/other.ko && echo md/other.ko: md/dm-delay.ko >modules.dep", MODULE_MISSING},
-	    {IN_MODULES "echo md/dm-delay.ko.xz: md/dm-mod.ko.xz >>modules.dep", MODULE_MISSING},
-	    {IN_MODULES "touch md/dm-delay.ko.xz", MODULE_INSTALLED},
-	    {IN_MODULES "rm modules.dep && echo md/dm-delay.ko >modules.builtin", MODULE_PRESENT},
-	    {IN_MODULES "rm -r \"$ROOT/sys/module/dm_mod\" && echo md/dm-mod.ko >modules.builtin",
+	    {IN_MODULES "cp /bin/true md/other.ko" DEPMOD, MODULE_MISSING},
+	    {IN_MODULES "cp /bin/true md/dm-delay.ko" DEPMOD, MODULE_INSTALLED},
+	    {IN_MODULES "rm md/dm-delay.ko", MODULE_MISSING},
+	    {IN_MODULES "echo md/dm-delay.ko >modules.builtin" DEPMOD, MODULE_PRESENT},
+	    {IN_MODULES "rm -r \"$ROOT/sys/module/dm_mod\" && echo md/dm-mod.ko >modules.builtin" DEPMOD,
 	     MODULE_MISSING},
 	    {"mkdir \"$ROOT/sys/module/dm_delay\"", MODULE_PRESENT},
 	};

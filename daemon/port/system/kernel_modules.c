@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/port/system/kernel_modules.h"
 
+#include <libkmod.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -29,52 +28,44 @@ const char *kernel_module_target(enum kernel_module module)
 	return MODULES[module].target;
 }
 
-static bool join(const char *directory, const char *file, char ret_path[PATH_MAX])
-{
-	return snprintf(ret_path, PATH_MAX, "%s/%s", directory, file) < PATH_MAX;
-}
-
 static bool exists(const char *directory, const char *file)
 {
 	char path[PATH_MAX];
 
-	return join(directory, file, path) && access(path, F_OK) == 0;
+	return snprintf(path, sizeof(path), "%s/%s", directory, file) < PATH_MAX && access(path, F_OK) == 0;
 }
 
-/* Each line of these lists begins with the path of a module. A file can have been removed since depmod ran. */
-static bool is_listed(const char *directory, const char *list, enum kernel_module module, bool needs_file)
+/* By the indexes of depmod. A file can have been removed since that ran. */
+static enum module_state look_up(const char *directory, const char *name)
 {
-	char path[PATH_MAX], ending[32], *line = NULL;
-	FILE *file = join(directory, list, path) ? fopen(path, "re") : NULL;
-	bool is_found = false;
-	size_t room = 0;
+	struct kmod_ctx *kmod = kmod_new(directory, (const char *[]){NULL});
+	struct kmod_module *module = NULL;
+	enum module_state state = MODULE_MISSING;
 
-	if (file == NULL)
-		return false;
-	(void)snprintf(ending, sizeof(ending), "/%s.ko", MODULES[module].name);
-	while (!is_found && getline(&line, &room, file) > 0) {
-		line[strcspn(line, ":\n")] = '\0';
-		is_found = strstr(line, ending) != NULL && (!needs_file || exists(directory, line));
-	}
-	free(line);
-	(void)fclose(file);
-	return is_found;
+	if (kmod == NULL || kmod_module_new_from_name(kmod, name, &module) != 0)
+		state = MODULE_UNKNOWN;
+	else if (kmod_module_get_initstate(module) == KMOD_MODULE_BUILTIN)
+		state = MODULE_PRESENT;
+	else if (kmod_module_get_path(module) != NULL && access(kmod_module_get_path(module), F_OK) == 0)
+		state = MODULE_INSTALLED;
+	(void)kmod_module_unref(module);
+	(void)kmod_unref(kmod);
+	return state;
 }
 
 enum module_state kernel_module_state(const char *root, enum kernel_module module)
 {
 	struct utsname system = {.release = ""};
 	char directory[PATH_MAX];
+	enum module_state state;
 
 	(void)uname(&system);
 	(void)snprintf(directory, sizeof(directory), "%s/lib/modules/%s", root, system.release);
-	if (exists(root, MODULES[module].sysfs_path) ||
-	    is_listed(directory, "modules.builtin", module, false))
-		return MODULE_PRESENT;
-	if (is_listed(directory, "modules.dep", module, true))
-		return MODULE_INSTALLED;
+	state = exists(root, MODULES[module].sysfs_path) ? MODULE_PRESENT
+							 : look_up(directory, MODULES[module].name);
 	/* No target is built in if device-mapper itself was loaded. */
-	return exists(directory, "modules.builtin") || exists(root, "sys/module/dm_mod/initstate")
-		   ? MODULE_MISSING
-		   : MODULE_UNKNOWN;
+	if (state == MODULE_MISSING && !exists(directory, "modules.builtin.bin") &&
+	    !exists(root, "sys/module/dm_mod/initstate"))
+		return MODULE_UNKNOWN;
+	return state;
 }
