@@ -34,7 +34,7 @@ core_sources = files(
   'managed/metadata/superblock.c',
   'managed/metadata/evidence.c',
   'managed/condition.c',
-  'managed/metadata/pulse.c',
+  'managed/metadata/liveness_check.c',
   'managed/metadata/latency.c',
   'managed/metadata/liveness.c',
   'managed/discovery/degraded.c',

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The check of life, for each proof of death and for activations (protocol/FENCING). */
+/* The liveness check, for each proof of death and for activations (protocol/FENCING). */
 #include <errno.h>
 #include <string.h>
 

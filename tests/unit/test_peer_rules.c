@@ -96,7 +96,7 @@ static void standing_follows_each_input_without_a_step(void **state)
 	peer_has_become(STANDING_JOINING);
 	standing_note_ended(here, PEER);
 	peer_has_become(STANDING_JOINING);
-	standing_note_silent(here, PEER, true);
+	standing_note_death_checked(here, PEER, true);
 	peer_has_become(STANDING_DEAD);
 }
 

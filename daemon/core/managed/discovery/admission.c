@@ -212,7 +212,7 @@ node_id_t admission_diverged_node(const struct context *context)
 
 /* --- writers outside the group --- */
 
-/* An active node recovers a slot only after the check of life, and keeps watching it. */
+/* An active node recovers a slot only after the liveness check, and keeps watching it. */
 static bool is_vouched_for(const struct context *context)
 {
 	/* It knows only the boot in the header. */
@@ -246,25 +246,26 @@ static bool inherits_admission(const struct context *context)
 }
 
 /* The worst result for this node's ID, or without a cluster for all IDs. */
-static enum life watch_for_twin(const struct context *context)
+static enum liveness_result watch_for_twin(const struct context *context)
 {
-	enum life worst = LIFE_SILENT;
+	enum liveness_result worst = LIVENESS_SILENT;
 
 	if (inherits_admission(context))
 		return worst;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_rejection(context, leg) == DISK_CONTENDED)
-			return LIFE_WRITING;
+			return LIVENESS_WRITING;
 	NODE_FOREACH (node,
 		      context->host->config.alone ? nodes_with_slot(context) : node_bit(context->node)) {
-		struct life_question question = {.node = node,
-						 .until_ns = context->admission->begun_ns +
-							     HEARTBEAT_WATCH_NS};
-		enum life life = heartbeat_shows_active(context, node) ? pulse_watch(context, question)
-								       : LIFE_SILENT;
+		struct liveness_question question = {.node = node,
+						     .until_ns = context->admission->begun_ns +
+								 HEARTBEAT_WATCH_NS};
+		enum liveness_result result = heartbeat_shows_active(context, node)
+						  ? liveness_watch(context, question)
+						  : LIVENESS_SILENT;
 
-		if (life > worst)
-			worst = life;
+		if (result > worst)
+			worst = result;
 	}
 	return worst;
 }
@@ -283,12 +284,12 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 	if (context_devices_exist(context))
 		return ADMISSION_GRANTED;
 	switch (liveness_watch_outsiders(context, &node)) {
-	case LIFE_WRITING:
+	case LIVENESS_WRITING:
 		*ret_wait = CONDITION(WAIT_OUTSIDE_WRITER, .node = node);
 		return is_stranger(context, node) ? ADMISSION_STRANGER : ADMISSION_PENDING;
-	case LIFE_UNDECIDED: *ret_wait = CONDITION(WAIT_SILENCE, .node = node); break;
-	case LIFE_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
-	case LIFE_SILENT:
+	case LIVENESS_UNDECIDED: *ret_wait = CONDITION(WAIT_SILENCE, .node = node); break;
+	case LIVENESS_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
+	case LIVENESS_SILENT:
 		/* Only its report shows whether a member has the boot in the slot. */
 		if ((replica_incomplete(&context->host->replica) & peers_in_use(context->peers) &
 		     nodes_others(context)) == 0)
@@ -375,7 +376,7 @@ enum admission_result admission_request(const struct context *context, struct co
 {
 	struct admission *admission = context->admission;
 	enum admission_result result;
-	enum life twin;
+	enum liveness_result twin;
 
 	*ret_wait = CONDITION(CONDITION_NONE);
 	if (admission->state.now == ADMITTED)
@@ -383,7 +384,7 @@ enum admission_result admission_request(const struct context *context, struct co
 	if (admission->state.now == NOT_BEGUN)
 		begin(context);
 	twin = watch_for_twin(context);
-	if (twin == LIFE_WRITING)
+	if (twin == LIVENESS_WRITING)
 		return ADMISSION_TWIN;
 	if (disk_was_rejected(context))
 		return ADMISSION_REJECTED;
@@ -396,7 +397,7 @@ enum admission_result admission_request(const struct context *context, struct co
 		return ADMISSION_PENDING;
 	if (!context_devices_exist(context) && admission_diverged_node(context) != NODE_NONE)
 		return ADMISSION_DIVERGED;
-	if (twin == LIFE_UNDECIDED && !is_vouched_for(context)) {
+	if (twin == LIVENESS_UNDECIDED && !is_vouched_for(context)) {
 		*ret_wait = CONDITION(WAIT_TWIN_WATCH);
 		if (admission->state.now == VERIFYING)
 			machine_move(&admission->state, WATCHING);

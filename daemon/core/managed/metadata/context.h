@@ -71,7 +71,7 @@ struct context {
 	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;
 	struct liveness *liveness;
-	struct pulses *pulses;
+	struct sightings *sightings;
 	struct admission *admission;
 	struct screening *screening;
 	struct departure *departures; /* by node ID - 1 */

@@ -24,7 +24,7 @@ static bool has_left_mirror(const struct context *context, node_id_t node)
 	       replica_is_complete(&context->host->replica);
 }
 
-/* A member speaks only for its own boot. If the header names none, the check of life shows whether another one writes. */
+/* A member speaks only for its own boot. If the header names none, the liveness check shows whether another one writes. */
 static bool may_own_slot(const struct context *context, node_id_t node)
 {
 	return peers_unreadable(context->peers, node) ||

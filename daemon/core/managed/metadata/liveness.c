@@ -35,7 +35,7 @@ static fencing_set_t modes_of_writer(const struct context *context, node_id_t no
 	fencing_set_t modes = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct heartbeats *disk = pulse_disk(context, leg);
+		const struct heartbeats *disk = liveness_disk(context, leg);
 
 		if (disk != NULL && disk->nodes[node - 1].newest.active &&
 		    matches_header(context, node, disk->nodes[node - 1].newest.boot))
@@ -78,7 +78,7 @@ static bool may_ask(const struct context *context, node_id_t node)
 		return false;
 	return !peers_unreadable(context->peers, node) ||
 	       (modes_of_writer(context, node) != 0 &&
-		pulse_leg(context, peers_leg(context->peers))->reading.begun_ns >= liveness->lost_ns);
+		liveness_leg(context, peers_leg(context->peers))->reading.begun_ns >= liveness->lost_ns);
 }
 
 /* By the slot headers, because the reports of the new view may not have arrived. */
@@ -97,32 +97,32 @@ static void ask_fencing(const struct context *context, node_id_t node)
 	struct fence_watch *watch = watch_of(context, node);
 
 	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
-	watch->alive_ns = MAX(watch->alive_ns, pulse_outsider_seen_ns(context, node));
+	watch->alive_ns = MAX(watch->alive_ns, liveness_outsider_seen_ns(context, node));
 	if (host_proof_for(context->host, node) == FENCING_NONE ||
 	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
 		host_unwatch(context->host, watch);
 	} else if (watch->state != WATCH_REFUTED) {
 		if (may_ask(context, node))
 			host_watch(context->host, watch, rank(context));
-		pulse_keep_polling(context);
+		liveness_keep_polling(context);
 	}
 }
 
 /* --- judging --- */
 
 /* The last write of a node that was powered off may land a little late. */
-static struct life_question after_proof(node_id_t node, uint64_t proof_ns)
+static struct liveness_question after_proof(node_id_t node, uint64_t proof_ns)
 {
-	return (struct life_question){.node = node,
-				      .since_ns = proof_ns + HEARTBEAT_NS,
-				      .until_ns = proof_ns + 1,
-				      .trusts_last = true};
+	return (struct liveness_question){.node = node,
+					  .since_ns = proof_ns + HEARTBEAT_NS,
+					  .until_ns = proof_ns + 1,
+					  .trusts_last = true};
 }
 
 static bool is_contradicted(const struct context *context, node_id_t node, uint64_t proof_ns)
 {
-	return pulse_has_written(context, after_proof(node, proof_ns)) &&
-	       matches_header(context, node, pulse_of(context, node)->boot);
+	return liveness_has_written(context, after_proof(node, proof_ns)) &&
+	       matches_header(context, node, liveness_sighting(context, node)->boot);
 }
 
 static void refute(const struct context *context, node_id_t node)
@@ -133,7 +133,7 @@ static void refute(const struct context *context, node_id_t node)
 		log_mirror(context, LOG_ERR,
 			   "fencing has not worked: node %u was reported dead, but still writes", node);
 	host_refute(context->host, watch);
-	standing_note_silent(context, node, false);
+	standing_note_death_checked(context, node, false);
 	slot_of(context, node)->proof_ns = 0;
 	context_wake(context, context->host->now_ns + 1);
 }
@@ -150,11 +150,11 @@ static void check_verdict(const struct context *context, node_id_t node)
 	leg_set_t witnesses = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		uint64_t read_ns = pulse_leg(context, leg)->reading.begun_ns;
+		uint64_t read_ns = liveness_leg(context, leg)->reading.begun_ns;
 
 		if (read_ns > slot_of(context, node)->proof_ns &&
-		    read_ns >= pulse_leg(context, leg)->since_ns + HEARTBEAT_MISSED_NS &&
-		    read_ns >= pulse_outsider_seen_ns(context, node) + HEARTBEAT_MISSED_NS)
+		    read_ns >= liveness_leg(context, leg)->since_ns + HEARTBEAT_MISSED_NS &&
+		    read_ns >= liveness_outsider_seen_ns(context, node) + HEARTBEAT_MISSED_NS)
 			witnesses |= leg_bit(leg);
 	}
 	INVARIANT((witnesses & superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
@@ -178,7 +178,7 @@ static void track_slot(const struct context *context, node_id_t node)
 	context_track_since(context, &slot->proof_ns,
 			    standing_has_proof(context, node) || peers_is_recovered(context->peers, node));
 	if (slot->proof_ns == 0 && boot == header->boot)
-		standing_note_silent(context, node, false);
+		standing_note_death_checked(context, node, false);
 }
 
 /* Rule 7 of FENCING. A node without quorum or with outdated disks may have missed that the other has returned. */
@@ -206,22 +206,22 @@ static bool has_only_left(const struct context *context, node_id_t node)
 static void declare_dead_if_silent(const struct context *context, node_id_t node)
 {
 	uint64_t boot = peers_header(context->peers, node)->boot;
-	struct life_question question = after_proof(node, slot_of(context, node)->proof_ns);
+	struct liveness_question question = after_proof(node, slot_of(context, node)->proof_ns);
 	bool is_verdict = host_watch_state(context->host, node, boot) == WATCH_ANSWERED;
 
 	if (is_verdict) {
 		/* The node may be writing to disks that only the others read. */
 		if (context_superblock_is_old(context) && nodes_others_can_serve(context))
 			return;
-		pulse_poll_at(context, question.until_ns);
+		liveness_poll_at(context, question.until_ns);
 		question.until_ns = MAX(question.until_ns,
 					watch_of(context, node)->alive_ns + HEARTBEAT_MISSED_NS);
 		question.until_ns = MAX(question.until_ns, first_heartbeat_missed_ns(context, node));
 		question.trusts_last = false;
 	}
-	if (pulse_watch(context, question) != LIFE_SILENT)
+	if (liveness_watch(context, question) != LIVENESS_SILENT)
 		return;
-	standing_note_silent(context, node, true);
+	standing_note_death_checked(context, node, true);
 	context_wake(context, context->host->now_ns + 1);
 	if (is_verdict) {
 		check_verdict(context, node);
@@ -277,20 +277,21 @@ node_set_t liveness_being_confirmed(const struct context *context)
 	return nodes;
 }
 
-static struct life_question after_confirmation(const struct context *context, node_id_t node)
+static struct liveness_question after_confirmation(const struct context *context, node_id_t node)
 {
 	return after_proof(node, context->host->confirmations[node - 1].since_ns);
 }
 
-static struct life_question before_activation(const struct context *context, node_id_t node)
+static struct liveness_question before_activation(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
 	bool trusts_last = slot->proof_ns != 0 || peers_unreadable(context->peers, node);
 
-	return (struct life_question){.node = node,
-				      .since_ns = MAX(slot->outside_ns, slot->found_ns),
-				      .until_ns = trusts_last ? 0 : first_heartbeat_missed_ns(context, node),
-				      .trusts_last = trusts_last};
+	return (struct liveness_question){.node = node,
+					  .since_ns = MAX(slot->outside_ns, slot->found_ns),
+					  .until_ns = trusts_last ? 0
+								  : first_heartbeat_missed_ns(context, node),
+					  .trusts_last = trusts_last};
 }
 
 /* The alarm may be for a false death that this daemon has not seen. While it stands, the recovery of a slot proves nothing. */
@@ -304,11 +305,11 @@ static node_set_t doubted_recoveries(const struct context *context)
 	nodes = peers_unreleased(context->peers) & ~peers_in_use(context->peers) &
 		~peers_all_unreadable(context->peers) & nodes_others(context);
 	NODE_FOREACH (node, nodes) {
-		const struct pulse *pulse = pulse_of(context, node);
+		const struct sighting *sighting = liveness_sighting(context, node);
 
 		node_set_put(&nodes, node,
 			     slot_of(context, node)->outside_ns != 0 &&
-				 (pulse->seen_ns == 0 || matches_header(context, node, pulse->boot)));
+				 (sighting->seen_ns == 0 || matches_header(context, node, sighting->boot)));
 	}
 	return nodes;
 }
@@ -317,7 +318,7 @@ void liveness_advance(const struct context *context)
 {
 	struct liveness *liveness = context->liveness;
 
-	pulse_observe(context);
+	liveness_observe(context);
 	track_unreachable(context);
 	NODE_FOREACH (node, liveness->unreachable)
 		ask_fencing(context, node);
@@ -331,31 +332,32 @@ void liveness_advance(const struct context *context)
 	liveness->doubted = 0;
 	NODE_FOREACH (node, doubted_recoveries(context))
 		node_set_put(&liveness->doubted, node,
-			     pulse_watch(context, before_activation(context, node)) != LIFE_SILENT);
+			     liveness_watch(context, before_activation(context, node)) != LIVENESS_SILENT);
 	NODE_FOREACH (node, liveness_being_confirmed(context))
-		(void)pulse_watch(context, after_confirmation(context, node));
+		(void)liveness_watch(context, after_confirmation(context, node));
 }
 
 /* A member may have overwritten the header of its twin. */
 static bool may_have_twin(const struct context *context, node_id_t node)
 {
 	return host_has_member(context->host, node, peers_header(context->peers, node)->boot) &&
-	       pulse_shows_outsider(context, node);
+	       liveness_shows_outsider(context, node);
 }
 
-enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node)
+enum liveness_result liveness_watch_outsiders(const struct context *context, node_id_t *ret_node)
 {
-	enum life worst = LIFE_SILENT;
+	enum liveness_result worst = LIVENESS_SILENT;
 
 	*ret_node = NODE_NONE;
 	NODE_FOREACH (node,
 		      (peers_in_use(context->peers) | context->liveness->doubted) & nodes_others(context)) {
-		enum life life = slot_of(context, node)->outside_ns == 0 && !may_have_twin(context, node)
-				     ? LIFE_SILENT
-				     : pulse_watch(context, before_activation(context, node));
+		enum liveness_result result = slot_of(context, node)->outside_ns == 0 &&
+						      !may_have_twin(context, node)
+						  ? LIVENESS_SILENT
+						  : liveness_watch(context, before_activation(context, node));
 
-		if (life > worst) {
-			worst = life;
+		if (result > worst) {
+			worst = result;
 			*ret_node = node;
 		}
 	}
@@ -364,9 +366,9 @@ enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret
 
 /* --- queries --- */
 
-enum life liveness_of_confirmed(const struct context *context, node_id_t node)
+enum liveness_result liveness_of_confirmed(const struct context *context, node_id_t node)
 {
-	return pulse_check(context, after_confirmation(context, node));
+	return liveness_answer(context, after_confirmation(context, node));
 }
 
 bool liveness_is_replaced(const struct context *context, node_id_t node)
@@ -457,7 +459,7 @@ void liveness_check_waits(const struct context *context)
 		INVARIANT(IMPLIES(state == WATCH_SUSPECTED && needs_fencing(context, node),
 				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
-				  proof != FENCING_NONE && pulse_is_polling(context)));
+				  proof != FENCING_NONE && liveness_is_polling(context)));
 		INVARIANT(IMPLIES(state == WATCH_DEAD && standing_is_proven_dead(context, node),
 				  context_awaits(context, host->now_ns + 1)));
 	}

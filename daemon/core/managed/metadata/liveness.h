@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asks fencing, and holds each proof of death and each activation against the check of life (pulse.h, protocol/FENCING). */
+/* Asks fencing, and holds each proof of death and each activation against the liveness check (liveness_check.h, protocol/FENCING). */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 #define DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 
 #include "daemon/core/managed/condition.h"
 #include "daemon/core/managed/metadata/context.h"
-#include "daemon/core/managed/metadata/pulse.h"
+#include "daemon/core/managed/metadata/liveness_check.h"
 
 /* About the incarnation in a slot header. A time of 0 means not now. */
 struct slot_watch {
@@ -27,10 +27,10 @@ struct liveness {
 
 /* The nodes that this mirror checks for a pending `confirm-dead`, and the result for one of them. */
 node_set_t liveness_being_confirmed(const struct context *context);
-enum life liveness_of_confirmed(const struct context *context, node_id_t node);
+enum liveness_result liveness_of_confirmed(const struct context *context, node_id_t node);
 
 /* The check for all slots in use outside the group. Returns the worst result, and sets its node. */
-enum life liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
+enum liveness_result liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
 
 /* The slot is in use by a boot that no member has, and another machine has had that node ID since. */
 bool liveness_is_replaced(const struct context *context, node_id_t node);

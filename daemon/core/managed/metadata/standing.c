@@ -16,12 +16,12 @@ bool standing_has_proof(const struct context *context, node_id_t node)
 		(header->life != 0 && context->standings->ended[node - 1] == header->life));
 }
 
-/* Nothing else ends a slot that its node has not released. This node's own slot gets the check of life at its admission. */
+/* Nothing else ends a slot that its node has not released. This node's own slot gets the liveness check at its admission. */
 bool standing_is_proven_dead(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
 
-	return standing_has_proof(context, node) && (context->standings->silent[node - 1] == header->life ||
+	return standing_has_proof(context, node) && (context->standings->checked[node - 1] == header->life ||
 						     host_is_forced_dead(context->host, node, header->boot) ||
 						     header->state != SLOT_IN_USE || node == context->node);
 }
@@ -118,8 +118,8 @@ static void forget_old_proofs(const struct context *context)
 
 		if (standings->ended[node - 1] != life)
 			standings->ended[node - 1] = 0;
-		if (standings->silent[node - 1] != life)
-			standings->silent[node - 1] = 0;
+		if (standings->checked[node - 1] != life)
+			standings->checked[node - 1] = 0;
 	}
 }
 
@@ -145,13 +145,13 @@ void standing_note_ended(const struct context *context, node_id_t node)
 	context->standings->version = 0;
 }
 
-void standing_note_silent(const struct context *context, node_id_t node, bool is_silent)
+void standing_note_death_checked(const struct context *context, node_id_t node, bool is_dead)
 {
-	uint64_t life = is_silent ? peers_header(context->peers, node)->life : 0;
+	uint64_t life = is_dead ? peers_header(context->peers, node)->life : 0;
 
-	if (context->standings->silent[node - 1] != life)
+	if (context->standings->checked[node - 1] != life)
 		context->standings->version = 0;
-	context->standings->silent[node - 1] = life;
+	context->standings->checked[node - 1] = life;
 }
 
 /* --- queries --- */

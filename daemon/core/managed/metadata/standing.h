@@ -38,8 +38,8 @@ struct standings {
 	struct standing_sets sets;
 	uint64_t version; /* of their inputs; 0: they are not valid */
 	node_set_t departed;
-	uint64_t ended[SLOTS_MAX];  /* by node ID - 1; 0: none */
-	uint64_t silent[SLOTS_MAX]; /* likewise: the incarnation that has passed the check of life */
+	uint64_t ended[SLOTS_MAX];   /* by node ID - 1; 0: none */
+	uint64_t checked[SLOTS_MAX]; /* likewise: the incarnation that has passed the liveness check */
 };
 
 /* Call before each step. */
@@ -107,11 +107,11 @@ node_set_t standing_departed(const struct context *context);
 /* It is over, by what this mirror knows. */
 void standing_note_ended(const struct context *context, node_id_t node);
 
-/* That or any other proof exists, whether or not it has passed the check of life. */
+/* That or any other proof exists, whether or not it has passed the liveness check. */
 bool standing_has_proof(const struct context *context, node_id_t node);
 
 /* Only for liveness.c: the result of that check. */
-void standing_note_silent(const struct context *context, node_id_t node, bool is_silent);
+void standing_note_death_checked(const struct context *context, node_id_t node, bool is_dead);
 
 /* A proof has passed it. Unlike STANDING_DEAD, this outlasts the recovery of the slot. */
 bool standing_is_proven_dead(const struct context *context, node_id_t node);

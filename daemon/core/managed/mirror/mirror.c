@@ -52,7 +52,7 @@ static void create_metadata(struct mirror *mirror)
 	context->own_blocks = mirror->own_blocks;
 	context->heartbeat = &mirror->heartbeat;
 	context->liveness = &mirror->liveness;
-	context->pulses = &mirror->pulses;
+	context->sightings = &mirror->sightings;
 	context->admission = &mirror->admission;
 	admission_init(&mirror->admission);
 	context->screening = &mirror->screening;

@@ -109,7 +109,7 @@ struct mirror {
 	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;
 	struct liveness liveness;
-	struct pulses pulses;
+	struct sightings sightings;
 	struct admission admission;
 	struct screening screening;
 	struct departure departures[SLOTS_MAX];

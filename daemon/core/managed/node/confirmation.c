@@ -7,12 +7,12 @@
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/node/probes.h"
 
-/* LIFE_UNDECIDED: the check was skipped. */
-static void conclude(struct host *host, node_id_t node, uint64_t token, enum life life)
+/* LIVENESS_UNDECIDED: the check was skipped. */
+static void conclude(struct host *host, node_id_t node, uint64_t token, enum liveness_result result)
 {
 	struct effect_list *effects = &host->effects;
 
-	if (life == LIFE_WRITING) {
+	if (result == LIVENESS_WRITING) {
 		effect_answer(effects, &token, -ETXTBSY,
 			      effect_text(effects,
 					  "a host still writes to the disks as node %u: power it off first. "
@@ -20,11 +20,12 @@ static void conclude(struct host *host, node_id_t node, uint64_t token, enum lif
 					  node));
 	} else if (!host->quorate) {
 		effect_answer(effects, &token, -EAGAIN, "without quorum no node can be declared dead");
-	} else if (host_confirm_dead(host, node, life == LIFE_UNDECIDED) || probes_is_pending(host, node)) {
+	} else if (host_confirm_dead(host, node, result == LIVENESS_UNDECIDED) ||
+		   probes_is_pending(host, node)) {
 		probes_confirm(host, node);
 		effect_answer(
 		    effects, &token, 0,
-		    life == LIFE_UNREADABLE
+		    result == LIVENESS_UNREADABLE
 			? "warning: no disk could be read to check that the node has stopped writing"
 			: "");
 	} else if (replica_is_member(&host->replica, node)) {
@@ -48,7 +49,7 @@ void confirmation_begin(struct core *core, const struct event *event)
 
 	if (event->command.type == CONTROL_CONFIRM_DEAD_FORCED || !host->quorate || node == NODE_NONE ||
 	    node > SLOTS_MAX) {
-		conclude(host, node, event->token, LIFE_UNDECIDED);
+		conclude(host, node, event->token, LIVENESS_UNDECIDED);
 		return;
 	}
 	pending = &host->confirmations[node - 1];
@@ -70,19 +71,20 @@ void confirmation_cancel(struct core *core, uint64_t token)
 }
 
 /* The worst result of the mirrors that can read a disk. */
-static enum life worst_result(const struct core *core, node_id_t node)
+static enum liveness_result worst_result(const struct core *core, node_id_t node)
 {
 	const struct mirror *mirror;
-	unsigned found[LIFE_WRITING + 1] = {0};
+	unsigned found[LIVENESS_WRITING + 1] = {0};
 
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		if (node_set_has(liveness_being_confirmed(mirror_context(mirror)), node))
 			found[liveness_of_confirmed(mirror_context(mirror), node)]++;
-	if (found[LIFE_WRITING] > 0)
-		return LIFE_WRITING;
-	if (found[LIFE_UNDECIDED] > 0)
-		return LIFE_UNDECIDED;
-	return found[LIFE_UNREADABLE] > 0 && found[LIFE_SILENT] == 0 ? LIFE_UNREADABLE : LIFE_SILENT;
+	if (found[LIVENESS_WRITING] > 0)
+		return LIVENESS_WRITING;
+	if (found[LIVENESS_UNDECIDED] > 0)
+		return LIVENESS_UNDECIDED;
+	return found[LIVENESS_UNREADABLE] > 0 && found[LIVENESS_SILENT] == 0 ? LIVENESS_UNREADABLE
+									     : LIVENESS_SILENT;
 }
 
 /* A node that has outlived one proof may be writing until each mirror has read its silence. Returns one that cannot, or NULL. */
@@ -94,7 +96,7 @@ static const struct context *find_unread_mirror(const struct core *core, node_id
 		const struct context *context = mirror_context(mirror);
 
 		if (node_set_has(liveness_being_confirmed(context), node) &&
-		    liveness_of_confirmed(context, node) == LIFE_UNREADABLE &&
+		    liveness_of_confirmed(context, node) == LIVENESS_UNREADABLE &&
 		    host_watch_state(&core->host, node, peers_header(context->peers, node)->boot) ==
 			WATCH_REFUTED)
 			return context;
@@ -119,16 +121,17 @@ bool confirmation_advance(struct core *core)
 	node_set_t before = host->confirming;
 
 	NODE_FOREACH (node, before) {
-		enum life life = worst_result(core, node);
-		const struct context *unread = life == LIFE_WRITING ? NULL : find_unread_mirror(core, node);
+		enum liveness_result result = worst_result(core, node);
+		const struct context *unread = result == LIVENESS_WRITING ? NULL
+									  : find_unread_mirror(core, node);
 
-		if (life == LIFE_UNDECIDED && unread == NULL)
+		if (result == LIVENESS_UNDECIDED && unread == NULL)
 			continue;
 		host->confirming &= ~node_bit(node);
 		if (unread != NULL)
 			refuse_unread(host, node, host->confirmations[node - 1].token, unread->name);
 		else
-			conclude(host, node, host->confirmations[node - 1].token, life);
+			conclude(host, node, host->confirmations[node - 1].token, result);
 	}
 	return host->confirming != before;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `confirm-dead`. Unless it is forced, it waits for the check of life in each mirror, whose refusal is -ETXTBSY. */
+/* `confirm-dead`. Unless it is forced, it waits for the liveness check in each mirror, whose refusal is -ETXTBSY. */
 #ifndef DAEMON_CORE_MANAGED_NODE_CONFIRMATION_H
 #define DAEMON_CORE_MANAGED_NODE_CONFIRMATION_H
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The check of life: does a boot outside the group write heartbeats, or has it been silent for long enough? Every proof of death
+ * The liveness check: does a boot outside the group write heartbeats, or has it been silent for long enough? Every proof of death
  * and every activation passes it (protocol/FENCING).
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_PULSE_H
-#define DAEMON_CORE_MANAGED_METADATA_PULSE_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_CHECK_H
+#define DAEMON_CORE_MANAGED_METADATA_LIVENESS_CHECK_H
 
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -19,26 +19,26 @@ struct observed_disk {
 };
 
 /* What is known of the heartbeats under one node ID. A time of 0 means never. */
-struct pulse {
+struct sighting {
 	uint64_t boot;		    /* of the last new heartbeat */
 	uint64_t after_ns, seen_ns; /* it was written between these; the first is 0 if its age is unknown */
 };
 
-struct pulses {
+struct sightings {
 	struct observed_disk legs[LEGS];
-	struct pulse nodes[SLOTS_MAX];
+	struct sighting nodes[SLOTS_MAX];
 	uint64_t polled_ns;
 };
 
 /* In rising order of concern. */
-enum life {
-	LIFE_SILENT,
-	LIFE_UNREADABLE, /* no leg in sync could be read in time */
-	LIFE_UNDECIDED,
-	LIFE_WRITING,
+enum liveness_result {
+	LIVENESS_SILENT,
+	LIVENESS_UNREADABLE, /* no leg in sync could be read in time */
+	LIVENESS_UNDECIDED,
+	LIVENESS_WRITING,
 };
 
-struct life_question {
+struct liveness_question {
 	node_id_t node;
 	uint64_t since_ns; /* a heartbeat that was written after this shows life */
 	uint64_t until_ns; /* silence needs a read that began then or later */
@@ -47,37 +47,37 @@ struct life_question {
 };
 
 /* The check. It has the disks read until the node is silent, so repeat it in each step. */
-enum life pulse_watch(const struct context *context, struct life_question question);
+enum liveness_result liveness_watch(const struct context *context, struct liveness_question question);
 
 /* The same without further reads, and whether the node has written even if it is silent now. */
-enum life pulse_check(const struct context *context, struct life_question question);
-bool pulse_has_written(const struct context *context, struct life_question question);
+enum liveness_result liveness_answer(const struct context *context, struct liveness_question question);
+bool liveness_has_written(const struct context *context, struct liveness_question question);
 
 /* On some disk, the last heartbeat under that ID is an active one, and not that of another member. */
-bool pulse_shows_outsider(const struct context *context, node_id_t node);
+bool liveness_shows_outsider(const struct context *context, node_id_t node);
 
 /* When the last new heartbeat under that ID was seen; 0 if it is that of another member. */
-uint64_t pulse_outsider_seen_ns(const struct context *context, node_id_t node);
+uint64_t liveness_outsider_seen_ns(const struct context *context, node_id_t node);
 
 /* Takes in the reads since the last step. */
-void pulse_observe(const struct context *context);
+void liveness_observe(const struct context *context);
 
 /* Have the disks read at that time, or once per heartbeat. Repeat these in each step. */
-void pulse_poll_at(const struct context *context, uint64_t at_ns);
-void pulse_keep_polling(const struct context *context);
-bool pulse_is_polling(const struct context *context);
+void liveness_poll_at(const struct context *context, uint64_t at_ns);
+void liveness_keep_polling(const struct context *context);
+bool liveness_is_polling(const struct context *context);
 
 /* NULL unless the disk is open and a member. */
-const struct heartbeats *pulse_disk(const struct context *context, unsigned leg);
+const struct heartbeats *liveness_disk(const struct context *context, unsigned leg);
 
-static inline const struct observed_disk *pulse_leg(const struct context *context, unsigned leg)
+static inline const struct observed_disk *liveness_leg(const struct context *context, unsigned leg)
 {
-	return &context->pulses->legs[leg];
+	return &context->sightings->legs[leg];
 }
 
-static inline const struct pulse *pulse_of(const struct context *context, node_id_t node)
+static inline const struct sighting *liveness_sighting(const struct context *context, node_id_t node)
 {
-	return &context->pulses->nodes[node - 1];
+	return &context->sightings->nodes[node - 1];
 }
 
 #endif
