@@ -66,10 +66,10 @@ static struct tally tally_of(const struct context *context)
 {
 	struct tally tally = {.mirror = context->id,
 			      .generation = context->superblock.generation,
-			      .awaited = rules_missing_nodes(context)};
+			      .awaited = rules_missing_voters(context)};
 
 	NODE_FOREACH (node, peers_in_use(context->peers))
-		node_set_put(&tally.acknowledged, node, rules_has_acknowledged(context, node));
+		node_set_put(&tally.acknowledged, node, rules_has_voted(context, node));
 	return tally;
 }
 

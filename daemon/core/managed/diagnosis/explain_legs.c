@@ -32,7 +32,7 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 		(void)snprintf(ret_why, 160, ": node %u took it out", disk->failed_by);
 }
 
-/* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
+/* A node whose vote a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
 static node_id_t unready_node(const struct context *context)
 {
 	node_set_t ready = nodes_able_to_lead(context) & ~standing_nodes(context, STANDING_FROZEN);

@@ -79,7 +79,7 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	const struct leg_change *proposal = &context->superblock.proposal;
 	node_id_t late;
 
-	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
+	/* The disk that this node lacks explains more than the vote that it cannot give. */
 	if (!proposal->wanted ||
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;

@@ -27,7 +27,7 @@ const struct screened_disk *selection_leg_disk(const struct context *context, un
 
 /*
  * Another node uses this superblock, so the missing disk has no newer one. That node may be deactivating the mirror, and waiting
- * for this one to acknowledge the disk's failure.
+ * for this one to vote for the disk's failure.
  */
 bool selection_is_confirmed(const struct context *context);
 

@@ -100,7 +100,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 
 /*
  * New devices wait for the newest superblock, and for the end of a leg change. So do suspended ones, which would write before
- * their leg is suspended, and inherited ones whose daemon had acknowledged the proposal.
+ * their leg is suspended, and inherited ones whose daemon had voted for the proposal.
  *
  * No leg resumes before its disk shows the epoch. A restarted daemon that has only that disk could decide the previous one again.
  */

@@ -30,7 +30,7 @@ void top_invalidate(struct top *top);
 /* NAME may have the size or the limits of other legs, or lacks the write shortcut. */
 bool top_is_stale(const struct top *top);
 
-/* The proposed leg change cannot be acknowledged before a restack. */
+/* The proposed leg change can get no vote before a restack. */
 bool top_delays_proposal(const struct top *top);
 
 /* `next` is the plan for the devices below. */

@@ -41,13 +41,13 @@ static node_id_t leg_change_blocker(const struct context *context)
 			   : NODE_NONE;
 	if (recording_is_awaited(context))
 		return NODE_NONE;
-	/* The leader aborts any other proposal that is not acknowledged. */
+	/* The leader aborts any other proposal that lacks a vote. */
 	if (proposal->state != LEG_OUT)
 		return leader_or_its_blocker(context);
-	if (!rules_has_acknowledged(context, context->node))
+	if (!rules_has_voted(context, context->node))
 		return NODE_NONE;
-	return rules_missing_node(context) != NODE_NONE ? rules_missing_node(context)
-							: leader_or_its_blocker(context);
+	return rules_missing_voter(context) != NODE_NONE ? rules_missing_voter(context)
+							 : leader_or_its_blocker(context);
 }
 
 static uint64_t heartbeat_count(const struct context *context, node_id_t node, unsigned leg)

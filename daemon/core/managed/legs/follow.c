@@ -54,7 +54,7 @@ static void poll_votes(struct follow *follow)
 
 	if (generation_node(generation) != context->node || slot_header(context->slot)->vote != generation ||
 	    slot_legs_with_vote(context->slot) == 0 || follow->vote_pause_ns == POLL_DISK_NS ||
-	    rules_missing_node(context) == NODE_NONE || !context_is_due(context, follow->vote_poll_ns))
+	    rules_missing_voter(context) == NODE_NONE || !context_is_due(context, follow->vote_poll_ns))
 		return;
 	(void)peers_ask(context->peers);
 	follow->vote_pause_ns = backoff_double(follow->vote_pause_ns, POLL_VOTE_NS, POLL_DISK_NS);
@@ -92,7 +92,7 @@ void follow_poll(struct follow *follow)
 		poll_votes(follow);
 }
 
-/* End this node's request when the epoch ends. `late` had not acknowledged. */
+/* End this node's request when the epoch ends. `late` had not voted. */
 static void proposal_ended(const struct context *context, node_id_t late)
 {
 	const struct leg_change *request = change_request(context);
@@ -186,7 +186,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	struct context *context = follow->context;
 	bool ends = context->superblock.proposal.wanted && !next->proposal.wanted &&
 		    !outlasts_proposal(context);
-	node_id_t late = ends ? rules_missing_node(context) : NODE_NONE;
+	node_id_t late = ends ? rules_missing_voter(context) : NODE_NONE;
 
 	assert(next->generation >= context->superblock.generation);
 	INVARIANT(uuid_equal(&next->mirror, &context->id));

@@ -475,13 +475,13 @@ static bool collect_failure(struct leader *leader)
 
 	if ((leg_change_legs(proposal) & ~rules_failable_legs(context)) != 0)
 		return wait_for_reconnect(leader);
-	if (rules_missing_node(context) == NODE_NONE)
+	if (rules_missing_voter(context) == NODE_NONE)
 		return decide(leader);
 	/* Nothing waits for the removal of a leg that is out already. */
 	if ((leg_change_legs(proposal) & superblock_members(&context->superblock)) == 0 &&
 	    rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
 	    proposal_has_timed_out(context))
-		return abort_proposal(leader, rules_missing_node(context));
+		return abort_proposal(leader, rules_missing_voter(context));
 	return (proposal->removes || rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR) &&
 	       (rules_failing_legs(context) & superblock_kept(&context->superblock, proposal)) != 0 &&
 	       abort_proposal(leader, NODE_NONE);
@@ -494,10 +494,10 @@ static bool collect_move(struct leader *leader)
 
 	if (!source_move_is_wanted(context, &context->superblock.proposal))
 		return abort_proposal(leader, NODE_NONE);
-	if (rules_missing_node(context) == NODE_NONE && source_move_is_confirmed(context))
+	if (rules_missing_voter(context) == NODE_NONE && source_move_is_confirmed(context))
 		return decide(leader);
 	return context_is_due(context, source_move_deadline_ns(context)) &&
-	       abort_proposal(leader, rules_missing_node(context));
+	       abort_proposal(leader, rules_missing_voter(context));
 }
 
 /* Until its proposal is written, a move costs nothing to give up. Its first read may just have shown the disk to be much slower. */
@@ -526,7 +526,7 @@ static bool collect(struct leader *leader)
 	/* That node has left without a vote, and may have taken the last work with it. */
 	if (change->state == LEG_GOOD && rules_slot_awaits_recovery(context))
 		return abort_proposal(leader, NODE_NONE);
-	missing = rules_missing_node(context);
+	missing = rules_missing_voter(context);
 	if (missing == NODE_NONE)
 		return decide(leader);
 	if (standing_is(context, missing, STANDING_FINISHED))

@@ -174,7 +174,7 @@ bool participant_is_awaited(const struct context *context)
 
 	return (context_participates(context) || is_joining) &&
 	       (nodes_are_ahead(context) ||
-		(context->superblock.proposal.wanted && !rules_has_acknowledged(context, context->node)));
+		(context->superblock.proposal.wanted && !rules_has_voted(context, context->node)));
 }
 
 void participant_flushed(struct participant *participant, bool success)
@@ -267,7 +267,7 @@ bool participant_advance(struct participant *participant)
 		move(participant,
 		     context->superblock.proposal.wanted ? PARTICIPANT_QUIESCING : PARTICIPANT_IDLE);
 	}
-	/* The slot header decides: a previous daemon may have acknowledged, and a new incarnation must acknowledge again. */
+	/* The slot header decides: a previous daemon may have voted, and a new incarnation must vote again. */
 	if (participant->state.now == PARTICIPANT_IDLE ||
 	    slot_header(context->slot)->vote == context->superblock.generation)
 		return false;

@@ -26,7 +26,7 @@ struct participant {
 	uint64_t generation, incarnation; /* that the state belongs to */
 	uint64_t flush_generation;
 	bool flushed;
-	uint64_t slot_version; /* must be durable before the acknowledgement */
+	uint64_t slot_version; /* must be durable before the vote */
 };
 
 void participant_init(struct participant *participant, const struct context *context,

@@ -28,7 +28,7 @@ enum rebuild_result rebuild_check_advance(struct rebuild_check *check);
 /* Forget what has been read so far. */
 void rebuild_check_restart(struct rebuild_check *check);
 
-/* A node has not acknowledged the result. Writes wait during each proposal, so the checks become rarer until a reset. */
+/* A node has not voted on the result. Writes wait during each proposal, so the checks become rarer until a reset. */
 void rebuild_check_back_off(struct rebuild_check *check);
 void rebuild_check_reset(struct rebuild_check *check);
 

@@ -91,7 +91,7 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 
 	slot_resume_retained(slot);
 	if (is_new && may_leave) {
-		if (!rules_has_acknowledged(context, proposer))
+		if (!rules_has_voted(context, proposer))
 			return false;
 		slot_drop_resync(slot, is_further ? slot_rebuild_only(slot) : slot_resync_bits(slot));
 		return true;
@@ -109,5 +109,5 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	if (proposer == context->node)
 		take_work_of_members(context);
 	return !may_leave || region_set_is_empty(slot_resync_bits(slot)) ||
-	       (rules_has_acknowledged(context, proposer) && leave_work_to(work, context, proposer));
+	       (rules_has_voted(context, proposer) && leave_work_to(work, context, proposer));
 }

@@ -199,27 +199,27 @@ bool rules_resync_is_pending(const struct context *context)
 	return !region_set_is_empty(slot_resync_bits(context->slot));
 }
 
-bool rules_has_acknowledged(const struct context *context, node_id_t node)
+bool rules_has_voted(const struct context *context, node_id_t node)
 {
 	return peers_bar(context->peers, node) &&
 	       peers_header(context->peers, node)->vote == context->superblock.generation;
 }
 
 /* The leader always votes itself: that binds it, and some resync bitmap then covers all that a joining disk lacks. */
-node_set_t rules_missing_nodes(const struct context *context)
+node_set_t rules_missing_voters(const struct context *context)
 {
 	node_set_t nodes = standing_voters(context, context->superblock.proposal.state);
 
 	if (generation_node(context->superblock.generation) == context->node)
 		nodes |= node_bit(context->node);
 	NODE_FOREACH (node, nodes)
-		node_set_put(&nodes, node, !rules_has_acknowledged(context, node));
+		node_set_put(&nodes, node, !rules_has_voted(context, node));
 	return nodes;
 }
 
-node_id_t rules_missing_node(const struct context *context)
+node_id_t rules_missing_voter(const struct context *context)
 {
-	return node_set_first(rules_missing_nodes(context));
+	return node_set_first(rules_missing_voters(context));
 }
 
 node_id_t rules_late_node(const struct context *context)
@@ -227,5 +227,5 @@ node_id_t rules_late_node(const struct context *context)
 	bool is_late = context->superblock.proposal.wanted &&
 		       context->host->now_ns >= change_proposal_ns(context) + REACTION_NS;
 
-	return is_late ? rules_missing_node(context) : NODE_NONE;
+	return is_late ? rules_missing_voter(context) : NODE_NONE;
 }

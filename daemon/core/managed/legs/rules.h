@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which leg changes are possible, and who has acknowledged the current proposal. */
+/* Which leg changes are possible, and who has voted for the current proposal. */
 #ifndef DAEMON_CORE_MANAGED_LEGS_RULES_H
 #define DAEMON_CORE_MANAGED_LEGS_RULES_H
 
@@ -61,14 +61,14 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context);
 /* This node or another member has regions in its resync bitmap. */
 bool rules_resync_is_pending(const struct context *context);
 
-/* The node's slot header acknowledges the current proposal. */
-bool rules_has_acknowledged(const struct context *context, node_id_t node);
+/* The node's slot header has a vote for the current proposal. */
+bool rules_has_voted(const struct context *context, node_id_t node);
 
-/* A node whose acknowledgement the proposal still needs; NODE_NONE if it can be decided. */
-node_id_t rules_missing_node(const struct context *context);
+/* A node whose vote the proposal still needs; NODE_NONE if it can be decided. */
+node_id_t rules_missing_voter(const struct context *context);
 
 /* All such nodes. */
-node_set_t rules_missing_nodes(const struct context *context);
+node_set_t rules_missing_voters(const struct context *context);
 
 /* Such a node, once the proposal has been open for long; otherwise NODE_NONE. */
 node_id_t rules_late_node(const struct context *context);

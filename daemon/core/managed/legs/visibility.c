@@ -224,7 +224,7 @@ void visibility_end(struct visibility *visibility)
 		effect_answer(effects, &visibility->command, -ECANCELED, "the mirror was deactivated");
 }
 
-/* A node that has stopped using the mirror does not have to acknowledge a leg change. */
+/* A node that has stopped using the mirror does not have to vote on a leg change. */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
 	return !node_set_has(standing_void_marks(context), node);

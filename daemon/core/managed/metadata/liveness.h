@@ -58,7 +58,7 @@ static inline bool liveness_allows_copying(const struct context *context)
 /* This node finds its own slot recovered. The others may have seen no heartbeat before it rejoined. */
 void liveness_note_own_revival(const struct context *context);
 
-/* In any phase, because each may have to wait until a node has acknowledged a leg change or is dead. */
+/* In any phase, because each may have to wait until a node has voted on a leg change or is dead. */
 void liveness_advance(const struct context *context);
 
 /* This mirror waits for the death of that boot. */

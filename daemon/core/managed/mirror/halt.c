@@ -39,8 +39,7 @@ static bool owes_slot_write(const struct mirror *mirror)
 	if (!context->superblock.proposal.wanted)
 		return nodes_others_are_present(context) && copier_is_idle(&mirror->copier) &&
 		       !range_lock_is_durable(&mirror->copier.lock);
-	if (rules_has_acknowledged(context, context->node) &&
-	    (reaches_kept_leg(context) || disks_all_work(context)))
+	if (rules_has_voted(context, context->node) && (reaches_kept_leg(context) || disks_all_work(context)))
 		return false;
 	return (nodes_others_are_present(context) || context_is_active(context)) &&
 	       !participant_objection(context, &mirror->ballot).wanted;
@@ -50,7 +49,7 @@ static bool owes_slot_write(const struct mirror *mirror)
 static bool is_last_to_vote(const struct context *context)
 {
 	return leg_change_is_failure(&context->superblock.proposal) &&
-	       (nodes_able_to_lead(context) & nodes_others(context) & ~rules_missing_nodes(context)) != 0 &&
+	       (nodes_able_to_lead(context) & nodes_others(context) & ~rules_missing_voters(context)) != 0 &&
 	       !disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS);
 }
 

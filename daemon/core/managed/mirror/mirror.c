@@ -334,7 +334,7 @@ static node_set_t nodes_without_other_data(const struct mirror *mirror)
 	return nodes;
 }
 
-/* The superblock is brought up to date, and its disks are opened, before this node acknowledges or leads under it. */
+/* The superblock is brought up to date, and its disks are opened, before this node votes or leads under it. */
 static bool step_legs(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;

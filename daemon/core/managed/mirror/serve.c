@@ -62,7 +62,7 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	slot_resync_all(context->slot, context_regions(context));
 	if (!slot_resync_is_durable(context->slot))
 		return false;
-	/* This node may have acknowledged the end of a rebuild before the failure. */
+	/* This node may have voted for the end of a rebuild before the failure. */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
 	    (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD))
 		return false;
