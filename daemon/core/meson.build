@@ -18,7 +18,7 @@ core_sources = files(
   'managed/metadata/standing.c',
   'managed/metadata/nodes.c',
   'managed/metadata/departure.c',
-  'managed/metadata/pledge.c',
+  'managed/metadata/voted_legs.c',
   'managed/metadata/cleared.c',
   'managed/metadata/disk_health.c',
   'managed/metadata/disks.c',

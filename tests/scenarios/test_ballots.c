@@ -436,7 +436,7 @@ static void a_node_that_has_not_voted_can_still_keep_that_leg(void **state)
 }
 
 /* The new daemon is pledged to leg 1, although its slot shows no vote. It could not save a write that only disk 0 keeps. */
-static void a_restart_resumes_no_leg_outside_the_pledge(void **state)
+static void a_restart_resumes_no_leg_that_it_has_voted_to_fail(void **state)
 {
 	struct small_cluster *cluster = cluster_of(2);
 
@@ -540,7 +540,7 @@ static struct small_cluster *cluster_with_rival_ballots(void)
 	return cluster;
 }
 
-/* The first read of disk 0 fails on node 3. It votes, and then learns that its pledge leaves no leg to serve. */
+/* The first read of disk 0 fails on node 3. It votes, and then learns that its voted legs leaves no leg to serve. */
 static void an_activation_between_rival_ballots_blames_no_other_node(void **state)
 {
 	struct small_cluster *cluster = cluster_with_rival_ballots();
@@ -1257,7 +1257,7 @@ static void an_activation_ends_if_it_cannot_read_its_slot(void **state)
 	cluster_free(cluster);
 }
 
-/* Two open ballots keep different legs when node 2 activates, so its pledge is empty. */
+/* Two open ballots keep different legs when node 2 activates, so its voted legs is empty. */
 static void a_node_that_has_voted_and_reaches_all_disks_does_not_stop(void **state)
 {
 	struct small_cluster *cluster = cluster_of(1);
@@ -1403,7 +1403,7 @@ int main(void)
 	    cmocka_unit_test(a_rebuild_is_aborted_if_its_votes_exclude_a_failure),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),
-	    cmocka_unit_test(a_restart_resumes_no_leg_outside_the_pledge),
+	    cmocka_unit_test(a_restart_resumes_no_leg_that_it_has_voted_to_fail),
 	    cmocka_unit_test(a_voter_stops_with_the_leg_that_a_later_ballot_keeps),
 	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
 	    cmocka_unit_test(an_activation_between_rival_ballots_blames_no_other_node),

@@ -12,7 +12,7 @@
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "tests/scenarios/small_cluster.h"
 #include "daemon/core/timers.h"
 
@@ -31,7 +31,7 @@ struct situation {
 	enum { LIVE, ABSENT, UNVERIFIED, SUSPENDED, REMOVED } devices;
 	leg_set_t dead, closed, unchecked, rejected; /* disks */
 	leg_set_t failing, demoting, promoting;	     /* the proposal */
-	leg_set_t given_up, unproven;		     /* the pledge */
+	leg_set_t given_up, unproven;		     /* the voted legs */
 	enum { NO_VOTE, EARLIER_VOTE, ACKNOWLEDGED } vote;
 	enum { NOBODY, LEADS, LEADS_DEGRADED, WAITS_TO_LEAD } peer;
 	leg_set_t peer_keeps; /* in a later ballot */
@@ -104,8 +104,8 @@ static void set_ballots(struct bench *bench, const struct situation *given)
 	if (given->vote != NO_VOTE)
 		context->slot->header.vote = superblock->generation -
 					     (given->vote == EARLIER_VOTE ? 2 * GENERATION_ROUND : 0);
-	pledge_vote(context, ALL_LEGS & ~given->given_up);
-	pledge_inherit(context, ALL_LEGS & ~given->unproven);
+	voted_legs_vote(context, ALL_LEGS & ~given->given_up);
+	voted_legs_inherit(context, ALL_LEGS & ~given->unproven);
 
 	bench->real_reports = context->reports;
 	context->reports = &bench->reports;

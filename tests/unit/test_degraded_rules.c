@@ -10,7 +10,7 @@ static void only_an_active_node_that_nobody_can_lead_needs_the_command(void **st
 {
 	(void)state;
 	assert_true(degraded_is_needed(given(PHASE_ACTIVE, INHERITED | LACKS_1)));
-	pledge_inherit(here, leg_bit(0));
+	voted_legs_inherit(here, leg_bit(0));
 	assert_false(degraded_is_needed(here));
 	assert_false(degraded_is_needed(given(PHASE_ACTIVE, INHERITED)));
 	assert_false(degraded_is_needed(given(PHASE_HOLDING, INHERITED | HAS_DEVICES | LACKS_1)));
@@ -185,7 +185,7 @@ static void command_forces_nothing_while_all_disks_work(void **state)
 static void only_the_command_gives_up_a_reconnecting_source(void **state)
 {
 	(void)state;
-	pledge_inherit(given(PHASE_ACTIVE, INHERITED | LACKS_0 | PEER_RECONNECTS), FIRST_LEGS);
+	voted_legs_inherit(given(PHASE_ACTIVE, INHERITED | LACKS_0 | PEER_RECONNECTS), FIRST_LEGS);
 	assert_true(degraded_is_needed(here) && !leg_set_has(rules_failable_legs(here), 0));
 	assert_int_equal(rules_failable_legs(granted_with(LACKS_0 | PEER_RECONNECTS)), ALL_LEGS);
 }
@@ -225,15 +225,15 @@ static void stopped_node_requests_the_grant_only_if_it_could_use_it(void **state
 }
 
 /* After a restart, open ballots on disjoint legs leave no leg that all possible votes have kept. */
-static void node_with_an_empty_pledge_follows_only_what_keeps_all_legs(void **state)
+static void node_without_voted_legs_follows_only_what_keeps_all_legs(void **state)
 {
 	(void)state;
-	pledge_learn(given(PHASE_ACTIVE, INHERITED), 0);
-	assert_true(pledge_admits(here, &here->superblock));
+	voted_legs_learn(given(PHASE_ACTIVE, INHERITED), 0);
+	assert_true(voted_legs_admits(here, &here->superblock));
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct superblock failure = sample_proposal(&here->superblock, 1, PEER, leg);
 
-		assert_false(pledge_admits(here, &failure));
+		assert_false(voted_legs_admits(here, &failure));
 	}
 }
 
@@ -276,7 +276,7 @@ int main(void)
 	    cmocka_unit_test(only_the_command_gives_up_a_reconnecting_source),
 	    cmocka_unit_test(lapsed_command_is_refused_only_after_its_ballot),
 	    cmocka_unit_test(stopped_node_requests_the_grant_only_if_it_could_use_it),
-	    cmocka_unit_test(node_with_an_empty_pledge_follows_only_what_keeps_all_legs),
+	    cmocka_unit_test(node_without_voted_legs_follows_only_what_keeps_all_legs),
 	    cmocka_unit_test(grant_forces_nothing_once_the_disk_has_returned),
 	    cmocka_unit_test(command_lapses_beside_a_user_unless_the_next_superblock_drops_the_disk),
 	};

@@ -12,7 +12,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
@@ -37,7 +37,7 @@ bool degraded_is_needed(const struct context *context)
 
 	return context_is_active(context) && serving != 0 &&
 	       serving != superblock_in_sync(&context->superblock) && !disks_all_work(context) &&
-	       ((serving & pledge_legs(context)) == 0 || disks_lack_reconnecting_source(context)) &&
+	       ((serving & voted_legs_proven(context)) == 0 || disks_lack_reconnecting_source(context)) &&
 	       !nodes_are_ahead(context) && !nodes_others_can_serve(context);
 }
 

@@ -7,7 +7,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/ranking.h"
@@ -66,7 +66,7 @@ static bool keeps_tables(const struct context *context, bool last_failed)
  * Before a leg joins or becomes in sync, they get the tables of the current superblock, and the mirror is reloaded (hazards K5 and K9).
  *
  * A failing leg is suspended with the table that it has, because the kernel loads none for a dead disk. But inherited devices may
- * have the tables of a much older superblock, so this daemon first tries to replace those, unless its pledge excludes the leg.
+ * have the tables of a much older superblock, so this daemon first tries to replace those, unless its votes exclude the leg.
  * It cannot if that disk is missing, or has not passed the heartbeat check.
  */
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
@@ -80,7 +80,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 	if (!proposal->wanted)
 		return false;
 	/* This node may have voted to give it up in this epoch. */
-	if (leg_set_has(superblock_in_sync(superblock) & ~pledge_legs(context), leg) &&
+	if (leg_set_has(superblock_in_sync(superblock) & ~voted_legs_proven(context), leg) &&
 	    context_is_redundant(context))
 		return true;
 	if (leg_set_has(superblock_kept(superblock, proposal), leg) ||
@@ -91,7 +91,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		return keeps_tables(context, last_failed) &&
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
-	if (leg_set_has(leg_change_legs(proposal) & pledge_legs(context), superblock->source) &&
+	if (leg_set_has(leg_change_legs(proposal) & voted_legs_proven(context), superblock->source) &&
 	    slot_header(context->slot)->reconnect_open)
 		return leg != superblock->source && plan_has_voted(context);
 	return matches_legs(context, applied, plan_legs_to_suspend(context)) ||
@@ -153,7 +153,7 @@ static bool leg_stays_current(const struct context *context)
 static bool has_given_up_nothing(const struct context *context)
 {
 	return !plan_has_voted(context) &&
-	       (superblock_in_sync(&context->superblock) & ~pledge_legs(context)) == 0;
+	       (superblock_in_sync(&context->superblock) & ~voted_legs_proven(context)) == 0;
 }
 
 /*

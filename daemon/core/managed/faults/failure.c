@@ -10,7 +10,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
@@ -19,7 +19,8 @@ static bool status_blocks_proposal(const struct failure *failure)
 {
 	const struct context *context = failure->context;
 	const struct superblock *superblock = &context->superblock;
-	leg_set_t usable = superblock_in_sync(superblock) & pledge_voted(context) & disks_working(context);
+	leg_set_t usable = superblock_in_sync(superblock) & voted_legs_known(context) &
+			   disks_working(context);
 
 	for (; usable != 0; usable &= usable - 1)
 		if (!devices_leg_fails_writes(failure->devices, leg_set_first(usable)))
@@ -108,8 +109,8 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 			failed = failed_legs(failure);
 		}
 	/* The failure of a kept leg must leave one that this node may still vote for. */
-	if ((in_sync & failed & pledge_voted(context)) != 0)
-		in_sync &= pledge_voted(context);
+	if ((in_sync & failed & voted_legs_known(context)) != 0)
+		in_sync &= voted_legs_known(context);
 	return (in_sync & ~failed & ~without_cache) != 0 ? failed | without_cache : failed;
 }
 
@@ -126,7 +127,8 @@ static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(failed & rules_failable_legs(context), leg) && !may_be_fenced(failure, leg))
 			legs |= leg_bit(leg);
-	kept &= pledge_voted(context) & superblock_kept(&context->superblock, &context->superblock.proposal);
+	kept &= voted_legs_known(context) &
+		superblock_kept(&context->superblock, &context->superblock.proposal);
 	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
 }
 

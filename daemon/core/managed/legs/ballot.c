@@ -12,7 +12,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/superblock_v1.h"
 #include "daemon/core/timers.h"
@@ -132,18 +132,18 @@ static bool is_outranked(const struct ballot *ballot)
 /* --- beginning --- */
 
 /* Any other ballot shares a leg with one that keeps them all. */
-static bool needs_pledge(const struct context *context, leg_set_t kept)
+static bool needs_voted_legs(const struct context *context, leg_set_t kept)
 {
 	return kept != superblock_in_sync(&context->superblock);
 }
 
 static bool may_keep(const struct context *context, leg_set_t kept)
 {
-	if (!needs_pledge(context, kept) || degraded_forces(context))
+	if (!needs_voted_legs(context, kept) || degraded_forces(context))
 		return kept != 0;
 	if (context_participates(context))
-		return (kept & pledge_legs(context)) != 0;
-	return (kept & pledge_voted(context)) != 0 && superblock_members_are_readable(context);
+		return (kept & voted_legs_proven(context)) != 0;
+	return (kept & voted_legs_known(context)) != 0 && superblock_members_are_readable(context);
 }
 
 bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept)
@@ -170,7 +170,7 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	ballot->kept = kept;
 	if (!may_keep(context, kept))
 		return fail(ballot);
-	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
+	ballot->is_forced = needs_voted_legs(context, kept) && degraded_forces(context);
 	ballot->slot_version = conversion_withdraw_vote(context);
 	ballot->headers_ticket = 0;
 	return ballot->slot_version != 0 ? move(ballot, BALLOT_WITHDRAWING)
@@ -198,7 +198,7 @@ static bool await_withdrawal(struct ballot *ballot)
 static bool needs_survey(const struct ballot *ballot)
 {
 	return !context_participates(ballot->context) && !ballot->is_forced &&
-	       needs_pledge(ballot->context, ballot->kept);
+	       needs_voted_legs(ballot->context, ballot->kept);
 }
 
 static bool survey_admits(const struct ballot *ballot)
@@ -206,7 +206,7 @@ static bool survey_admits(const struct ballot *ballot)
 	const struct context *context = ballot->context;
 	struct ballots ballots = superblock_ballots(context, superblock_members(&context->superblock));
 
-	return (ballots.kept & pledge_voted(context) & ballot->kept) != 0;
+	return (ballots.kept & voted_legs_known(context) & ballot->kept) != 0;
 }
 
 static bool kept_legs_have_record(const struct ballot *ballot)
@@ -374,8 +374,8 @@ static void check_right_to_decide(const struct ballot *ballot)
 	INVARIANT(context->host->quorate && !standing_self_is_declared_dead(context));
 	if (ballot->is_forced || ballot->kept == superblock_in_sync(&context->superblock))
 		return;
-	INVARIANT((ballot->kept & pledge_voted(context)) != 0);
-	INVARIANT(IMPLIES(context_participates(context), (ballot->kept & pledge_legs(context)) != 0));
+	INVARIANT((ballot->kept & voted_legs_known(context)) != 0);
+	INVARIANT(IMPLIES(context_participates(context), (ballot->kept & voted_legs_proven(context)) != 0));
 	INVARIANT(IMPLIES(!context_participates(context),
 			  ballot->state.now == BALLOT_SURVEYING && (members & ~disks_present(context)) == 0 &&
 			      (superblock_ballots(context, members).kept & ballot->kept) != 0));

@@ -12,7 +12,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 #include "protocol/disk/ranking.h"
@@ -153,19 +153,19 @@ void follow_earlier_growth(struct follow *follow)
 }
 
 /*
- * Rule 5 of LEG-CHANGES applies when a node takes up a proposal. A restarted daemon may do that before it has learned its pledge, and
+ * Rule 5 of LEG-CHANGES applies when a node takes up a proposal. A restarted daemon may do that before it has learned its voted legs, and
  * then votes regardless (MAY_VOTE in leg_sets.pml).
  */
-static bool breaks_pledge(const struct context *context, const struct superblock *next)
+static bool breaks_votes(const struct context *context, const struct superblock *next)
 {
-	leg_set_t kept = superblock_kept(next, &next->proposal), voted = pledge_voted(context);
+	leg_set_t kept = superblock_kept(next, &next->proposal), voted = voted_legs_known(context);
 
 	return context_participates(context) && next->generation != context->superblock.generation &&
 	       kept != superblock_in_sync(next) && voted != 0 && (kept & voted) == 0;
 }
 
 /* A forced ballot voids this node's earlier votes, but only once its proposal is stored. It may be abandoned before that. */
-static bool voids_pledge(const struct context *context, const struct superblock *next)
+static bool voids_votes(const struct context *context, const struct superblock *next)
 {
 	return degraded_forces(context) && next->generation != context->superblock.generation &&
 	       generation_round_is_forced(generation_round(next->generation)) &&
@@ -211,10 +211,10 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))
 			disks_note_requester(context, leg, requesting_node(context, leg));
-	if (voids_pledge(context, next))
-		pledge_reset(context);
-	pledge_follow(context, next);
-	INVARIANT(!breaks_pledge(context, next));
+	if (voids_votes(context, next))
+		voted_legs_reset(context);
+	voted_legs_follow(context, next);
+	INVARIANT(!breaks_votes(context, next));
 	context->superblock = *next;
 	superblock_followed(context);
 	if (ends)
@@ -238,9 +238,9 @@ bool follow_advance(struct follow *follow)
 	const struct superblock *newer = superblock_newer(context);
 	leg_set_t members = superblock_members(&context->superblock);
 
-	if (newer == NULL && context_participates(context) && !pledge_is_known(context) &&
+	if (newer == NULL && context_participates(context) && !voted_legs_are_complete(context) &&
 	    (members & ~disks_present(context)) == 0) {
-		pledge_learn(context, superblock_ballots(context, members).kept);
+		voted_legs_learn(context, superblock_ballots(context, members).kept);
 		return true;
 	}
 	if (newer != NULL)
@@ -260,6 +260,6 @@ void follow_check_waits(const struct follow *follow)
 	INVARIANT(IMPLIES(context->superblock.proposal.wanted || context_superblock_is_old(context) ||
 			      !superblock_is_spread(context),
 			  context_awaits(context, follow->poll_ns)));
-	INVARIANT(IMPLIES(context_participates(context) && !pledge_is_known(context),
+	INVARIANT(IMPLIES(context_participates(context) && !voted_legs_are_complete(context),
 			  (superblock_members(&context->superblock) & ~disks_present(context)) != 0));
 }

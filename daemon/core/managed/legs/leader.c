@@ -18,7 +18,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/evidence.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/lineage.h"
@@ -570,7 +570,7 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 	return failure;
 }
 
-/* The pledge of a restarted daemon may exclude the legs that a stopped node would keep. That node neither leads nor has to vote. */
+/* The votes of a restarted daemon may exclude the legs that a stopped node would keep. That node neither leads nor has to vote. */
 static struct leg_change narrowed_if_impossible(const struct leader *leader, struct leg_change failure)
 {
 	const struct context *context = leader->context;
@@ -628,7 +628,7 @@ static bool pursue_failure(struct leader *leader, const struct leg_change *failu
 	const struct context *context = leader->context;
 	const struct superblock *superblock = &context->superblock, *wanted = ballot_wanted(leader->ballot);
 	bool is_ruled_out = superblock->proposal.wanted &&
-			    (superblock_kept(superblock, failure) & pledge_legs(context)) == 0;
+			    (superblock_kept(superblock, failure) & voted_legs_proven(context)) == 0;
 
 	if (!is_ruled_out || !ballot_is_possible(leader->ballot, superblock_in_sync(superblock)))
 		return propose(leader, failure);

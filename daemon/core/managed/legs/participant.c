@@ -13,7 +13,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/timers.h"
 
 enum participant_state {
@@ -250,7 +250,7 @@ static void acknowledge(struct participant *participant)
 	check_vote(participant);
 	log_mirror(context, LOG_DEBUG, "voting for the leg change: leg %u %s",
 		   context_number(context, proposal->leg), leg_change_text(proposal));
-	pledge_vote(context, kept_legs(context));
+	voted_legs_vote(context, kept_legs(context));
 	(void)slot_vote(context->slot, context->superblock.generation);
 	move(participant, PARTICIPANT_ACKNOWLEDGED);
 }
@@ -302,7 +302,7 @@ void participant_check_invariants(const struct participant *participant)
 	    !context_participates(context))
 		return;
 	INVARIANT(slot_header(context->slot)->vote == participant->generation);
-	INVARIANT((pledge_voted(context) & ~kept_legs(context)) == 0);
+	INVARIANT((voted_legs_known(context) & ~kept_legs(context)) == 0);
 	INVARIANT(!copier_is_writing(participant->copier));
 }
 

@@ -66,7 +66,7 @@ struct context {
 	struct change *change;
 	struct progress *progress;
 	struct latency *latency;
-	struct pledge *pledge;
+	struct voted_legs *voted_legs;
 	struct service_note *service;
 	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;

@@ -6,7 +6,7 @@
 
 #include "common/invariant.h"
 #include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/node/records.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
@@ -192,8 +192,8 @@ bool disks_lack_data(const struct context *context)
 
 bool disks_lack_usable_data(const struct context *context)
 {
-	return (superblock_in_sync(&context->superblock) & pledge_voted(context) & disks_working(context)) ==
-	       0;
+	return (superblock_in_sync(&context->superblock) & voted_legs_known(context) &
+		disks_working(context)) == 0;
 }
 
 bool disks_is_too_small(const struct context *context, unsigned leg)
@@ -429,8 +429,8 @@ void disks_note_requester(const struct context *context, unsigned leg, node_id_t
 /* After a decision that this node has yet to read, other nodes write their slots only to the kept legs. */
 leg_set_t disks_serving(const struct context *context)
 {
-	return superblock_kept(&context->superblock, &context->superblock.proposal) & pledge_voted(context) &
-	       disks_working(context);
+	return superblock_kept(&context->superblock, &context->superblock.proposal) &
+	       voted_legs_known(context) & disks_working(context);
 }
 
 bool disks_can_serve(const struct context *context)
@@ -479,7 +479,7 @@ static leg_set_t legs_with_all_locks(const struct context *context)
 
 	if (context_participates(context) &&
 	    leg_set_count(superblock_members(&context->superblock)) > LEGS_MIN)
-		legs &= pledge_voted(context);
+		legs &= voted_legs_known(context);
 	return legs;
 }
 

@@ -9,7 +9,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "protocol/disk/superblock_v1.h"
 #include "daemon/core/timers.h"
 
@@ -28,7 +28,7 @@ void superblock_learn(const struct context *context, const struct superblock *fo
 
 	if (!uuid_equal(&found->mirror, &context->id) ||
 	    !(superblock_counts_more(found, current) || found->generation == current->generation) ||
-	    (phase_has(context, TRAIT_JOINED) && !pledge_admits(context, found)))
+	    (phase_has(context, TRAIT_JOINED) && !voted_legs_admits(context, found)))
 		return;
 	if (superblock_newer(context) == NULL)
 		reader->newest = *current;

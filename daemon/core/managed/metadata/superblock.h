@@ -83,7 +83,7 @@ void superblock_disk_opened(const struct context *context, unsigned leg, const u
 /* The leg's disk was closed, so its read is no longer awaited. */
 void superblock_forget_read(const struct context *context, unsigned leg);
 
-/* A disk has this superblock. Keep it if it takes precedence over the current one, and this node's pledge admits it. */
+/* A disk has this superblock. Keep it if it takes precedence over the current one, and this node's votes admit it. */
 void superblock_learn(const struct context *context, const struct superblock *found);
 
 /* A superblock that is newer than the one in the context; NULL if there is none. */

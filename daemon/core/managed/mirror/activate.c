@@ -21,7 +21,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/mirror/requests.h"
@@ -102,7 +102,7 @@ static bool begin_incarnation(struct mirror *mirror)
 	if (reconnect_is_interrupted(&mirror->reconnect))
 		slot_resync_all(context->slot, context_regions(context));
 	mirror->lifecycle.slot_version = slot_begin_incarnation(context->slot, context->host);
-	pledge_reset(context);
+	voted_legs_reset(context);
 	return lifecycle_move_with(mirror, PHASE_ENTERING, INCARNATION_NEW);
 }
 

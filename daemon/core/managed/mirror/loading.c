@@ -11,7 +11,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/liveness.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/timers.h"
 
@@ -137,7 +137,7 @@ static bool incarnation_continues(const struct context *context, const struct sl
 	if (!context_devices_exist(context) || context->was_suspended || service_is_frozen(context) ||
 	    peers_is_recovered(context->peers, context->node))
 		return false;
-	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
+	/* The devices prove what the header said, except for a vote. The voted legs cover only votes for a failure. */
 	if (peers_unreadable(context->peers, context->node))
 		return !proposal->wanted || leg_change_is_failure(proposal);
 	return header->state == SLOT_IN_USE && header->machine == config->machine &&
@@ -177,7 +177,7 @@ static bool take_over_slot(struct mirror *mirror)
 			  !service_is_frozen(context));
 		INVARIANT(slot_header(context->slot)->boot == context->host->config.boot &&
 			  !peers_is_recovered(context->peers, context->node));
-		pledge_inherit(context, context->legs_ran);
+		voted_legs_inherit(context, context->legs_ran);
 		return lifecycle_move_with(mirror, PHASE_SURVEYING, INCARNATION_CONTINUED);
 	}
 	if (header.state == SLOT_IN_USE && peers_is_recovered(context->peers, context->node) &&

@@ -46,8 +46,8 @@ static void create_metadata(struct mirror *mirror)
 	context->change = &mirror->change;
 	context->progress = &mirror->progress;
 	context->latency = &mirror->latency;
-	context->pledge = &mirror->pledge;
-	pledge_reset(context);
+	context->voted_legs = &mirror->voted_legs;
+	voted_legs_reset(context);
 	context->service = &mirror->service;
 	context->own_blocks = mirror->own_blocks;
 	context->heartbeat = &mirror->heartbeat;

@@ -39,7 +39,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
-#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/standing.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -104,7 +104,7 @@ struct mirror {
 	struct change change;
 	struct progress progress;
 	struct latency latency;
-	struct pledge pledge;
+	struct voted_legs voted_legs;
 	struct service_note service;
 	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;
