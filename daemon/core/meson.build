@@ -82,7 +82,7 @@ core_sources = files(
   'managed/legs/participant.c',
   'managed/legs/rebuild_check.c',
   'managed/legs/sites.c',
-  'managed/legs/source_move.c',
+  'managed/legs/source_change.c',
   'managed/legs/local_reads.c',
   'managed/legs/visibility.c',
   'managed/legs/grow.c',

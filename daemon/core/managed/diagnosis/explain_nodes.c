@@ -4,7 +4,7 @@
 #include "daemon/core/managed/discovery/recording.h"
 #include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
-#include "daemon/core/managed/legs/source_move.h"
+#include "daemon/core/managed/legs/source_change.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/liveness.h"
@@ -84,7 +84,7 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
 	/* A healthy node may need seconds to drain for a move, which ends by itself. Advice would count as a warning. */
-	late = proposal->moves_source && context->host->now_ns < source_move_deadline_ns(context)
+	late = proposal->moves_source && context->host->now_ns < source_change_deadline_ns(context)
 		   ? NODE_NONE
 		   : rules_late_node(context);
 	if (late == NODE_NONE && recording_is_awaited(context))

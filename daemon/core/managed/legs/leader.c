@@ -12,7 +12,7 @@
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
-#include "daemon/core/managed/legs/source_move.h"
+#include "daemon/core/managed/legs/source_change.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -293,7 +293,7 @@ static bool start_work(struct leader *leader)
 {
 	const struct context *context = leader->context;
 	struct superblock next = superblock_converted(&context->superblock);
-	struct leg_change removal = due_removal(context), move = source_move_due(context);
+	struct leg_change removal = due_removal(context), move = source_change_due(context);
 	node_id_t requester = node_set_last(rules_requesting(context));
 
 	INVARIANT(context_participates(context) && ballot_is_idle(leader->ballot) &&
@@ -311,7 +311,7 @@ static bool start_work(struct leader *leader)
 			return check_rebuild(leader, leg);
 	if (!move.wanted || !propose(leader, &move))
 		return false;
-	source_move_take_turn(context);
+	source_change_take_turn(context);
 	return true;
 }
 
@@ -492,11 +492,11 @@ static bool collect_move(struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	if (!source_move_is_wanted(context, &context->superblock.proposal))
+	if (!source_change_is_wanted(context, &context->superblock.proposal))
 		return abort_proposal(leader, NODE_NONE);
-	if (rules_missing_voter(context) == NODE_NONE && source_move_is_confirmed(context))
+	if (rules_missing_voter(context) == NODE_NONE && source_change_is_confirmed(context))
 		return decide(leader);
-	return context_is_due(context, source_move_deadline_ns(context)) &&
+	return context_is_due(context, source_change_deadline_ns(context)) &&
 	       abort_proposal(leader, rules_missing_voter(context));
 }
 
@@ -508,7 +508,7 @@ static bool move_is_needless(const struct leader *leader)
 
 	return wanted != NULL && wanted->proposal.moves_source && !context->superblock.proposal.wanted &&
 	       ballot_last_generation(leader->ballot) < context->superblock.generation &&
-	       !source_move_is_wanted(context, &wanted->proposal);
+	       !source_change_is_wanted(context, &wanted->proposal);
 }
 
 static bool collect(struct leader *leader)

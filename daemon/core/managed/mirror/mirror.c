@@ -108,7 +108,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 						   .check = &mirror->rebuild_check,
 						   .read_repair = &mirror->copier.read_repair,
 						   .verify = &mirror->copier.verify};
-	mirror->source_move = (struct source_move){.context = context, .verify = &mirror->copier.verify};
+	mirror->source_change = (struct source_change){.context = context, .verify = &mirror->copier.verify};
 	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier, &mirror->visibility);
 	survivor_init(&mirror->survivor, context);
 	ballot_init(&mirror->ballot, context);
@@ -344,7 +344,7 @@ static bool step_legs(struct mirror *mirror)
 		follow_poll(&mirror->follow);
 		superblock_advance(context);
 	}
-	source_move_advance(&mirror->source_move);
+	source_change_advance(&mirror->source_change);
 	if (!context_is_in_use(context))
 		return false;
 	recording_advance(context);
@@ -669,7 +669,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 			return "it is not active here";
 		return leg_request_start(&mirror->context, &command->change,
 					 command->type == CONTROL_HEAL_LEG, token);
-	case CONTROL_SET_SOURCE: return source_move_start(&mirror->source_move, &command->change, token);
+	case CONTROL_SET_SOURCE: return source_change_start(&mirror->source_change, &command->change, token);
 	case CONTROL_GROW:
 	case CONTROL_GROW_TO: return grow_start(&mirror->grow, command->size_bytes, token);
 	case CONTROL_RESERVE:
@@ -817,5 +817,5 @@ struct record_visibility mirror_visibility_record(const struct mirror *mirror)
 
 struct record_latency mirror_latency_record(const struct mirror *mirror)
 {
-	return source_move_record(&mirror->source_move);
+	return source_change_record(&mirror->source_change);
 }

@@ -27,7 +27,7 @@
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/sites.h"
-#include "daemon/core/managed/legs/source_move.h"
+#include "daemon/core/managed/legs/source_change.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/legs/visibility.h"
 #include "daemon/core/managed/metadata/bitmaps.h"
@@ -146,7 +146,7 @@ struct mirror {
 	struct leader leader;
 	struct survivor survivor;
 	struct sites sites;
-	struct source_move source_move;
+	struct source_change source_change;
 	struct blocker blocker;
 	struct hang hang;
 	struct visibility visibility;

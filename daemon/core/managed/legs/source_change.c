@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/legs/source_move.h"
+#include "daemon/core/managed/legs/source_change.h"
 
 #include <errno.h>
 #include <syslog.h>
@@ -41,7 +41,7 @@ static const char *obstacle(const struct context *context)
 	return NULL;
 }
 
-static leg_set_t outvoted_legs(const struct source_move *move)
+static leg_set_t outvoted_legs(const struct source_change *move)
 {
 	return flaws_legs_with(known_flaws_get(verify_flaws(move->verify)), FLAW_ODD, ALL_BYTES);
 }
@@ -64,7 +64,7 @@ static leg_set_t chosen_legs(const struct context *context)
 }
 
 /* Applications must go on reading what a repair keeps. */
-static const char *obstacle_to_choice(const struct source_move *move, unsigned leg)
+static const char *obstacle_to_choice(const struct source_change *move, unsigned leg)
 {
 	const struct superblock *superblock = &move->context->superblock;
 	const char *why = obstacle(move->context);
@@ -84,7 +84,8 @@ static const char *obstacle_to_choice(const struct source_move *move, unsigned l
 	return NULL;
 }
 
-const char *source_move_start(struct source_move *move, const struct leg_change *numbered, uint64_t command)
+const char *source_change_start(struct source_change *move, const struct leg_change *numbered,
+				uint64_t command)
 {
 	const struct context *context = move->context;
 	unsigned leg = superblock_leg_of(&context->superblock, numbered->leg);
@@ -102,7 +103,7 @@ const char *source_move_start(struct source_move *move, const struct leg_change 
 }
 
 /* NULL while the command can still succeed. An open proposal may have been decided, so it is awaited. */
-static const char *command_failure(const struct source_move *move)
+static const char *command_failure(const struct source_change *move)
 {
 	const struct context *context = move->context;
 	const struct move_attempt *attempt = &move->attempt;
@@ -121,7 +122,7 @@ static const char *command_failure(const struct source_move *move)
 	return NULL;
 }
 
-static void serve_command(struct source_move *move)
+static void serve_command(struct source_change *move)
 {
 	const struct context *context = move->context;
 	const char *failure;
@@ -139,7 +140,7 @@ static void serve_command(struct source_move *move)
 /* --- automatic changes --- */
 
 /* A repair keeps the majority, so applications must read a leg that has it. */
-static leg_set_t successor_of_outvoted(const struct source_move *move)
+static leg_set_t successor_of_outvoted(const struct source_change *move)
 {
 	const struct superblock *superblock = &move->context->superblock;
 	leg_set_t sound = other_legs(superblock) & ~outvoted_legs(move);
@@ -163,7 +164,7 @@ static leg_set_t legs_that_prevent_re_add(const struct superblock *superblock)
 }
 
 /* Where the legs differ, a move would change what applications read and what a repair keeps. */
-static leg_set_t successors_of_slow(const struct source_move *move)
+static leg_set_t successors_of_slow(const struct source_change *move)
 {
 	const struct context *context = move->context;
 	const struct superblock *superblock = &context->superblock;
@@ -178,7 +179,7 @@ static leg_set_t successors_of_slow(const struct source_move *move)
 }
 
 /* Once it has begun, giving it up saves no time. */
-static bool may_hold_io_for_long(const struct source_move *move)
+static bool may_hold_io_for_long(const struct source_change *move)
 {
 	const struct context *context = move->context;
 
@@ -188,7 +189,7 @@ static bool may_hold_io_for_long(const struct source_move *move)
 				   MOVE_HEARTBEAT_MAX_NS) != 0);
 }
 
-static leg_set_t successors(const struct source_move *move)
+static leg_set_t successors(const struct source_change *move)
 {
 	const struct context *context = move->context;
 	unsigned source = context->superblock.source;
@@ -212,12 +213,12 @@ static leg_set_t successors(const struct source_move *move)
 /* --- attempts, and the pause between them --- */
 
 /* Mirrors may share an array. If they moved together, they would take their queue along. */
-void source_move_take_turn(const struct context *context)
+void source_change_take_turn(const struct context *context)
 {
 	context->host->move_ns = context->host->now_ns + LEG_CHANGE_NS;
 }
 
-static void attempt_begins(struct source_move *move)
+static void attempt_begins(struct source_change *move)
 {
 	const struct context *context = move->context;
 	const struct superblock *superblock = &context->superblock;
@@ -231,12 +232,12 @@ static void attempt_begins(struct source_move *move)
 		move->attempt.cause = "by an administrator's choice";
 	else if (leg_set_has(outvoted_legs(move), superblock->source))
 		move->attempt.cause = "which has outvoted data";
-	source_move_take_turn(context);
+	source_change_take_turn(context);
 	if (context->host->now_ns >= move->ended_ns + 2 * MOVE_PAUSE_MAX_NS)
 		move->pause_ns = 0;
 }
 
-static void attempt_ends(struct source_move *move)
+static void attempt_ends(struct source_change *move)
 {
 	const struct context *context = move->context;
 	struct move_attempt *attempt = &move->attempt;
@@ -260,7 +261,7 @@ static void attempt_ends(struct source_move *move)
 }
 
 /* An automatic change needs no timer, because each heartbeat steps the mirror. */
-void source_move_advance(struct source_move *move)
+void source_change_advance(struct source_change *move)
 {
 	const struct context *context = move->context;
 	struct move_attempt *attempt = &move->attempt;
@@ -276,7 +277,7 @@ void source_move_advance(struct source_move *move)
 		serve_command(move);
 }
 
-struct record_latency source_move_record(const struct source_move *move)
+struct record_latency source_change_record(const struct source_change *move)
 {
 	const struct context *context = move->context;
 	struct record_latency record = latency_record(context);
@@ -312,7 +313,7 @@ static leg_set_t common_successors(const struct context *context)
 	return all_can_vote(context) ? legs : 0;
 }
 
-struct leg_change source_move_due(const struct context *context)
+struct leg_change source_change_due(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
 	leg_set_t legs = common_successors(context);
@@ -338,12 +339,12 @@ struct leg_change source_move_due(const struct context *context)
 				   .moves_source = true};
 }
 
-bool source_move_is_wanted(const struct context *context, const struct leg_change *move)
+bool source_change_is_wanted(const struct context *context, const struct leg_change *move)
 {
 	return leg_set_has(common_successors(context), move->leg);
 }
 
-bool source_move_is_confirmed(const struct context *context)
+bool source_change_is_confirmed(const struct context *context)
 {
 	NODE_FOREACH (node, nodes_using(context))
 		if (context_report(context, node)->latency.generation != context->superblock.generation)
@@ -352,7 +353,7 @@ bool source_move_is_confirmed(const struct context *context)
 }
 
 /* For a command, an abort would take as long as the decision, so a slow disk gets its time. */
-uint64_t source_move_deadline_ns(const struct context *context)
+uint64_t source_change_deadline_ns(const struct context *context)
 {
 	return leg_set_has(chosen_legs(context), context->superblock.proposal.leg)
 		   ? progress_since_ns(context, nodes_members(context), change_proposal_ns(context)) + VOTE_NS

@@ -6,13 +6,13 @@
  * Each node broadcasts the successors that it would accept, and confirms them under the proposal. The leader needs all of them, so
  * what one node knows of a verify or a difference is enough to keep the source.
  */
-#ifndef DAEMON_CORE_MANAGED_LEGS_SOURCE_MOVE_H
-#define DAEMON_CORE_MANAGED_LEGS_SOURCE_MOVE_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_SOURCE_CHANGE_H
+#define DAEMON_CORE_MANAGED_LEGS_SOURCE_CHANGE_H
 
 #include "daemon/core/managed/metadata/latency.h"
 #include "daemon/core/managed/resync/verify.h"
 
-struct source_move {
+struct source_change {
 	const struct context *context;
 	const struct verify *verify;
 	leg_set_t successors;
@@ -31,24 +31,25 @@ struct source_move {
 };
 
 /* `mirrorlogctl set-source`, with the leg's number and disk. Returns NULL if the command will be answered, or why it is refused. */
-const char *source_move_start(struct source_move *move, const struct leg_change *numbered, uint64_t command);
+const char *source_change_start(struct source_change *move, const struct leg_change *numbered,
+				uint64_t command);
 
-void source_move_advance(struct source_move *move);
-struct record_latency source_move_record(const struct source_move *move);
+void source_change_advance(struct source_change *move);
+struct record_latency source_change_record(const struct source_change *move);
 
 /* --- for the leader --- */
 
 /* The move that all nodes want; or no change. */
-struct leg_change source_move_due(const struct context *context);
+struct leg_change source_change_due(const struct context *context);
 
 /* It has been proposed. */
-void source_move_take_turn(const struct context *context);
+void source_change_take_turn(const struct context *context);
 
 /* All nodes still want it. */
-bool source_move_is_wanted(const struct context *context, const struct leg_change *move);
+bool source_change_is_wanted(const struct context *context, const struct leg_change *move);
 
 /* For the open proposal: they have all said so since they saw it; and when its votes must be there. */
-bool source_move_is_confirmed(const struct context *context);
-uint64_t source_move_deadline_ns(const struct context *context);
+bool source_change_is_confirmed(const struct context *context);
+uint64_t source_change_deadline_ns(const struct context *context);
 
 #endif
