@@ -17,7 +17,7 @@
 #define EXTENSION_SECTOR_SIZE 2 /* in superblocks; see fit.h */
 #define EXTENSION_FLAWS	      3 /* in superblocks; see flaws.h */
 #define EXTENSION_SCOPE	      4 /* in slot headers; see slot.h */
-#define EXTENSION_TENURE      5 /* in table files; see table_file.h */
+#define EXTENSION_ESTABLISHED 5 /* in table files; see table_file.h */
 #define EXTENSION_LOSS	      6 /* in slot headers; see slot.h */
 
 struct extension {

@@ -87,7 +87,7 @@ static void write_parts(struct bytes_writer *writer, const struct external_recor
 		bytes_write_varint(writer, record->excluded);
 	}
 	if (has & TENURE) {
-		bytes_write_varint(writer, record->tenure);
+		bytes_write_varint(writer, record->established_at);
 		bytes_write_varint(writer, record->nonce);
 	}
 	if (has & MODES)
@@ -180,7 +180,7 @@ static void read_parts(struct bytes_reader *reader, unsigned type, struct extern
 		ret_record->excluded = bytes_read_varint(reader);
 	}
 	if (has & TENURE) {
-		ret_record->tenure = bytes_read_varint(reader);
+		ret_record->established_at = bytes_read_varint(reader);
 		ret_record->nonce = bytes_read_varint(reader);
 	}
 	if (has & MODES)

@@ -75,8 +75,9 @@ struct external_record {
 	uint64_t value;
 	uint64_t previous; /* JOIN: the activation that this table was in before; 0: none */
 	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
-	uint64_t tenure;   /* STANDING: the last position of the log that this table has led; 0: no tenure */
-	uint64_t nonce;	   /* STANDING: makes the positions of this view unique */
+	uint64_t
+	    established_at; /* STANDING: the last position of the log that this table has led; 0: not established */
+	uint64_t nonce;	     /* STANDING: makes the positions of this view unique */
 	fencing_set_t modes; /* OFFERED, and STATED for the sender */
 	struct region_set regions;
 	struct extension extension;

@@ -54,10 +54,10 @@ struct table_extension {
 	bool has_lifted_hint; /* FEATURE_LIFTED_HINT (rule 16) */
 	bool had_full_count;  /* FEATURE_FULL_COUNT (rule 16) */
 	uint64_t
-	    tenure; /* the last position of the log that the table has led; 0: it has no tenure (rule 14) */
+	    established_at; /* the last position of the log that the table has led; 0: it is not established (rule 14) */
 };
 
-/* The room for it in a new file. A file of release 0.4 has EXTENSION_MIN_BYTES, and so stores no tenure. */
+/* The room for it in a new file. A file of release 0.4 has EXTENSION_MIN_BYTES, and so stores no such position. */
 #define TABLE_EXTENSION_BYTES (EXTENSION_MIN_BYTES + 12)
 
 void table_extension_store(const struct table_extension *content, uint8_t *bytes, size_t room_bytes);
