@@ -48,10 +48,11 @@ static const struct {
     [WAIT_DAEMONS] = {MIRROR_JOINING, REASON_COROSYNC, "waiting until all daemons have joined", ""},
     [WAIT_CHALLENGE] = {MIRROR_JOINING, REASON_JOINING,
 			"waiting for node {node} to confirm that it uses the same disks", ""},
-    [WAIT_TWIN_WATCH] = {MIRROR_JOINING, REASON_JOINING,
-			 "this node did not deactivate the mirror last time: checking for a few seconds that "
-			 "no other host uses it under the same identity",
-			 ""},
+    [WAIT_DUPLICATE_WATCH] =
+	{MIRROR_JOINING, REASON_JOINING,
+	 "this node did not deactivate the mirror last time: checking for a few seconds that "
+	 "no other host uses it under the same identity",
+	 ""},
     [WAIT_DISK_RECHECK] = {MIRROR_JOINING, REASON_JOINING, "checking its disks again", ""},
     [WAIT_SLOT_HEADER] = {MIRROR_JOINING, REASON_JOINING,
 			  "waiting until this node's slot header is written to each disk", ""},

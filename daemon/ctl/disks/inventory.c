@@ -83,12 +83,13 @@ const struct labelled_disk *inventory_disk_by_uuid(const struct found_disks *fou
 
 bool inventory_is_unique(const struct found_disks *found, const struct labelled_disk *disk)
 {
-	const struct labelled_disk *twin = inventory_disk_by_uuid(found, leg_uuid(disk), disk);
+	const struct labelled_disk *duplicate = inventory_disk_by_uuid(found, leg_uuid(disk), disk);
 	char advice[DISK_ADVICE_BYTES];
 
-	if (twin != NULL)
-		(void)complain("%s", disk_duplicate_advice(name_of_disk(disk), name_of_disk(twin), advice));
-	return twin == NULL;
+	if (duplicate != NULL)
+		(void)complain("%s",
+			       disk_duplicate_advice(name_of_disk(disk), name_of_disk(duplicate), advice));
+	return duplicate == NULL;
 }
 
 /* A spare that has just joined may not have got its next superblock yet. Its own superblock names it as a leg from the start. */

@@ -246,7 +246,7 @@ static bool inherits_admission(const struct context *context)
 }
 
 /* The worst result for this node's ID, or without a cluster for all IDs. */
-static enum liveness_result watch_for_twin(const struct context *context)
+static enum liveness_result watch_for_duplicate(const struct context *context)
 {
 	enum liveness_result worst = LIVENESS_SILENT;
 
@@ -376,16 +376,16 @@ enum admission_result admission_request(const struct context *context, struct co
 {
 	struct admission *admission = context->admission;
 	enum admission_result result;
-	enum liveness_result twin;
+	enum liveness_result duplicate;
 
 	*ret_wait = CONDITION(CONDITION_NONE);
 	if (admission->state.now == ADMITTED)
 		return ADMISSION_GRANTED;
 	if (admission->state.now == NOT_BEGUN)
 		begin(context);
-	twin = watch_for_twin(context);
-	if (twin == LIVENESS_WRITING)
-		return ADMISSION_TWIN;
+	duplicate = watch_for_duplicate(context);
+	if (duplicate == LIVENESS_WRITING)
+		return ADMISSION_DUPLICATE;
 	if (disk_was_rejected(context))
 		return ADMISSION_REJECTED;
 	result = await_outsiders(context, ret_wait);
@@ -397,13 +397,13 @@ enum admission_result admission_request(const struct context *context, struct co
 		return ADMISSION_PENDING;
 	if (!context_devices_exist(context) && admission_diverged_node(context) != NODE_NONE)
 		return ADMISSION_DIVERGED;
-	if (twin == LIVENESS_UNDECIDED && !is_vouched_for(context)) {
-		*ret_wait = CONDITION(WAIT_TWIN_WATCH);
+	if (duplicate == LIVENESS_UNDECIDED && !is_vouched_for(context)) {
+		*ret_wait = CONDITION(WAIT_DUPLICATE_WATCH);
 		if (admission->state.now == VERIFYING)
 			machine_move(&admission->state, WATCHING);
 		return ADMISSION_PENDING;
 	}
-	/* One disk shows silence, but the twin may reach only another. */
+	/* One disk shows silence, but the duplicate node may reach only another. */
 	if (admission->state.now == WATCHING) {
 		verify_begin(context);
 		context_wake(context, context->host->now_ns + 1);

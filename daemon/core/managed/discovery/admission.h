@@ -28,11 +28,11 @@ void admission_reset(const struct context *context);
 
 enum admission_result {
 	ADMISSION_PENDING,
-	ADMISSION_GRANTED,  /* heartbeats have started */
-	ADMISSION_REJECTED, /* a disk is not what it seemed, or may have changed */
-	ADMISSION_DIVERGED, /* see admission_diverged_node() */
-	ADMISSION_TWIN,	    /* another host with this machine id has the mirror active */
-	ADMISSION_STRANGER, /* so has a host that cannot join this group; `ret_wait` names it */
+	ADMISSION_GRANTED,   /* heartbeats have started */
+	ADMISSION_REJECTED,  /* a disk is not what it seemed, or may have changed */
+	ADMISSION_DIVERGED,  /* see admission_diverged_node() */
+	ADMISSION_DUPLICATE, /* another host with this machine id has the mirror active */
+	ADMISSION_STRANGER,  /* so has a host that cannot join this group; `ret_wait` names it */
 };
 
 /* Begin or continue. With ADMISSION_PENDING, `ret_wait` tells why, or is CONDITION_NONE. */
@@ -54,7 +54,7 @@ struct record_heartbeat admission_record(const struct context *context);
 void admission_record_arrives(const struct context *context, node_id_t node,
 			      const struct record_heartbeat *record);
 
-/* A twin may have taken the slot while the admission waited for a slow disk. So a later check must pass before it is written. */
+/* A duplicate node may have taken the slot while the admission waited for a slow disk. So a later check must pass before it is written. */
 bool admission_is_confirmed(const struct context *context);
 
 void admission_check_waits(const struct context *context);

@@ -163,7 +163,7 @@ static void watch_headers(const struct context *context)
 	context_wake(context, context->unreadable->reread_ns);
 }
 
-/* A twin can write the slot before it finds its disks contended. Its release or its death would then void this node's marks. */
+/* A duplicate node can write the slot before it finds its disks contended. Its release or its death would then void this node's marks. */
 static void restore_own_slot(const struct context *context)
 {
 	const struct slot_header *header = peers_header(context->peers, context->node);

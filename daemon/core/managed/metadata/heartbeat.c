@@ -695,7 +695,7 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 	if (!check(context, leg))
 		return;
 	cycle->reading = (struct heartbeat_reading){cycle->reading.number + 1, request->begun_ns};
-	/* After a read from before the admission, a heartbeat could erase the only one of a twin. */
+	/* After a read from before the admission, a heartbeat could erase the only one of a duplicate node. */
 	if (context_phase(context) == PHASE_LOADING && !heartbeat_is_verified(context, leg) &&
 	    !has_record(context, leg))
 		return;

@@ -337,8 +337,8 @@ void liveness_advance(const struct context *context)
 		(void)liveness_watch(context, after_confirmation(context, node));
 }
 
-/* A member may have overwritten the header of its twin. */
-static bool may_have_twin(const struct context *context, node_id_t node)
+/* A member may have overwritten the header of its duplicate. */
+static bool may_have_duplicate(const struct context *context, node_id_t node)
 {
 	return host_has_member(context->host, node, peers_header(context->peers, node)->boot) &&
 	       liveness_shows_outsider(context, node);
@@ -352,7 +352,7 @@ enum liveness_result liveness_watch_outsiders(const struct context *context, nod
 	NODE_FOREACH (node,
 		      (peers_in_use(context->peers) | context->liveness->doubted) & nodes_others(context)) {
 		enum liveness_result result = slot_of(context, node)->outside_ns == 0 &&
-						      !may_have_twin(context, node)
+						      !may_have_duplicate(context, node)
 						  ? LIVENESS_SILENT
 						  : liveness_watch(context, before_activation(context, node));
 

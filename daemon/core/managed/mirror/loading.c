@@ -113,7 +113,7 @@ static bool is_admitted(struct mirror *mirror)
 					     admission_diverged_node(context)));
 		return false;
 	case ADMISSION_STRANGER: lifecycle_refuse(mirror, condition_text(context, wait)); return false;
-	case ADMISSION_TWIN:
+	case ADMISSION_DUPLICATE:
 		lifecycle_refuse(
 		    mirror, effect_text(&context->host->effects,
 					"another host with this machine ID has %s active. Next: deactivate "
