@@ -335,17 +335,17 @@ static void a_region_that_stays_active_in_a_basic_window_forces_a_reload(void **
 	assert_true(may_write(100));
 	for (size_t i = 0; i < CASES(requests); i++) {
 		other_requests(requests[i], true);
-		assert_false(yield_needs_reload(&yield));
+		assert_false(yield_track_reload(&yield));
 		pass(500);
-		assert_int_equal(yield_needs_reload(&yield), i == 2);
+		assert_int_equal(yield_track_reload(&yield), i == 2);
 	}
 	mirror.peers.headers[1].lock = WINDOW(10, 1);
 	arrive(ULOG_FLUSH, 10, 10);
-	assert_true(yield_needs_reload(&yield));
+	assert_true(yield_track_reload(&yield));
 	assert_false(write_admit(&writes, &pending, &table));
-	assert_false(yield_needs_reload(&yield));
+	assert_false(yield_track_reload(&yield));
 	assert_false(is_admitted());
-	assert_false(yield_needs_reload(&yield));
+	assert_false(yield_track_reload(&yield));
 }
 
 int main(void)

@@ -487,7 +487,7 @@ bool devices_advance(struct devices *devices)
 		return devices->stop == STOP_PENDING && context->devices.now == DEVICES_UNVERIFIED &&
 		       stop_legs(devices);
 	if (context_devices_exist(context) && context_is_active(context) &&
-	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect) ||
+	    (yield_track_reload(devices->yield) || reconnect_needs_reload(devices->reconnect) ||
 	     shortcut_needs_reload(devices->shortcut)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);

@@ -153,7 +153,7 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 }
 
 /* The back-off begins again when the blocking node broadcasts a change of its lock, which is on the disks soon afterwards. */
-static bool poll_is_due(const struct writes *writes, struct pending_write *write)
+static bool take_poll_turn(const struct writes *writes, struct pending_write *write)
 {
 	const struct report *report = context_report(writes->context, write->blocked_by);
 
@@ -167,7 +167,7 @@ static bool poll_is_due(const struct writes *writes, struct pending_write *write
 	return true;
 }
 
-static bool is_blocked(struct writes *writes, struct pending_write *write)
+static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 {
 	node_id_t node = NODE_NONE;
 
@@ -262,14 +262,14 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 		read_locks(writes, write);
 	}
 	if (write->stage.now == WRITE_BLOCKED) {
-		if (!poll_is_due(writes, write))
+		if (!take_poll_turn(writes, write))
 			return false;
 		read_locks(writes, write);
 	}
 	if (write->stage.now == WRITE_CHECKING) {
 		if (!peers_answered(context->peers, write->ticket))
 			return false;
-		if (is_blocked(writes, write))
+		if (defer_if_locked(writes, write))
 			return false;
 		if (write->blocked_by == NODE_NONE)
 			extents_note_wait(writes->extents, context->host->now_ns - write->marked_ns);

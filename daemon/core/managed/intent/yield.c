@@ -114,7 +114,7 @@ bool yield_blocks(const struct yield *yield, region_t region)
 	return false;
 }
 
-bool yield_needs_reload(struct yield *yield)
+bool yield_track_reload(struct yield *yield)
 {
 	const struct context *context = yield->context;
 	bool needed = false;

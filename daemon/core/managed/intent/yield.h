@@ -49,7 +49,7 @@ void yield_note_write(struct yield *yield, region_t region);
 bool yield_blocks(const struct yield *yield, region_t region);
 
 /* True if a region has stayed active in an urgent window for so long that only a table reload will release it. */
-bool yield_needs_reload(struct yield *yield);
+bool yield_track_reload(struct yield *yield);
 
 /* Keep new writes out of the urgent windows until the bits that the reload releases are cleared. */
 void yield_reload_begins(struct yield *yield);

@@ -152,7 +152,7 @@ uint64_t grow_regions(const struct grow *grow)
 }
 
 /* The leader schedules the new regions itself, because any other node may die first. */
-bool grow_is_scheduled(struct grow *grow, uint64_t regions)
+bool grow_schedule(struct grow *grow, uint64_t regions)
 {
 	const struct context *context = grow->context;
 

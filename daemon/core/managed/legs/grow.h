@@ -39,7 +39,7 @@ uint64_t grow_regions(const struct grow *grow);
 bool grow_prepare_superblock(const struct context *context, struct superblock *next);
 
 /* Add the regions up to that number to the resync bitmap. Returns true when a ballot may decide on that size. */
-bool grow_is_scheduled(struct grow *grow, uint64_t regions);
+bool grow_schedule(struct grow *grow, uint64_t regions);
 
 void grow_check_invariants(const struct grow *grow);
 

@@ -422,7 +422,7 @@ static bool decide(struct leader *leader)
 		superblock_inherit_flaws(&next, &leader->context->superblock);
 	if (next.proposal.wanted && recording_is_awaited(leader->context))
 		return false;
-	if (!grow_is_scheduled(leader->grow, superblock_regions(&next)))
+	if (!grow_schedule(leader->grow, superblock_regions(&next)))
 		return false;
 	if (next.proposal.wanted)
 		rebuild_check_reset(leader->check);

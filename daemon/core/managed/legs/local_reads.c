@@ -63,7 +63,7 @@ static bool members_are_in_sync(const struct context *context, leg_set_t legs)
 /* --- reasons to read from the source --- */
 
 /* A node that has left may have left a write on one leg. A new view begins without any users. */
-static bool user_has_left(struct local_reads *reads)
+static bool note_departures(struct local_reads *reads)
 {
 	node_set_t before = reads->users;
 
@@ -71,7 +71,7 @@ static bool user_has_left(struct local_reads *reads)
 	return (before & ~reads->users) != 0;
 }
 
-static bool group_is_silent(struct local_reads *reads)
+static bool probe_for_silence(struct local_reads *reads)
 {
 	const struct context *context = reads->context;
 
@@ -85,7 +85,7 @@ static bool group_is_silent(struct local_reads *reads)
 	return false;
 }
 
-static bool legs_are_changing(struct local_reads *reads, leg_set_t legs)
+static bool note_leg_changes(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
 	bool has_changed = reads->generation != context->superblock.generation;
@@ -100,11 +100,11 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
 	const struct flaws *flaws = known_flaws_get(verify_flaws(reads->verify));
-	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads, legs);
+	bool has_left = note_departures(reads), is_changing = note_leg_changes(reads, legs);
 
 	if (!context_is_active(context) || context->host->is_stopping)
 		return READ_INACTIVE;
-	if (group_is_silent(reads) || has_left || !context->host->quorate ||
+	if (probe_for_silence(reads) || has_left || !context->host->quorate ||
 	    !replica_is_complete(&context->host->replica))
 		return READ_MEMBERSHIP;
 	if (is_changing)

@@ -105,7 +105,7 @@ static bool is_quiesced(const struct participant *participant)
  * applications if the table passed no flushes on while the leg was out (hazard K9). And a leg is given up only when
  * the kept legs are known not to have lost their caches.
  */
-static bool disks_are_flushed(struct participant *participant)
+static bool flush_disks(struct participant *participant)
 {
 	const struct context *context = participant->context;
 	leg_set_t legs = context->superblock.proposal.state == LEG_OUT
@@ -272,7 +272,7 @@ bool participant_advance(struct participant *participant)
 	    slot_header(context->slot)->vote == context->superblock.generation)
 		return false;
 	if (!is_quiesced(participant) || participant_objection(context, participant->ballot).wanted ||
-	    !disks_are_flushed(participant))
+	    !flush_disks(participant))
 		return false;
 	if (kept_cache_is_in_doubt(context))
 		return false;

@@ -57,7 +57,7 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 
 /* --- settling and stopped --- */
 
-static bool waits_for_degraded(struct mirror *mirror)
+static bool wait_if_degraded(struct mirror *mirror)
 {
 	struct condition obstacle = degraded_obstacle(&mirror->context);
 
@@ -107,7 +107,7 @@ static bool begin_incarnation(struct mirror *mirror)
 }
 
 /* The disks do not show an activation that waits, so `release` or `destroy` may have given them to another use meanwhile. */
-static bool disks_are_fresh(struct mirror *mirror)
+static bool refresh_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
@@ -139,11 +139,11 @@ static bool settle(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (!lifecycle_may_begin(mirror) || waits_for_degraded(mirror)) {
+	if (!lifecycle_require_cluster(mirror) || wait_if_degraded(mirror)) {
 		mirror->lifecycle.freshness = DISKS_UNWATCHED;
 		return false;
 	}
-	if (!disks_are_fresh(mirror))
+	if (!refresh_disks(mirror))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
 	if (!context_is_in_use(context))
 		return degraded_gives_up_disk(context) ? lifecycle_move(mirror, PHASE_STOPPED)
@@ -221,7 +221,7 @@ static bool enter(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (waits_for_degraded(mirror))
+	if (wait_if_degraded(mirror))
 		return false;
 	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
 	if (!slot_is_durable(context->slot, mirror->lifecycle.slot_version)) {
@@ -249,7 +249,7 @@ static bool enter(struct mirror *mirror)
 /* --- surveying --- */
 
 /* Every open disk has passed the heartbeat check, and a new incarnation has begun with its two heartbeats. */
-static bool disks_are_proven(struct mirror *mirror)
+static bool require_proven_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
@@ -264,7 +264,7 @@ static bool disks_are_proven(struct mirror *mirror)
 }
 
 /* The disks are read again after the other command is over, because its decision may have landed last. */
-static bool waits_for_rival(struct mirror *mirror)
+static bool wait_if_rival(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
@@ -284,7 +284,7 @@ static bool waits_for_rival(struct mirror *mirror)
 }
 
 /* Two clusters that start together each find the other's slot. The higher node withdraws first, so that the lower one can serve. */
-static bool waits_for_outsider(struct mirror *mirror)
+static bool wait_if_outsider(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct condition wait;
@@ -333,11 +333,11 @@ static bool become_active(struct mirror *mirror)
 
 	if (superblock_newer(context) != NULL)
 		return false; /* legs/follow.c switches to it first */
-	if (!disks_are_proven(mirror))
+	if (!require_proven_disks(mirror))
 		return false;
-	if (waits_for_degraded(mirror) || waits_for_rival(mirror))
+	if (wait_if_degraded(mirror) || wait_if_rival(mirror))
 		return false;
-	if (waits_for_outsider(mirror))
+	if (wait_if_outsider(mirror))
 		return context_phase(context) != PHASE_SURVEYING;
 	if (context->incarnation == INCARNATION_CONTINUED ||
 	    context_shares_epoch(context, lifecycle->slot_generation)) {

@@ -169,7 +169,7 @@ void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
 }
 
 /* The node that resyncs the marks of a released slot could not flush this node's writes (hazard B7). */
-static bool is_flushed(struct mirror *mirror)
+static bool flush_marked_writes(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	leg_set_t open = superblock_members(&context->superblock) & disks_present(context);
@@ -267,7 +267,7 @@ static bool drop_marks(struct mirror *mirror)
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		slot_add_resync(slot, slot_marks(slot));
-		return is_flushed(mirror) && release_slot(mirror);
+		return flush_marked_writes(mirror) && release_slot(mirror);
 	}
 	return region_set_is_empty(slot_marks(slot)) && slot_resync_is_durable(slot) &&
 	       disks_all_work(context) && linger_is_idle(&mirror->linger) &&

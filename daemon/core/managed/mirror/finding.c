@@ -132,7 +132,7 @@ bool finding_advance(struct mirror *mirror)
 	if (safe_start_is_judging(&mirror->safe_start))
 		return judge_missing_disk(mirror);
 	if (!context->inherited) {
-		if (!lifecycle_may_begin(mirror))
+		if (!lifecycle_require_cluster(mirror))
 			return false;
 		/* Their records may reject a disk. */
 		if (!replica_is_complete(&context->host->replica))

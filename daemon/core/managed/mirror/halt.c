@@ -54,7 +54,7 @@ static bool is_last_to_vote(const struct context *context)
 }
 
 /* The clock stands while the node is excused. To restart it would let a disk that fails at each retry keep the node for ever. */
-static bool is_late(struct mirror *mirror, bool owes, bool is_excused)
+static bool track_lateness(struct mirror *mirror, bool owes, bool is_excused)
 {
 	const struct context *context = &mirror->context;
 	struct halt *halt = &mirror->halt;
@@ -77,7 +77,7 @@ static bool track_wait(struct mirror *mirror)
 					      lacks_leg || (runs && is_left_out(mirror)),
 					      ISOLATION_NS + (lacks_leg ? 0 : progress_pace_ns(context)));
 
-	return is_late(mirror, owes, !lacks_leg && !is_last_to_vote(context)) || is_isolated;
+	return track_lateness(mirror, owes, !lacks_leg && !is_last_to_vote(context)) || is_isolated;
 }
 
 /* --- how --- */

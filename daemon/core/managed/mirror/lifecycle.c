@@ -109,7 +109,7 @@ bool lifecycle_group_is_complete(const struct context *context)
 	return replica_is_complete(&context->host->replica);
 }
 
-bool lifecycle_may_begin(struct mirror *mirror)
+bool lifecycle_require_cluster(struct mirror *mirror)
 {
 	const struct host *host = mirror->context.host;
 

@@ -28,7 +28,7 @@ void lifecycle_answer(struct mirror *mirror, int error, const char *text);
 void lifecycle_fail(struct mirror *mirror, int error, const char *why);
 
 /* An activation needs quorum and fencing. Records the wait if one is missing. */
-bool lifecycle_may_begin(struct mirror *mirror);
+bool lifecycle_require_cluster(struct mirror *mirror);
 
 /* Before the slot is loaded: end the activation, or let an inherited mirror try again. */
 void lifecycle_refuse(struct mirror *mirror, const char *why);

@@ -94,7 +94,7 @@ static bool abandon_slot_read(struct mirror *mirror)
 }
 
 /* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
-static bool is_admitted(struct mirror *mirror)
+static bool request_admission(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct condition wait;
@@ -206,7 +206,7 @@ bool loading_advance(struct mirror *mirror)
 	/* That record has arrived since the search. The next one gives the refusal. */
 	if (search_is_refuted(context))
 		return loading_restart(mirror);
-	if (!is_admitted(mirror))
+	if (!request_admission(mirror))
 		return context_phase(context) != PHASE_LOADING;
 	if (unreadable_awaits_heartbeats(context))
 		return false;

@@ -150,7 +150,7 @@ static bool handle_ctr(struct mirror *mirror, struct queued_request *queued, str
 }
 
 /* Asks for the table's status once for this request. Returns true when it has arrived. */
-static bool status_is_read(struct devices *devices, struct queued_request *queued)
+static bool read_status(struct devices *devices, struct queued_request *queued)
 {
 	if (queued->health_ticket == 0)
 		queued->health_ticket = devices_request_health(devices);
@@ -161,7 +161,7 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 {
 	const struct context *context = &mirror->context;
 	/* The kernel has just reset its in-sync hint. The full sync count of a status query restores it (hazard K22). */
-	bool awaits_hint = table_is_new(table) && !status_is_read(&mirror->devices, queued);
+	bool awaits_hint = table_is_new(table) && !read_status(&mirror->devices, queued);
 
 	/* The kernel's repeated requests break the count in table_awaits_sync_count(), so the wait is limited. */
 	if ((awaits_hint || table_awaits_sync_count(table)) &&
@@ -198,7 +198,7 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 {
 	struct devices *devices = &mirror->devices;
 
-	if (!status_is_read(devices, queued))
+	if (!read_status(devices, queued))
 		return false;
 	INVARIANT(queued->health_ticket != 0 && devices_health_is_known(devices, queued->health_ticket));
 	if (table_is_ending(table))
