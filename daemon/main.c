@@ -12,8 +12,8 @@
 #include <xxhash.h>
 
 #include "common/invariant.h"
-#include "daemon/abort_handler.h"
-#include "daemon/abort_limit.h"
+#include "daemon/aborts/abort_handler.h"
+#include "daemon/aborts/abort_limit.h"
 #include "daemon/loop.h"
 #include "daemon/options.h"
 #include "daemon/port/cluster/fencing_files.h"

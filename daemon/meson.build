@@ -6,9 +6,10 @@ if build_daemon
   subdir('status')
   subdir('trace')
   invariant_switch = files('invariant_switch.c')
-  daemon_sources = files('main.c', 'loop.c', 'device_inspector.c', 'external_commands.c', 'io_sampler.c', 'kept_identity.c',
-                         'node_id.c', 'state_files.c', 'options.c',
-    'writeback_watch.c', 'throttling_watch.c', 'abort_handler.c', 'abort_limit.c')
+  daemon_sources = files('main.c', 'loop.c', 'options.c', 'external_commands.c',
+    'aborts/abort_handler.c', 'aborts/abort_limit.c', 'identity/kept_identity.c', 'identity/node_id.c',
+    'sampling/device_inspector.c', 'sampling/io_sampler.c', 'state/state_files.c',
+    'writeback/throttling_watch.c', 'writeback/writeback_watch.c')
   mirrorlogd = executable('mirrorlogd', daemon_sources, trace_sources, table_helper_sources, invariant_switch,
     dependencies: [status_dep, core_dep, port_dep, qb_dep, threads_dep],
     install: true,

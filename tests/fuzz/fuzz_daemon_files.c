@@ -6,10 +6,10 @@
 #include <dirent.h>
 #include <inttypes.h>
 
-#include "daemon/kept_identity.h"
+#include "daemon/identity/kept_identity.h"
 #include "daemon/port/system/abort_file.h"
 #include "daemon/port/system/open_mirrors.h"
-#include "daemon/state_files.h"
+#include "daemon/state/state_files.h"
 #include "tests/fuzz/files.h"
 
 /* It only has to exist: its entries come from below, and its files from the input. */

@@ -52,7 +52,7 @@ if build_daemon
   program_sources = [setup_sources, watch_sources, say_sources]
   foreach directory, names : {
     'contrib/notify': ['delivery', 'problems', 'state', 'survey'],
-    'daemon': ['ctl/journal', 'kept_identity', 'state_files', 'tables/in_flight'],
+    'daemon': ['ctl/journal', 'identity/kept_identity', 'state/state_files', 'tables/in_flight'],
     'daemon/ctl/input': ['command_line', 'command_table', 'help', 'option_table'],
     'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],
     'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'multipath_map', 'open_mirrors'],

@@ -14,7 +14,7 @@ from place import Place, Refusal
 from programs import Build
 
 PRODUCT = ("common", "daemon", "protocol")
-WHOLE = ("daemon/core/", "daemon/tables/", "protocol/disk/", "daemon/state_files.c", "daemon/port/system/state_file.c")
+WHOLE = ("daemon/core/", "daemon/tables/", "protocol/disk/", "daemon/state/state_files.c", "daemon/port/system/state_file.c")
 # Elsewhere, only the functions that use one of these.
 DURABLE = {*syntax.FLUSHES, "RWF_DSYNC", "block_device_write_durably", "block_device_write_extents"}
 

@@ -41,13 +41,13 @@ test('throttling', executable('test_port_throttling', 'test_throttling.c', depen
 test('health_events', executable('test_port_health_events', 'test_health_events.c', dependencies: port_test_dep,
   link_args: '-Wl,--wrap=open64,--wrap=ioctl,--wrap=qb_loop_poll_add,--wrap=qb_loop_timer_add'),
   suite: 'unit', protocol: 'exitcode')
-test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state_files.c',
+test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state/state_files.c',
   dependencies: port_test_dep, link_args: '-Wl,--wrap=opendir'), suite: ['unit', 'leaks'], protocol: 'exitcode')
-test('kept_identity', executable('test_port_kept_identity', 'test_kept_identity.c', '../../daemon/kept_identity.c',
+test('kept_identity', executable('test_port_kept_identity', 'test_kept_identity.c', '../../daemon/identity/kept_identity.c',
   dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
-test('node_id', executable('test_port_node_id', 'test_node_id.c', '../../daemon/node_id.c',
+test('node_id', executable('test_port_node_id', 'test_node_id.c', '../../daemon/identity/node_id.c',
   dependencies: port_test_dep, link_args: '-Wl,--wrap=cluster_node_id_poll'), suite: 'unit', protocol: 'exitcode')
-one_effect = executable('one_effect', 'one_effect.c', '../../daemon/state_files.c', dependencies: port_dep)
+one_effect = executable('one_effect', 'one_effect.c', '../../daemon/state/state_files.c', dependencies: port_dep)
 test('listeners', executable('test_port_listeners', 'test_listeners.c', dependencies: [status_dep, port_test_dep]),
   suite: 'unit', protocol: 'exitcode', timeout: 120)
 test('platform', executable('test_port_platform', 'test_platform.c', dependencies: [status_dep, port_test_dep]),

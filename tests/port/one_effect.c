@@ -12,7 +12,7 @@
 
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/disk/external_disks.h"
-#include "daemon/state_files.h"
+#include "daemon/state/state_files.h"
 
 static const struct extent EXTENTS[] = {{1 << 20, BLOCK_BYTES}, {2 << 20, BLOCK_BYTES}};
 static const uint8_t BYTES[2 * BLOCK_BYTES];

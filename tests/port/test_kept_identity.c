@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the file `identity` passes on to the next daemon. */
-#include "daemon/kept_identity.h"
+#include "daemon/identity/kept_identity.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "tests/port/port_test.h"
 

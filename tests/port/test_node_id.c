@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <limits.h>
 
-#include "daemon/node_id.h"
+#include "daemon/identity/node_id.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/table_files.h"
 #include "tests/port/port_test.h"

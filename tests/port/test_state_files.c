@@ -16,7 +16,7 @@
 #include "common/duration.h"
 #include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/system/state_file.h"
-#include "daemon/state_files.h"
+#include "daemon/state/state_files.h"
 #include "tests/port/port_test.h"
 
 #define FILE_NAME "01000000-0000-0000-0000-000000000000"

@@ -481,7 +481,7 @@ static enum fencing choose_fencing(struct sim *sim, const struct sim_node *node)
 	return sim_chance(sim, 20) ? FENCING_NONE : sim_chance(sim, 50) ? FENCING_DLM : FENCING_PROGRAM;
 }
 
-/* As daemon/kept_identity.c. */
+/* As daemon/identity/kept_identity.c. */
 static void recall_owners(const struct sim *sim, struct sim_node *node, struct core_config *config)
 {
 	bool inherits = false;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/writeback_watch.h"
+#include "daemon/writeback/writeback_watch.h"
 
 #include <errno.h>
 #include <libudev.h>
@@ -15,7 +15,7 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/table_lines.h"
-#include "daemon/throttling_watch.h"
+#include "daemon/writeback/throttling_watch.h"
 #include "daemon/core/timers.h"
 
 #define CHANGES_MAX 256

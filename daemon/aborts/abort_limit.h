@@ -7,8 +7,8 @@
  * Aborts are counted in the run directory, so a restart waits for no disk. The refusal is also stored in the state directory:
  * Pacemaker fences a node whose daemon does not start, and would otherwise do so again after each reboot.
  */
-#ifndef DAEMON_ABORT_LIMIT_H
-#define DAEMON_ABORT_LIMIT_H
+#ifndef DAEMON_ABORTS_ABORT_LIMIT_H
+#define DAEMON_ABORTS_ABORT_LIMIT_H
 
 #include "daemon/options.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Updates the throttling of the mirrors' disks (port/disk/throttling.h) in a thread, and logs what still holds their writes back. */
-#ifndef DAEMON_THROTTLING_WATCH_H
-#define DAEMON_THROTTLING_WATCH_H
+#ifndef DAEMON_WRITEBACK_THROTTLING_WATCH_H
+#define DAEMON_WRITEBACK_THROTTLING_WATCH_H
 
 #include <sys/types.h>
 

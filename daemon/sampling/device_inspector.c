@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/device_inspector.h"
+#include "daemon/sampling/device_inspector.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/abort_handler.h"
+#include "daemon/aborts/abort_handler.h"
 
 #include <assert.h>
 #include <errno.h>

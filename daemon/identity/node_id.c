@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/node_id.h"
+#include "daemon/identity/node_id.h"
 
 #include <errno.h>
 #include <limits.h>

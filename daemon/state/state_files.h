@@ -3,8 +3,8 @@
  * The state directory: node records, the debts of external logs, and the fencing modes of other nodes. It may lie on a disk that
  * hangs, so only threads touch it.
  */
-#ifndef DAEMON_STATE_FILES_H
-#define DAEMON_STATE_FILES_H
+#ifndef DAEMON_STATE_STATE_FILES_H
+#define DAEMON_STATE_STATE_FILES_H
 
 #include "daemon/core/external/external.h"
 #include "daemon/port/port.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/state_files.h"
+#include "daemon/state/state_files.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/throttling_watch.h"
+#include "daemon/writeback/throttling_watch.h"
 
 #include <pthread.h>
 #include <stddef.h>

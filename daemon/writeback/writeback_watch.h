@@ -3,8 +3,8 @@
  * Updates the writeback limits (port/disk/writeback_limits.h) in a thread. It follows the kernel's uevents, because a writer on a
  * new volume could fill the page cache before the next poll. It passes them on to throttling_watch.h.
  */
-#ifndef DAEMON_WRITEBACK_WATCH_H
-#define DAEMON_WRITEBACK_WATCH_H
+#ifndef DAEMON_WRITEBACK_WRITEBACK_WATCH_H
+#define DAEMON_WRITEBACK_WRITEBACK_WATCH_H
 
 #include "daemon/core/external/io_samples.h"
 #include "daemon/options.h"

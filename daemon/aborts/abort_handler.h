@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reports why the daemon aborts. The C library would write a failed assertion to stderr, which is often /dev/null. */
-#ifndef DAEMON_ABORT_HANDLER_H
-#define DAEMON_ABORT_HANDLER_H
+#ifndef DAEMON_ABORTS_ABORT_HANDLER_H
+#define DAEMON_ABORTS_ABORT_HANDLER_H
 
 #include "daemon/options.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/abort_limit.h"
+#include "daemon/aborts/abort_limit.h"
 
 #include <pthread.h>
 #include <stdio.h>

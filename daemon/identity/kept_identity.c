@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/kept_identity.h"
+#include "daemon/identity/kept_identity.h"
 
 #include <errno.h>
 #include <fcntl.h>

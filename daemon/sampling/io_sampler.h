@@ -3,8 +3,8 @@
  * Samples the I/O statistics of all mirrors and external tables in a thread, and gives the results to the cores.
  * The same thread and timer serve the writeback limits.
  */
-#ifndef DAEMON_IO_SAMPLER_H
-#define DAEMON_IO_SAMPLER_H
+#ifndef DAEMON_SAMPLING_IO_SAMPLER_H
+#define DAEMON_SAMPLING_IO_SAMPLER_H
 
 #include "daemon/core/external/external.h"
 #include "daemon/core/managed/core.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/io_sampler.h"
+#include "daemon/sampling/io_sampler.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -10,7 +10,7 @@
 #include "daemon/port/disk/io_stats.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/tables/table_lines.h"
-#include "daemon/writeback_watch.h"
+#include "daemon/writeback/writeback_watch.h"
 
 #define EXIT_TIMEOUT_S 1
 

@@ -3,8 +3,8 @@
  * A mirror belongs to the node ID and machine ID that activated it: they own its slot, its heartbeats and the receipts in the run
  * directory. So a daemon that inherits mirrors keeps both IDs, whatever corosync and /etc/machine-id say now.
  */
-#ifndef DAEMON_KEPT_IDENTITY_H
-#define DAEMON_KEPT_IDENTITY_H
+#ifndef DAEMON_IDENTITY_KEPT_IDENTITY_H
+#define DAEMON_IDENTITY_KEPT_IDENTITY_H
 
 #include "daemon/core/managed/core.h"
 

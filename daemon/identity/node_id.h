@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Finds the ID of this node when the daemon starts. */
-#ifndef DAEMON_NODE_ID_H
-#define DAEMON_NODE_ID_H
+#ifndef DAEMON_IDENTITY_NODE_ID_H
+#define DAEMON_IDENTITY_NODE_ID_H
 
 #include "daemon/options.h"
 #include "daemon/port/port.h"
