@@ -95,7 +95,7 @@ void story_reply(struct sim *sim, unsigned node, const struct ulog_request *requ
 	char text[64];
 
 	if (is_told(sim) && !is_boring(request))
-		story(sim, node, "answer to %s%s", request_text(request, text),
+		story(sim, node, "reply to %s%s", request_text(request, text),
 		      effect->reply.error ? ": an error" : "");
 }
 
@@ -122,7 +122,7 @@ static void story_regions(struct sim *sim, unsigned node, const char *what, cons
 	char text[64];
 
 	if (!region_set_is_empty(regions))
-		story(sim, node, "tells all: %s %s", what, script_set_text(regions, text));
+		story(sim, node, "broadcasts: %s %s", what, script_set_text(regions, text));
 }
 
 void story_record(struct sim *sim, unsigned node, const struct record *record)
@@ -135,18 +135,17 @@ void story_record(struct sim *sim, unsigned node, const struct record *record)
 	switch (record->type) {
 	case RECORD_MIRROR:
 		window_text(record->mirror.lock, "locked", lock);
-		window_text(record->mirror.wanted, "please leave", wanted);
+		window_text(record->mirror.wanted, "yield", wanted);
 		if (lock[0] || wanted[0] || record->mirror.request.wanted)
-			story(sim, node, "tells all:%s%s%s", lock, wanted,
+			story(sim, node, "broadcasts:%s%s%s", lock, wanted,
 			      record->mirror.request.wanted ? " a leg is to change" : "");
 		break;
 	case RECORD_MARKS:
 	case RECORD_RESYNC:
-		story_regions(sim, node, marks ? "marked" : "dirty", &record->regions.added);
-		story_regions(sim, node, marks ? "no longer marked" : "no longer dirty",
-			      &record->regions.removed);
+		story_regions(sim, node, marks ? "marked" : "to resync", &record->regions.added);
+		story_regions(sim, node, marks ? "no longer marked" : "resynced", &record->regions.removed);
 		break;
-	case RECORD_DEAD: story(sim, node, "tells all: node %u is dead", record->dead.node); break;
+	case RECORD_DEAD: story(sim, node, "broadcasts: node %u is dead", record->dead.node); break;
 	default: break;
 	}
 }
@@ -173,7 +172,7 @@ void story_tables(struct sim *sim, unsigned node, const struct table_plan *plan)
 
 static void header_text(const uint8_t *block, node_id_t node, char text[128])
 {
-	static const char *const states[] = {"empty", "in use", "left"};
+	static const char *const states[] = {"empty", "in use", "released"};
 	struct slot_header header;
 	char lock[64];
 	size_t used;
@@ -182,10 +181,10 @@ static void header_text(const uint8_t *block, node_id_t node, char text[128])
 	window_text(header.lock, "lock", lock);
 	used = (size_t)snprintf(text, 128, "header: %s%s%s%s%s", states[header.state], lock[0] ? "," : "",
 				lock, header.reconnect_open ? ", reconnect open" : "",
-				header.vote ? ", has replied" : "");
+				header.vote ? ", has voted" : "");
 	for (unsigned i = 0; i < SLOTS_MAX && used < 100; i++)
 		if (header.adopted[i])
-			used += (size_t)snprintf(text + used, 128 - used, ", adopted node %u", i + 1);
+			used += (size_t)snprintf(text + used, 128 - used, ", recovered node %u", i + 1);
 }
 
 static void label_text(const uint8_t *block, char text[128])
@@ -196,9 +195,9 @@ static void label_text(const uint8_t *block, char text[128])
 	if (superblock_decode_block(block, &label) != SUPERBLOCK_GOOD)
 		abort();
 	if (label.proposal.wanted)
-		snprintf(note, sizeof(note), "; note: leg %u is to be %s", label.proposal.leg,
+		snprintf(note, sizeof(note), "; proposal: leg %u is to be %s", label.proposal.leg,
 			 leg_state_name(label.proposal.state));
-	snprintf(text, 128, "label %" PRIu64 ": leg 0 %s, leg 1 %s%s", label.generation,
+	snprintf(text, 128, "superblock %" PRIu64 ": leg 0 %s, leg 1 %s%s", label.generation,
 		 leg_state_name(label.legs[0].state), leg_state_name(label.legs[1].state), note);
 }
 
@@ -226,7 +225,8 @@ static void block_text(const struct superblock *label, uint64_t offset, const ui
 				continue;
 			slot_bits_decode(block, (offset - first) / BLOCK_BYTES, superblock_regions(label),
 					 &regions);
-			snprintf(text, 128, "%s: %s", i ? "dirt" : "marks", script_set_text(&regions, names));
+			snprintf(text, 128, "%s: %s", i ? "resync bits" : "marks",
+				 script_set_text(&regions, names));
 		}
 	region_set_fini(&regions);
 }
@@ -277,7 +277,7 @@ void story_io(struct sim *sim, const struct disk_io *io)
 	} else if (io->type == EFFECT_FLUSH) {
 		story(sim, io->node, "flushes %s", where);
 	} else if (io->type == EFFECT_READ && io->size == SUPERBLOCK_AREA_BYTES) {
-		story(sim, io->node, "reads the label of disk %u", io->disks[0]->number);
+		story(sim, io->node, "reads the superblocks of disk %u", io->disks[0]->number);
 	} else if (io->type == EFFECT_READ) {
 		story(sim, io->node, "reads %s",
 		      io->extents[0].offset_bytes >= superblock_marks_offset(label, 1)
