@@ -3,9 +3,15 @@
  * The per-mirror settings of `mirrorlogctl set`. The option, its usage, help and completion, the control request, the status
  * JSON and the disk and wire encodings all follow from SETTINGS. To add a setting:
  *
- *   1. Add a row with the next number. Never change or reuse a number: it is the setting's place in the formats.
+ *   1. Add a row with the next number (see below). Never change or reuse a number: it is the setting's place in the formats.
  *   2. Read superblock.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be safe at any time.
  *   3. Describe the option in mirrorlogctl(8), and its JSON key in protocol/JSON; tests/lint/manual checks that.
+ *   4. List its number under UPKEEP in protocol/FORMATS.
+ *
+ * The formats have the numbers 0 to 15, of which 12 to 14 are taken below. So 11 is the next, and needs nothing else. The one after
+ * that is 15, which needs no change of format either, but leaves a gap: make SETTINGS_KNOWN 16, drop the assertion in settings.c,
+ * widen the member bits of local/control.c to 64, and let each loop over the table skip the rows without an option. Older releases
+ * drop or refuse a higher number. That needs a new extension record, written only while all members announce a new feature flag.
  */
 #ifndef PROTOCOL_SETTINGS_H
 #define PROTOCOL_SETTINGS_H
