@@ -7,7 +7,7 @@
  * One read stands for the watch of a slot's heartbeats. The check and the write of a heartbeat are one step, except for the first.
  * So are the last check and the release of the slot. That leaves out writes that hang.
  *
- * rule LOOKS_AGAIN a host repeats the check of life after it has written its slot header
+ * rule LOOKS_AGAIN a host repeats the liveness check after it has written its slot header
  * rule DOUBTS_HEADER a slot with the header of a member is watched if its last heartbeat is not that member's
  * rule DOUBTS_ANSWER a member's answer does not replace the watch for a twin that the header does not name
  * rule YIELDS a host stops when it finds another's heartbeat in place of its own

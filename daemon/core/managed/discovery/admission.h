@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Before a node writes to the disks of a mirror, it makes sure that they are the disks of the active nodes and not clones, and
- * that no other host uses them under its identity. See "Joining an active mirror" in protocol/HEARTBEAT.
+ * A joining node may see a clone of the disks, or another host may use them under its identity. Both look valid.
+ *
+ * So before it writes, the active nodes must answer its challenge with heartbeats on those disks, and the heartbeats under its
+ * own ID must stand still. See "Joining an active mirror" in protocol/HEARTBEAT.
+ *
+ * Example: node 2 is given yesterday's clone of leg 1. Node 1 writes its answer to the original, so node 2 rejects the clone.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
 #define DAEMON_CORE_MANAGED_METADATA_ADMISSION_H

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An activation without a disk, as one transaction (ACTIVATION 2; protocol/model/degraded.pml).
+ * Two nodes that each give up the other's disk would cause a split brain.
  *
- * A command or the node records give the consent. The node halts, and requests the grant. The first request in the group's order
- * gets it once no other node can be using the missing disk (hazard A11), and leads one forced ballot in a new incarnation.
+ * So an activation without a disk is one transaction (ACTIVATION 2; protocol/model/degraded.pml). A command or the node records
+ * give the consent. The node halts, and requests the grant. The first request in the group's order gets it once no other node
+ * can be using the missing disk (hazard A11), and leads one forced ballot in a new incarnation.
+ *
+ * Example: nodes 1 and 2 see opposite disks, and both run `activate --degraded`. The request of node 2 is delivered first, so
+ * only that node leads a ballot.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
 #define DAEMON_CORE_MANAGED_METADATA_DEGRADED_H

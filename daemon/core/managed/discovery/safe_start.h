@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Decides what becomes of an activation that lacks a disk: it waits, continues without the disk, or is refused (protocol/RECORDS). */
+/*
+ * A disk that is missing at activation may have newer data than the visible ones.
+ *
+ * So the activation waits, and is then refused. It continues without that disk only if the records of all nodes prove that the
+ * visible legs were in sync at the last use (protocol/RECORDS).
+ *
+ * Example: the power fails, and leg 1 does not return. Node 2 boots 2 minutes after node 1, which waits for it, because node 2
+ * may have failed leg 0 and written alone. Its record shows that it has not, and the mirror starts.
+ */
 #ifndef DAEMON_CORE_MANAGED_DISCOVERY_SAFE_START_H
 #define DAEMON_CORE_MANAGED_DISCOVERY_SAFE_START_H
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A kernel that found no daemon repeats CTR and RESUME for its table. Between the two it may write to one leg without a
- * write-intent bit (hazard K2, log reconnect). The slot header records that interval, and only this module changes that flag.
- * A request that fails in the kernel has the same effect (hazard K21), and so counts as an interrupted reconnect.
+ * A kernel that found no daemon repeats CTR and RESUME for its table. Between the two it may write to one leg without a mark
+ * (hazard K2, log reconnect). A request that fails in the kernel has the same effect (hazard K21).
  *
- * If such a failure is only suspected, the flag stays clear and all legs stay in sync. They are resynced in place.
+ * So the slot header records that interval before CTR is answered, and only this module changes that flag. A daemon that finds
+ * it rebuilds the other legs. If such a failure is only suspected, the flag stays clear, and the legs are resynced in place.
+ *
+ * Example: the daemon answers CTR and is killed. The kernel writes to the source alone. The next daemon finds the flag.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_RECONNECT_H
 #define DAEMON_CORE_MANAGED_DM_RECONNECT_H

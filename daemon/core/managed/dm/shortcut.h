@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides which regions are routed, so that their writes bypass the daemon (protocol/DATA-PATH, section 2.2).
+ * The writes of a routed region bypass the daemon (protocol/DATA-PATH 2.2), which therefore cannot see when they end.
  *
- * Only checked regions are routed. They are active from before the table helper starts until it has reported that their writes have
- * ended. Each table reload withdraws the whole route. Under a new daemon the inherited table stands for it (hazard W4).
+ * So only checked regions are routed, and they are active from before the table helper starts until it has reported that their
+ * writes have ended. Each table reload withdraws the whole route. Under a new daemon the inherited table stands for it (hazard
+ * W4).
+ *
+ * Example: a resync needs a routed region that has long been idle. Its mark is cleared only after the route is withdrawn.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_SHORTCUT_H
 #define DAEMON_CORE_MANAGED_DM_SHORTCUT_H

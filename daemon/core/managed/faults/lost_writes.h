@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The alarm for writes that may have been lost with a disk's cache (hazard K6, failed flushes).
+ * A disk reports the loss of its write cache only once, by failing one flush or write (hazard K6). If the daemon gets that
+ * error, or a table reload repeats the flush, the applications' next fsync succeeds.
  *
- * A disk reports such a loss once. If the daemon's flush or FUA write gets that error, or a flush that a table reload repeats, the
- * applications' next fsync succeeds. Normally the leg is failed, and another one has the writes. If it stays in sync, the node
- * raises this alarm in its slot header, which needs neither quorum nor a leader. Every active node copies it into its own header.
+ * So after such an error the node reads the disk. If that fails too, the cause was the path. Otherwise the leg is doubted,
+ * unless it cannot have cached writes, or reports a transport error, write protection or a SCSI reservation conflict. Normally
+ * it is failed, and another leg has the writes. If it stays in sync, the node raises an alarm in its slot header, which needs
+ * neither quorum nor a leader. Every active node copies that. A node that writes after it has counted as dead raises the same
+ * alarm.
  *
- * A node that writes after it has counted as dead raises the same alarm, because a resync may have overwritten its data.
+ * Example: leg 1 is out, a flush of leg 0 fails, and the read succeeds. No other leg has the writes, so the alarm is raised.
  */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 #define DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Clears the write-intent bits of idle regions.
+ * A mark must outlast the unflushed writes of its region, but each mark that stays lengthens the resync after a crash.
  *
- * A bit lingers after the last write, so that the next write to its region costs no metadata I/O. It is cleared when it is old,
- * when too many linger, when its extent is given up, when a resync needs the region, or at deactivation. That takes a flush of the
- * legs that began while the region was idle, and a durable resync bitmap.
+ * So a mark lingers after the last write, and is cleared when it is old, when too many linger, when its extent is given up,
+ * when a resync needs the region, or at deactivation. That takes a flush of the legs that began while the region was idle, and
+ * a durable resync bitmap.
+ *
+ * Example: a flush for an idle region begins, and 1 ms later the kernel writes there again. The flush may have missed that
+ * write, so the mark stays until the region is idle and flushed once more.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_LINGER_H
 #define DAEMON_CORE_MANAGED_INTENT_LINGER_H

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Admits writes. The write-intent bits become durable first, and then the range locks of other nodes are read. Resync takes the
- * opposite order (resync/range_lock.c), so at least one of the two sees the other.
+ * A crash during a write can leave the legs different, and a resync that meets a write can undo it.
+ *
+ * So a write is admitted only after its mark is durable, and a later read of the slot headers has shown no range lock on it.
+ * Resync takes the opposite order (resync/range_lock.h), so at least one of the two sees the other.
+ *
+ * Example: node 1 stores a mark for region 7 at 0 ms, and reads the headers at 1 ms. Node 2 has locked that region at 0.5 ms,
+ * so the write waits. Node 2 finds the mark at 1.5 ms, and copies nothing there.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_WRITE_H
 #define DAEMON_CORE_MANAGED_INTENT_WRITE_H

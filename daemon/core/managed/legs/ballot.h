@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides the next epoch by a Disk Paxos ballot on the kept legs (protocol/LEG-CHANGES; protocol/model/leg_sets.pml).
+ * Two leaders, or a leader and its own late write, could decide different configurations for one epoch.
  *
- * A ballot is safe whoever runs it, and may be abandoned at any step. leader.c chooses when to run one, and counts the votes.
+ * So each epoch is decided by a Disk Paxos ballot on the kept legs (protocol/LEG-CHANGES 2; protocol/model/leg_sets.pml). A
+ * ballot is safe whoever runs it, and may be abandoned at any step. leader.c chooses when to run one, and counts the votes.
+ *
+ * Example: node 1 stores the accept record for "leg 1 is out" in round 1, and dies. Node 2 begins round 2, and finds that
+ * record. It cannot know whether the epoch was published, so it adopts that value in place of its own.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_BALLOT_H
 #define DAEMON_CORE_MANAGED_LEGS_BALLOT_H

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's vote for a leg change (hazards M8 to M13).
+ * No node may read a leg that another has stopped writing, even if they cannot communicate (hazards M8 to M13).
  *
- * When the superblock has a proposal, the node suspends the legs that it does not keep, flushes the disks, brings its slot in order, and votes in its
- * slot header. It then completes no write until the epoch has ended. The disks are authoritative: the state machine restarts with
- * each ballot, and every precondition is checked again before the vote.
+ * So each node votes. When the superblock has a proposal, the node suspends the legs that it does not keep, flushes the disks,
+ * brings its slot in order, and votes in its slot header. It then completes no write until the epoch has ended. The disks are
+ * authoritative: the state machine restarts with each ballot, and every precondition is checked again before the vote.
+ *
+ * Example: a write of node 1 fails on leg 1, which node 2 is reading. That write completes on leg 0 alone only after node 2 has
+ * suspended leg 1 and voted. tests/sim/golden/05-leg-out shows each step.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H
 #define DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H

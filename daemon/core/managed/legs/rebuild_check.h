@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The check that no slot on the disks has a region left to resync: before a leg becomes in sync, and before local reads. */
+/*
+ * Any slot can record regions that a leg lacks, even that of a node that has left.
+ *
+ * So all slots are read from the disks, and none may have a region left to resync: before a leg becomes in sync, and before
+ * local reads.
+ *
+ * Example: node 1 has finished its part of a rebuild, but node 2 has deactivated with resync bits. The leg keeps rebuilding
+ * until that slot is recovered and its regions are copied.
+ */
 #ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 #define DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The reservation: the right of one node's mirrorlogctl to write to the mirror's disks that are not members.
+ * mirrorlogctl writes the metadata of a disk that is to join. Another command or a late write could overwrite that.
  *
- * The node broadcasts a request, and a ballot records it in the superblock. The node then starts a drain (../drain.h), and
- * answers mirrorlogctl when all members of the group have completed it and no node is unreachable. It withdraws the request when
- * that process has exited.
+ * So it needs the disk-preparation lock, here called the reservation. The node broadcasts a request, and a ballot records it in
+ * the superblock. The node then starts a drain (../drain.h), and answers mirrorlogctl when all members of the group have
+ * completed it and no node is unreachable. It withdraws the request when that process has exited.
+ *
+ * Example: a heartbeat of node 2 hangs on a disk that is then failed. `re-add` on node 1 waits until that write has ended.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_RESERVATION_H
 #define DAEMON_CORE_MANAGED_LEGS_RESERVATION_H

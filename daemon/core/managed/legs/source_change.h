@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides when the source gives its role to another leg (protocol/LEG-CHANGES 8; source_move.pml and difference.pml in
- * protocol/model): because an administrator has chosen that leg, because the source is outvoted, or because it is slow.
+ * The source gives its role to another leg if an administrator has chosen that, or if the source is outvoted or slow. But where
+ * the legs differ, that would change what applications read (protocol/LEG-CHANGES 8; source_move.pml, difference.pml).
  *
- * Each node broadcasts the successors that it would accept, and confirms them under the proposal. The leader needs all of them, so
- * what one node knows of a verify or a difference is enough to keep the source.
+ * So each node broadcasts the successors that it would accept, and confirms them under the proposal. The leader needs all of
+ * them.
+ *
+ * Example: node 1 proposes a faster leg just as a verify on node 2 finds a difference. Node 2 confirms no successor, and the
+ * leader aborts.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_SOURCE_CHANGE_H
 #define DAEMON_CORE_MANAGED_LEGS_SOURCE_CHANGE_H

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The regions whose write-intent or resync bits were cleared recently.
+ * A disk can lose its write cache, and report that only after the marks or resync bits of those writes were cleared.
  *
- * A disk can lose its write cache, and the failure can be reported after the bits were cleared. These regions are then resynced
- * as well.
+ * So the regions that were cleared in the last minute or two are remembered, and resynced after any error of a disk (hazard
+ * K6).
+ *
+ * Example: node 1 flushes successfully and clears a mark at 10 s. The disk had lost that write at 9 s, but has reported this
+ * only to node 2. When node 2 requests the leg's failure, node 1 sets the region's resync bit.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_CLEARED_H
 #define DAEMON_CORE_MANAGED_METADATA_CLEARED_H

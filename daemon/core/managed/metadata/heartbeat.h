@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Writes this node's heartbeats, and rejects a disk that fails their check (protocol/HEARTBEAT).
+ * A disk that was rolled back or cloned has a valid superblock, but lacks writes.
  *
- * Each leg runs its own cycle of read, check, write, because one disk may hang. Superblocks share their blocks with the
- * heartbeats, so the same cycle stores the records of own_blocks.h.
+ * So this node writes a rising count to each leg, keeps receipts for it elsewhere, and rejects a disk that is behind one
+ * (protocol/HEARTBEAT). Each leg runs its own cycle of read, check, write, because one disk may hang. Superblocks share their
+ * blocks with the heartbeats, so the same cycle stores the records of own_blocks.h.
+ *
+ * Example: leg 1 acknowledges count 50 at 100 s. At 101 s it is rolled back to count 20. The read at 102 s finds that, a second
+ * one confirms it, and the leg is suspended and failed.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_HEARTBEAT_H
 #define DAEMON_CORE_MANAGED_METADATA_HEARTBEAT_H

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asks fencing, and holds each proof of death and each activation against the liveness check (liveness_check.h, protocol/FENCING). */
+/*
+ * Decides that a node is dead. Its slot is then recovered and its vote skipped, which corrupts data if it still writes.
+ *
+ * So death takes a proof, such as a verdict of fencing or a reboot (protocol/FENCING), and then silence of its heartbeats
+ * (liveness_check.h). This module asks fencing, and declare_dead_if_silent() is the only place where a proof comes to count.
+ * `confirm-dead --force` alone skips it. standing.h has the result.
+ *
+ * Example: node 3 leaves the group at 10 s, and its last new heartbeat is seen then. DLM grants its lock at 12 s. A read at
+ * 14.5 s shows no further heartbeat, so it is dead. One from after 14 s would have refuted the verdict.
+ */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 #define DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The liveness check: does a boot outside the group write heartbeats, or has it been silent for long enough? Every proof of death
- * and every activation passes it (protocol/FENCING).
+ * Fencing and administrators can be wrong, and another cluster may use the same disks. Only the disks show who writes.
+ *
+ * So a boot outside the group counts as silent only after a read of a leg in sync that began 4.5 s after its last new heartbeat
+ * was seen, or after the disk was first read. Every proof of death and every activation passes this check (protocol/FENCING).
+ *
+ * Example: an activation first reads the disks at 0 s, and finds a slot in use. The count of that node has advanced at 2 s, so
+ * the activation waits.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_CHECK_H
 #define DAEMON_CORE_MANAGED_METADATA_LIVENESS_CHECK_H

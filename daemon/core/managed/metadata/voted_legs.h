@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Votes are binding: all proposals for which a node votes in one epoch must share a kept leg. Ballots on disjoint legs cannot see
- * each other, and this is what connects them (protocol/LEG-CHANGES).
+ * Ballots on disjoint legs cannot see each other, so both could be decided.
  *
- * The voted legs are not stored, because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns
- * them from the open ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
+ * So votes are binding: all proposals for which a node votes in one epoch must share a kept leg. The voted legs are not stored,
+ * because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns them from the open
+ * ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
+ *
+ * Example: node 2 votes to keep only leg 0, and then loses that disk. It refuses a proposal to keep only leg 1, because node 1
+ * may already be writing to leg 0 alone.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_VOTED_LEGS_H
 #define DAEMON_CORE_MANAGED_METADATA_VOTED_LEGS_H

@@ -97,10 +97,10 @@ uint64_t host_random(struct host *host);
 /* A member of the group has reported that boot. */
 bool host_has_member(const struct host *host, node_id_t node, uint64_t boot);
 
-/* `confirm-dead --force` has overridden the check of life. */
+/* `confirm-dead --force` has overridden the liveness check. */
 bool host_is_forced_dead(const struct host *host, node_id_t node, uint64_t boot);
 
-/* A proof says that the boot is dead. Each mirror holds that against the check of life. Silence alone is no proof. */
+/* A proof says that the boot is dead. Each mirror holds that against the liveness check. Silence alone is no proof. */
 bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
 
 /* The boot has written after a proof of its death, so all that exist now are void. */

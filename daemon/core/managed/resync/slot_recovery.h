@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Recovers the slot of a node that is dead, or that has deactivated the mirror with regions left to resync.
+ * A dead node's slot shows where the legs may differ, but no node ever writes to the slot of another. The same holds for a node
+ * that has deactivated the mirror with regions left to resync.
  *
- * Its write-intent and resync bitmaps first become durable in this node's resync bitmap. Then this node's slot header records
- * the recovered incarnation. No node ever writes to the slot of another.
+ * So both of its bitmaps first become durable in this node's resync bitmap. Then this node's slot header records the recovered
+ * incarnation, and all nodes ignore that slot.
+ *
+ * Example: node 3 dies with region 7 marked. Node 1 stores resync bit 7, and dies before it writes its header. Node 2 then
+ * recovers both slots, so the region is in some bitmap at every moment.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_SLOT_RECOVERY_H
 #define DAEMON_CORE_MANAGED_RESYNC_SLOT_RECOVERY_H
