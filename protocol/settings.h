@@ -9,9 +9,10 @@
  *   4. List its number under UPKEEP in protocol/FORMATS.
  *
  * The formats have the numbers 0 to 15, of which 12 to 14 are taken below. So 11 is the next, and needs nothing else. The one after
- * that is 15, which needs no change of format either, but leaves a gap: make SETTINGS_KNOWN 16, drop the assertion in settings.c,
- * widen the member bits of local/control.c to 64, and let each loop over the table skip the rows without an option. Older releases
- * drop or refuse a higher number. That needs a new extension record, written only while all members announce a new feature flag.
+ * that is 15, which needs no change of format either, but leaves a gap. Define SETTINGS_KNOWN as 16, and drop the assertion in
+ * settings.c. Leave the rows without an option out of FEATURES_OF_SETTINGS, of option_list(), and of each loop over the table. Widen
+ * the member bits of local/control.c to 64; test_healing.c uses 15 as an unknown setting. Older releases drop or refuse a higher
+ * number. That needs a new extension record, written only while all members announce a new feature flag.
  */
 #ifndef PROTOCOL_SETTINGS_H
 #define PROTOCOL_SETTINGS_H

@@ -2,10 +2,10 @@
 /*
  * Has a node fenced that keeps this node's writes waiting for too long.
  *
- * This is only a request. As always, the node counts as dead when its DLM lock is free.
+ * This is only a request. It counts as dead only by metadata/liveness.h.
  */
-#ifndef DAEMON_CORE_MANAGED_LEGS_BLOCKER_H
-#define DAEMON_CORE_MANAGED_LEGS_BLOCKER_H
+#ifndef DAEMON_CORE_MANAGED_FAULTS_BLOCKER_H
+#define DAEMON_CORE_MANAGED_FAULTS_BLOCKER_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Handles the errors in the kernel's status that no leg change ends: requests read repair, and reloads the table. */
-#ifndef DAEMON_CORE_MANAGED_LEGS_ERROR_RELOAD_H
-#define DAEMON_CORE_MANAGED_LEGS_ERROR_RELOAD_H
+#ifndef DAEMON_CORE_MANAGED_FAULTS_ERROR_RELOAD_H
+#define DAEMON_CORE_MANAGED_FAULTS_ERROR_RELOAD_H
 
 #include "daemon/core/managed/dm/devices.h"
 #include "daemon/core/managed/resync/read_repair.h"

@@ -3,8 +3,8 @@
  * Looks for the disk of a failed leg that this daemon has not seen fail, as after `activate --degraded`. That disk may have been
  * modified independently, and then needs `replace` instead of `re-add`. The result affects only the status.
  */
-#ifndef DAEMON_CORE_MANAGED_LEGS_FAILED_DISK_H
-#define DAEMON_CORE_MANAGED_LEGS_FAILED_DISK_H
+#ifndef DAEMON_CORE_MANAGED_FAULTS_FAILED_DISK_H
+#define DAEMON_CORE_MANAGED_FAULTS_FAILED_DISK_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Requests to fail a leg after I/O errors. */
-#ifndef DAEMON_CORE_MANAGED_LEGS_FAILURE_H
-#define DAEMON_CORE_MANAGED_LEGS_FAILURE_H
+#ifndef DAEMON_CORE_MANAGED_FAULTS_FAILURE_H
+#define DAEMON_CORE_MANAGED_FAULTS_FAILURE_H
 
 #include "daemon/core/managed/dm/devices.h"
 #include "daemon/core/managed/faults/lost_writes.h"

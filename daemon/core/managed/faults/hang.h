@@ -8,8 +8,8 @@
  * A restarted daemon cannot open a disk that hangs, and its first search waits for the I/O of its predecessor (hazard R2). So it goes
  * by the inherited tables.
  */
-#ifndef DAEMON_CORE_MANAGED_LEGS_HANG_H
-#define DAEMON_CORE_MANAGED_LEGS_HANG_H
+#ifndef DAEMON_CORE_MANAGED_FAULTS_HANG_H
+#define DAEMON_CORE_MANAGED_FAULTS_HANG_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -5,9 +5,9 @@
  *
  * So after such an error the node reads the disk. If that fails too, the cause was the path. Otherwise the leg is doubted,
  * unless it cannot have cached writes, or reports a transport error, write protection or a SCSI reservation conflict. Normally
- * it is failed, and another leg has the writes. If it stays in sync, the node raises an alarm in its slot header, which needs
- * neither quorum nor a leader. Every active node copies that. A node that writes after it has counted as dead raises the same
- * alarm.
+ * it is failed, and another leg has the writes. Its return takes a full resync if another node has used the mirror. If it stays
+ * in sync, the node raises an alarm in its slot header, which needs neither quorum nor a leader. Every active node copies that.
+ * The same alarm is raised if a node writes after it has counted as dead.
  *
  * Example: leg 1 is out, a flush of leg 0 fails, and the read succeeds. No other leg has the writes, so the alarm is raised.
  */

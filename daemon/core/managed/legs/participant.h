@@ -2,9 +2,10 @@
 /*
  * No node may read a leg that another has stopped writing, even if they cannot communicate (hazards M8 to M13).
  *
- * So each node votes. When the superblock has a proposal, the node suspends the legs that it does not keep, flushes the disks,
- * brings its slot in order, and votes in its slot header. It then completes no write until the epoch has ended. The disks are
- * authoritative: the state machine restarts with each ballot, and every precondition is checked again before the vote.
+ * So each node votes, unless it has halted or is dead. When the superblock has a proposal, the node suspends the legs that this
+ * does not keep, flushes the disks, brings its slot in order, and votes in its slot header. It then completes no write until
+ * the epoch has ended. The disks are authoritative: the state machine restarts with each ballot, and every precondition is
+ * checked again before the vote.
  *
  * Example: a write of node 1 fails on leg 1, which node 2 is reading. That write completes on leg 0 alone only after node 2 has
  * suspended leg 1 and voted. tests/sim/golden/05-leg-out shows each step.

@@ -3,7 +3,8 @@
  * Fencing and administrators can be wrong, and another cluster may use the same disks. Only the disks show who writes.
  *
  * So a boot outside the group counts as silent only after a read of a leg in sync that began 4.5 s after its last new heartbeat
- * was seen, or after the disk was first read. Every proof of death and every activation passes this check (protocol/FENCING).
+ * was seen, and after the disk was first read. One read can suffice if that heartbeat is a member's or records a deactivation.
+ * Proofs of death and activations pass this check (protocol/FENCING).
  *
  * Example: an activation first reads the disks at 0 s, and finds a slot in use. The count of that node has advanced at 2 s, so
  * the activation waits.

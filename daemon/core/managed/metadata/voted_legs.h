@@ -2,9 +2,10 @@
 /*
  * Ballots on disjoint legs cannot see each other, so both could be decided.
  *
- * So votes are binding: all proposals for which a node votes in one epoch must share a kept leg. The voted legs are not stored,
- * because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns them from the open
- * ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
+ * So votes are binding: all proposals for which a node votes in one epoch must share a kept leg, unless `activate --degraded`
+ * overrides that. superblock_learn() refuses any other, and legs/follow.c has the case of a restarted daemon. The voted legs
+ * are not stored, because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns them
+ * from the open ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
  *
  * Example: node 2 votes to keep only leg 0, and then loses that disk. It refuses a proposal to keep only leg 1, because node 1
  * may already be writing to leg 0 alone.

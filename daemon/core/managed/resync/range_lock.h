@@ -3,10 +3,11 @@
  * A copy reads the source and then writes the other legs. A write of any node in between would be undone on those.
  *
  * So the lock of a window becomes durable in this node's slot header first, and then the marks of the other nodes are read from
- * the disk. It is granted only if there are none. Writes take the opposite order (intent/write.h).
+ * the disk. It is granted only if the window has no mark in force, on disk or broadcast, and no rival lock. Writes take the
+ * opposite order (intent/write.h).
  *
- * Example: node 2 locks regions 0 to 7, and then finds a lingering mark of node 1 in region 3. It may copy that region only
- * after node 1 has cleared the mark, which a yield request asks for (intent/yield.h).
+ * Example: node 2 locks regions 0 to 7, and then finds a lingering mark of node 1 in region 3. It releases the window, and may
+ * copy that region only after node 1 has cleared the mark, which a yield request asks for (intent/yield.h).
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
 #define DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H

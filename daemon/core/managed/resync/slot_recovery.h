@@ -3,8 +3,8 @@
  * A dead node's slot shows where the legs may differ, but no node ever writes to the slot of another. The same holds for a node
  * that has deactivated the mirror with regions left to resync.
  *
- * So both of its bitmaps first become durable in this node's resync bitmap. Then this node's slot header records the recovered
- * incarnation, and all nodes ignore that slot.
+ * So both of its bitmaps first become durable in this node's resync bitmap, or all regions if its header is unreadable or
+ * records a reconnect. Then this node's slot header records the recovered incarnation, and all nodes ignore that slot.
  *
  * Example: node 3 dies with region 7 marked. Node 1 stores resync bit 7, and dies before it writes its header. Node 2 then
  * recovers both slots, so the region is in some bitmap at every moment.
