@@ -60,6 +60,9 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 	const struct superblock *label = truth_label(sim, mirror);
 	struct sim_disk *first = &sim->disks[sim_first_disk(sim, mirror)], *end = first + sim->mirror_disks;
 
+	/* An earlier superblock that a fault has brought back cancels no task. */
+	if (label->generation < sim->mirrors[mirror].causes.generation)
+		return;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		follow_legs(sim, mirror, &sim->mirrors[mirror].tasks[leg].replaces);
 	for (struct sim_disk *disk = first; disk < end; disk++)
