@@ -91,23 +91,6 @@ static unsigned rank(const struct context *context)
 	return count;
 }
 
-/* A verdict is withdrawn if the heartbeats show a mode that this node cannot judge. */
-static void ask_fencing(const struct context *context, node_id_t node)
-{
-	struct fence_watch *watch = watch_of(context, node);
-
-	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
-	watch->alive_ns = MAX(watch->alive_ns, liveness_outsider_seen_ns(context, node));
-	if (host_proof_for(context->host, node) == FENCING_NONE ||
-	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
-		host_unwatch(context->host, watch);
-	} else if (watch->state != WATCH_REFUTED) {
-		if (may_ask(context, node))
-			host_watch(context->host, watch, rank(context));
-		liveness_keep_polling(context);
-	}
-}
-
 /* --- judging --- */
 
 /* The last write of a node that was powered off may land a little late. */
@@ -144,21 +127,67 @@ static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id
 	return slot_of(context, node)->found_ns + HEARTBEAT_MISSED_NS;
 }
 
+/* A verdict is broadcast and holds for all mirrors, so the heartbeats of each count. */
+static bool vet_verdict(const struct context *context, const struct fence_watch *watch)
+{
+	struct liveness_question question = after_proof(watch->node, watch->verdict_ns);
+
+	/* The node may be writing to disks that only the others read. */
+	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
+		return false;
+	liveness_poll_at(context, question.until_ns);
+	question.until_ns = MAX(question.until_ns, watch->alive_ns + HEARTBEAT_MISSED_NS);
+	question.until_ns = MAX(question.until_ns, first_heartbeat_missed_ns(context, watch->node));
+	question.trusts_last = false;
+	return liveness_watch(context, question) == LIVENESS_SILENT;
+}
+
 /* Rules 1 and 6 of FENCING. */
-static void check_verdict(const struct context *context, node_id_t node)
+static void check_verdict(const struct context *context, const struct fence_watch *watch)
 {
 	leg_set_t witnesses = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint64_t read_ns = liveness_leg(context, leg)->reading.begun_ns;
 
-		if (read_ns > slot_of(context, node)->proof_ns &&
+		if (read_ns > watch->verdict_ns &&
 		    read_ns >= liveness_leg(context, leg)->since_ns + HEARTBEAT_MISSED_NS &&
-		    read_ns >= liveness_outsider_seen_ns(context, node) + HEARTBEAT_MISSED_NS)
+		    read_ns >= liveness_sighting(context, watch->node)->seen_ns + HEARTBEAT_MISSED_NS)
 			witnesses |= leg_bit(leg);
 	}
-	INVARIANT((witnesses & superblock_in_sync(&context->superblock) & disks_present(context)) != 0);
-	INVARIANT((host_modes_of(context->host, node) & ~fencing_bit(context->host->config.fencing)) == 0);
+	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
+	INVARIANT((witnesses & disks_present(context)) != 0);
+	INVARIANT((host_modes_of(context->host, watch->node) & ~fencing_bit(context->host->config.fencing)) ==
+		  0);
+	INVARIANT(watch->node != context->node &&
+		  peers_header(context->peers, watch->node)->boot == watch->boot);
+}
+
+/* A verdict that stands becomes a proof like any other. */
+static void ask_fencing(const struct context *context, node_id_t node)
+{
+	struct fence_watch *watch = watch_of(context, node);
+
+	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
+	watch->alive_ns = MAX(watch->alive_ns, liveness_sighting(context, node)->seen_ns);
+	if (watch->state == WATCH_ANSWERED && is_contradicted(context, node, watch->verdict_ns))
+		refute(context, node);
+	if (host_proof_for(context->host, node) == FENCING_NONE ||
+	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
+		host_unwatch(context->host, watch);
+		return;
+	}
+	if (watch->state == WATCH_REFUTED)
+		return;
+	if (may_ask(context, node))
+		host_watch(context->host, watch, rank(context));
+	if (watch->state == WATCH_ANSWERED && vet_verdict(context, watch)) {
+		check_verdict(context, watch);
+		host_set_dead(context->host, node, watch->boot);
+		context_wake(context, context->host->now_ns + 1);
+		return;
+	}
+	liveness_keep_polling(context);
 }
 
 static void track_slot(const struct context *context, node_id_t node)
@@ -202,31 +231,12 @@ static bool has_only_left(const struct context *context, node_id_t node)
 	       !host_hears_dead(context->host, node, header->machine, header->boot);
 }
 
-/* A fresh verdict is about to be broadcast, and release 0.5 does not check that. So the heartbeats on all mirrors count. */
 static void declare_dead_if_silent(const struct context *context, node_id_t node)
 {
-	uint64_t boot = peers_header(context->peers, node)->boot;
-	struct liveness_question question = after_proof(node, slot_of(context, node)->proof_ns);
-	bool is_verdict = host_watch_state(context->host, node, boot) == WATCH_ANSWERED;
-
-	if (is_verdict) {
-		/* The node may be writing to disks that only the others read. */
-		if (context_superblock_is_old(context) && nodes_others_can_serve(context))
-			return;
-		liveness_poll_at(context, question.until_ns);
-		question.until_ns = MAX(question.until_ns,
-					watch_of(context, node)->alive_ns + HEARTBEAT_MISSED_NS);
-		question.until_ns = MAX(question.until_ns, first_heartbeat_missed_ns(context, node));
-		question.trusts_last = false;
-	}
-	if (liveness_watch(context, question) != LIVENESS_SILENT)
+	if (liveness_watch(context, after_proof(node, slot_of(context, node)->proof_ns)) != LIVENESS_SILENT)
 		return;
 	standing_note_death_checked(context, node, true);
 	context_wake(context, context->host->now_ns + 1);
-	if (is_verdict) {
-		check_verdict(context, node);
-		host_set_dead(context->host, node, boot);
-	}
 }
 
 /* Each proof comes here, before and after it has counted. */
@@ -319,9 +329,6 @@ void liveness_advance(const struct context *context)
 	struct liveness *liveness = context->liveness;
 
 	liveness_observe(context);
-	track_unreachable(context);
-	NODE_FOREACH (node, liveness->unreachable)
-		ask_fencing(context, node);
 	NODE_FOREACH (node, peers_unreleased(context->peers) & nodes_others(context)) {
 		track_slot(context, node);
 		if (slot_of(context, node)->proof_ns != 0)
@@ -333,6 +340,9 @@ void liveness_advance(const struct context *context)
 	NODE_FOREACH (node, doubted_recoveries(context))
 		node_set_put(&liveness->doubted, node,
 			     liveness_watch(context, before_activation(context, node)) != LIVENESS_SILENT);
+	track_unreachable(context);
+	NODE_FOREACH (node, liveness->unreachable)
+		ask_fencing(context, node);
 	NODE_FOREACH (node, liveness_being_confirmed(context))
 		(void)liveness_watch(context, after_confirmation(context, node));
 }
@@ -431,7 +441,8 @@ struct condition liveness_explain(const struct context *context, struct conditio
 		explain_identity(context, state, &wait);
 	if (state == WATCH_REFUTED)
 		wait.code = wait.code == WAIT_UNREACHABLE_NODE ? WAIT_UNFENCED_NODE : CONDITION_UNFENCED_NODE;
-	else if (standing_has_proof(context, wait.node) && wait.code == WAIT_UNREACHABLE_NODE)
+	else if ((state == WATCH_ANSWERED || standing_has_proof(context, wait.node)) &&
+		 wait.code == WAIT_UNREACHABLE_NODE)
 		wait.code = WAIT_SILENCE;
 	else if (wait.advice == ADVICE_DEFAULT && host_proof_for(host, wait.node) != host->config.fencing)
 		wait.advice = ADVICE_OTHER_FENCING;

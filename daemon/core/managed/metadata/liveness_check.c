@@ -117,17 +117,11 @@ bool liveness_shows_outsider(const struct context *context, node_id_t node)
 	return false;
 }
 
-uint64_t liveness_outsider_seen_ns(const struct context *context, node_id_t node)
-{
-	const struct sighting *sighting = liveness_sighting(context, node);
-
-	return is_of_peer(context, node, sighting->boot) ? 0 : sighting->seen_ns;
-}
-
 /* A read that begins then shows silence. A rebuilding leg may lack the node's heartbeats, and with them its mode. */
 static uint64_t silent_at_ns(const struct context *context, struct liveness_question question, unsigned leg)
 {
-	uint64_t alive_ns = liveness_outsider_seen_ns(context, question.node);
+	const struct sighting *sighting = liveness_sighting(context, question.node);
+	uint64_t alive_ns = is_of_peer(context, question.node, sighting->boot) ? 0 : sighting->seen_ns;
 
 	if (context->superblock.legs[leg].state != LEG_GOOD || liveness_disk(context, leg) == NULL)
 		return NEVER_NS;

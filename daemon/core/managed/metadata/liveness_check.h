@@ -62,9 +62,6 @@ bool liveness_has_written(const struct context *context, struct liveness_questio
 /* On some disk, the last heartbeat under that ID is an active one, and not that of another member. */
 bool liveness_shows_outsider(const struct context *context, node_id_t node);
 
-/* When the last new heartbeat under that ID was seen; 0 if it is that of another member. */
-uint64_t liveness_outsider_seen_ns(const struct context *context, node_id_t node);
-
 /* Takes in the reads since the last step. */
 void liveness_observe(const struct context *context);
 

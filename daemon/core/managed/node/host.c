@@ -48,7 +48,7 @@ bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, 
 
 	if (host_has_member(host, node, boot))
 		return false;
-	if (watch != NULL && (watch->state == WATCH_ANSWERED || watch->state == WATCH_DEAD))
+	if (watch != NULL && watch->state == WATCH_DEAD)
 		return true;
 	if (report->boot != 0 && report->machine == machine &&
 	    (watch == NULL || watch->void_boot != report->boot))
@@ -161,7 +161,6 @@ void host_unwatch(struct host *host, struct fence_watch *watch)
 {
 	if (watch->state == WATCH_ASKED)
 		(void)add_effect(host, EFFECT_FENCE_UNWATCH, watch);
-	host->deaths_version += watch->state == WATCH_ANSWERED;
 	if (watch->state == WATCH_ASKED || watch->state == WATCH_ANSWERED)
 		watch->state = WATCH_SUSPECTED;
 }
@@ -173,7 +172,7 @@ void host_take_verdict(struct host *host, node_id_t node, uint64_t boot)
 	if (watch == NULL || watch->state != WATCH_ASKED)
 		return;
 	watch->state = WATCH_ANSWERED;
-	host->deaths_version++;
+	watch->verdict_ns = host->now_ns;
 }
 
 enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot)

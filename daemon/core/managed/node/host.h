@@ -23,10 +23,11 @@ struct fence_watch {
 	node_id_t node;
 	uint64_t machine, boot;
 	enum watch_state state;
-	uint64_t alive_ns;  /* when any mirror has last seen its heartbeats advance */
-	uint64_t void_boot; /* a later boot of that machine, beside which this one has written */
-	bool void_records;  /* it has written although a member had sent a DEAD record */
-	bool is_forced;	    /* by `confirm-dead --force` */
+	uint64_t verdict_ns; /* when fencing has answered */
+	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
+	uint64_t void_boot;  /* a later boot of that machine, beside which this one has written */
+	bool void_records;   /* it has written although a member had sent a DEAD record */
+	bool is_forced;	     /* by `confirm-dead --force` */
 };
 #define FENCE_WATCHES_MAX 256
 
