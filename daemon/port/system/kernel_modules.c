@@ -64,7 +64,8 @@ enum module_state kernel_module_state(const char *root, enum kernel_module modul
 	state = exists(root, MODULES[module].sysfs_path) ? MODULE_PRESENT
 							 : look_up(directory, MODULES[module].name);
 	/* No target is built in if device-mapper itself was loaded. */
-	if (state == MODULE_MISSING && !exists(directory, "modules.builtin.bin") &&
+	if (state == MODULE_MISSING &&
+	    !(exists(directory, "modules.builtin") && exists(directory, "modules.builtin.bin")) &&
 	    !exists(root, "sys/module/dm_mod/initstate"))
 		return MODULE_UNKNOWN;
 	return state;

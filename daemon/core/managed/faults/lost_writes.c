@@ -134,9 +134,10 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		flagged |= letters->legs[leg] == 'D' || letters->legs[leg] == 'F' ? leg_bit(leg) : 0;
-	if ((flagged & ~lost->flagged) != 0 && context_is_in_use(lost->context)) {
+	if ((flagged & ~lost->flagged) != 0) {
 		lost->flagged_ns = lost->context->host->now_ns;
-		(void)slot_rewrite_header(lost->context->slot);
+		if (context_is_in_use(lost->context))
+			(void)slot_rewrite_header(lost->context->slot);
 	}
 	lost->failed |= is_repeated ? flagged : flagged & ~lost->flagged;
 	lost->flagged = flagged;
