@@ -11,7 +11,8 @@
  * rule PINNED      the mode changes only while no mirror is active
  * rule READS_AGAIN the mode is that of a read after the verdict
  * rule BOOT_FIRST  the program begins after the boot was read
- * rule VETO        heartbeats that advance overrule any proof: a verdict, a new boot, a DEAD record or `confirm-dead`
+ * rule VETO        heartbeats that advance overrule the verdict
+ * rule VETO_ALL    they also overrule a new boot, a DEAD record and `confirm-dead`
  * rule SAME_BOOT   a member that does not use the mirror ends only a slot of its own boot
  * rule OWNER_LOCK  the free lock of another machine with that ID is no verdict
  * rule OWNER_POWER the program does not run once another machine has that ID
@@ -60,9 +61,9 @@ end:	do
 	:: d_step { watched != 0 && (boot != watched || (replaced && !SAME_BOOT)) -> claimed = true }
 	/* A copy of the machine boots, or another node or an administrator errs. */
 	:: d_step { watched != 0 && writes -> unfenced = true; claimed = true }
-	/* The only step that declares a death. */
-	:: d_step { (claimed || (verdict && (!OWN_PROOF || (READS_AGAIN -> recorded : seen) == own))) &&
-		    !(VETO && unfenced && writes) -> assert(!writes || boot != watched) }
+	:: d_step { claimed && !(VETO_ALL && unfenced && writes) -> assert(!writes || boot != watched) }
+	:: d_step { verdict && (!OWN_PROOF || (READS_AGAIN -> recorded : seen) == own) && !(VETO && unfenced && writes) ->
+		assert(!writes || boot != watched) }
 	od
 }
 

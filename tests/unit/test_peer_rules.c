@@ -83,8 +83,6 @@ static void standing_follows_each_input_without_a_step(void **state)
 	(void)replica_view(&here->host->replica, OTHERS, 2);
 	peer_has_become(STANDING_ABSENT);
 	host_set_dead(here->host, PEER, PEER);
-	peer_has_become(STANDING_ABSENT);
-	assert_true(host_confirm_dead(here->host, PEER, true));
 	peer_has_become(STANDING_DEAD);
 	for (uint64_t boot = 1; boot <= FENCE_WATCHES_MAX; boot++)
 		(void)host_suspect(here->host, 1, 1, boot);

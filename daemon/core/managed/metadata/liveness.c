@@ -127,7 +127,7 @@ static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id
 	return slot_of(context, node)->found_ns + HEARTBEAT_MISSED_NS;
 }
 
-/* A verdict is broadcast and holds for all mirrors, so the heartbeats of each count. */
+/* A verdict of fencing holds for all mirrors, so the heartbeats of each count. */
 static bool vet_verdict(const struct context *context, const struct fence_watch *watch)
 {
 	struct liveness_question question = after_proof(watch->node, watch->verdict_ns);
@@ -163,8 +163,7 @@ static void check_verdict(const struct context *context, const struct fence_watc
 		  peers_header(context->peers, watch->node)->boot == watch->boot);
 }
 
-/* A verdict that stands becomes a proof like any other. */
-static void ask_fencing(const struct context *context, node_id_t node)
+static void judge_by_fencing(const struct context *context, node_id_t node)
 {
 	struct fence_watch *watch = watch_of(context, node);
 
@@ -231,16 +230,8 @@ static bool has_only_left(const struct context *context, node_id_t node)
 	       !host_hears_dead(context->host, node, header->machine, header->boot);
 }
 
-static void declare_dead_if_silent(const struct context *context, node_id_t node)
-{
-	if (liveness_watch(context, after_proof(node, slot_of(context, node)->proof_ns)) != LIVENESS_SILENT)
-		return;
-	standing_note_death_checked(context, node, true);
-	context_wake(context, context->host->now_ns + 1);
-}
-
-/* Each proof comes here, before and after it has counted. */
-static void judge_proof(const struct context *context, node_id_t node)
+/* For each proof but a pending verdict of fencing, before and after it has counted. */
+static void judge_by_proof(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
 	bool is_dead = standing_is_proven_dead(context, node);
@@ -251,8 +242,10 @@ static void judge_proof(const struct context *context, node_id_t node)
 			note_revival(context, node);
 		else
 			refute(context, node);
-	} else if (!is_dead && standing_has_proof(context, node)) {
-		declare_dead_if_silent(context, node);
+	} else if (!is_dead && standing_has_proof(context, node) &&
+		   liveness_watch(context, after_proof(node, slot->proof_ns)) == LIVENESS_SILENT) {
+		standing_note_death_checked(context, node, true);
+		context_wake(context, context->host->now_ns + 1);
 	}
 }
 
@@ -332,7 +325,7 @@ void liveness_advance(const struct context *context)
 	NODE_FOREACH (node, peers_unreleased(context->peers) & nodes_others(context)) {
 		track_slot(context, node);
 		if (slot_of(context, node)->proof_ns != 0)
-			judge_proof(context, node);
+			judge_by_proof(context, node);
 	}
 	NODE_FOREACH (node, liveness->revived)
 		node_set_put(&liveness->revived, node, stays_revived(context, node));
@@ -342,7 +335,7 @@ void liveness_advance(const struct context *context)
 			     liveness_watch(context, before_activation(context, node)) != LIVENESS_SILENT);
 	track_unreachable(context);
 	NODE_FOREACH (node, liveness->unreachable)
-		ask_fencing(context, node);
+		judge_by_fencing(context, node);
 	NODE_FOREACH (node, liveness_being_confirmed(context))
 		(void)liveness_watch(context, after_confirmation(context, node));
 }

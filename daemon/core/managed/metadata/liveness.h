@@ -3,8 +3,9 @@
  * Decides that a node is dead. Its slot is then recovered and its vote skipped, which corrupts data if it still writes.
  *
  * So death takes a proof, such as a verdict of fencing or a reboot (protocol/FENCING), and then silence of its heartbeats
- * (liveness_check.h). This module asks fencing, and declare_dead_if_silent() is the only place where a proof comes to count for
- * another node's slot in use. `confirm-dead --force` alone skips it. standing_is_proven_dead() has the result.
+ * (liveness_check.h). judge_by_fencing() declares a death after this node's own verdict, for all mirrors. So does
+ * `confirm-dead` (node/confirmation.c), where only --force skips the check. judge_by_proof() does it for any other proof, and
+ * only for this mirror. standing_is_proven_dead() has the result.
  *
  * Example: node 3 leaves the group at 10 s, and its last new heartbeat is seen then. DLM grants its lock at 12 s. A read at
  * 14.5 s shows no further heartbeat, so it is dead. One from after 14 s would have refuted the verdict.

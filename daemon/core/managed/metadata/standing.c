@@ -22,7 +22,7 @@ bool standing_is_proven_dead(const struct context *context, node_id_t node)
 	const struct slot_header *header = peers_header(context->peers, node);
 
 	return standing_has_proof(context, node) && (context->standings->checked[node - 1] == header->life ||
-						     host_is_forced_dead(context->host, node, header->boot) ||
+						     host_knows_dead(context->host, node, header->boot) ||
 						     header->state != SLOT_IN_USE || node == context->node);
 }
 

@@ -7,7 +7,6 @@
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/node/probes.h"
 
-/* LIVENESS_UNDECIDED: the check was skipped. */
 static void conclude(struct host *host, node_id_t node, uint64_t token, enum liveness_result result)
 {
 	struct effect_list *effects = &host->effects;
@@ -20,7 +19,7 @@ static void conclude(struct host *host, node_id_t node, uint64_t token, enum liv
 					  node));
 	} else if (!host->quorate) {
 		effect_answer(effects, &token, -EAGAIN, "without quorum no node can be declared dead");
-	} else if (host_confirm_dead(host, node, result == LIVENESS_UNDECIDED) ||
+	} else if (host_confirm_dead(host, node, result == LIVENESS_UNREADABLE) ||
 		   probes_is_pending(host, node)) {
 		probes_confirm(host, node);
 		effect_answer(

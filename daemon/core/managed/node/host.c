@@ -34,11 +34,12 @@ bool host_has_member(const struct host *host, node_id_t node, uint64_t boot)
 	return replica_is_member(&host->replica, node) && host->replica.nodes[node - 1].boot == boot;
 }
 
-bool host_is_forced_dead(const struct host *host, node_id_t node, uint64_t boot)
+bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot)
 {
 	const struct fence_watch *watch = watch_find(host, node, boot);
 
-	return watch != NULL && watch->state == WATCH_DEAD && watch->is_forced;
+	return !host_has_member(host, node, boot) && watch != NULL && watch->state == WATCH_DEAD &&
+	       !watch->is_unchecked;
 }
 
 bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
@@ -94,13 +95,13 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 	return watch;
 }
 
-static void declare_dead(struct host *host, struct fence_watch *watch, bool is_forced)
+static void declare_dead(struct host *host, struct fence_watch *watch, bool is_unchecked)
 {
 	assert(!host_has_member(host, watch->node, watch->boot));
 	host_unwatch(host, watch);
 	host->has_new_death |= watch->state != WATCH_DEAD;
 	host->deaths_version++;
-	watch->is_forced = is_forced || host_is_forced_dead(host, watch->node, watch->boot);
+	watch->is_unchecked = is_unchecked && !host_knows_dead(host, watch->node, watch->boot);
 	watch->state = WATCH_DEAD;
 }
 
@@ -118,7 +119,7 @@ struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t mac
 	return watch != NULL ? watch : watch_add(host, node, machine, boot);
 }
 
-bool host_confirm_dead(struct host *host, node_id_t node, bool is_forced)
+bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked)
 {
 	bool found = false;
 
@@ -132,7 +133,7 @@ bool host_confirm_dead(struct host *host, node_id_t node, bool is_forced)
 		    host_hears_dead(host, node, watch->machine, watch->boot))
 			continue;
 		found = true;
-		declare_dead(host, watch, is_forced);
+		declare_dead(host, watch, is_unchecked);
 	}
 	return found;
 }

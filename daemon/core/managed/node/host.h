@@ -15,7 +15,7 @@ enum watch_state {
 	WATCH_ASKED,	/* EFFECT_FENCE_WATCH stands */
 	WATCH_ANSWERED, /* fencing has given its verdict */
 	WATCH_REFUTED,	/* the node's heartbeats have advanced after that, or after any other proof */
-	WATCH_DEAD, /* a verdict has passed the check of one mirror, or an administrator has spoken. It is broadcast */
+	WATCH_DEAD,
 };
 
 /* A boot that this node knows to be dead, or wants to hear of. */
@@ -27,7 +27,8 @@ struct fence_watch {
 	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
 	uint64_t void_boot;  /* a later boot of that machine, beside which this one has written */
 	bool void_records;   /* it has written although a member had sent a DEAD record */
-	bool is_forced;	     /* by `confirm-dead --force` */
+	bool
+	    is_unchecked; /* it was confirmed dead while no disk could be read, which counts like a DEAD record */
 };
 #define FENCE_WATCHES_MAX 256
 
@@ -78,7 +79,7 @@ struct host {
 	uint64_t move_ns;	   /* no further mirror tries to move its source before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
-	uint64_t deaths_version;	      /* grows when a watch gains or loses a proof */
+	uint64_t deaths_version;	      /* grows when a watch becomes dead, or is refuted or removed */
 	bool has_new_death;		      /* since the last frame was built */
 	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
 	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */
@@ -98,10 +99,10 @@ uint64_t host_random(struct host *host);
 /* A member of the group has reported that boot. */
 bool host_has_member(const struct host *host, node_id_t node, uint64_t boot);
 
-/* `confirm-dead --force` has overridden the liveness check. */
-bool host_is_forced_dead(const struct host *host, node_id_t node, uint64_t boot);
+/* That boot can write nothing any more: this node has had it fenced, or has checked `confirm-dead`. A silent node is not dead. */
+bool host_knows_dead(const struct host *host, node_id_t node, uint64_t boot);
 
-/* A proof says that the boot is dead. Each mirror holds that against the liveness check. Silence alone is no proof. */
+/* Any proof says so, also a new boot of the same machine or a DEAD record. It may have yet to pass the check of life. */
 bool host_hears_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
 
 /* The boot has written after a proof of its death, so all that exist now are void. */
@@ -129,7 +130,7 @@ fencing_set_t host_modes_of(const struct host *host, node_id_t node);
 enum fencing host_proof_for(const struct host *host, node_id_t node);
 
 /* An administrator says that the node is dead: each of its boots that is in the way and does not report. False: none is. */
-bool host_confirm_dead(struct host *host, node_id_t node, bool is_forced);
+bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked);
 
 /* The node reports: its boot is not dead, whoever believed so. Returns true when this node did. */
 bool host_node_reports(struct host *host, node_id_t node);
