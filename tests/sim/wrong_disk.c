@@ -121,6 +121,15 @@ void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64
 {
 	sim->options.faults |= 1u << kind;
 	sim->incident = (struct incident){.stage = INCIDENT_PLANNED, .kind = kind, .leg = leg};
+	/* A removal may just have renumbered the leg, and the nodes may not know yet. */
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
+		const struct superblock *label = disk_label(&sim->disks[i]);
+
+		if (label != NULL && leg_set_has(label->listed, leg) &&
+		    generation_epoch(label->generation) + 1 ==
+			generation_epoch(truth_label(sim, 0)->generation))
+			sim->incident.numbers |= leg_bit(superblock_number_of(label, leg));
+	}
 	if (kind != FAULT_CLONE)
 		prepare(sim);
 	sim->incident.due_ns = sim->now_ns + delay_ns;
