@@ -73,6 +73,9 @@ int device_read_status(const char *name, struct table_line *ret_status)
 
 	assert_non_null(first);
 	*ret_status = *line;
+	ret_status->parameters[0] = '\0';
+	if (!table_line_is_mirror(line))
+		return 0;
 	(void)snprintf(ret_status->parameters, sizeof(ret_status->parameters),
 		       "2 %.*s 254:99 1/1 1 AA 1 core", (int)strcspn(first, " "), first);
 	return 0;
@@ -326,6 +329,18 @@ static void only_reads_of_the_source_continue_while_routed_writes_drain(void **s
 	assert_non_null(strstr(steps, "suspend m:direct, suspend m:read, join m:direct, "));
 }
 
+static void reads_of_the_only_leg_in_sync_continue_while_routed_writes_drain(void **state)
+{
+	(void)state;
+	activate(true, 0);
+	plan.legs[1].state = LEG_OUT;
+	update();
+	assert_string_equal(fakes[DEVICE_READER].device.line.type, "linear");
+	route_writes();
+	update();
+	assert_non_null(strstr(steps, "suspend m:direct, drain m:direct, suspend m:read, join m:direct, "));
+}
+
 static void refused_table_suspends_nothing_and_keeps_its_message(void **state)
 {
 	(void)state;
@@ -406,6 +421,7 @@ int main(void)
 	    cmocka_unit_test(source_is_read_if_the_spread_device_cannot_be_made),
 	    cmocka_unit_test(flag_is_set_by_an_activation_and_then_left_to_the_administrator),
 	    cmocka_unit_test(devices_of_release_0_5_get_the_flag_with_their_first_reload),
+	    cmocka_unit_test(reads_of_the_only_leg_in_sync_continue_while_routed_writes_drain),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
