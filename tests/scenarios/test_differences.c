@@ -196,6 +196,7 @@ static void replacement_of_the_source_becomes_the_source(void **state)
 	await_legs(cluster, "-gg");
 	pass_ms(cluster, 1000);
 	assert_all_read(cluster, leg_bit(2));
+	assert_null(strstr(warnings_of(cluster, 3), "applications may read other data"));
 	assert_int_equal(status_on(cluster, 1).mismatched_regions, 1);
 	succeeds(cluster, 1, REPAIR);
 	assert_byte_on(cluster, leg_bit(1) | leg_bit(2), EARLY, 0);

@@ -180,6 +180,25 @@ static void only_an_equal_request_is_a_repetition_and_the_queue_has_a_limit(void
 	cluster_free(cluster);
 }
 
+static void a_daemon_without_disks_fails_no_write_before_its_stop_is_held_up(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 1, true);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	for (unsigned step = 0; step < 20 && !last_plan_of(cluster, 1).stop; step++)
+		pass_ms(cluster, 100);
+	assert_true(last_plan_of(cluster, 1).stop);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 1000);
+	assert_int_equal(answer_of(cluster, 1).error, -EIO);
+	cluster_free(cluster);
+}
+
 /* The stop of the legs waits for the previous daemon's table helper, and that for these replies. */
 static void a_daemon_without_disks_lets_a_reload_end_but_no_reconnect(void **state)
 {
@@ -211,6 +230,7 @@ int main(void)
 	    cmocka_unit_test(no_region_is_clean_until_all_members_have_reported),
 	    cmocka_unit_test(only_an_equal_request_is_a_repetition_and_the_queue_has_a_limit),
 	    cmocka_unit_test(a_daemon_without_disks_lets_a_reload_end_but_no_reconnect),
+	    cmocka_unit_test(a_daemon_without_disks_fails_no_write_before_its_stop_is_held_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

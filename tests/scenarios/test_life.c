@@ -445,6 +445,7 @@ static void one_of_two_clusters_that_start_together_serves(void **state)
 	command_begins(cluster, 3, &ACTIVATION);
 	pass_ms(cluster, 20000);
 	assert_int_equal(command_ends(cluster, 3, NULL), -EBUSY);
+	assert_contains(warnings_of(cluster, 3), "not activated: ");
 	assert_int_equal(table_of(cluster, 3), 0);
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	cluster_free(cluster);

@@ -247,6 +247,16 @@ static void name_is_given(struct small_cluster *cluster, node_id_t node, const c
 	pass_ms(cluster, 100);
 }
 
+static void name_is_noted_only_for_a_uuid(void **state)
+{
+	struct control_request request = command_for(CONTROL_NAMED, MIRROR);
+	const char *text;
+
+	(void)snprintf(request.uuid, sizeof(request.uuid), "%s", MIRROR);
+	assert_int_equal(command(*state, 1, &request, &text), -EINVAL);
+	assert_contains(text, "must be given by its UUID");
+}
+
 static void namesake_is_refused_until_the_own_disks_appear(void **state)
 {
 	use(*state, 1, MIRROR, OWN);
@@ -414,6 +424,7 @@ int main(void)
 	    TEST(record_without_a_name_refuses_a_mirror_from_outside),
 	    TEST(record_without_a_name_lets_a_new_mirror_start),
 	    TEST(upgrade_of_an_active_node_records_the_name),
+	    TEST(name_is_noted_only_for_a_uuid),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

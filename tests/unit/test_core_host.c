@@ -308,6 +308,19 @@ static void an_absent_node_is_no_member_under_any_boot(void **state)
 	assert_false(host_has_member(host, ABSENT, 0));
 }
 
+/* The machine ID can change while the machine runs. */
+static void a_node_is_replaced_only_by_another_boot_of_another_machine(void **state)
+{
+	enum { MACHINE = 5 };
+
+	(void)state;
+	host->owners[ABSENT - 1] = (struct id_owner){.machine = MACHINE, .boot = BOOT};
+	assert_true(host_is_replaced(host, ABSENT, MACHINE + 1, BOOT + 1));
+	assert_false(host_is_replaced(host, ABSENT, MACHINE + 1, BOOT));
+	assert_false(host_is_replaced(host, ABSENT, MACHINE, BOOT + 1));
+	assert_false(host_is_replaced(host, ABSENT, 0, BOOT + 1));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -327,6 +340,8 @@ int main(void)
 					    end),
 	    cmocka_unit_test_setup_teardown(what_does_not_fit_into_a_frame_goes_into_the_next, begin, end),
 	    cmocka_unit_test_setup_teardown(an_absent_node_is_no_member_under_any_boot, begin, end),
+	    cmocka_unit_test_setup_teardown(a_node_is_replaced_only_by_another_boot_of_another_machine, begin,
+					    end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -260,6 +260,72 @@ static void command_lapses_beside_a_user_unless_the_next_superblock_drops_the_di
 	}
 }
 
+static void grant_outlasts_a_further_command_but_not_the_consent(void **state)
+{
+	(void)state;
+	degraded_allow(granted_with(LACKS_1), CONSENT_COMMAND);
+	assert_true(degraded_forces(here));
+	degraded_allow(here, CONSENT_NONE);
+	assert_false(degraded_forces(here));
+}
+
+static void command_reports_a_loss_if_this_node_has_seen_a_later_epoch_than_all_disks(void **state)
+{
+	(void)state;
+	for (unsigned is_later = 0; is_later <= 1; is_later++) {
+		heartbeat_inherit(given(PHASE_FINDING, INHERITED | COMMANDED),
+				  &(struct standing_mirror){.generation = is_later ? epoch(6) : EPOCH});
+		degraded_note_disks(here);
+		assert_int_equal(says(degraded_loss_text(here), "is active"), is_later);
+	}
+}
+
+static void only_a_forced_ballot_voids_the_earlier_votes_of_its_node(void **state)
+{
+	(void)state;
+	for (uint64_t round = 1; round <= 2; round++) {
+		struct mirror *mirror = mirror_of(granted_with(LACKS_1));
+		struct superblock next = sample_proposal(&here->superblock, round, SELF, 1);
+
+		pledge_vote(here, leg_bit(1));
+		superblock_learn(here, &next);
+		assert_true(follow_advance(&mirror->follow));
+		assert_int_equal(pledge_voted(here),
+				 generation_round_is_forced(round) ? ALL_LEGS : leg_bit(1));
+	}
+}
+
+/* A safe start is part of the plain command, so nothing remains to be waited for. */
+static void plain_command_outlasts_a_superseded_command_but_not_a_safe_start(void **state)
+{
+	(void)state;
+	for (unsigned is_safe_start = 0; is_safe_start <= 1; is_safe_start++) {
+		struct mirror *mirror = mirror_of(granted_with(LACKS_1));
+
+		here->degraded->consent = is_safe_start ? CONSENT_PROOF : CONSENT_COMMAND;
+		assert_true(activate_again(mirror, false, 7));
+		here->host->quorate = false;
+		degraded_advance(here);
+		pass_s(1);
+		degraded_advance(here);
+		assert_true(activate_refuse_if_lapsed(mirror));
+		assert_int_equal(count_effects(EFFECT_ANSWER), is_safe_start);
+	}
+}
+
+static void node_has_no_standing_while_its_slot_is_not_in_use(void **state)
+{
+	static const enum phase UNUSED[] = {PHASE_FINDING, PHASE_LOADING, PHASE_SETTLING, PHASE_FINISHING};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(UNUSED) / sizeof(*UNUSED); i++) {
+		struct mirror *mirror = mirror_of(given(UNUSED[i], LACKS_1));
+
+		own_standing_update(mirror);
+		assert_int_equal(own_standing(mirror), STANDING_NONE);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -279,6 +345,11 @@ int main(void)
 	    cmocka_unit_test(node_without_voted_legs_follows_only_what_keeps_all_legs),
 	    cmocka_unit_test(grant_forces_nothing_once_the_disk_has_returned),
 	    cmocka_unit_test(command_lapses_beside_a_user_unless_the_next_superblock_drops_the_disk),
+	    cmocka_unit_test(grant_outlasts_a_further_command_but_not_the_consent),
+	    cmocka_unit_test(command_reports_a_loss_if_this_node_has_seen_a_later_epoch_than_all_disks),
+	    cmocka_unit_test(only_a_forced_ballot_voids_the_earlier_votes_of_its_node),
+	    cmocka_unit_test(plain_command_outlasts_a_superseded_command_but_not_a_safe_start),
+	    cmocka_unit_test(node_has_no_standing_while_its_slot_is_not_in_use),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

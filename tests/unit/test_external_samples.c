@@ -169,6 +169,19 @@ static void a_wait_is_kept_while_a_copy_delays_presuspend(void **state)
 	}
 }
 
+static void a_suspend_revives_no_wait_that_has_ended_without_an_error(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, UNSYNCED);
+	assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
+	for (unsigned i = 0; i < 30; i++)
+		take(&(struct io_sample){.mirror.queues[IO_WRITES].in_flight = i < 20});
+	ask(1, ULOG_PRESUSPEND);
+	take(&(struct io_sample){.mirror.open = true});
+	assert_int_equal(table_status(1)->io_wait_ns, 0);
+}
+
 static void an_unseen_suspend_has_blocked_nobody_before_the_last_open(void **state)
 {
 	(void)state;
@@ -234,6 +247,7 @@ int main(void)
 	    cmocka_unit_test(an_unseen_suspend_has_blocked_nobody_before_the_last_open),
 	    cmocka_unit_test(a_requeued_write_keeps_its_wait_if_presuspend_was_lost),
 	    cmocka_unit_test(a_requeued_write_keeps_its_wait_through_a_second_suspend_before_the_next_sample),
+	    cmocka_unit_test(a_suspend_revives_no_wait_that_has_ended_without_an_error),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, lone_end);

@@ -309,6 +309,27 @@ static void inherited_devices_spare_the_watch_for_a_twin(void **state)
 	}
 }
 
+static void own_slot_spares_the_watch_for_a_twin_only_while_this_boot_uses_it(void **state)
+{
+	static const struct row {
+		struct slot_header header;
+		enum admission_result result;
+	} ROWS[] = {{{.state = SLOT_IN_USE, .boot = SELF, .life = 1}, ADMISSION_GRANTED},
+		    {{.state = SLOT_EMPTY, .boot = SELF, .life = 1}, ADMISSION_PENDING},
+		    {{.state = SLOT_IN_USE, .boot = SELF + 1, .life = 1}, ADMISSION_PENDING}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(ROWS) / sizeof(*ROWS); i++) {
+		given(PHASE_LOADING, INHERITED | ALONE);
+		header_is(SELF, ROWS[i].header);
+		heartbeats_are(0, PEER, 2);
+		heartbeats_are(1, PEER, 2);
+		(void)request();
+		challenge_is_delivered();
+		assert_int_equal(request(), ROWS[i].result);
+	}
+}
+
 static void challenge_hurries_the_search_only_without_a_disk_to_answer_for(void **state)
 {
 	(void)state;
@@ -389,6 +410,30 @@ static void rejection_raises_only_the_receipts_that_exist(void **state)
 		assert_int_equal(last->pairs[heartbeat_pair_index(0, leg)].shared, 0);
 }
 
+static bool heartbeat_brings_next_epoch(void)
+{
+	device_becomes(0, 0, sample_superblock(epoch(6)));
+	superblock_overtake_read(here, 0, areas[0], BLOCKS_PER_NODE * BLOCK_BYTES);
+	return superblock_newer(here) != NULL;
+}
+
+static void heartbeat_brings_an_epoch_only_if_no_other_read_will(void **state)
+{
+	(void)state;
+	given(PHASE_SETTLING, 0);
+	assert_true(heartbeat_brings_next_epoch());
+	given(PHASE_STOPPED, 0);
+	assert_true(heartbeat_brings_next_epoch());
+	given(PHASE_STOPPED, PEER_LEADS | BEHIND);
+	assert_false(heartbeat_brings_next_epoch());
+	given(PHASE_ACTIVE, 0);
+	assert_false(heartbeat_brings_next_epoch());
+	(void)superblock_read(here);
+	assert_false(heartbeat_brings_next_epoch());
+	pass_s(60);
+	assert_true(heartbeat_brings_next_epoch());
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -411,6 +456,8 @@ int main(void)
 	    cmocka_unit_test(later_epoch_on_another_disk_stops_heartbeats_only_while_that_is_open),
 	    cmocka_unit_test(read_from_before_a_verification_delays_the_heartbeat_only_during_the_admission),
 	    cmocka_unit_test(rejection_raises_only_the_receipts_that_exist),
+	    cmocka_unit_test(own_slot_spares_the_watch_for_a_twin_only_while_this_boot_uses_it),
+	    cmocka_unit_test(heartbeat_brings_an_epoch_only_if_no_other_read_will),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);

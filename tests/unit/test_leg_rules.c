@@ -11,6 +11,15 @@
 
 /* --- latency --- */
 
+static void heartbeat_ends(struct disk_request request, unsigned leg, int error)
+{
+	request.legs = leg_bit(leg);
+	request.token = disks_leg_token(here, FOR_HEARTBEATS, leg);
+	latency_io_ended(here, &request, 0);
+	request.token = disks_leg_token(here, FOR_HEARTBEAT, leg);
+	latency_io_ended(here, &request, error);
+}
+
 static void heartbeats_take(unsigned ms, int error)
 {
 	struct disk_request request = {0};
@@ -18,13 +27,8 @@ static void heartbeats_take(unsigned ms, int error)
 	pass_s(HEARTBEAT_INTERVAL_S);
 	request.begun_ns = here->host->now_ns;
 	here->host->now_ns += ms * NS_PER_MS;
-	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
-		request.legs = leg_bit(leg);
-		request.token = disks_leg_token(here, FOR_HEARTBEATS, leg);
-		latency_io_ended(here, &request, 0);
-		request.token = disks_leg_token(here, FOR_HEARTBEAT, leg);
-		latency_io_ended(here, &request, error);
-	}
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		heartbeat_ends(request, leg, error);
 }
 
 static void lasting_latency_is_the_median_in_any_order(void **state)
@@ -47,6 +51,32 @@ static void failed_heartbeat_is_not_timed(void **state)
 	heartbeats_take(10, 0);
 	heartbeats_take(900, -EIO);
 	assert_int_equal(latency_longest_ns(here), 10 * NS_PER_MS);
+}
+
+static void second_leg_lags_for_a_round(void)
+{
+	struct disk_request request = {0};
+
+	pass_s(HEARTBEAT_INTERVAL_S);
+	request.begun_ns = here->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		here->host->now_ns += (leg == 0 ? 1 : 500) * NS_PER_MS;
+		heartbeat_ends(request, leg, 0);
+	}
+}
+
+static void lagging_leg_is_called_slow_only_after_other_mirrors_could_report_a_queue(void **state)
+{
+	(void)state;
+	given(PHASE_ACTIVE, 0);
+	for (unsigned round = 0; round < LAG_ROUNDS - LAG_ROUNDS / 8; round++)
+		second_leg_lags_for_a_round();
+	assert_int_equal(latency_faster_legs(here, 1), leg_bit(0));
+	for (unsigned round = 0; round < LAG_ROUNDS / 8; round++) {
+		assert_int_equal(latency_slow_legs(here), 0);
+		second_leg_lags_for_a_round();
+	}
+	assert_int_equal(latency_slow_legs(here), leg_bit(1));
 }
 
 /* --- errors --- */
@@ -103,6 +133,19 @@ static void restarted_daemon_freezes_its_devices_when_others_wait_to_fail_a_leg(
 	}
 }
 
+static void restarted_daemon_freezes_its_devices_when_it_lacks_every_leg_in_sync(void **state)
+{
+	struct mirror *mirror = mirror_of(given(PHASE_FINDING, INHERITED | HAS_DEVICES | PEER_LEADS |
+								   LACKS_0 | REBUILDING_1));
+
+	(void)state;
+	assert_false(halt_advance(mirror));
+	assert_int_not_equal(mirror->devices.stop, STOP_FREEZING);
+	here->host->now_ns += HALT_NS;
+	assert_false(halt_advance(mirror));
+	assert_int_equal(mirror->devices.stop, STOP_FREEZING);
+}
+
 /* The choice changes while the helper runs. It is made only once, so it must not be forgotten. */
 static void failure_to_spread_reads_leaves_a_later_choice_of_one_leg(void **state)
 {
@@ -117,6 +160,7 @@ static void failure_to_spread_reads_leaves_a_later_choice_of_one_leg(void **stat
 		assert_int_equal(table_plan_spread_legs(devices_applying(own)), FIRST_LEGS);
 		devices_prefer(own, later);
 		devices_applied(own, &(struct event){.tables = {.text = "", .shortcut = &RESULT}});
+		assert_int_equal(count_logged("reads are not spread: no dm-switch"), 1);
 		assert_int_equal(devices_preferred(own), 0);
 		assert_int_equal(own->preferred, later == FIRST_LEGS ? 0 : later);
 	}
@@ -175,6 +219,26 @@ static void cause_of_a_failure_comes_from_the_node_that_requested_it(void **stat
 	}
 }
 
+static void only_the_first_cause_is_kept_and_only_for_a_leg_that_is_lost(void **state)
+{
+	(void)state;
+	for (unsigned facts = 0; facts <= OUT_1; facts += OUT_1) {
+		struct outage_memory *memory = outage_new();
+		struct record outage = {.type = RECORD_OUTAGE,
+					.outage = {.mirror = given(PHASE_ACTIVE, PEER_FOLLOWS | facts)->id,
+						   .causes[1] = "error"}};
+
+		node_reports(PEER, outage);
+		outage_advance(memory, here);
+		(void)strcpy(outage.outage.causes[1], "missing");
+		node_reports(PEER, outage);
+		outage_advance(memory, here);
+		assert_string_equal(outage_hearsay(memory, 1)->text,
+				    facts == OUT_1 ? "node 3 reports: error" : "");
+		outage_free(memory);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -187,6 +251,9 @@ int main(void)
 	    cmocka_unit_test(disk_that_was_rejected_before_any_table_had_it_is_not_called_missing),
 	    cmocka_unit_test(deactivation_blames_the_group_only_during_a_ballot),
 	    cmocka_unit_test(cause_of_a_failure_comes_from_the_node_that_requested_it),
+	    cmocka_unit_test(lagging_leg_is_called_slow_only_after_other_mirrors_could_report_a_queue),
+	    cmocka_unit_test(restarted_daemon_freezes_its_devices_when_it_lacks_every_leg_in_sync),
+	    cmocka_unit_test(only_the_first_cause_is_kept_and_only_for_a_leg_that_is_lost),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, situation_end);
