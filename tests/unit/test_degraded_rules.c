@@ -287,10 +287,10 @@ static void only_a_forced_ballot_voids_the_earlier_votes_of_its_node(void **stat
 		struct mirror *mirror = mirror_of(granted_with(LACKS_1));
 		struct superblock next = sample_proposal(&here->superblock, round, SELF, 1);
 
-		pledge_vote(here, leg_bit(1));
+		voted_legs_vote(here, leg_bit(1));
 		superblock_learn(here, &next);
 		assert_true(follow_advance(&mirror->follow));
-		assert_int_equal(pledge_voted(here),
+		assert_int_equal(voted_legs_known(here),
 				 generation_round_is_forced(round) ? ALL_LEGS : leg_bit(1));
 	}
 }
