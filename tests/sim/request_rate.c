@@ -4,6 +4,7 @@
  * new superblock, a write that begins or ends, a copy, the incarnation that follows a change, or a window locked further on.
  * Failed I/O is none, except the first errors of a disk that has hung.
  */
+#include "tests/sim/machines.h"
 #include "tests/sim/sim.h"
 
 #define CALM_NS	     (10 * SECOND) /* polls and retries have slowed down by then */
@@ -86,7 +87,8 @@ static void note_slot(struct sim *sim, struct sim_node *node, unsigned mirror)
 
 	if (header == NULL)
 		return;
-	if (header->life != seen->life && seen->entered_ns <= sim->changed_ns) {
+	if (header->life != seen->life && machines_running(sim, header->boot) != 0 &&
+	    seen->entered_ns <= sim->changed_ns) {
 		seen->entered_ns = sim->now_ns;
 		request_rate_note_change(sim, node->id);
 	}
