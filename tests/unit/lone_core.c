@@ -213,11 +213,11 @@ void hold(unsigned kinds)
 
 /* --- the daemon --- */
 
-static int find_no_error(void *context, const struct target_layout *target)
+static int find_write_error(void *context, const struct target_layout *target)
 {
 	(void)context;
 	(void)target;
-	return 0;
+	return lone.has_write_error;
 }
 
 static void replace_core(void)
@@ -225,7 +225,7 @@ static void replace_core(void)
 	static const struct external_host host = {.perform = perform,
 						  .file_create = create_file,
 						  .reads_in_flight = has_reads,
-						  .find_write_error = find_no_error};
+						  .find_write_error = find_write_error};
 
 	external_free(lone.core);
 	port.queued = port.view_size = 0;

@@ -44,6 +44,7 @@ extern struct lone_core {
 	bool has_no_space, has_reads;
 	struct mirror_target targets[4];
 	size_t target_count;
+	bool has_write_error;
 	uint8_t log_device[128 * 1024];
 	/* What the core has done. */
 	unsigned effects[EFFECT_TABLE_IO + 1], io[EXTERNAL_IO_KINDS], sent[XR_TYPES_END], errors;

@@ -169,6 +169,21 @@ static void a_wait_is_kept_while_a_copy_delays_presuspend(void **state)
 	}
 }
 
+static void an_outage_stays_visible_while_a_copy_delays_presuspend(void **state)
+{
+	(void)state;
+	for (unsigned has_error = 0; has_error < 2; has_error++) {
+		lone_begin(NULL);
+		activate(1, UNSYNCED);
+		assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
+		for (unsigned i = 0; i < 30; i++)
+			take(&(struct io_sample){.mirror = {.open = true, .queues[IO_WRITES].in_flight = 1}});
+		lone.has_write_error = has_error;
+		take(&(struct io_sample){.mirror.open = true});
+		assert_int_equal(table_status(1)->io_wait_ns, has_error ? 15 * CORE_NS_PER_S : 0);
+	}
+}
+
 static void a_suspend_revives_no_wait_that_has_ended_without_an_error(void **state)
 {
 	(void)state;
@@ -247,6 +262,7 @@ int main(void)
 	    cmocka_unit_test(an_unseen_suspend_has_blocked_nobody_before_the_last_open),
 	    cmocka_unit_test(a_requeued_write_keeps_its_wait_if_presuspend_was_lost),
 	    cmocka_unit_test(a_requeued_write_keeps_its_wait_through_a_second_suspend_before_the_next_sample),
+	    cmocka_unit_test(an_outage_stays_visible_while_a_copy_delays_presuspend),
 	    cmocka_unit_test(a_suspend_revives_no_wait_that_has_ended_without_an_error),
 	};
 
