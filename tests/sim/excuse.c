@@ -106,11 +106,13 @@ static bool is_stated(enum excuse which, enum fault_scope scope)
 	case EXCUSE_DIFFERENCE_BAD_DISK:
 	case EXCUSE_DIFFERENCE_LEG_LOST:
 	case EXCUSE_DIFFERENCE_HIDDEN_TIE:
+	case EXCUSE_DIFFERENCE_REPLACEMENT:
 	case EXCUSE_END_NO_LEG:
 	case EXCUSE_END_HIDDEN:
 	case EXCUSE_END_CLONE:
 	case EXCUSE_END_FORMER_DISKS:
 	case EXCUSE_END_DEGRADED: return scope == SCOPE_UNRESTRICTED;
+	case EXCUSE_STALL_EPOCH:
 	case EXCUSE_INHERITED_ERROR: return scope != SCOPE_TWO_FAULTS;
 	default: return true;
 	}
