@@ -2,6 +2,7 @@
 /* From the moment that the legs are known to differ, nodes read what a repair keeps, and nothing automatic changes that. */
 #include <errno.h>
 
+#include "daemon/core/timers.h"
 #include "protocol/node_set.h"
 #include "tests/scenarios/safe_start.h"
 
@@ -313,6 +314,26 @@ static void outvoted_source_loses_its_role_during_the_run(void **state)
 	cluster_free(cluster);
 }
 
+static void outvoted_source_does_not_inherit_the_pause_of_an_earlier_change(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 1, choice_of(cluster, 1));
+	*data_on_disk(cluster, 1, EARLY) = DAMAGE;
+	tables_of_node_wait(cluster, 3);
+	succeeds(cluster, 2, VERIFY);
+	for (unsigned i = 0; i < 100 && !newest_label(cluster).proposal.moves_source; i++)
+		pass_ms(cluster, 100);
+	assert_true(newest_label(cluster).proposal.moves_source);
+	pass_ms(cluster, MOVE_HOLD_NS / NS_PER_MS);
+	assert_int_equal(newest_label(cluster).source, 1);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 2 * LEG_CHANGE_NS / NS_PER_MS);
+	assert_all_read(cluster, leg_bit(0));
+	cluster_free(cluster);
+}
+
 static void repair_right_after_the_verify_succeeds(void **state)
 {
 	(void)state;
@@ -370,6 +391,7 @@ int main(void)
 	    cmocka_unit_test(safe_start_needs_no_source_that_is_only_worn),
 	    cmocka_unit_test(source_wins_between_opposite_failures),
 	    cmocka_unit_test(outvoted_source_loses_its_role_during_the_run),
+	    cmocka_unit_test(outvoted_source_does_not_inherit_the_pause_of_an_earlier_change),
 	    cmocka_unit_test(repair_right_after_the_verify_succeeds),
 	    cmocka_unit_test(outvoted_source_stays_if_it_decides_a_tie),
 	};

@@ -189,6 +189,12 @@ static bool may_hold_io_for_long(const struct source_change *move)
 				   MOVE_HEARTBEAT_MAX_NS) != 0);
 }
 
+/* Applications read wrong data from an outvoted source, so only the attempts to replace that one prolong its pause. */
+static bool has_failed_for_data(const struct source_change *move)
+{
+	return move->attempt.state == ATTEMPT_GIVEN_UP && move->attempt.is_for_data;
+}
+
 static leg_set_t successors(const struct source_change *move)
 {
 	const struct context *context = move->context;
@@ -203,8 +209,7 @@ static leg_set_t successors(const struct source_change *move)
 	if (chosen != 0)
 		return legs;
 	if (leg_set_has(outvoted_legs(move), source))
-		legs = is_pausing && move->attempt.state == ATTEMPT_GIVEN_UP ? 0
-									     : successor_of_outvoted(move);
+		legs = is_pausing && has_failed_for_data(move) ? 0 : successor_of_outvoted(move);
 	else if (leg_set_has(latency_slow_legs(context), source) && !is_pausing)
 		legs = successors_of_slow(move);
 	return legs == 0 || obstacle(context) != NULL || may_hold_io_for_long(move) ? 0 : legs;
@@ -222,19 +227,22 @@ static void attempt_begins(struct source_change *move)
 {
 	const struct context *context = move->context;
 	const struct superblock *superblock = &context->superblock;
+	bool is_for_data = leg_set_has(outvoted_legs(move), superblock->source);
 
+	if (context->host->now_ns >= move->ended_ns + 2 * MOVE_PAUSE_MAX_NS ||
+	    (is_for_data && !has_failed_for_data(move)))
+		move->pause_ns = 0;
 	move->attempt = (struct move_attempt){.generation = superblock->generation,
 					      .from = superblock->source,
 					      .to = superblock->proposal.leg,
 					      .state = ATTEMPT_OPEN,
-					      .cause = "which is slow"};
+					      .cause = "which is slow",
+					      .is_for_data = is_for_data};
 	if (chosen_legs(context) != 0)
 		move->attempt.cause = "by an administrator's choice";
-	else if (leg_set_has(outvoted_legs(move), superblock->source))
+	else if (is_for_data)
 		move->attempt.cause = "which has outvoted data";
 	source_change_take_turn(context);
-	if (context->host->now_ns >= move->ended_ns + 2 * MOVE_PAUSE_MAX_NS)
-		move->pause_ns = 0;
 }
 
 static void attempt_ends(struct source_change *move)

@@ -26,6 +26,7 @@ struct source_change {
 		unsigned from, to;
 		enum { ATTEMPT_NONE, ATTEMPT_OPEN, ATTEMPT_MOVED, ATTEMPT_GIVEN_UP } state;
 		const char *cause;
+		bool is_for_data; /* the source was outvoted */
 	} attempt;
 	uint64_t pause_ns, ended_ns;
 
