@@ -68,12 +68,15 @@ void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *dis
 	disk->unread_by &= ~bit;
 }
 
+/* A leg that the node has not found can have the header of an earlier boot. */
 static const struct slot_header *own_header(struct sim *sim, const struct sim_node *node, unsigned mirror)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
-		if (truth_is_in_sync(truth_label(sim, mirror), leg, disk) && !disk_is_broken(disk, node->id))
+		if (truth_is_in_sync(truth_label(sim, mirror), leg, disk) &&
+		    !disk_is_broken(disk, node->id) &&
+		    machines_running(sim, disk_header(disk, node->node_id)->boot) != 0)
 			return disk_header(disk, node->node_id);
 	}
 	return NULL;
@@ -87,8 +90,7 @@ static void note_slot(struct sim *sim, struct sim_node *node, unsigned mirror)
 
 	if (header == NULL)
 		return;
-	if (header->life != seen->life && machines_running(sim, header->boot) != 0 &&
-	    seen->entered_ns <= sim->changed_ns) {
+	if (header->life != seen->life && seen->entered_ns <= sim->changed_ns) {
 		seen->entered_ns = sim->now_ns;
 		request_rate_note_change(sim, node->id);
 	}
