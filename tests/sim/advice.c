@@ -176,16 +176,31 @@ static void give_confirmation(const struct advice *advice, node_id_t node)
 		complain(advice, "is refused", refusal);
 }
 
-/* Another machine's slot is a further obstacle, which the advice about a disk need not foresee. */
+static node_mask_t nodes_with_devices(const struct advice *advice)
+{
+	node_mask_t nodes = 0;
+
+	for (unsigned node = 1; node <= advice->sim->node_count; node++)
+		nodes |= advice->sim->nodes[node].devices[advice->mirror].number >= 0 ||
+				 advice->sim->nodes[node].devices[advice->mirror].helpers != NULL
+			     ? mask_of(node)
+			     : 0;
+	return nodes;
+}
+
+/* Advice about a disk need not foresee another machine's slot, or the end of a slow activation on another node. */
 static void give_activation(const struct advice *advice, bool degraded)
 {
 	struct sim *sim = advice->sim;
 	const struct control_request command = {.type = CONTROL_ACTIVATE, .degraded = degraded};
+	node_mask_t active = nodes_with_devices(advice) | mask_of(advice->node);
 	const char *refusal;
 
 	(void)admin_command(sim, advice->node, advice->mirror, command);
 	refusal = await_refusal(advice);
 	if (refusal == NULL || writers_has_stranger(sim, advice->node, NODE_NONE))
+		return;
+	if ((nodes_with_devices(advice) & ~active) != 0 && strstr(refusal, "records have changed") != NULL)
 		return;
 	if (!sim->has_spares || admin_advised_death(refusal) == NODE_NONE) {
 		complain(advice, "is refused", refusal);

@@ -163,6 +163,15 @@ static void settle_blame(struct sim *sim, struct sim_disk *disk)
 		}
 }
 
+bool causes_any_blame(struct sim *sim)
+{
+	for (const struct sim_disk *disk = &sim->disks[1]; disk <= &sim->disks[sim_disk_count(sim)]; disk++)
+		if (disk->causes.blamed_by != 0 &&
+		    truth_state_of(truth_label(sim, disk->mirror), disk) != LEG_OUT)
+			return true;
+	return false;
+}
+
 /* A daemon that cannot report may have a request that nobody has seen. */
 static bool may_request_change(const struct sim *sim, const struct sim_node *node, unsigned mirror)
 {

@@ -20,6 +20,7 @@ bool causes_has_fresh_flush_error(const struct sim *sim, const struct sim_disk *
 
 /* At that time or later, the node has had a reason not to use the disk. */
 bool causes_has_failed_for(const struct sim_disk *disk, unsigned node, uint64_t since_ns);
+bool causes_any_blame(struct sim *sim); /* of a member */
 bool causes_may_fail_leg(const struct sim_disk *disk);
 
 #endif

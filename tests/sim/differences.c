@@ -161,6 +161,22 @@ static bool has_unreadable_copy(const struct place *place)
 	return false;
 }
 
+/* Nothing then returns its wrong data. */
+static bool damage_is_unreadable(const struct place *place)
+{
+	unsigned unreadable = 0, readable = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct block *copy = disk_in_sync(place, leg) != NULL
+					       ? copy_on(disk_in_sync(place, leg), place->at)
+					       : NULL;
+
+		if (copy != NULL && copy->damage != 0)
+			*(copy->unreadable ? &unreadable : &readable) += 1;
+	}
+	return unreadable > 0 && readable == 0;
+}
+
 static bool lacks_a_disk(const struct place *place)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -185,7 +201,8 @@ static void review(const struct place *place)
 
 	if (place->difference->stage == DIFFERENCE_NONE)
 		return;
-	if (excuse_if(sim, EXCUSE_DIFFERENCE_BAD_DISK, lacks_a_disk(place) || has_unreadable_copy(place)) ||
+	if (damage_is_unreadable(place) ||
+	    excuse_if(sim, EXCUSE_DIFFERENCE_BAD_DISK, lacks_a_disk(place) || has_unreadable_copy(place)) ||
 	    excuse_mistake(sim))
 		forget(place, "a disk is wrong, or cannot read it");
 	else if (!legs_differ(place))

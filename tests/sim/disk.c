@@ -602,7 +602,9 @@ static void check_io(struct sim *sim, const struct disk_io *io)
 static uint64_t io_latency(struct sim *sim)
 {
 	return sim_latency(sim, sim_chance(sim, 2) ? 20 * MS : 200 * US) +
-	       (sim_below(sim, 1000) == 1 && !sim->is_trial ? sim_between(sim, MS, 10 * SECOND) : 0);
+	       (sim_below(sim, 1000) == 1 && !sim->is_trial && model_admits_stray_delay(sim)
+		    ? sim_between(sim, MS, 10 * SECOND)
+		    : 0);
 }
 
 /* A lag lasts, so it would excuse everything for ever if it counted as a hang. */

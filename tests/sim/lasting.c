@@ -275,6 +275,10 @@ void lasting_begin(struct sim *sim)
 	struct lasting *lasting = &sim->lasting;
 	uint64_t delay_ns = sim_between(sim, SECOND, 2 * SECOND);
 
+	/* A disk fails, and a daemon may restart without the other one: three faults. */
+	if (sim->options.scope == SCOPE_TWO_FAULTS &&
+	    strcmp(lasting_name(sim->options.lasting), "stuck") == 0)
+		sim->options.scope = SCOPE_MODEL;
 	lasting->stage = LASTING_NOW;
 	lasting->begun_ns = sim->now_ns + delay_ns;
 	choose_near_legs(sim);

@@ -245,6 +245,11 @@ bool model_admits_leg_command(const struct sim *sim)
 	       (!model_has_open_lie(sim) && model_awaited_lie(sim) == FAULT_KINDS);
 }
 
+bool model_admits_stray_delay(const struct sim *sim)
+{
+	return !model_is_restricted(sim) || !model_has_open_lie(sim) || sim->model.lie.kind != FAULT_MISTAKE;
+}
+
 static void record(struct sim *sim, const char *kind, bool is_lie, node_mask_t nodes,
 		   const struct sim_disk *disk)
 {

@@ -286,6 +286,9 @@ static void end_if_silent(struct sim *sim, struct sim_node *node, unsigned mirro
 	    silent_since_ns(sim, node, mirror) + SILENCE_NS > sim->now_ns)
 		return;
 	sim_trace(sim, node->id, "machine: has no visible heartbeats");
+	/* A verdict that is still on its way concerns only this boot. */
+	if (sim->changes.step == 0 && node->cluster == CLUSTER_HOME)
+		sim->changes.exposed &= ~mask_of(node->id);
 	host_die(sim, node->id);
 	sim_plan(sim, SIM_NODE_BOOT, node->id, sim_between(sim, SECOND, 10 * SECOND));
 }
