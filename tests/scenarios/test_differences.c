@@ -156,6 +156,28 @@ static void overlapping_run_does_not_hide_a_finding(void **state)
 	}
 }
 
+/* The run of node 3 has passed the region before it was damaged, and ends last. */
+static void earlier_run_does_not_erase_a_finding(void **state)
+{
+	struct small_cluster *cluster = large_cluster(2);
+
+	(void)state;
+	command_begins(cluster, 3, &VERIFY);
+	pass_ms(cluster, 40000);
+	*data_on_disk(cluster, 1, EARLY) = DAMAGE;
+	node_2_finds_a_difference(cluster);
+	pass_ms(cluster, 1000);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, false);
+	assert_true(status_on(cluster, 3).verifying);
+	for (unsigned i = 0; i < 600 && status_on(cluster, 3).verifying; i++)
+		pass_ms(cluster, 1000);
+	pass_ms(cluster, 5000);
+	assert_int_equal(newest_label(cluster).upkeep.verify.outcome, VERIFY_COMPLETE);
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
+	cluster_free(cluster);
+}
+
 /* It has found nothing yet when the source becomes slow. */
 static void repair_keeps_its_direction(void **state)
 {
@@ -381,6 +403,7 @@ int main(void)
 	    cmocka_unit_test(first_finding_of_a_run_holds_across_restarts),
 	    cmocka_unit_test(slow_source_stays_during_a_verify_and_after_it),
 	    cmocka_unit_test(overlapping_run_does_not_hide_a_finding),
+	    cmocka_unit_test(earlier_run_does_not_erase_a_finding),
 	    cmocka_unit_test(repair_keeps_its_direction),
 	    cmocka_unit_test(repair_of_many_regions_takes_two_ballots),
 	    cmocka_unit_test(replacement_of_the_source_becomes_the_source),

@@ -25,13 +25,20 @@ void findings_update(struct findings *findings, struct window window, bool is_fa
 		region_set_remove_range(&findings->located, window.first, window_limit(window));
 }
 
-void findings_complete(struct findings *findings)
+void findings_begin(struct findings *findings)
 {
-	findings->recorded = 0;
+	findings->is_newer_than_run = false;
+}
+
+void findings_complete(struct findings *findings, bool has_repaired)
+{
+	if (has_repaired || !findings->is_newer_than_run)
+		findings->recorded = 0;
 }
 
 void findings_adopt(struct findings *findings, uint64_t count, bool keep_located)
 {
+	findings->is_newer_than_run |= count > findings_count(findings);
 	findings->recorded = count;
 	region_set_clear(&findings->resyncing);
 	if (!keep_located)

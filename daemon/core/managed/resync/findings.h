@@ -16,7 +16,8 @@ struct findings {
 	struct region_set resyncing; /* seen in a resync bitmap since the last resync has ended */
 	uint64_t
 	    recorded; /* by a verify whose regions this daemon does not know; they may be among `located` */
-	bool bits_are_for_all; /* the resync bitmaps have been empty since all legs are in sync */
+	bool is_newer_than_run; /* that count has risen during this daemon's verify */
+	bool bits_are_for_all;	/* the resync bitmaps have been empty since all legs are in sync */
 };
 
 void findings_fini(struct findings *findings);
@@ -25,8 +26,9 @@ uint64_t findings_count(const struct findings *findings);
 /* The window was compared. */
 void findings_update(struct findings *findings, struct window window, bool is_faulty);
 
-/* This daemon has compared all regions. */
-void findings_complete(struct findings *findings);
+/* This daemon begins to compare all regions, and has done so. Only a repair can end what another node has found in between. */
+void findings_begin(struct findings *findings);
+void findings_complete(struct findings *findings, bool has_repaired);
 
 /* Take the count from the superblock. A verify that is running here needs `keep_located`. */
 void findings_adopt(struct findings *findings, uint64_t count, bool keep_located);

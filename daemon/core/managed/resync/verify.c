@@ -9,6 +9,8 @@
 void verify_start(struct verify *verify, bool repair)
 {
 	verify->progress = (struct verify_progress){.running = true};
+	findings_begin(&verify->findings.different);
+	findings_begin(&verify->findings.unreadable);
 	region_set_clear(&verify->differences);
 	region_set_clear(&verify->unreadable);
 	verify->step = VERIFY_COMPARING;
@@ -253,8 +255,8 @@ static void complete(struct verify *verify)
 	unsigned long long different = verify->progress.different_regions;
 
 	verify->progress.running = false;
-	findings_complete(&verify->findings.different);
-	findings_complete(&verify->findings.unreadable);
+	findings_complete(&verify->findings.different, verify->repair);
+	findings_complete(&verify->findings.unreadable, verify->repair);
 	log_mirror(verify->context, different == 0 ? LOG_NOTICE : LOG_WARNING,
 		   "the legs were compared: %llu regions are different%s", different,
 		   different > 0 && findings_count(&verify->findings.different) == 0 ? ", and were repaired"
