@@ -249,6 +249,24 @@ static void headers_that_were_read_before_the_mark_admit_nothing(void **state)
 	assert_true(write_admit(&writes, &pending, &table));
 }
 
+static void a_brief_lock_does_not_hide_the_node_that_has_blocked_a_write(void **state)
+{
+	(void)state;
+	begin();
+	mirror.peers.headers[2] = mirror.peers.headers[1];
+	mirror.peers.headers[2].lock = WINDOW(10, 2);
+	mirror.peers.in_use |= node_bit(3);
+	mirror.peers.version++;
+	assert_false(may_write(10));
+	for (unsigned is_released = 0; is_released <= 1; is_released++) {
+		mirror.peers.headers[1].lock = WINDOW(10, 1);
+		mirror.peers.headers[2].lock.count = is_released ? 0 : 2;
+		pass(10000);
+		assert_false(is_admitted());
+		assert_int_equal(pending.blocked_by, is_released ? 2 : 3);
+	}
+}
+
 static void a_blocked_write_polls_quickly_after_the_lock_has_changed(void **state)
 {
 	static const struct {
@@ -360,6 +378,7 @@ int main(void)
 	    cmocka_unit_test(an_expired_run_is_routed_only_if_it_is_written_again),
 	    cmocka_unit_test(a_lock_on_any_region_blocks_a_write),
 	    cmocka_unit_test(headers_that_were_read_before_the_mark_admit_nothing),
+	    cmocka_unit_test(a_brief_lock_does_not_hide_the_node_that_has_blocked_a_write),
 	    cmocka_unit_test(a_blocked_write_polls_quickly_after_the_lock_has_changed),
 	    cmocka_unit_test(an_urgent_request_defers_writes_for_250_ms_unless_a_region_is_active),
 	    cmocka_unit_test(a_resync_goes_first_when_the_last_mark_is_cleared),

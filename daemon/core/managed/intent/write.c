@@ -171,6 +171,11 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 {
 	node_id_t node = NODE_NONE;
 
+	/* Another node's brief lock must not restart the wait for one that is stuck (faults/blocker.h). */
+	for (size_t i = 0; i < region_count(write) && node == NODE_NONE && write->blocked_by != NODE_NONE;
+	     i++)
+		node = nodes_locking_among(writes->context, node_bit(write->blocked_by),
+					   (struct window){region_of(write, i), 1});
 	for (size_t i = 0; i < region_count(write) && node == NODE_NONE; i++)
 		node = locked_by(writes, region_of(write, i));
 	if (node == NODE_NONE)

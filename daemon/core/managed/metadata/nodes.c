@@ -120,9 +120,9 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node)
 	return node_set_has(peers_in_use(context->peers) & ~standing_void_locks(context), node);
 }
 
-node_id_t nodes_locking(const struct context *context, struct window window)
+node_id_t nodes_locking_among(const struct context *context, node_set_t nodes, struct window window)
 {
-	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_others(context))
+	NODE_FOREACH (node, nodes & peers_in_use(context->peers) & nodes_others(context))
 		if (windows_overlap(peers_header(context->peers, node)->lock, window) &&
 		    nodes_may_be_copying(context, node))
 			return node;

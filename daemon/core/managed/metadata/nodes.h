@@ -95,7 +95,12 @@ uint64_t nodes_check_view(const struct context *context);
 bool nodes_view_is_checked(const struct context *context, uint64_t ticket);
 
 /* Another node whose range lock overlaps the window; NODE_NONE if there is none. */
-node_id_t nodes_locking(const struct context *context, struct window window);
+node_id_t nodes_locking_among(const struct context *context, node_set_t nodes, struct window window);
+
+static inline node_id_t nodes_locking(const struct context *context, struct window window)
+{
+	return nodes_locking_among(context, ALL_NODES, window);
+}
 
 /* False if the range lock in that slot header, whatever it is, need not hold up a write. */
 bool nodes_may_be_copying(const struct context *context, node_id_t node);
