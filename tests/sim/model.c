@@ -247,7 +247,7 @@ bool model_admits_leg_command(const struct sim *sim)
 
 bool model_admits_stray_delay(const struct sim *sim)
 {
-	return !model_is_restricted(sim) || !model_has_open_lie(sim) || sim->model.lie.kind != FAULT_MISTAKE;
+	return !model_is_restricted(sim) || !model_has_open_lie(sim);
 }
 
 static void record(struct sim *sim, const char *kind, bool is_lie, node_mask_t nodes,
