@@ -178,8 +178,9 @@ static void schedule_full_resync(struct lost_writes *lost)
 	const struct context *context = lost->context;
 	struct region_set all = REGION_SET_EMPTY;
 
-	log_mirror(context, LOG_WARNING,
-		   "a disk may have lost cached writes of other nodes, so it needs a full resync");
+	if (region_set_count(slot_resync_bits(context->slot)) < context_regions(context))
+		log_mirror(context, LOG_WARNING,
+			   "a disk may have lost cached writes of other nodes, so it needs a full resync");
 	region_set_add_range(&all, 0, context_regions(context));
 	cleared_add(context, &all);
 	region_set_fini(&all);
