@@ -157,12 +157,11 @@ static void overlapping_run_does_not_hide_a_finding(void **state)
 }
 
 /* The run of node 3 has passed the region before it was damaged, and ends last. */
-static void earlier_run_does_not_erase_a_finding(void **state)
+static void assert_finding_outlasts(const struct control_request *run)
 {
 	struct small_cluster *cluster = large_cluster(2);
 
-	(void)state;
-	command_begins(cluster, 3, &VERIFY);
+	command_begins(cluster, 3, run);
 	pass_ms(cluster, 40000);
 	*data_on_disk(cluster, 1, EARLY) = DAMAGE;
 	node_2_finds_a_difference(cluster);
@@ -176,6 +175,13 @@ static void earlier_run_does_not_erase_a_finding(void **state)
 	assert_int_equal(newest_label(cluster).upkeep.verify.outcome, VERIFY_COMPLETE);
 	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
 	cluster_free(cluster);
+}
+
+static void earlier_run_does_not_erase_a_finding(void **state)
+{
+	(void)state;
+	assert_finding_outlasts(&VERIFY);
+	assert_finding_outlasts(&REPAIR);
 }
 
 /* It has found nothing yet when the source becomes slow. */

@@ -255,7 +255,7 @@ static void complete(struct verify *verify)
 	unsigned long long different = verify->progress.different_regions;
 
 	verify->progress.running = false;
-	findings_complete(&verify->findings.different, verify->repair);
+	findings_complete(&verify->findings.different, verify->repair && different > 0);
 	findings_complete(&verify->findings.unreadable, verify->repair);
 	log_mirror(verify->context, different == 0 ? LOG_NOTICE : LOG_WARNING,
 		   "the legs were compared: %llu regions are different%s", different,

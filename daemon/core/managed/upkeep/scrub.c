@@ -130,11 +130,16 @@ static void follow_count(const struct scrub *scrub, struct findings *findings, u
 		findings_adopt(findings, count, verify_progress(scrub->verify)->running);
 }
 
+static bool has_repaired(const struct verify_result *result)
+{
+	return result->outcome == VERIFY_REPAIRED && result->different_regions > 0;
+}
+
 /* Two runs have overlapped. Only a repair can have ended a difference that the other one has found. */
 static bool supersedes(const struct verify_result *result, const struct verify_result *other)
 {
-	if (result->mismatched_regions == other->mismatched_regions || result->outcome == VERIFY_REPAIRED ||
-	    other->outcome == VERIFY_REPAIRED)
+	if (result->mismatched_regions == other->mismatched_regions || has_repaired(result) ||
+	    has_repaired(other))
 		return result->ended_s > other->ended_s;
 	return result->mismatched_regions > other->mismatched_regions;
 }
