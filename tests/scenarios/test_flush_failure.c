@@ -187,9 +187,12 @@ static void what_a_slow_copy_has_lost_is_copied_again(void **state)
 	pass_ms(cluster, 100);
 	assert_false(dirty_on_disk(cluster, 0, 1, first));
 	copies_wait(cluster, false);
+	/* Node 2 cannot read the disk either, so it schedules no full resync. */
+	leg_fails(cluster, 1, 2, true);
 	health_is(cluster, 2, "AF");
 	pass_ms(cluster, 1000);
 	health_is(cluster, 2, "AA");
+	leg_fails(cluster, 1, 2, false);
 	leg_returns(cluster);
 	leg_has_everything(cluster, first);
 	cluster_free(cluster);
