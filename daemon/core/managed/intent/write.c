@@ -167,19 +167,26 @@ static bool take_poll_turn(const struct writes *writes, struct pending_write *wr
 	return true;
 }
 
-static bool defer_if_locked(struct writes *writes, struct pending_write *write)
+static node_id_t blocker_among(const struct writes *writes, const struct pending_write *write,
+			       node_set_t nodes)
 {
 	node_id_t node = NODE_NONE;
 
-	/* Another node's brief lock must not restart the wait for one that is stuck (faults/blocker.h). */
-	for (size_t i = 0; i < region_count(write) && node == NODE_NONE && write->blocked_by != NODE_NONE;
-	     i++)
-		node = nodes_locking_among(writes->context, node_bit(write->blocked_by),
-					   (struct window){region_of(write, i), 1});
 	for (size_t i = 0; i < region_count(write) && node == NODE_NONE; i++)
-		node = locked_by(writes, region_of(write, i));
+		node = nodes_locking_among(writes->context, nodes, (struct window){region_of(write, i), 1});
+	return node;
+}
+
+static bool defer_if_locked(struct writes *writes, struct pending_write *write)
+{
+	node_id_t node = blocker_among(writes, write, ALL_NODES);
+
 	if (node == NODE_NONE)
 		return false;
+	/* Another node's brief lock must not restart the wait for one that is stuck (faults/blocker.h). */
+	if (write->blocked_by != NODE_NONE &&
+	    blocker_among(writes, write, node_bit(write->blocked_by)) != NODE_NONE)
+		node = write->blocked_by;
 	/* A lock that has long been there is not about to go. */
 	if (write->blocked_by != node)
 		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
