@@ -402,6 +402,34 @@ static void outvoted_source_stays_if_it_decides_a_tie(void **state)
 	cluster_free(cluster);
 }
 
+/* A repair has passed the block before its damage. Its result is recorded first, and seems to be the later. */
+static void empty_repair_does_not_hide_an_unrecorded_finding(void **state)
+{
+	struct small_cluster *cluster = large_cluster(2);
+	struct control_request repair = VERIFY;
+
+	(void)state;
+	repair.repair = true;
+	clock_is_ahead(cluster, 2, 3600);
+	command_begins(cluster, 2, &repair);
+	for (unsigned i = 0; i < 6000 && status_on(cluster, 2).verified_regions < 1000; i++)
+		pass_ms(cluster, 100);
+	*data_on_disk(cluster, 1, 0) = DAMAGE;
+	writes_wait_from_superblock(cluster, 1);
+	for (unsigned i = 0; i < 600 && status_on(cluster, 2).verifying; i++)
+		pass_ms(cluster, 100);
+	command_begins(cluster, 3, &VERIFY);
+	for (unsigned i = 0; i < 600 && status_on(cluster, 3).mismatched_regions == 0; i++)
+		pass_ms(cluster, 100);
+	assert_int_equal(status_on(cluster, 2).upkeep.verify.outcome, VERIFY_REPAIRED);
+	assert_int_not_equal(newest_label(cluster).upkeep.verify.outcome, VERIFY_REPAIRED);
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_VERIFY_CANCEL, .name = MIRROR});
+	writes_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_int_equal(newest_label(cluster).upkeep.verify.mismatched_regions, 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -423,6 +451,7 @@ int main(void)
 	    cmocka_unit_test(outvoted_source_does_not_inherit_the_pause_of_an_earlier_change),
 	    cmocka_unit_test(repair_right_after_the_verify_succeeds),
 	    cmocka_unit_test(outvoted_source_stays_if_it_decides_a_tie),
+	    cmocka_unit_test(empty_repair_does_not_hide_an_unrecorded_finding),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
