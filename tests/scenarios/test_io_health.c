@@ -501,6 +501,24 @@ static void errors_from_before_a_stop_do_not_fail_a_rebuilt_leg(void **state)
 	cluster_free(cluster);
 }
 
+static void a_routine_leg_change_has_advice_while_errors_count(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock label = label_on_disk(cluster, 0);
+	const struct control_request failure = leg_command(1, LEG_OUT, &label.legs[1].disk);
+
+	(void)state;
+	reader_health_is(cluster, 1, "RR");
+	reader_health_is(cluster, 1, "AA");
+	pass_ms(cluster, 2000);
+	tables_wait(cluster, true);
+	command_begins(cluster, 1, &failure);
+	assert_true(status_on(cluster, 1).io_errors);
+	assert_contains(status_on(cluster, 1).trouble.text, "waits for all nodes");
+	assert_contains(status_on(cluster, 1).trouble.help, "dmesg");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -530,6 +548,7 @@ int main(void)
 	    cmocka_unit_test(wait_continues_when_the_new_table_of_a_conversion_resumes),
 	    cmocka_unit_test(stopped_node_retries_its_failed_writes_when_it_resumes),
 	    cmocka_unit_test(errors_from_before_a_stop_do_not_fail_a_rebuilt_leg),
+	    cmocka_unit_test(a_routine_leg_change_has_advice_while_errors_count),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -35,11 +35,12 @@ void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)
 	va_end(arguments);
 }
 
-/* A routine wait has no advice, but needs some once it holds up I/O. That for corosync and quorum is in the node's status. */
+/* A routine wait has no advice, but needs some once I/O waits or fails. That for corosync and quorum is in the node's status. */
 static bool lacks_advice(const struct host *host, const struct status_mirror *status,
 			 struct condition condition)
 {
-	return status->oldest_wait_ns >= IO_OUTAGE_NS && !condition_has_advice(condition) && host->quorate &&
+	return (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors) &&
+	       !condition_has_advice(condition) && host->quorate &&
 	       replica_is_member(&host->replica, host->config.node);
 }
 
