@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "daemon/core/managed/node/internal.h"
+#include "protocol/timeouts.h"
 #include "tests/scenarios/small_cluster.h"
 
 /* The mirror is active on nodes 1 and 2, and leg 1 is out. */
@@ -154,6 +155,21 @@ static void member_that_has_not_reported_may_need_the_disk(void **state)
 	expect_answer(*state, 1, -ENODEV, "the nodes have not replied in time");
 }
 
+static void check_outlasts_a_slow_search_for_an_earlier_one(void **state)
+{
+	struct small_cluster *cluster = *state;
+	const struct control_request check = check_command(cluster);
+
+	searches_wait(cluster, true);
+	command_begins(cluster, 1, &check);
+	command_begins(cluster, 2, &check);
+	for (unsigned search = 0; search < 2; search++) {
+		pass_ms(cluster, FIND_WAIT_S * 1000);
+		searches_end(cluster);
+	}
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -170,6 +186,7 @@ int main(void)
 	    TEST(check_survives_a_membership_change),
 	    TEST(node_of_an_older_release_is_not_waited_for),
 	    TEST(member_that_has_not_reported_may_need_the_disk),
+	    TEST(check_outlasts_a_slow_search_for_an_earlier_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -161,7 +161,8 @@ static void check_begin(struct visibility *visibility, const struct uuid *disk)
 {
 	visibility->request = host_random(visibility->context->host);
 	visibility->disk = *disk;
-	visibility->deadline_ns = visibility->context->host->now_ns + COMMAND_NS;
+	/* A node may first have to end its search for an earlier request. */
+	visibility->deadline_ns = visibility->context->host->now_ns + 2 * COMMAND_NS;
 }
 
 static bool command_begin(struct visibility *visibility, const struct uuid *disk, const char *warning,
