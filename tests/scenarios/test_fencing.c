@@ -389,6 +389,39 @@ static void a_false_verdict_during_a_disk_outage_raises_the_alarm(void **state)
 	cluster_free(cluster);
 }
 
+/* The release of node 2 has missed a disk. It begins to activate again, is cut off, and is fenced after its last heartbeat. */
+static void heartbeats_after_a_departure_do_not_refute_a_later_death(void **state)
+{
+	const struct control_request activation = command_for(CONTROL_ACTIVATE, MIRROR);
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+	uint8_t *header = metadata_on_disk(cluster, 0) + superblock_header_offset(2), in_use[BLOCK_BYTES];
+	struct record dead = {.type = RECORD_DEAD, .dead.node = 2};
+
+	(void)state;
+	activate(cluster, 2);
+	dead.dead.boot = header_on_disk(cluster, 0, 2).boot;
+	memcpy(in_use, header, sizeof(in_use));
+	deactivate(cluster, 3);
+	deactivate(cluster, 2);
+	memcpy(header, in_use, sizeof(in_use));
+	members_are(cluster, 3);
+	members_are(cluster, 7);
+	pass_ms(cluster, 15000);
+	command_is_sent(cluster, 2, &activation);
+	for (uint64_t writes = work_of(cluster).effects[EFFECT_WRITE];
+	     work_of(cluster).effects[EFFECT_WRITE] < writes + 1;)
+		assert_true(command_takes_step(cluster, 2));
+	members_are(cluster, 5);
+	pass_ms(cluster, 10000);
+	assert_memory_equal(header, in_use, sizeof(in_use));
+	node_kill_daemon(cluster, 2);
+	pass_ms(cluster, 5000);
+	node_sends(cluster, 3, &dead);
+	pass_ms(cluster, 5000);
+	assert_null(strstr(warnings_of(cluster, 1), "fencing has not worked"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -410,6 +443,7 @@ int main(void)
 	    cmocka_unit_test(survivors_take_turns_before_their_reports_arrive),
 	    cmocka_unit_test(an_idle_judge_tells_a_node_of_another_mode_at_once),
 	    cmocka_unit_test(a_false_verdict_during_a_disk_outage_raises_the_alarm),
+	    cmocka_unit_test(heartbeats_after_a_departure_do_not_refute_a_later_death),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

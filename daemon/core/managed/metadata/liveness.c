@@ -117,7 +117,7 @@ static void refute(const struct context *context, node_id_t node)
 			   "fencing has not worked: node %u was reported dead, but still writes", node);
 	host_refute(context->host, watch);
 	standing_note_death_checked(context, node, false);
-	slot_of(context, node)->proof_ns = 0;
+	slot_of(context, node)->proof_ns = slot_of(context, node)->refutable_ns = 0;
 	context_wake(context, context->host->now_ns + 1);
 }
 
@@ -189,6 +189,15 @@ static void judge_by_fencing(const struct context *context, node_id_t node)
 	liveness_keep_polling(context);
 }
 
+/* The only proof is that boot's report that it has left. It may activate again, and a heartbeat can precede its new header. */
+static bool has_only_left(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return standing_has_proof(context, node) && !peers_unreadable(context->peers, node) &&
+	       !host_hears_dead(context->host, node, header->machine, header->boot);
+}
+
 static void track_slot(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
@@ -199,12 +208,14 @@ static void track_slot(const struct context *context, node_id_t node)
 	if (slot->incarnation != header->life) {
 		slot->incarnation = header->life;
 		slot->found_ns = context->host->now_ns;
-		slot->outside_ns = slot->proof_ns = 0;
+		slot->outside_ns = slot->proof_ns = slot->refutable_ns = 0;
 	}
 	context_track_since(context, &slot->outside_ns,
 			    !replica_is_member(replica, node) || (boot != 0 && boot != header->boot));
 	context_track_since(context, &slot->proof_ns,
 			    standing_has_proof(context, node) || peers_is_recovered(context->peers, node));
+	context_track_since(context, &slot->refutable_ns,
+			    slot->outside_ns != 0 && slot->proof_ns != 0 && !has_only_left(context, node));
 	if (slot->proof_ns == 0 && boot == header->boot)
 		standing_note_death_checked(context, node, false);
 }
@@ -221,23 +232,13 @@ static void note_revival(const struct context *context, node_id_t node)
 	refute(context, node);
 }
 
-/* The only proof is that boot's report that it has left. It may activate again, and a heartbeat can precede its new header. */
-static bool has_only_left(const struct context *context, node_id_t node)
-{
-	const struct slot_header *header = peers_header(context->peers, node);
-
-	return standing_has_proof(context, node) && !peers_unreadable(context->peers, node) &&
-	       !host_hears_dead(context->host, node, header->machine, header->boot);
-}
-
 /* For each proof but a pending verdict of fencing, before and after it has counted. */
 static void judge_by_proof(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
 	bool is_dead = standing_is_proven_dead(context, node);
 
-	if (slot->outside_ns != 0 && !has_only_left(context, node) &&
-	    is_contradicted(context, node, MAX(slot->proof_ns, slot->outside_ns))) {
+	if (slot->refutable_ns != 0 && is_contradicted(context, node, slot->refutable_ns)) {
 		if (is_dead || peers_is_recovered(context->peers, node))
 			note_revival(context, node);
 		else

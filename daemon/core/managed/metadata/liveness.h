@@ -20,9 +20,10 @@
 /* About the incarnation in a slot header. A time of 0 means not now. */
 struct slot_watch {
 	uint64_t incarnation;
-	uint64_t found_ns;   /* when it was first read */
-	uint64_t outside_ns; /* since when its boot is known to be outside the group */
-	uint64_t proof_ns;   /* since when there is a proof of its death, or its slot is recovered */
+	uint64_t found_ns;     /* when it was first read */
+	uint64_t outside_ns;   /* since when its boot is known to be outside the group */
+	uint64_t proof_ns;     /* since when there is a proof of its death, or its slot is recovered */
+	uint64_t refutable_ns; /* since when both hold, unless it has only left */
 };
 
 struct liveness {
