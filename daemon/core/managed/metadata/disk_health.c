@@ -85,8 +85,20 @@ void disk_health_suspect_cache(struct disk_health *health, uint64_t now_ns)
 
 void disk_health_note_read(struct disk_health *health, uint64_t begun_ns)
 {
-	if (health->cache == CACHE_SUSPECT && begun_ns >= health->suspect_since_ns)
-		health->cache = CACHE_LOST;
+	if (health->cache != CACHE_SUSPECT || begun_ns < health->suspect_since_ns)
+		return;
+	health->cache = CACHE_LOST;
+	health->lost_until_ns = begun_ns + ERROR_KNOWN_NS;
+}
+
+bool disk_health_has_lost_cache_lately(const struct disk_health *health, uint64_t now_ns)
+{
+	return now_ns < health->lost_until_ns;
+}
+
+void disk_health_renew(struct disk_health *health)
+{
+	health->failed_until_ns = health->lost_until_ns = 0;
 }
 
 void disk_health_trust_cache(struct disk_health *health)

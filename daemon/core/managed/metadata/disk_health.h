@@ -33,6 +33,8 @@ struct disk_health {
 
 	enum disk_cache cache;
 	uint64_t suspect_since_ns;
+	uint64_t
+	    lost_until_ns; /* until then it is no better than a suspect disk, even if it is trusted again */
 
 	uint64_t conflict_since_ns, conflict_ns; /* the first and last of a series; 0: none */
 };
@@ -80,6 +82,10 @@ uint64_t disk_health_suspect_since_ns(const struct disk_health *health);
 void disk_health_suspect_cache(struct disk_health *health, uint64_t now_ns);
 void disk_health_note_read(struct disk_health *health, uint64_t begun_ns);
 void disk_health_trust_cache(struct disk_health *health);
+bool disk_health_has_lost_cache_lately(const struct disk_health *health, uint64_t now_ns);
+
+/* Its leg has changed, so nothing of its past counts. */
+void disk_health_renew(struct disk_health *health);
 
 /* --- reservation conflicts --- */
 

@@ -108,7 +108,7 @@ void disks_follow(const struct context *context, unsigned leg, const struct supe
 
 	disk->was_in_sync = is_member && context->superblock.legs[leg].state == LEG_GOOD;
 	disk->inherited = (struct device_number){0};
-	disk_health_forget_error(&disk->health);
+	disk_health_renew(&disk->health);
 	end_suspicions(context, next);
 	if (is_member)
 		disk->failure = NULL;
@@ -306,8 +306,11 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 		if (leg_set_has(others, other) && !has_sound_leg_besides(context, leg))
 			disks_take_back(context, other);
 	disks_fail(context, leg, what);
-	if (context->superblock.legs[leg].state == LEG_GOOD && (others & disks_working(context)) != 0)
-		disk_health_suspect_cache(health_of(context, leg), context->host->now_ns);
+	/* If all flushes of this node fail, it must not object to each leg in turn. */
+	for (unsigned other = 0; other < LEGS && context->superblock.legs[leg].state == LEG_GOOD; other++)
+		if (leg_set_has(others & disks_working(context), other) &&
+		    !disk_health_has_lost_cache_lately(health_of(context, other), context->host->now_ns))
+			disk_health_suspect_cache(health_of(context, leg), context->host->now_ns);
 }
 
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns)
