@@ -176,6 +176,12 @@ static uint64_t last_change_epoch(const struct superblock *superblock)
 	return epoch;
 }
 
+bool superblock_legs_changed_since(const struct superblock *superblock, uint64_t generation)
+{
+	return !generation_has_epoch(generation) ||
+	       last_change_epoch(superblock) > generation_epoch(generation);
+}
+
 /* `re-add` copies the legs of the source under the generation of the returning disk. */
 static bool is_of_returning_disk(const struct superblock *superblock)
 {

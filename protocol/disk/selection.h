@@ -45,6 +45,9 @@ bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
  */
 uint64_t superblock_returning_generation(const struct superblock *returning, const struct superblock *source);
 
+/* A leg may have got its state or its disk after that generation. */
+bool superblock_legs_changed_since(const struct superblock *superblock, uint64_t generation);
+
 /* The source has been in sync since before that leg failed, so its heartbeats have the last receipts for the failed disk. */
 bool superblock_source_saw_failure(const struct superblock *source, unsigned leg);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the status shows while an activation waits. */
-#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 
 static void assert_status(struct small_cluster *cluster, node_id_t node, const char *state,
 			  const char *reason, const char *words)
@@ -88,6 +88,27 @@ static void a_mirror_is_joining_until_its_devices_exist(void **state)
 	cluster_free(cluster);
 }
 
+static void the_first_search_for_a_leg_that_has_just_joined_is_no_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	headers_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	leg_fails(cluster, 1, 2, true);
+	searches_wait(cluster, true);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 3000);
+	assert_status(cluster, 2, "joining", "joining", "checking its disks again");
+	searches_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(status_on(cluster, 2).state, MIRROR_DEGRADED);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -96,6 +117,7 @@ int main(void)
 	    cmocka_unit_test(the_watch_after_a_crash_is_no_failure),
 	    cmocka_unit_test(a_routine_wait_that_lasts_is_a_failure),
 	    cmocka_unit_test(the_wait_for_quorum_ends_with_quorum),
+	    cmocka_unit_test(the_first_search_for_a_leg_that_has_just_joined_is_no_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

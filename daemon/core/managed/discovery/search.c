@@ -195,10 +195,14 @@ bool search_rescan_is_pending(const struct context *context)
 	return context->search->rescan;
 }
 
+bool search_is_first(const struct context *context, unsigned leg)
+{
+	return disks_get(context, leg)->handle == 0 && context->search->pause_ns == 0;
+}
+
 bool search_is_pending(const struct context *context, unsigned leg)
 {
-	return context->search->running ||
-	       (disks_get(context, leg)->handle == 0 && context->search->pause_ns == 0);
+	return context->search->running || search_is_first(context, leg);
 }
 
 /* --- at activation --- */

@@ -26,6 +26,7 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/mirror/requests.h"
 #include "daemon/core/timers.h"
+#include "protocol/disk/selection.h"
 
 /* --- commands --- */
 
@@ -213,6 +214,8 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 		return lifecycle_wait(mirror, CONDITION(WAIT_RECORD));
 	if (disks_is_rejected(context, leg))
 		return wait_for_rejected_disk(mirror, leg);
+	if (search_is_first(context, leg))
+		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
 	return lifecycle_wait(mirror, CONDITION(WAIT_FAILING_DISK, .leg = leg,
 						.advice = missing_disk_advice(context)));
 }
@@ -346,8 +349,11 @@ static bool become_active(struct mirror *mirror)
 		slot_drop_beyond(context->slot, context_regions(context));
 		return lifecycle_move_with(mirror, PHASE_ACTIVE, INCARNATION_VOTING);
 	}
+	lifecycle->slot_version = superblock_legs_changed_since(&context->superblock,
+								lifecycle->slot_generation)
+				      ? slot_rewrite(context->slot, context_regions(context))
+				      : slot_hurry(context->slot);
 	lifecycle->slot_generation = context->superblock.generation;
-	lifecycle->slot_version = slot_rewrite(context->slot, context_regions(context));
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
 
