@@ -368,6 +368,26 @@ static void is_refused_if_an_absent_node_has_activated_while_it_waited(void **st
 	absent_node_activates(true);
 }
 
+/* Node 1 has lost both disks, and keeps trying them while it is alone. */
+static void is_not_refused_for_a_node_without_disks(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	leg_fails(cluster, 1, 1, true);
+	pass_ms(cluster, 20000);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 60000);
+	assert_false(command_is_answered(cluster, 2));
+	node_is_dead(cluster, 3);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -387,6 +407,7 @@ int main(void)
 	    cmocka_unit_test(is_refused_if_quorum_was_lost_before_its_ballot),
 	    cmocka_unit_test(nodes_whose_commands_were_interrupted_do_not_wait_for_each_other),
 	    cmocka_unit_test(is_refused_if_an_absent_node_has_activated_while_it_waited),
+	    cmocka_unit_test(is_not_refused_for_a_node_without_disks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -176,12 +176,14 @@ static void top_device_is_not_reloaded_while_failed_writes_are_held(void **state
 	begin_replacement(cluster, 1);
 	pass_ms(cluster, 900);
 	assert_int_equal(label_on_disk(cluster, 0).proposal.state, LEG_GOOD);
+	writes_wait_from_superblock(cluster, 1); /* of the abort */
 	health_is(cluster, 1, "DA");
 	stuck_helper_ends(cluster, 1, -EINTR);
 	restack_is_stuck(cluster, false);
 	before = table_changes(cluster);
 	pass_ms(cluster, 5000);
 	assert_int_equal(table_changes(cluster), before);
+	writes_wait(cluster, false);
 	pass_ms(cluster, 60000);
 	assert_both_legs_in_sync(cluster);
 	cluster_free(cluster);

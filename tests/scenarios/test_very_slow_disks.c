@@ -659,6 +659,53 @@ static void a_slow_search_does_not_revive_a_dead_node(void **state)
 	cluster_free(cluster);
 }
 
+/* The time between two settings suffices to read the disk again, but not to write the whole slot too. */
+static void an_activation_overtakes_ballots_that_change_no_leg(void **state)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(2), .request_ms = 4000};
+
+	(void)state;
+	leg_takes_ms(trial->cluster, trial->slow, 3, trial->request_ms);
+	command_begins(trial->cluster, 3, &ACTIVATION);
+	for (unsigned round = 1; !command_is_answered(trial->cluster, 3); round++) {
+		assert_in_range(round, 1, 20);
+		set_setting(trial->cluster, SETTING_RE_ADD_AFTER, round);
+		pass_ms(trial->cluster, 5 * trial->request_ms / 2);
+	}
+	await_success(trial, 3, 0);
+	cluster_free(trial->cluster);
+}
+
+/* That node cannot vote, and the writes of the others wait. */
+static void the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync(void **state)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
+						    .other = 1,
+						    .request_ms = 100};
+	uint64_t generation;
+
+	(void)state;
+	fail_leg(trial->cluster, trial->other);
+	writes_byte(trial->cluster, 3, REGION, 0x5a);
+	node_crashes(trial->cluster, 3);
+	pass_ms(trial->cluster, 10000);
+	copies_wait(trial->cluster, true);
+	completes(trial, 1, change_of(trial->cluster, trial->other, LEG_BUILDING));
+	tables_of_node_wait(trial->cluster, 2);
+	copies_wait(trial->cluster, false);
+	for (unsigned i = 0; !newest_label(trial->cluster).proposal.wanted; i++)
+		tick(trial, i, 100, "the proposal");
+	generation = newest_label(trial->cluster).generation;
+	command_begins(trial->cluster, 3, &ACTIVATION);
+	for (unsigned i = 0;
+	     generation_epoch(newest_label(trial->cluster).generation) == generation_epoch(generation); i++)
+		tick(trial, i, 30, "the abort");
+	assert_int_equal(newest_label(trial->cluster).legs[trial->other].state, LEG_BUILDING);
+	tables_wait(trial->cluster, false);
+	comes_to_rest(trial, BOTH_LEGS, 3);
+	cluster_free(trial->cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -693,6 +740,8 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_is_not_expelled_while_it_reads_its_slot),
 	    cmocka_unit_test(two_nodes_do_not_keep_a_marked_region_locked),
 	    cmocka_unit_test(a_slow_search_does_not_revive_a_dead_node),
+	    cmocka_unit_test(an_activation_overtakes_ballots_that_change_no_leg),
+	    cmocka_unit_test(the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -104,8 +104,8 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	if (!context_participates(context) &&
 	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
-	/* A node that is alone tries its disks even after an error. */
-	if (!nodes_others_are_present(context))
+	/* A node that is alone tries its disks even after an error. One that joins would take that offer for a working disk. */
+	if ((nodes_announced(context) & nodes_others(context)) == 0)
 		return may_lead(leader);
 	return may_lead(leader) && !needed_legs_hang(context) && !disks_lack_reconnecting_source(context) &&
 	       (ballot_is_possible(leader->ballot, in_sync) ||
@@ -529,7 +529,9 @@ static bool collect(struct leader *leader)
 	missing = rules_missing_voter(context);
 	if (missing == NODE_NONE)
 		return decide(leader);
-	if (standing_is(context, missing, STANDING_FINISHED))
+	/* Such nodes cannot vote soon, and all writes wait. */
+	if (standing_is(context, missing, STANDING_FINISHED) ||
+	    (change->state == LEG_GOOD && rules_have_resync_bits(context, rules_missing_voters(context))))
 		return abort_proposal(leader, missing);
 	if (!proposal_has_timed_out(context) &&
 	    !progress_has_timed_out(context, change_first_round_ns(context), LEG_CHANGE_NS))

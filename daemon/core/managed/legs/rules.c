@@ -188,15 +188,20 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context)
 	return NULL;
 }
 
-bool rules_resync_is_pending(const struct context *context)
+bool rules_have_resync_bits(const struct context *context, node_set_t nodes)
 {
-	NODE_FOREACH (node, nodes_using(context)) {
+	NODE_FOREACH (node, nodes & nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
 		if (!region_set_is_empty(&report->resync_bits))
 			return true;
 	}
-	return !region_set_is_empty(slot_resync_bits(context->slot));
+	return node_set_has(nodes, context->node) && !region_set_is_empty(slot_resync_bits(context->slot));
+}
+
+bool rules_resync_is_pending(const struct context *context)
+{
+	return rules_have_resync_bits(context, ALL_NODES);
 }
 
 bool rules_has_voted(const struct context *context, node_id_t node)

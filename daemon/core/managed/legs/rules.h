@@ -60,6 +60,7 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context);
 
 /* This node or another member has regions in its resync bitmap. */
 bool rules_resync_is_pending(const struct context *context);
+bool rules_have_resync_bits(const struct context *context, node_set_t nodes);
 
 /* The node's slot header has a vote for the current proposal. */
 bool rules_has_voted(const struct context *context, node_id_t node);
