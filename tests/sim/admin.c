@@ -232,9 +232,8 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror, const st
 	if (known->upkeep.failed_by_error && known->upkeep.settings.values[SETTING_SPARE_AFTER] != 0 &&
 	    (sim->settling || !sim_chance(sim, 30)))
 		return;
-	/* If a leg change takes seconds, two administrators would keep replacing the disk that the other has just brought in. */
-	if (sim->settling && slow_legs_lag_ns(sim, mirror, sim->now_ns) > 100 * MS &&
-	    tool_runs_anywhere(sim, mirror))
+	/* Two administrators could keep replacing the disk that the other has just brought in. */
+	if (sim->settling && tool_runs_anywhere(sim, mirror))
 		return;
 	for (unsigned leg = 0; leg < known->leg_count; leg++) {
 		if (known->legs[leg].state != LEG_OUT ||

@@ -54,6 +54,7 @@ static void run_in_copy(struct advice *advice, void (*action)(struct advice *))
 	if (pid == 0) {
 		sim->is_trial = true;
 		sim->options.faults = 0;
+		fault_disarm(sim);
 		sim->hold_from_ns = sim->now_ns;
 		sim->hold_until_ns = sim->now_ns + 10 * ANSWER_NS;
 		sim->failure = &failure;

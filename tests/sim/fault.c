@@ -563,8 +563,9 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 
 	if (sim->settling || sim->is_trial || sim_is_holding(sim))
 		return delay_ns;
-	delay_ns += take_ns(&node->slow_metadata_ns) +
-		    (is_superblock ? take_ns(&node->slow_superblock_ns) : 0);
+	if (model_admits_stray_delay(sim))
+		delay_ns += take_ns(&node->slow_metadata_ns) +
+			    (is_superblock ? take_ns(&node->slow_superblock_ns) : 0);
 	if (!is_target(sim, disk, is_superblock))
 		return delay_ns;
 	kind = choose_kind(sim, aimed_kinds(sim));
@@ -730,6 +731,14 @@ bool fault_hides_disk(const struct sim_disk *disk, unsigned node)
 	return disk->has_bad_block && disk->sightings[node] == SEEN_IN_PART && may_hide_version_1(disk);
 }
 
+void fault_disarm(struct sim *sim)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++) {
+		sim->nodes[node].kill_after = 0;
+		sim->nodes[node].kill_at_io = sim->nodes[node].die_at_write = false;
+	}
+}
+
 /* What is planned to come back still does, at its time. */
 void fault_end(struct sim *sim)
 {
@@ -737,10 +746,7 @@ void fault_end(struct sim *sim)
 	sim->settling = true;
 	if (sim->settle_until_ns < sim->now_ns + SETTLE_NS)
 		sim->settle_until_ns = sim->now_ns + SETTLE_NS;
-	for (unsigned node = 1; node <= sim->node_count; node++) {
-		sim->nodes[node].kill_after = 0;
-		sim->nodes[node].kill_at_io = sim->nodes[node].die_at_write = false;
-	}
+	fault_disarm(sim);
 	fault_split(sim, 0);
 	/* What a leg alone has, and cannot read, nobody could ever copy. */
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {

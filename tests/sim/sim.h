@@ -1036,6 +1036,7 @@ uint64_t fault_aim(struct sim *sim, unsigned node, const struct sim_disk *disk, 
 void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror); /* a helper begins to change it */
 void fault_begin_hold(struct sim *sim); /* some legs fail for some nodes, and a daemon may die */
 void fault_end(struct sim *sim);
+void fault_disarm(struct sim *sim); /* the deaths that wait for a node's next I/O */
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);
 int fault_parse_names(const char *list, const char *const *kinds, unsigned count, uint32_t *ret_mask);

@@ -7,7 +7,9 @@
 /* In sequence: for the marks and writes that are queued before a write, and for its own. */
 #define WAIT_REQUESTS 16
 /* In sequence: for the rest of one leg change, another one, and the write that waits. */
-#define RESUME_REQUESTS 80
+#define RESUME_REQUESTS 78
+/* These read the disks of all mirrors: one for a restarted daemon, and one before a leg is failed. */
+#define RESUME_SEARCHES 2
 
 static bool is_enabled(const struct sim *sim)
 {
@@ -93,7 +95,8 @@ uint64_t slow_legs_wait_ns(const struct sim *sim, const struct user_bio *bio)
 
 uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio)
 {
-	return RESUME_REQUESTS * slow_legs_lag_ns(sim, bio->mirror, bio->begun_ns);
+	return RESUME_REQUESTS * slow_legs_lag_ns(sim, bio->mirror, bio->begun_ns) +
+	       slow_legs_time_ns(sim, RESUME_SEARCHES);
 }
 
 uint64_t slow_legs_time_ns(const struct sim *sim, unsigned requests)
