@@ -74,15 +74,11 @@ static void update_checkpoints(struct io_queue_wait *queue, uint64_t now_ns,
 		add_checkpoint(queue, now_ns, now);
 }
 
-static uint64_t explained_ns(const struct io_queue_wait *queue, const struct io_queue_counters *now)
-{
-	return (uint32_t)(now->total_ms - queue->last.total_ms) * NS_PER_MS * COMPLETED_WEIGHT;
-}
-
 static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 			       const struct io_queue_counters *now)
 {
-	uint64_t completed_ns = explained_ns(queue, now);
+	uint64_t completed_ns = (uint32_t)(now->total_ms - queue->last.total_ms) * NS_PER_MS *
+				COMPLETED_WEIGHT;
 	/* Nothing is known about a long gap between two samples. */
 	uint64_t busy_ns = queue->unexplained_ns + (elapsed_ns < POLL_WATCH_NS ? elapsed_ns : POLL_WATCH_NS);
 
@@ -104,11 +100,11 @@ static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t 
 }
 
 /* No completion accounts for an inherited wait. Once as many requests have completed as inherited it, it must not prolong the alarm. */
-static void end_inheritance(struct io_queue_wait *queue, uint64_t now_ns, const struct io_queue_counters *now)
+static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
+			    const struct io_queue_counters *now)
 {
 	uint32_t passed = now->requests - queue->inherited.requests;
-	uint64_t since_ns = queue->inherited.at_ns + explained_ns(queue, now);
-	uint64_t kept_ns = IO_OUTAGE_NS + (now_ns > since_ns ? now_ns - since_ns : 0);
+	uint64_t kept_ns = IO_OUTAGE_NS + (previous_ns - queue->inherited.at_ns);
 
 	if (queue->inherited.in_flight == 0 || passed < queue->inherited.in_flight || passed < now->in_flight)
 		return;
@@ -150,9 +146,9 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 		} else if (blocked || wait->blocked || wait->requeued) {
 			carry_over(queue, since_ns, now_ns, now);
 		} else {
+			end_inheritance(queue, wait->sampled_ns, now);
 			update_checkpoints(queue, now_ns, now);
 			update_unexplained(queue, now_ns - wait->sampled_ns, now);
-			end_inheritance(queue, now_ns, now);
 		}
 		end_backlog(queue, wait->sampled_ns, now);
 		queue->last = *now;

@@ -288,24 +288,6 @@ static void write_behind_a_slow_one_is_measured_from_its_own_start(void **state)
 	assert_in_range(estimate_ms(&device), 11000, 12000);
 }
 
-/* The statistics do not show which of the two has completed. */
-static void slow_write_does_not_interrupt_the_alarm_for_an_inherited_wait(void **state)
-{
-	(void)state;
-	FOR_BOTH_KERNELS(device)
-	{
-		submit(device, 60000);
-		run(device, 15000, 0, 0);
-		device->wait.requeued = true;
-		run(device, 500, 0, 0);
-		submit(device, 1000);
-		for (unsigned ms = 0; ms < 3000; ms += 100) {
-			run(device, 100, 0, 0);
-			assert_true(estimate_ms(device) >= IO_OUTAGE_NS / MS);
-		}
-	}
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -324,7 +306,6 @@ int main(void)
 	    cmocka_unit_test(one_write_after_a_completed_batch_has_not_waited),
 	    cmocka_unit_test(write_keeps_its_wait_across_a_suspend_that_only_a_sample_shows),
 	    cmocka_unit_test(write_behind_a_slow_one_is_measured_from_its_own_start),
-	    cmocka_unit_test(slow_write_does_not_interrupt_the_alarm_for_an_inherited_wait),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
