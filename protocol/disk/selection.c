@@ -178,8 +178,8 @@ static uint64_t last_change_epoch(const struct superblock *superblock)
 
 bool superblock_legs_changed_since(const struct superblock *superblock, uint64_t generation)
 {
-	return !generation_has_epoch(generation) ||
-	       last_change_epoch(superblock) > generation_epoch(generation);
+	return generation_has_epoch(generation) ? last_change_epoch(superblock) > generation_epoch(generation)
+						: generation_decided(superblock->generation) != generation;
 }
 
 /* `re-add` copies the legs of the source under the generation of the returning disk. */

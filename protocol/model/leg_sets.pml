@@ -535,7 +535,10 @@ inline follow(l)
 		UP(l) && phase[n] != IDLE && phase[n] != FORCING && HAS(S | B, l) && HAS_NEWER(l) ->
 		printf("node %d reads epoch %d from leg %d\n", n, EPOCH(NEWEST(l)), l);
 		phase[n] = (phase[n] == RESTARTED && !STAYS_IN_DOUBT -> ACTIVE : phase[n]);
-		enter_epoch(NEWEST(l))
+		/* An activation does not read the legs again for an epoch that at most removes some. */
+		w = (phase[n] == ENTERING && EPOCH(NEWEST(l)) == EPOCH(config[n]) + 1 && !(SYNC(NEWEST(l)) & ~S) &&
+		     !(BUILD(NEWEST(l)) & ~B) -> unread[n] : ALL);
+		enter_epoch(NEWEST(l)); unread[n] = unread[n] & w
 	}
 }
 

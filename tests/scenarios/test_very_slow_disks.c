@@ -659,7 +659,7 @@ static void a_slow_search_does_not_revive_a_dead_node(void **state)
 	cluster_free(cluster);
 }
 
-/* The time between two settings suffices to read the disk again, but not to write the whole slot too. */
+/* The settings follow each other faster than node 3 can read the disk. */
 static void an_activation_overtakes_ballots_that_change_no_leg(void **state)
 {
 	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(2), .request_ms = 4000};
@@ -668,9 +668,9 @@ static void an_activation_overtakes_ballots_that_change_no_leg(void **state)
 	leg_takes_ms(trial->cluster, trial->slow, 3, trial->request_ms);
 	command_begins(trial->cluster, 3, &ACTIVATION);
 	for (unsigned round = 1; !command_is_answered(trial->cluster, 3); round++) {
-		assert_in_range(round, 1, 20);
+		assert_in_range(round, 1, 30);
 		set_setting(trial->cluster, SETTING_RE_ADD_AFTER, round);
-		pass_ms(trial->cluster, 5 * trial->request_ms / 2);
+		pass_ms(trial->cluster, trial->request_ms);
 	}
 	await_success(trial, 3, 0);
 	cluster_free(trial->cluster);

@@ -343,17 +343,14 @@ static bool become_active(struct mirror *mirror)
 	if (wait_if_outsider(mirror))
 		return context_phase(context) != PHASE_SURVEYING;
 	if (context->incarnation == INCARNATION_CONTINUED ||
-	    context_shares_epoch(context, lifecycle->slot_generation)) {
+	    !superblock_legs_changed_since(&context->superblock, lifecycle->slot_generation)) {
 		check_survey(mirror);
 		(void)snprintf(lifecycle->loss, sizeof(lifecycle->loss), "%s", degraded_loss_text(context));
 		slot_drop_beyond(context->slot, context_regions(context));
 		return lifecycle_move_with(mirror, PHASE_ACTIVE, INCARNATION_VOTING);
 	}
-	lifecycle->slot_version = superblock_legs_changed_since(&context->superblock,
-								lifecycle->slot_generation)
-				      ? slot_rewrite(context->slot, context_regions(context))
-				      : slot_hurry(context->slot);
 	lifecycle->slot_generation = context->superblock.generation;
+	lifecycle->slot_version = slot_rewrite(context->slot, context_regions(context));
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
 
