@@ -204,7 +204,7 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 	return true;
 }
 
-/* The proposal of another ballot is open. It is run again if this node can; otherwise, or if it is a move, it is aborted or replaced. */
+/* The proposal of another ballot is open. It is run again if it can succeed, and is no move. Otherwise it is aborted or replaced. */
 static bool take_over(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -216,7 +216,7 @@ static bool take_over(struct leader *leader)
 		return context_is_due(context, leader->outbid_ns) && propose(leader, &objection);
 	if (open->moves_source && !context_participates(context))
 		return false;
-	if (!open->moves_source &&
+	if (!open->moves_source && !(open->state == LEG_GOOD && rules_resync_is_pending(context)) &&
 	    ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
 		return (context_participates(context) || leg_change_is_failure(open)) &&
 		       propose(leader, open);
