@@ -189,7 +189,14 @@ static node_mask_t nodes_with_devices(const struct advice *advice)
 	return nodes;
 }
 
-/* Advice about a disk need not foresee another machine's slot, or the end of a slow activation on another node. */
+static node_mask_t nodes_that_run(const struct sim *sim, node_mask_t nodes)
+{
+	MASK_FOREACH (node, nodes)
+		nodes &= sim->nodes[node].core != NULL ? EVERY_NODE : ~mask_of(node);
+	return nodes;
+}
+
+/* Advice about a disk need not foresee another machine's slot, the end of a slow activation, or a writer beyond a partition. */
 static void give_activation(const struct advice *advice, bool degraded)
 {
 	struct sim *sim = advice->sim;
@@ -202,6 +209,9 @@ static void give_activation(const struct advice *advice, bool degraded)
 	if (refusal == NULL || writers_has_stranger(sim, advice->node, NODE_NONE))
 		return;
 	if ((nodes_with_devices(advice) & ~active) != 0 && strstr(refusal, "records have changed") != NULL)
+		return;
+	if (strstr(refusal, "a node outside the group used") != NULL &&
+	    (nodes_that_run(sim, active) & ~sim->nodes[advice->node].group) != 0)
 		return;
 	if (!sim->has_spares || admin_advised_death(refusal) == NODE_NONE) {
 		complain(advice, "is refused", refusal);

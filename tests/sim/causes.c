@@ -241,6 +241,8 @@ void causes_judge(struct sim *sim, unsigned mirror)
 {
 	const struct superblock *label = truth_label(sim, mirror);
 	struct mirror_causes *causes = &sim->mirrors[mirror].causes;
+	uint64_t epoch = generation_epoch(label->generation);
+	bool is_forced = epoch > generation_epoch(causes->generation) + DEGRADED_EPOCHS / 2;
 
 	if (label->generation <= causes->generation)
 		return;
@@ -251,6 +253,10 @@ void causes_judge(struct sim *sim, unsigned mirror)
 		struct sim_disk *disk = &sim->disks[i];
 		bool is_member = truth_state_of(label, disk) != LEG_OUT;
 
+		if (is_member && !disk->causes.was_member)
+			disk->causes.joined_epoch = epoch;
+		/* A forced ballot has not failed a disk whose joining only the disks that it gives up have recorded. */
+		disk->causes.was_member &= !is_forced || epoch - DEGRADED_EPOCHS >= disk->causes.joined_epoch;
 		if (disk->causes.was_member && !is_member && !causes_may_fail_leg(disk) && !disk->may_leave &&
 		    !excuse_mistake(sim))
 			sim_fail(sim, 15, "%s: disk %u is failed without an error or a command", label->name,

@@ -469,8 +469,10 @@ static void check_waits(struct sim *sim, unsigned mirror)
 {
 	struct truth truth = truth_of(sim, mirror);
 
-	/* Guarantee 9 applies instead. */
-	if (truth.label->proposal.wanted)
+	/* Guarantee 9 applies instead. Voters wait for the next epoch, even if an abort has overwritten the proposal. */
+	if (truth.label->proposal.wanted ||
+	    (truth.mirror->proposed != 0 &&
+	     generation_decided(truth.mirror->proposed) == generation_decided(truth.label->generation)))
 		truth.mirror->fault_ns = sim->now_ns;
 	for (unsigned number = 1; number <= sim->node_count; number++)
 		for (unsigned i = 0; i < SIM_BIOS; i++) {

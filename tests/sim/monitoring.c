@@ -402,6 +402,8 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 			 const struct kernel_output *out)
 {
 	struct sim_device *device = &node->devices[ended->mirror];
+	/* Hazard K20: of the wait before a resume, only 10 s are left to discount from. */
+	uint64_t since_ns = later(watching_since_ns(node), sim_before(device->suspend_ns, IO_OUTAGE_NS));
 
 	if (device->kept_ns[direction_of(ended)] != 0 && ended->earliest_ns >= ended->begun_ns)
 		device->kept_ns[direction_of(ended)] += sim->now_ns - ended->begun_ns;
@@ -409,6 +411,6 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 		note_error(sim, node, ended, out);
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
 		if (bio->id && bio->mirror == ended->mirror && direction_of(bio) == direction_of(ended))
-			bio->visible_ns = discount_wait(later(bio->visible_ns, watching_since_ns(node)),
-							sim->now_ns, sim->now_ns - ended->begun_ns);
+			bio->visible_ns = discount_wait(later(bio->visible_ns, since_ns), sim->now_ns,
+							sim->now_ns - ended->begun_ns);
 }

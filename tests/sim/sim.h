@@ -140,6 +140,7 @@ struct disk_causes {
 	uint64_t settled_ns[SIM_NODES + 1];   /* when the node last left `blamed_by` */
 	bool is_accused;		      /* there is a cause to fail its leg */
 	bool was_member;
+	uint64_t joined_epoch;
 };
 
 struct mirror_causes {
@@ -348,6 +349,7 @@ struct sim_mirror {
 	uint64_t copied_ns;  /* when a copy last succeeded */
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
+	uint64_t proposed;   /* the highest generation that has proposed a leg change */
 	uint64_t fault_ns;   /* when a disk was not well, or a leg change was under way */
 };
 

@@ -111,7 +111,8 @@ static bool is_suspended(const struct sim_node *node, int device)
 {
 	struct kernel_device info;
 
-	return device < 0 || kernel_device_info(node->kernel, (unsigned)device, &info) != 0 || info.suspended;
+	return device < 0 || kernel_device_info(node->kernel, (unsigned)device, &info) != 0 || !info.live ||
+	       info.suspended;
 }
 
 /* Users seldom read the one block that matters, so all that they could read are judged. */

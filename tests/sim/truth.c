@@ -362,7 +362,8 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 	}
 	/* While the command waited, the failed disk came back and the good one left. Guarantee 3 excludes what is discarded then. */
 	disk = disk_of_leg(sim, mirror, &written, written.self);
-	if (disk != NULL && (lost_disks & disk_bit(disk)) != 0)
+	if (disk != NULL && (lost_disks & disk_bit(disk)) != 0 &&
+	    leg_set_has(superblock_kept(&written, &written.proposal), written.self))
 		excuse_rest_of_run(sim, EXCUSE_END_DEGRADED);
 }
 
@@ -376,6 +377,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	    !generation_has_epoch(written.generation))
 		return;
 	slow_legs_write_lands(sim, mirror, &written);
+	if (written.proposal.wanted && written.generation > sim->mirrors[mirror].proposed)
+		sim->mirrors[mirror].proposed = written.generation;
 	if (generation_epoch(written.generation) <= 1)
 		return;
 	uint64_t epoch = generation_epoch(written.generation);
