@@ -102,7 +102,6 @@ static bool is_stated(enum excuse which, enum fault_scope scope)
 	case EXCUSE_SILENT_UNREADABLE:
 	case EXCUSE_SILENT_COPIED:
 	case EXCUSE_SILENT_MASKED:
-	case EXCUSE_LATE_WRITE:
 	case EXCUSE_DIFFERENCE_BAD_DISK:
 	case EXCUSE_DIFFERENCE_LEG_LOST:
 	case EXCUSE_DIFFERENCE_HIDDEN_TIE:
