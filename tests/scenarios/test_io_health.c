@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The status of a managed mirror whose I/O waits or fails, whose disk is rejected, or whose legs differ. */
+#include <errno.h>
 #include <string.h>
 
 #include "daemon/core/managed/status.h"
@@ -519,6 +520,27 @@ static void a_routine_leg_change_has_advice_while_errors_count(void **state)
 	cluster_free(cluster);
 }
 
+/* The write that has kept the top device from draining completes, and the reads that the suspend has deferred hang. */
+static void wait_continues_after_a_suspend_that_was_given_up(void **state)
+{
+	const struct io_sample draining = {.mirror.queues[IO_WRITES].in_flight = 1};
+	const struct io_sample released = {
+	    .mirror.queues = {[IO_READS].in_flight = 1, [IO_WRITES] = {0, 1, 8000}}};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	copies_wait(cluster, true);
+	restack_is_stuck(cluster, true);
+	begin_replacement(cluster, 1);
+	sample_for(cluster, &draining, 8000);
+	assert_int_not_equal(last_plan_of(cluster, 1).restack_s, 0);
+	stuck_helper_ends(cluster, 1, -EINTR);
+	sample_for(cluster, &released, 3000);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -549,6 +571,7 @@ int main(void)
 	    cmocka_unit_test(stopped_node_retries_its_failed_writes_when_it_resumes),
 	    cmocka_unit_test(errors_from_before_a_stop_do_not_fail_a_rebuilt_leg),
 	    cmocka_unit_test(a_routine_leg_change_has_advice_while_errors_count),
+	    cmocka_unit_test(wait_continues_after_a_suspend_that_was_given_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

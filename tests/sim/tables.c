@@ -536,6 +536,8 @@ static void helper_end(const struct work *work, int error)
 	device->helpers = helper->next;
 	if (error == 0)
 		note_unread_legs(device, helper);
+	else if (helper->plan.restack_s > 0)
+		device->suspend_ns = work->sim->now_ns;
 	device->is_held = helper->plan.suspended && error == 0;
 	if (!helper->plan.suspended && helper->route == NULL && error == 0)
 		move_pause_resumed(work->sim, work->node->id, work->mirror);

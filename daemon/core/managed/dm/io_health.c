@@ -52,8 +52,12 @@ void io_health_note_requeue(struct io_health *health, bool is_ending)
 	health->suspending = is_ending;
 }
 
-void io_health_plan_ended(struct io_health *health)
+/* A suspend of NAME that has not drained it releases the I/O that it has deferred, which the statistics count as new. */
+void io_health_plan_ends(struct io_health *health, int error)
 {
+	const struct table_plan *plan = devices_applying(health->devices);
+
+	health->mirror.requeued |= error != 0 && plan != NULL && plan->restack_s > 0;
 	health->suspending = false;
 }
 

@@ -19,7 +19,7 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 
 /* The kernel suspends or resumes a table, or repeats RESUME in a reconnect. `is_ending`: this daemon is suspending it. */
 void io_health_note_requeue(struct io_health *health, bool is_ending);
-void io_health_plan_ended(struct io_health *health);
+void io_health_plan_ends(struct io_health *health, int error);
 
 /* The last sample showed the mirror's device as suspended. */
 bool io_health_is_suspended(const struct io_health *health);

@@ -560,8 +560,8 @@ void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 		shortcut_helper_ended(&mirror->shortcut, event);
 		return;
 	}
+	io_health_plan_ends(&mirror->io_health, event->tables.error);
 	devices_applied(&mirror->devices, event);
-	io_health_plan_ended(&mirror->io_health);
 }
 
 void mirror_distrust_tables(struct mirror *mirror, struct distrust distrust)
