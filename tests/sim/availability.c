@@ -228,6 +228,7 @@ static bool epoch_is_out_of_reach(struct sim *sim, unsigned node, unsigned mirro
 	return is_announced;
 }
 
+/* Or it waits for its first resume. */
 static bool has_stopped(const struct sim_node *node, unsigned mirror)
 {
 	const struct sim_device *device = &node->devices[mirror];
@@ -235,7 +236,8 @@ static bool has_stopped(const struct sim_node *node, unsigned mirror)
 	struct kernel_device info;
 
 	return writer >= 0 && kernel_device_info(node->kernel, (unsigned)writer, &info) == 0 &&
-	       info.suspended && (device->helpers == NULL || !device->helpers->reloads);
+	       (info.resuming ? device->helpers != NULL && !device->helpers->plan.replace
+			      : info.suspended && (device->helpers == NULL || !device->helpers->reloads));
 }
 
 /* A node suspends a leg before it votes against it, and the mirror or all legs when it stops. So a leg that runs has every write. */
@@ -298,10 +300,25 @@ static bool has_unclaimed_header(struct sim *sim, unsigned node, unsigned mirror
 	return false;
 }
 
+/* That boot has refuted a verdict, so no further one counts (protocol/FENCING, rule 7). A later boot is a proof only in the group. */
+static bool has_misjudged_boot(struct sim *sim, unsigned node, unsigned mirror)
+{
+	for (leg_set_t legs = reached_complete_legs(sim, node, mirror); legs != 0; legs &= legs - 1)
+		for (const struct sim_node *other = &sim->nodes[1]; other <= &sim->nodes[sim->node_count];
+		     other++)
+			if (other->misjudged_boot != 0 &&
+			    (sim->nodes[node].group & mask_of(other->id)) == 0 &&
+			    disk_header(truth_disk(sim, mirror, leg_set_first(legs)), other->node_id)->boot ==
+				other->misjudged_boot)
+				return true;
+	return false;
+}
+
 static bool waits_for_fencing_by_hand(struct sim *sim, unsigned node, unsigned mirror)
 {
 	return (!sim->fencing && mask_count(sim->nodes[node].group) < machines_listed_count(sim, node)) ||
-	       writers_has_orphan(sim, node, mirror) || has_unclaimed_header(sim, node, mirror);
+	       writers_has_orphan(sim, node, mirror) || has_unclaimed_header(sim, node, mirror) ||
+	       has_misjudged_boot(sim, node, mirror);
 }
 
 static bool names_command(const struct status_mirror *status)

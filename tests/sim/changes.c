@@ -184,8 +184,10 @@ static bool cut_off(struct sim *sim)
 
 static bool reconnect(struct sim *sim)
 {
-	if (!sim->changes.is_orderly)
+	if (!sim->changes.is_orderly) {
+		subject(sim)->misjudged_boot = subject(sim)->boot;
 		host_die(sim, sim->changes.subject);
+	}
 	machines_reconnect(sim, sim->changes.subject);
 	return true;
 }

@@ -481,6 +481,12 @@ static leg_set_t lost_legs(const struct place *before, const struct place *after
 	return legs;
 }
 
+static bool is_forced(const struct place *before, const struct place *after)
+{
+	return generation_epoch(after->label->generation) ==
+	       generation_epoch(before->label->generation) + DEGRADED_EPOCHS;
+}
+
 static bool is_safe_start(const struct place *before, const struct place *after)
 {
 	const struct sim_mirror *mirror = &before->sim->mirrors[before->mirror];
@@ -490,9 +496,7 @@ static bool is_safe_start(const struct place *before, const struct place *after)
 			if (before->sim->nodes[node].commands[i].token != 0 &&
 			    before->sim->nodes[node].commands[i].degraded)
 				return false;
-	return generation_epoch(after->label->generation) ==
-		   generation_epoch(before->label->generation) + DEGRADED_EPOCHS &&
-	       mirror->degraded_ns < mirror->causes.rest_ns;
+	return is_forced(before, after) && mirror->degraded_ns < mirror->causes.rest_ns;
 }
 
 /* `re-add` can only know what the disk's own superblock shows. */
@@ -525,7 +529,10 @@ static void judge_loss(const struct place *before, const struct place *after, le
 		note_lost_source(before, after);
 	}
 	choose_copy(after);
-	(void)excuse_if(sim, EXCUSE_DIFFERENCE_LEG_LOST, before->difference->kept != kept);
+	/* `activate --degraded` is an administrator's choice of the copy. */
+	(void)excuse_if(sim, EXCUSE_DIFFERENCE_LEG_LOST,
+			before->difference->kept != kept &&
+			    (!is_forced(before, after) || is_safe_start(before, after)));
 }
 
 /* This holds from the finding on, because the verify still runs until that counts. */

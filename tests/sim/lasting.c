@@ -336,17 +336,31 @@ static void strike_node(struct sim *sim, enum step step, unsigned node)
 	}
 }
 
+/* The near legs that a proposal does not fail, and that have the newest epoch. */
+static leg_set_t promising_near_legs(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+	leg_set_t legs = legs_of(sim, mirror, NEAR) & ~leg_change_failing(&label->proposal);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk != NULL && disk_label(disk) != NULL &&
+		    disk_label(disk)->generation < generation_decided(label->generation))
+			legs &= ~leg_bit(leg);
+	}
+	return legs;
+}
+
 /*
- * The near nodes have halted for a ballot that fails their legs, so the far ones need nothing more from them. After the split,
- * nothing can tell them whether it was decided.
+ * The near nodes have halted for a ballot or an epoch that leaves their legs behind, so the far ones need nothing more from them.
+ * After the split, nothing can tell them what was decided.
  */
 static void note_concessions(struct sim *sim)
 {
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		sim->lasting
-		    .has_conceded[mirror] = (legs_of(sim, mirror, NEAR) &
-					     ~leg_change_failing(&truth_label(sim, mirror)->proposal)) == 0 &&
-					    availability_have_halted(sim, sim->lasting.near, mirror);
+		sim->lasting.has_conceded[mirror] = promising_near_legs(sim, mirror) == 0 &&
+						    availability_have_halted(sim, sim->lasting.near, mirror);
 }
 
 static bool far_leg_may_have_won(struct sim *sim, unsigned mirror)

@@ -17,7 +17,7 @@ bool model_awaits_lie(struct sim *sim, enum fault_kind kind, unsigned node, cons
 /* An admitted `cache` strikes only at the next flush, and must still be lone then. */
 bool model_admits_cache_loss(struct sim *sim, const struct sim_disk *disk);
 bool model_admits_leg_command(const struct sim *sim);
-/* One request in a thousand takes seconds, without a record. Beside an open lie that would be a further fault. */
+/* One request in a thousand takes seconds, and so does an armed one. Beside an open lie that would be a further fault. */
 bool model_admits_stray_delay(const struct sim *sim);
 
 /* These queries ignore the scope. */

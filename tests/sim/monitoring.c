@@ -252,8 +252,8 @@ static bool cluster_is_healthy(struct sim *sim, uint64_t since_ns)
 }
 
 /*
- * A leg change also holds up the log request of a write that has already failed. It puts off the reload, too, without which the
- * kernel keeps failing writes for an error that is over.
+ * A leg change or a very slow disk also holds up log requests for which no write waits yet. The change puts off the reload, too,
+ * without which the kernel keeps failing writes for an error that is over.
  */
 static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigned mirror,
 			   const struct status_mirror *status, uint64_t at_ns)
@@ -265,7 +265,8 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 
 	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&
 	    !lags_into_outage(sim, mirror, at_ns) &&
-	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
+	    !(kernel_requests_waiting(node->kernel) > 0 &&
+	      (is_changing || slow_legs_lag_ns(sim, mirror, lately_ns) > SECOND)))
 		return true;
 	if (status->state == MIRROR_FAILED && status->oldest_wait_ns < IO_OUTAGE_NS && !status->io_errors)
 		return !is_changing && cluster_is_healthy(sim, lately_ns) &&

@@ -533,7 +533,8 @@ struct sim_node {
 	uint64_t machine_id;
 	uint64_t first_boot; /* with these two */
 	enum sim_cluster cluster;
-	uint64_t cut_off_ns;		/* when this boot was last cut off; 0: never */
+	uint64_t misjudged_boot; /* it ran until its death although it was reported as fenced; 0: none did */
+	uint64_t cut_off_ns;	 /* when this boot was last cut off; 0: never */
 	bool stays_off, stays_inactive; /* until a change has got further */
 	bool up;
 	uint64_t boot, life; /* `life` changes when it boots and when it dies */
