@@ -68,6 +68,12 @@ void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *dis
 	disk->unread_by &= ~bit;
 }
 
+/* One that is about to join is read too. */
+static unsigned count_legs(const struct superblock *label)
+{
+	return leg_set_count(label->listed | leg_change_legs(&label->proposal));
+}
+
 /* A leg that the node has not found can have the header of an earlier boot. */
 static const struct slot_header *own_header(struct sim *sim, const struct sim_node *node, unsigned mirror)
 {
@@ -116,7 +122,7 @@ void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 		device->window_ns = sim->now_ns;
 		device->window_requests = 0;
 	}
-	if (++device->window_requests > REQUESTS_MAX * truth_leg_count(sim, mirror))
+	if (++device->window_requests > REQUESTS_MAX * count_legs(truth_label(sim, mirror)))
 		sim_fail(sim, 11,
 			 "node %u sends %u disk requests for %s in %llu ms, although nothing changes", number,
 			 device->window_requests, sim->mirrors[mirror].name,
