@@ -219,6 +219,41 @@ static void only_the_command_returns_to_former_disks(void **state)
 	assert_null(refusal_with(FIRST_LEGS));
 }
 
+static struct uuid awaited_by_search(const char *name)
+{
+	const struct effect_list *effects = &here->host->effects;
+
+	search_hurry(here);
+	assert_true(search_start(here, name));
+	search_discard(here);
+	return effects->items[effects->count - 1].find.joiner;
+}
+
+static void activation_awaits_a_current_disk_beside_former_ones(void **state)
+{
+	struct node_record *record;
+	struct recorded_disk *current;
+	struct uuid awaited;
+
+	(void)state;
+	given(PHASE_FINDING, 0);
+	record = records_change(here->host, records_open(here->host, &here->id));
+	current = node_record_add_disk(record, &OTHER_DISK, &here->superblock);
+	current->is_in_sync = true;
+	(void)node_record_add_disk(record, &here->superblock.legs[0].disk, &here->superblock);
+	record->name = node_record_given_name("data");
+	awaited = awaited_by_search("");
+	assert_true(uuid_equal(&awaited, &OTHER_DISK));
+	awaited = awaited_by_search("data");
+	assert_true(uuid_equal(&awaited, &OTHER_DISK));
+	awaited = awaited_by_search("other");
+	assert_true(uuid_is_zero(&awaited));
+
+	record->disks[0].is_leaving = true;
+	awaited = awaited_by_search("");
+	assert_true(uuid_is_zero(&awaited));
+}
+
 static void running_leg_vouches_only_for_the_device_that_it_maps(void **state)
 {
 	(void)state;
@@ -429,6 +464,7 @@ int main(void)
 	    cmocka_unit_test(rejected_disk_is_offered_only_if_no_member_is_better_or_missing),
 	    cmocka_unit_test(demoted_disk_is_offered_only_if_keep_would_work),
 	    cmocka_unit_test(only_the_command_returns_to_former_disks),
+	    cmocka_unit_test(activation_awaits_a_current_disk_beside_former_ones),
 	    cmocka_unit_test(running_leg_vouches_only_for_the_device_that_it_maps),
 	    cmocka_unit_test(node_without_a_slot_is_refused),
 	    cmocka_unit_test(source_has_the_name_after_an_interrupted_rename),

@@ -17,6 +17,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/node/records.h"
 #include "daemon/core/timers.h"
 
 /* --- opening and closing --- */
@@ -126,6 +127,24 @@ static void close_unused(const struct context *context, const struct found_disk 
 
 /* --- when to search --- */
 
+/* Former disks can form a complete set, so an activation also awaits the disk that this node has last seen in sync. */
+static struct uuid awaited_disk(const struct context *context, const char *name)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+	struct uuid id = context->id;
+	const struct node_record *record = name[0] == '\0' || uuid_from_text(name, &id)
+					       ? records_of(context->host, context->node, &id)
+					       : records_named(context->host, name);
+
+	if (proposal->wanted && proposal->state == LEG_BUILDING)
+		return proposal->disk;
+	if (context_phase(context) == PHASE_FINDING && record != NULL)
+		for (unsigned i = record->disk_count; i-- > 0;)
+			if (record->disks[i].is_in_sync && !record->disks[i].is_leaving)
+				return record->disks[i].id;
+	return (struct uuid){0};
+}
+
 bool search_start(const struct context *context, const char *name)
 {
 	struct search *search = context->search;
@@ -146,8 +165,7 @@ bool search_start(const struct context *context, const char *name)
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SEARCH));
 	effect->find.mirror = context->id;
 	effect->find.name = name;
-	if (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_BUILDING)
-		effect->find.joiner = context->superblock.proposal.disk;
+	effect->find.joiner = awaited_disk(context, name);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		effect->find.mapped[leg] = disks_get(context, leg)->inherited;
 		(void)needed_disk(context, leg, &search->sought[leg]);
