@@ -33,8 +33,7 @@ struct disk_health {
 
 	enum disk_cache cache;
 	uint64_t suspect_since_ns;
-	uint64_t
-	    lost_until_ns; /* until then it is no better than a suspect disk, even if it is trusted again */
+	uint64_t lost_until_ns; /* until then it is no better than a suspect disk, even if trusted again */
 
 	uint64_t conflict_since_ns, conflict_ns; /* the first and last of a series; 0: none */
 };
