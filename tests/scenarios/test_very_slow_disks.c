@@ -676,15 +676,15 @@ static void an_activation_overtakes_ballots_that_change_no_leg(void **state)
 	cluster_free(trial->cluster);
 }
 
-/* That node cannot vote, and the writes of the others wait. */
-static void the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync(void **state)
+/* Node 3 cannot vote, and the writes of the others wait. */
+static void activate_with_regions_to_resync_as_a_rebuild_ends(bool leader_dies)
 {
 	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(3),
 						    .other = 1,
 						    .request_ms = 100};
+	struct superblock label;
 	uint64_t generation;
 
-	(void)state;
 	fail_leg(trial->cluster, trial->other);
 	writes_byte(trial->cluster, 3, REGION, 0x5a);
 	node_crashes(trial->cluster, 3);
@@ -696,14 +696,32 @@ static void the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_re
 	for (unsigned i = 0; !newest_label(trial->cluster).proposal.wanted; i++)
 		tick(trial, i, 100, "the proposal");
 	generation = newest_label(trial->cluster).generation;
+	if (leader_dies)
+		writes_of_node_wait(trial->cluster, 1);
 	command_begins(trial->cluster, 3, &ACTIVATION);
-	for (unsigned i = 0;
-	     generation_epoch(newest_label(trial->cluster).generation) == generation_epoch(generation); i++)
+	if (leader_dies) {
+		pass_ms(trial->cluster, 2000);
+		slow_down(trial);
+		node_kill_daemon(trial->cluster, 1);
+	}
+	for (unsigned i = 0; (label = newest_label(trial->cluster)).proposal.wanted; i++) {
+		assert_int_equal(label.generation, generation);
 		tick(trial, i, 30, "the abort");
-	assert_int_equal(newest_label(trial->cluster).legs[trial->other].state, LEG_BUILDING);
+	}
+	assert_int_equal(label.legs[trial->other].state, LEG_BUILDING);
 	tables_wait(trial->cluster, false);
+	writes_wait(trial->cluster, false);
+	if (leader_dies)
+		node_start(trial->cluster, 1, false);
 	comes_to_rest(trial, BOTH_LEGS, 3);
 	cluster_free(trial->cluster);
+}
+
+static void the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync(void **state)
+{
+	(void)state;
+	activate_with_regions_to_resync_as_a_rebuild_ends(false);
+	activate_with_regions_to_resync_as_a_rebuild_ends(true);
 }
 
 int main(void)
