@@ -238,13 +238,21 @@ static void activate(struct advice *advice)
 		complain(advice, "waits, and advises itself", text);
 }
 
+/* For a writer of this cluster, the advice is to reconnect or fence it. Until then, its leg change can lack quorum. */
 static void deactivate(struct advice *advice)
 {
 	struct sim_device *device = &advice->sim->nodes[advice->node].devices[advice->mirror];
+	const char *refusal;
 
 	device->closed = true;
-	if (device->bios == 0 && is_listed(advice))
-		give(advice, (struct control_request){.type = CONTROL_DEACTIVATE});
+	if (device->bios != 0 || !is_listed(advice))
+		return;
+	(void)admin_command(advice->sim, advice->node, advice->mirror,
+			    (struct control_request){.type = CONTROL_DEACTIVATE});
+	refusal = await_refusal(advice);
+	if (refusal != NULL && (strstr(advice->text, "if it belongs to this cluster") == NULL ||
+				strstr(refusal, "a leg change is in progress") == NULL))
+		complain(advice, "is refused", refusal);
 }
 
 static void confirm_dead(struct advice *advice)
