@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Check 11: a daemon does not keep its disks busy while nothing changes. A change is a fault, a repair, a command, a new view, a
- * new superblock, a write that begins or ends, a copy, the incarnation that follows a change, or a window locked further on.
+ * new superblock, a write that begins or ends, a copy, the incarnation that follows a change, or a lock outside the earlier ones.
  * Failed I/O is none, except the first errors of a disk that has hung.
  */
 #include "tests/sim/machines.h"
@@ -101,12 +101,18 @@ static void note_slot(struct sim *sim, struct sim_node *node, unsigned mirror)
 		request_rate_note_change(sim, node->id);
 	}
 	seen->life = header->life;
-	if (header->lock.count != 0 &&
-	    (header->lock.first >= seen->locked_end || seen->locked_ns <= sim->changed_ns)) {
+	if (header->lock.count == 0)
+		return;
+	if (seen->locked_ns <= sim->changed_ns)
+		seen->locked_first = seen->locked_end = header->lock.first;
+	if (header->lock.first < seen->locked_first)
+		seen->locked_first = header->lock.first;
+	else if (header->lock.first >= seen->locked_end)
 		seen->locked_end = header->lock.first + header->lock.count;
-		seen->locked_ns = sim->now_ns;
-		request_rate_note_change(sim, node->id);
-	}
+	else
+		return;
+	seen->locked_ns = sim->now_ns;
+	request_rate_note_change(sim, node->id);
 }
 
 void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)

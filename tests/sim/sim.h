@@ -486,7 +486,7 @@ struct sim_device {
 	unsigned window_requests;
 	struct slot_progress {
 		uint64_t life, entered_ns, locked_ns;
-		region_t locked_end;
+		region_t locked_first, locked_end;
 	} slot_progress;
 	bool has_ended_verify; /* differences.c: early */
 	uint64_t
