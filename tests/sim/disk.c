@@ -1481,6 +1481,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 				input->event.found.overwritten |= leg_bit(leg);
 		if (verdict != SUPERBLOCK_GOOD || !search_matches(search, &label))
 			continue;
+		input->has_wrong_disk |= disk->wrong;
 		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk, &label),
 					       .major = 8,
 					       .minor = disk->number,

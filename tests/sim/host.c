@@ -22,6 +22,7 @@ struct input *host_input(enum event_type type, uint64_t token, size_t more_bytes
 	input->areas = NULL;
 	input->event = (struct event){.type = type, .token = token};
 	input->bad_disks = 0;
+	input->has_wrong_disk = false;
 	return input;
 }
 
@@ -185,6 +186,7 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 		monitoring_health(sim, node, &input->event);
 	if (input->event.type == EVENT_STORED)
 		node_records_stored(node, &input->event);
+	node->reads_wrong_disk = input->has_wrong_disk;
 	cache_note_input(sim, planned->node, &input->event);
 	causes_note_input(sim, planned->node, input);
 	trace_input(sim, planned->node, &input->event);

@@ -98,8 +98,9 @@ struct sim_event {
 struct input {
 	struct area *areas;
 	struct event event;
-	uint64_t view;	    /* EVENT_VIEW */
-	uint32_t bad_disks; /* by bit of their number: it reports an error of these, or lacks them */
+	uint64_t view;	     /* EVENT_VIEW */
+	uint32_t bad_disks;  /* by bit of their number: it reports an error of these, or lacks them */
+	bool has_wrong_disk; /* EVENT_FOUND: one was wrong when the search read it */
 	max_align_t more[];
 };
 
@@ -561,7 +562,8 @@ struct sim_node {
 	} records[SIM_MIRRORS];
 	uint64_t costs[COSTS], longest_write_ns; /* scale.c reads and resets them */
 	uint64_t pace_ns;
-	uint64_t changed_ns; /* request_rate.c */
+	uint64_t changed_ns;   /* request_rate.c */
+	bool reads_wrong_disk; /* in the event that its core has got last */
 	/* daemon */
 	struct core *core;
 	uint64_t daemon; /* changes when it starts and when it dies */

@@ -118,6 +118,10 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 			  (strstr(text, "is refused") != NULL && strstr(text, sim->mirrors[0].name) != NULL &&
 			   sees_only_former_disks(sim, node))))
 		return;
+	/* A slow search can end after the disk has been repaired. */
+	if (incident->stage < INCIDENT_STRUCK && sim->nodes[node].reads_wrong_disk &&
+	    strstr(text, "is refused") != NULL)
+		return;
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
 	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner)) {
