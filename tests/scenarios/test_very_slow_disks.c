@@ -724,6 +724,30 @@ static void the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_re
 	activate_with_regions_to_resync_as_a_rebuild_ends(true);
 }
 
+/* The other disk hangs, so each search takes 10 s, and the pauses between them are at first shorter than the wait for probes. */
+static void a_missing_disk_is_failed_between_slow_searches(void **state)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(1),
+						    .other = 1,
+						    .request_ms = 2000};
+
+	(void)state;
+	slow_down(trial);
+	node_kill_daemon(trial->cluster, 1);
+	leg_fails(trial->cluster, trial->other, NODE_NONE, true);
+	node_start(trial->cluster, 1, false);
+	searches_wait(trial->cluster, true);
+	for (unsigned searches = 0; !newest_label(trial->cluster).proposal.wanted; searches++) {
+		assert_in_range(searches, 0, 3);
+		pass_ms(trial->cluster, 10000);
+		searches_end(trial->cluster);
+	}
+	searches_wait(trial->cluster, false);
+	for (unsigned i = 0; newest_label(trial->cluster).legs[trial->other].state != LEG_OUT; i++)
+		tick(trial, i, 20, "the failure");
+	cluster_free(trial->cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -760,6 +784,7 @@ int main(void)
 	    cmocka_unit_test(a_slow_search_does_not_revive_a_dead_node),
 	    cmocka_unit_test(an_activation_overtakes_ballots_that_change_no_leg),
 	    cmocka_unit_test(the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync),
+	    cmocka_unit_test(a_missing_disk_is_failed_between_slow_searches),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -149,7 +149,9 @@ void failure_request_change(struct failure *failure)
 	uint64_t waiting_ns = failure->waiting_ns != 0 ? failure->waiting_ns : context->host->now_ns;
 	struct leg_change out;
 
-	failure->waiting_ns = 0;
+	/* No leg counts as failed during a search, and the pauses between slow ones are shorter than the wait. */
+	if (!search_is_running(context))
+		failure->waiting_ns = 0;
 	read_after_write_error(failure);
 	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
 	if (degraded_rival(context) != NODE_NONE && degraded_rival(context) < context->node) {
