@@ -389,6 +389,26 @@ static void a_false_verdict_during_a_disk_outage_raises_the_alarm(void **state)
 	cluster_free(cluster);
 }
 
+/* The heartbeats are more than 4.5 s apart, but so are the reads of the judge. */
+static void a_false_verdict_is_refuted_on_very_slow_disks(void **state)
+{
+	(void)state;
+	for (unsigned offset_ms = 0; offset_ms < 18000; offset_ms += 1500) {
+		struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+
+		for (unsigned leg = 0; leg < 2; leg++)
+			leg_takes_ms(cluster, leg, NODE_NONE, 4000);
+		reads_after_writes_take_time(cluster);
+		pass_ms(cluster, 30000 + offset_ms);
+		members_are(cluster, 3);
+		node_is_fenced(cluster, 3);
+		pass_ms(cluster, 90000);
+		assert_non_null(strstr(warnings_of(cluster, 1), "fencing has not worked"));
+		assert_int_equal(header_on_disk(cluster, 0, 1).alarm.raised_s, 0);
+		cluster_free(cluster);
+	}
+}
+
 /* The release of node 2 has missed a disk. It begins to activate again, is cut off, and is fenced after its last heartbeat. */
 static void heartbeats_after_a_departure_do_not_refute_a_later_death(void **state)
 {
@@ -443,6 +463,7 @@ int main(void)
 	    cmocka_unit_test(survivors_take_turns_before_their_reports_arrive),
 	    cmocka_unit_test(an_idle_judge_tells_a_node_of_another_mode_at_once),
 	    cmocka_unit_test(a_false_verdict_during_a_disk_outage_raises_the_alarm),
+	    cmocka_unit_test(a_false_verdict_is_refuted_on_very_slow_disks),
 	    cmocka_unit_test(heartbeats_after_a_departure_do_not_refute_a_later_death),
 	};
 
