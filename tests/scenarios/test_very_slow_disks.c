@@ -748,6 +748,37 @@ static void a_missing_disk_is_failed_between_slow_searches(void **state)
 	cluster_free(trial->cluster);
 }
 
+/* The holder broadcasts the end of its lock, but does not write its slot header. A new back-off would make about 45 reads. */
+static void a_write_that_has_waited_long_does_not_poll_at_the_first_rate_again(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct record release = {.type = RECORD_MIRROR};
+	uint64_t reads;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	copies_wait(cluster, true);
+	begin_replacement(cluster, 1);
+	pass_ms(cluster, 2000);
+	activate(cluster, 2);
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).lock.count, 0);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, header_on_disk(cluster, 0, 1).lock.first).given);
+	pass_ms(cluster, 8000);
+	node_hangs(cluster, 1);
+	release.mirror = (struct record_mirror){.mirror = newest_label(cluster).mirror,
+						.life = header_on_disk(cluster, 0, 1).life,
+						.regions = status_on(cluster, 1).regions,
+						.generation = newest_label(cluster).generation,
+						.role = role_of(cluster, 1),
+						.stamp = UINT32_MAX};
+	reads = work_of(cluster).effects[EFFECT_READ];
+	node_sends(cluster, 1, &release);
+	pass_ms(cluster, 1000);
+	assert_false(answer_of(cluster, 2).given);
+	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 5, 20);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -785,6 +816,7 @@ int main(void)
 	    cmocka_unit_test(an_activation_overtakes_ballots_that_change_no_leg),
 	    cmocka_unit_test(the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync),
 	    cmocka_unit_test(a_missing_disk_is_failed_between_slow_searches),
+	    cmocka_unit_test(a_write_that_has_waited_long_does_not_poll_at_the_first_rate_again),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -152,17 +152,21 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
 }
 
-/* The back-off begins again when the blocking node broadcasts a change of its lock, which is on the disks soon afterwards. */
+/*
+ * The back-off begins again when the blocking node broadcasts a change of its lock, which is usually on the disks soon afterwards.
+ * It keeps a part of a long wait, because that node's disk may hang.
+ */
 static bool take_poll_turn(const struct writes *writes, struct pending_write *write)
 {
 	const struct report *report = context_report(writes->context, write->blocked_by);
+	uint64_t now_ns = writes->context->host->now_ns;
 
 	if (report == NULL || report->record.stamp == write->blocker_version)
 		return context_is_due(writes->context, write->retry_ns);
 	write->blocker_version = report->record.stamp;
 	if (report->record.lock.first != write->blocker_lock.first ||
 	    report->record.lock.count != write->blocker_lock.count)
-		write->blocked_since_ns = 0;
+		write->blocked_since_ns = now_ns - (now_ns - write->blocked_since_ns) / 16;
 	write->blocker_lock = report->record.lock;
 	return true;
 }
