@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/write.h"
 
+#include <sys/param.h>
+
 #include "common/invariant.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -154,7 +156,7 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 
 /*
  * The back-off begins again when the blocking node broadcasts a change of its lock, which is usually on the disks soon afterwards.
- * It keeps a part of a long wait, because that node's disk may hang.
+ * That node's disk may hang, so after a long wait only the first polls are quick.
  */
 static bool take_poll_turn(const struct writes *writes, struct pending_write *write)
 {
@@ -165,8 +167,10 @@ static bool take_poll_turn(const struct writes *writes, struct pending_write *wr
 		return context_is_due(writes->context, write->retry_ns);
 	write->blocker_version = report->record.stamp;
 	if (report->record.lock.first != write->blocker_lock.first ||
-	    report->record.lock.count != write->blocker_lock.count)
+	    report->record.lock.count != write->blocker_lock.count) {
 		write->blocked_since_ns = now_ns - (now_ns - write->blocked_since_ns) / 16;
+		write->lock_changed_ns = now_ns;
+	}
 	write->blocker_lock = report->record.lock;
 	return true;
 }
@@ -184,6 +188,7 @@ static node_id_t blocker_among(const struct writes *writes, const struct pending
 static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 {
 	node_id_t node = blocker_among(writes, write, ALL_NODES);
+	uint64_t now_ns = writes->context->host->now_ns;
 
 	if (node == NODE_NONE)
 		return false;
@@ -195,8 +200,8 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 	if (write->blocked_by != node)
 		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
 	write->blocked_by = node;
-	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
-					  POLL_LOCK_NS);
+	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, now_ns, POLL_LOCK_NS);
+	write->retry_ns = MIN(write->retry_ns, now_ns + MAX(now_ns - write->lock_changed_ns, POLL_LOCK_NS));
 	context_wake(writes->context, write->retry_ns);
 	machine_move(&write->stage, WRITE_BLOCKED);
 	return true;
