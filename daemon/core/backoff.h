@@ -3,35 +3,27 @@
 #ifndef DAEMON_CORE_BACKOFF_H
 #define DAEMON_CORE_BACKOFF_H
 
+#include <sys/param.h>
+
 #include "daemon/core/core.h"
 #include "daemon/core/timers.h"
 
-static inline uint64_t backoff_share_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns,
-					unsigned divisor)
-{
-	uint64_t pause_ns;
-
-	if (*since_ns == 0)
-		*since_ns = now_ns;
-	pause_ns = (now_ns - *since_ns) / divisor;
-	if (pause_ns < first_ns)
-		pause_ns = first_ns;
-	return now_ns + (pause_ns < HEARTBEAT_NS ? pause_ns : HEARTBEAT_NS);
-}
-
 /*
- * When to poll again. `*since_ns` holds the time of the first attempt; the caller sets it to 0 when the wait is over. The pause is
- * a twelfth of the time that has passed, but at least `first_ns` and at most HEARTBEAT_NS.
+ * When to try again. `*since_ns` holds the time of the first attempt; the caller sets it to 0 when the wait is over. The pause is
+ * a third of the time that has passed, but at least `first_ns` and at most HEARTBEAT_NS. Several waits often begin together, and
+ * each makes at most 25 attempts before it reaches that.
  */
 static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns)
 {
-	return backoff_share_ns(since_ns, now_ns, first_ns, 12);
+	if (*since_ns == 0)
+		*since_ns = now_ns;
+	return now_ns + MIN(MAX((now_ns - *since_ns) / 3, first_ns), HEARTBEAT_NS);
 }
 
-/* The same after an I/O error. Several kinds of metadata I/O fail together, so the pause is a quarter of the time. */
+/* The same after an I/O error. */
 static inline uint64_t backoff_retry_ns(uint64_t *since_ns, uint64_t now_ns)
 {
-	return backoff_share_ns(since_ns, now_ns, MOMENT_NS, 4);
+	return backoff_next_ns(since_ns, now_ns, MOMENT_NS);
 }
 
 /* The pause after `previous`, which is 0 before the first one. All values have the same unit. */

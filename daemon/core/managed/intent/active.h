@@ -29,7 +29,7 @@ struct pending_write {
 	const struct ulog_request *request;
 	struct machine stage;
 	uint64_t version, ticket; /* of the slot write and the header read that it waits for */
-	uint64_t marked_ns, retry_ns, blocked_since_ns, lock_changed_ns;
+	uint64_t marked_ns, retry_ns, blocked_since_ns;
 	size_t misses; /* how many of its regions have needed a new mark */
 	node_id_t blocked_by;
 	uint64_t blocker_version;   /* of that node's slot, as it has broadcast it */

@@ -154,23 +154,17 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
 }
 
-/*
- * The back-off begins again when the blocking node broadcasts a change of its lock, which is usually on the disks soon afterwards.
- * That node's disk may hang, so after a long wait only the first polls are quick.
- */
+/* The back-off begins again when the blocking node broadcasts a change of its lock, which is usually on the disks soon afterwards. */
 static bool take_poll_turn(const struct writes *writes, struct pending_write *write)
 {
 	const struct report *report = context_report(writes->context, write->blocked_by);
-	uint64_t now_ns = writes->context->host->now_ns;
 
 	if (report == NULL || report->record.stamp == write->blocker_version)
 		return context_is_due(writes->context, write->retry_ns);
 	write->blocker_version = report->record.stamp;
 	if (report->record.lock.first != write->blocker_lock.first ||
-	    report->record.lock.count != write->blocker_lock.count) {
-		write->blocked_since_ns = now_ns - (now_ns - write->blocked_since_ns) / 16;
-		write->lock_changed_ns = now_ns;
-	}
+	    report->record.lock.count != write->blocker_lock.count)
+		write->blocked_since_ns = 0;
 	write->blocker_lock = report->record.lock;
 	return true;
 }
@@ -201,7 +195,6 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
 	write->blocked_by = node;
 	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, now_ns, POLL_LOCK_NS);
-	write->retry_ns = MIN(write->retry_ns, now_ns + MAX(now_ns - write->lock_changed_ns, POLL_LOCK_NS));
 	context_wake(writes->context, write->retry_ns);
 	machine_move(&write->stage, WRITE_BLOCKED);
 	return true;
