@@ -163,12 +163,10 @@ static void error_replaces_a_command_for_its_leg_before_any_proposal(void **stat
 	cluster_free(cluster);
 }
 
-/* The leader requests no failure while `grow` searches the disks. So each ballot against leg 2 keeps leg 1, and fails on it. */
-static void ballot_that_fails_on_a_kept_leg_backs_off(void **state)
+/* `grow` searches the disks, and two legs fail on different nodes meanwhile. */
+static void a_hanging_search_does_not_hide_failed_legs(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const unsigned seconds = 10, legs = 3, reads_per_second = 5;
-	uint64_t reads;
 
 	(void)state;
 	searches_wait(cluster, true);
@@ -176,13 +174,7 @@ static void ballot_that_fails_on_a_kept_leg_backs_off(void **state)
 	leg_fails(cluster, 1, 1, true);
 	leg_fails(cluster, 2, 2, true);
 	pass_ms(cluster, 10000);
-	reads = work_of(cluster).effects[EFFECT_READ];
-	pass_ms(cluster, seconds * UINT64_C(1000));
-	assert_legs(cluster, "ggg");
-	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 1,
-			CLUSTER_NODES * legs * seconds * reads_per_second);
-	searches_wait(cluster, false);
-	await_legs(cluster, "goo");
+	assert_legs(cluster, "goo");
 	cluster_free(cluster);
 }
 
@@ -353,7 +345,7 @@ int main(void)
 	    cmocka_unit_test(tie_between_opposite_failures_keeps_the_leg_without_bad_blocks),
 	    cmocka_unit_test(voter_keeps_its_rebuild_work_if_it_cannot_read_what_the_leader_has_taken),
 	    cmocka_unit_test(error_replaces_a_command_for_its_leg_before_any_proposal),
-	    cmocka_unit_test(ballot_that_fails_on_a_kept_leg_backs_off),
+	    cmocka_unit_test(a_hanging_search_does_not_hide_failed_legs),
 	    cmocka_unit_test(rollback_of_a_failing_disk_is_detected),
 	    cmocka_unit_test(node_stores_resync_bits_before_it_copies_a_grow_to_a_failing_disk),
 	    cmocka_unit_test(grow_is_not_published_on_a_disk_that_has_missed_its_resync_bits),

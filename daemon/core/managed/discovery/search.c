@@ -213,11 +213,6 @@ bool search_rescan_is_pending(const struct context *context)
 	return context->search->rescan;
 }
 
-bool search_is_running(const struct context *context)
-{
-	return context->search->running;
-}
-
 bool search_is_first(const struct context *context, unsigned leg)
 {
 	return disks_get(context, leg)->handle == 0 && context->search->pause_ns == 0;

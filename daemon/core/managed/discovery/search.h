@@ -51,12 +51,10 @@ void search_check_inherited(const struct context *context, const struct event *e
 /* The leg needs a disk that is not open. */
 bool search_disk_is_missing(const struct context *context, unsigned leg);
 
-bool search_is_running(const struct context *context);
-
 /* The leg's disk is not open, and no search has ended since the last change. */
 bool search_is_first(const struct context *context, unsigned leg);
 
-/* Either of these. */
+/* That, or any search runs. */
 bool search_is_pending(const struct context *context, unsigned leg);
 
 void search_close_unneeded(const struct context *context);

@@ -49,7 +49,7 @@ static bool leg_has_failed(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
 	return context->superblock.legs[leg].state != LEG_OUT &&
-	       (!search_is_pending(context, leg) || disks_is_rejected(context, leg)) &&
+	       (!search_is_first(context, leg) || disks_is_rejected(context, leg)) &&
 	       (!disks_works(context, leg) ||
 		(status_is_current(failure, leg) && devices_leg_fails_writes(failure->devices, leg)));
 }
@@ -149,9 +149,7 @@ void failure_request_change(struct failure *failure)
 	uint64_t waiting_ns = failure->waiting_ns != 0 ? failure->waiting_ns : context->host->now_ns;
 	struct leg_change out;
 
-	/* No leg counts as failed during a search, and the pauses between slow ones are shorter than the wait. */
-	if (!search_is_running(context))
-		failure->waiting_ns = 0;
+	failure->waiting_ns = 0;
 	read_after_write_error(failure);
 	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
 	if (degraded_rival(context) != NODE_NONE && degraded_rival(context) < context->node) {
