@@ -63,6 +63,7 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 		write_pair(&writer, &heartbeat->pairs[i]);
 	bytes_write_u8(&writer, heartbeat->fencing);
 	bytes_write_u64(&writer, heartbeat->stamp);
+	bytes_write_u8(&writer, heartbeat->pace_s);
 	assert(!writer.failed);
 	sector_seal(sector);
 	/* An unreadable block may have had a superblock and no heartbeat. A torn write must not leave it blank. */
@@ -89,6 +90,7 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 		read_pair(&reader, &ret_heartbeat->pairs[i]);
 	ret_heartbeat->fencing = bytes_read_u8(&reader);
 	ret_heartbeat->stamp = bytes_read_u64(&reader);
+	ret_heartbeat->pace_s = bytes_read_u8(&reader);
 	return !reader.failed;
 }
 

@@ -43,7 +43,8 @@ struct heartbeat {
 	uint64_t boot;			       /* of the writer */
 	fencing_set_t fencing;		       /* likewise */
 	uint64_t stamp;			       /* of its stored node record; 0: that cannot be relied on */
-	bool active;			       /* false after an orderly deactivation */
+	uint8_t pace_s;	     /* how long its heartbeats take on this disk; 0: that is not slow */
+	bool active;	     /* false after an orderly deactivation */
 	uint64_t superblock; /* only in a first heartbeat; see heartbeat_name_superblock() */
 };
 

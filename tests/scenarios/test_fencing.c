@@ -389,15 +389,13 @@ static void a_false_verdict_during_a_disk_outage_raises_the_alarm(void **state)
 	cluster_free(cluster);
 }
 
-/* The heartbeats are more than 4.5 s apart, but so are the reads of the judge. */
-static void a_false_verdict_is_refuted_on_very_slow_disks(void **state)
+static void refute_a_false_verdict(node_id_t slow_node)
 {
-	(void)state;
 	for (unsigned offset_ms = 0; offset_ms < 18000; offset_ms += 1500) {
 		struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
 
 		for (unsigned leg = 0; leg < 2; leg++)
-			leg_takes_ms(cluster, leg, NODE_NONE, 4000);
+			leg_takes_ms(cluster, leg, slow_node, 4000);
 		reads_after_writes_take_time(cluster);
 		pass_ms(cluster, 30000 + offset_ms);
 		members_are(cluster, 3);
@@ -407,6 +405,14 @@ static void a_false_verdict_is_refuted_on_very_slow_disks(void **state)
 		assert_int_equal(header_on_disk(cluster, 0, 1).alarm.raised_s, 0);
 		cluster_free(cluster);
 	}
+}
+
+/* The heartbeats are more than 4.5 s apart. The judge's reads are too, or the disks are slow only for the other node. */
+static void a_false_verdict_is_refuted_on_very_slow_disks(void **state)
+{
+	(void)state;
+	refute_a_false_verdict(NODE_NONE);
+	refute_a_false_verdict(3);
 }
 
 /* The release of node 2 has missed a disk. It begins to activate again, is cut off, and is fenced after its last heartbeat. */

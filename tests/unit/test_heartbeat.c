@@ -143,7 +143,8 @@ static void fields_are_at_the_specified_offsets(void **state)
 					    .active = true,
 					    .superblock = 15,
 					    .fencing = 4,
-					    .stamp = 20};
+					    .stamp = 20,
+					    .pace_s = 7};
 	const uint8_t *sector = legs[0].bytes + (size_t)4 * BLOCK_BYTES - SECTOR_BYTES;
 	struct heartbeat decoded;
 
@@ -161,9 +162,10 @@ static void fields_are_at_the_specified_offsets(void **state)
 		    bytes_get_u64(sector + 117) == 17);
 	assert_true(bytes_get_u64(sector + 125) == 18 && sector[133] == 4 &&
 		    bytes_get_u64(sector + 149) == 19);
+	assert_int_equal(sector[166], 7);
 	decoded = newest(&legs[0]);
 	assert_true(decoded.count == 11 && decoded.boot == 14 && decoded.active);
-	assert_true(decoded.fencing == 4 && decoded.stamp == 20);
+	assert_true(decoded.fencing == 4 && decoded.stamp == 20 && decoded.pace_s == 7);
 	assert_memory_equal(decoded.pairs, heartbeat.pairs, sizeof(heartbeat.pairs));
 }
 

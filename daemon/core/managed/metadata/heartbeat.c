@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "common/invariant.h"
@@ -668,6 +669,7 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 				     &next.pairs[heartbeat_pair_index(leg, other)]);
 	next.boot = context->host->config.boot;
 	next.fencing = fencing_bit(context->host->config.fencing);
+	next.pace_s = (uint8_t)(MIN(disk_io_pace_ns(context, leg_bit(leg)), DISK_HUNG_NS) / NS_PER_S);
 	if (writer->has_stamp)
 		next.stamp = writer->stamp;
 	cycle->own.is_unstamped &= next.stamp == 0;

@@ -122,13 +122,15 @@ static uint64_t silent_at_ns(const struct context *context, struct liveness_ques
 {
 	const struct sighting *sighting = liveness_sighting(context, question.node);
 	uint64_t alive_ns = is_of_peer(context, question.node, sighting->boot) ? 0 : sighting->seen_ns;
+	const struct heartbeats *disk = liveness_disk(context, leg);
+	uint64_t missed_ns;
 
-	if (context->superblock.legs[leg].state != LEG_GOOD || liveness_disk(context, leg) == NULL)
+	if (context->superblock.legs[leg].state != LEG_GOOD || disk == NULL)
 		return NEVER_NS;
 	if (question.trusts_last && !liveness_shows_outsider(context, question.node))
 		return question.until_ns;
-	return MAX(MAX(context->sightings->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS,
-		   question.until_ns);
+	missed_ns = HEARTBEAT_MISSED_NS + disk->nodes[question.node - 1].newest.pace_s * NS_PER_S;
+	return MAX(MAX(context->sightings->legs[leg].since_ns, alive_ns) + missed_ns, question.until_ns);
 }
 
 bool liveness_has_written(const struct context *context, struct liveness_question question)
