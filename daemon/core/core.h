@@ -315,8 +315,8 @@ struct effect {
 		} fence;
 		struct {
 			struct uuid mirror;
-			const char *name;		   /* or a UUID; empty: look for `mirror` */
-			struct uuid joiner;		   /* a disk that is awaited like a leg; zero: none */
+			const char *name;    /* or a UUID; empty: look for `mirror` */
+			struct uuid awaited; /* the search waits for this disk as for a leg; zero: none */
 			struct device_number mapped[LEGS]; /* disks of inherited legs; zero: none */
 		} find;
 		struct {

@@ -323,7 +323,7 @@ static void test_search_awaits_members_and_a_joining_disk(void **state)
 	disks[0].label.legs[1].disk = uuid_of(0x30); /* it was replaced */
 	assert_false(find_is_complete(&wanted, disks, 2));
 	assert_true(find_is_complete(&wanted, disks, 3));
-	wanted.joiner = uuid_of(0x30);
+	wanted.awaited = uuid_of(0x30);
 	assert_false(find_is_complete(&wanted, disks + 1, 2));
 	assert_true(find_is_complete(&wanted, disks, 3));
 }

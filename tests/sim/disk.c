@@ -1316,7 +1316,7 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 
 struct search {
 	uint64_t token;
-	struct uuid mirror, joiner;
+	struct uuid mirror, awaited;
 	char name[MIRROR_NAME_BYTES];
 	struct device_number mapped[LEGS];
 };
@@ -1327,7 +1327,7 @@ void disk_find(struct sim *sim, unsigned node, const struct effect *effect)
 
 	search->token = effect->token;
 	search->mirror = effect->find.mirror;
-	search->joiner = effect->find.joiner;
+	search->awaited = effect->find.awaited;
 	memcpy(search->mapped, effect->find.mapped, sizeof(search->mapped));
 	snprintf(search->name, sizeof(search->name), "%s", effect->find.name ? effect->find.name : "");
 	sim_plan(sim, SIM_FIND, node, sim_latency(sim, 2 * MS))->data = search;
@@ -1387,7 +1387,7 @@ static bool is_mapped(const struct sim_node *node, const struct sim_disk *disk)
 static uint64_t search_patience_ns(const struct search *search, const struct event *result)
 {
 	struct superblock superblock, newest = {.listed = ALL_LEGS};
-	bool has_joiner = uuid_is_zero(&search->joiner);
+	bool has_awaited = uuid_is_zero(&search->awaited);
 	leg_set_t legs = 0;
 
 	for (size_t i = 0; i < 2 * result->found.count; i++) {
@@ -1395,7 +1395,7 @@ static uint64_t search_patience_ns(const struct search *search, const struct eve
 
 		if (superblock_decode(disk->label, &superblock) != SUPERBLOCK_GOOD)
 			continue;
-		has_joiner |= uuid_equal(&superblock.legs[superblock.self].disk, &search->joiner);
+		has_awaited |= uuid_equal(&superblock.legs[superblock.self].disk, &search->awaited);
 		if (superblock.upkeep.is_spare)
 			continue;
 		if (superblock.generation > newest.generation) {
@@ -1406,7 +1406,7 @@ static uint64_t search_patience_ns(const struct search *search, const struct eve
 			legs |= leg_bit(superblock.self) |
 				(disk->in_mirror ? superblock_failed(&superblock) : 0);
 	}
-	return (newest.listed & ~legs) == 0 && has_joiner ? SECOND : 10 * SECOND;
+	return (newest.listed & ~legs) == 0 && has_awaited ? SECOND : 10 * SECOND;
 }
 
 /* Into the newest area of the input, which may still hold that of another disk. */

@@ -226,7 +226,7 @@ static struct uuid awaited_by_search(const char *name)
 	search_hurry(here);
 	assert_true(search_start(here, name));
 	search_discard(here);
-	return effects->items[effects->count - 1].find.joiner;
+	return effects->items[effects->count - 1].find.awaited;
 }
 
 static void activation_awaits_a_current_disk_beside_former_ones(void **state)

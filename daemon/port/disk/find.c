@@ -472,7 +472,7 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 
 struct leg_tally {
 	leg_set_t found;
-	bool has_joiner;
+	bool has_awaited;
 	const struct superblock *newest; /* says which legs there are; NULL: no disk was found */
 };
 
@@ -487,7 +487,7 @@ static void leg_note(const struct find_wanted *wanted, const struct labelled_dis
 
 	if (!find_matches(wanted, disk) || disk->verdict != SUPERBLOCK_GOOD)
 		return;
-	tally->has_joiner |= uuid_equal(&label->legs[label->self].disk, &wanted->joiner);
+	tally->has_awaited |= uuid_equal(&label->legs[label->self].disk, &wanted->awaited);
 	if (label->upkeep.is_spare)
 		return;
 	if (tally->newest == NULL || label->generation > tally->newest->generation) {
@@ -501,7 +501,7 @@ static void leg_note(const struct find_wanted *wanted, const struct labelled_dis
 static bool has_all_legs(const struct find_wanted *wanted, const struct leg_tally *tally)
 {
 	return tally->newest != NULL && (tally->newest->listed & ~tally->found) == 0 &&
-	       (tally->has_joiner || uuid_is_zero(&wanted->joiner));
+	       (tally->has_awaited || uuid_is_zero(&wanted->awaited));
 }
 
 bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count)

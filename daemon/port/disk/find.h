@@ -30,7 +30,7 @@
 struct find_wanted {
 	const char *name; /* or a UUID; empty: `mirror` tells */
 	struct uuid mirror;
-	struct uuid joiner; /* a disk that is awaited like a leg; zero: none */
+	struct uuid awaited; /* the search waits for this disk as for a leg; zero: none */
 };
 
 struct labelled_disk;

@@ -435,7 +435,7 @@ void search_begin(struct disks *disks, const struct effect *effect)
 	snprintf(search->name, sizeof(search->name), "%s", effect->find.name);
 	search->wanted = (struct find_wanted){.name = search->name,
 					      .mirror = effect->find.mirror,
-					      .joiner = effect->find.joiner};
+					      .awaited = effect->find.awaited};
 	memcpy(search->mapped, effect->find.mapped, sizeof(search->mapped));
 	LIST_INSERT_HEAD(&disks->searches, search, entry);
 	scan_begin(disks);

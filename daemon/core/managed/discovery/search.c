@@ -165,7 +165,7 @@ bool search_start(const struct context *context, const char *name)
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SEARCH));
 	effect->find.mirror = context->id;
 	effect->find.name = name;
-	effect->find.joiner = awaited_disk(context, name);
+	effect->find.awaited = awaited_disk(context, name);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		effect->find.mapped[leg] = disks_get(context, leg)->inherited;
 		(void)needed_disk(context, leg, &search->sought[leg]);

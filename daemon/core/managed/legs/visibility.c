@@ -77,7 +77,7 @@ static bool search_begin(struct visibility *visibility)
 	effect->find.mirror = context->id;
 	effect->find.name = "";
 	if (!is_about_size(context, &visibility->served_disk))
-		effect->find.joiner = visibility->served_disk;
+		effect->find.awaited = visibility->served_disk;
 	return true;
 }
 
