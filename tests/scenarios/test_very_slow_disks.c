@@ -779,6 +779,30 @@ static void a_write_that_has_waited_long_does_not_poll_at_the_first_rate_again(v
 	cluster_free(cluster);
 }
 
+static void the_long_watch_after_a_crash_on_slow_disks_is_no_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	unsigned seconds = 0;
+
+	(void)state;
+	reads_after_writes_take_time(cluster);
+	for (unsigned leg = 0; leg < 2; leg++)
+		leg_takes_ms(cluster, leg, NODE_NONE, 4000);
+	pass_ms(cluster, 40000);
+	node_kill_daemon(cluster, 1);
+	for (unsigned leg = 0; leg < 2; leg++)
+		leg_takes_ms(cluster, leg, NODE_NONE, 0);
+	node_start(cluster, 1, true);
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
+	for (; !command_is_answered(cluster, 1); seconds++) {
+		assert_in_range(seconds, 0, 40);
+		assert_int_not_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+		pass_ms(cluster, 1000);
+	}
+	assert_in_range(seconds, 11, 40);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -817,6 +841,7 @@ int main(void)
 	    cmocka_unit_test(the_end_of_a_rebuild_is_aborted_for_a_node_that_brings_regions_to_resync),
 	    cmocka_unit_test(a_missing_disk_is_failed_between_slow_searches),
 	    cmocka_unit_test(a_write_that_has_waited_long_does_not_poll_at_the_first_rate_again),
+	    cmocka_unit_test(the_long_watch_after_a_crash_on_slow_disks_is_no_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "daemon/core/managed/diagnosis/diagnosis.h"
 #include "daemon/core/managed/diagnosis/start_forecast.h"
 #include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/metadata/liveness_check.h"
 #include "daemon/core/managed/metadata/latency.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -201,12 +202,13 @@ static void fill_reads(const struct mirror *mirror, struct status_mirror *status
 static enum mirror_state state_of_inactive(const struct mirror *mirror, uint64_t now_ns)
 {
 	enum condition_code wait = mirror_wait(mirror).code;
+	uint64_t routine_ns = IO_OUTAGE_NS + liveness_longest_pace_ns(mirror_context(mirror));
 
 	if (devices_are_stopped(mirror_devices(mirror)))
 		return MIRROR_FAILED;
 	if (wait == CONDITION_NONE)
 		return MIRROR_JOINING;
-	return now_ns >= mirror_wait_since_ns(mirror) + IO_OUTAGE_NS ? MIRROR_FAILED : condition_state(wait);
+	return now_ns >= mirror_wait_since_ns(mirror) + routine_ns ? MIRROR_FAILED : condition_state(wait);
 }
 
 /* The diagnosis has set the state of its condition, but that one may hide a worse one. */

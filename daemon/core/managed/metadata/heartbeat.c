@@ -669,11 +669,13 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 				     &next.pairs[heartbeat_pair_index(leg, other)]);
 	next.boot = context->host->config.boot;
 	next.fencing = fencing_bit(context->host->config.fencing);
-	next.pace_s = (uint8_t)(MIN(disk_io_pace_ns(context, leg_bit(leg)), DISK_HUNG_NS) / NS_PER_S);
 	if (writer->has_stamp)
 		next.stamp = writer->stamp;
 	cycle->own.is_unstamped &= next.stamp == 0;
 	next.active = writer->state == WRITER_RUNNING;
+	next.pace_s = next.active
+			  ? (uint8_t)(MIN(disk_io_pace_ns(context, leg_bit(leg)), DISK_HUNG_NS) / NS_PER_S)
+			  : 0;
 	block = write_begin(context, leg, bytes, heartbeat_block_offset(context->node, next.count));
 	next.superblock = is_first ? heartbeat_name_superblock(bytes, context->node, block) : 0;
 	heartbeat_encode(&next, context->node, block);

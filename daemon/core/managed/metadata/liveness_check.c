@@ -117,20 +117,36 @@ bool liveness_shows_outsider(const struct context *context, node_id_t node)
 	return false;
 }
 
+static uint64_t pace_ns(const struct context *context, unsigned leg, node_id_t node)
+{
+	const struct heartbeats *disk = liveness_disk(context, leg);
+
+	return disk != NULL ? disk->nodes[node - 1].newest.pace_s * NS_PER_S : 0;
+}
+
+uint64_t liveness_longest_pace_ns(const struct context *context)
+{
+	uint64_t longest_ns = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		NODE_FOREACH (node, nodes_with_slot(context))
+			longest_ns = MAX(longest_ns, pace_ns(context, leg, node));
+	return longest_ns;
+}
+
 /* A read that begins then shows silence. A rebuilding leg may lack the node's heartbeats, and with them its mode. */
 static uint64_t silent_at_ns(const struct context *context, struct liveness_question question, unsigned leg)
 {
 	const struct sighting *sighting = liveness_sighting(context, question.node);
 	uint64_t alive_ns = is_of_peer(context, question.node, sighting->boot) ? 0 : sighting->seen_ns;
-	const struct heartbeats *disk = liveness_disk(context, leg);
-	uint64_t missed_ns;
 
-	if (context->superblock.legs[leg].state != LEG_GOOD || disk == NULL)
+	if (context->superblock.legs[leg].state != LEG_GOOD || liveness_disk(context, leg) == NULL)
 		return NEVER_NS;
 	if (question.trusts_last && !liveness_shows_outsider(context, question.node))
 		return question.until_ns;
-	missed_ns = HEARTBEAT_MISSED_NS + disk->nodes[question.node - 1].newest.pace_s * NS_PER_S;
-	return MAX(MAX(context->sightings->legs[leg].since_ns, alive_ns) + missed_ns, question.until_ns);
+	return MAX(MAX(context->sightings->legs[leg].since_ns, alive_ns) + HEARTBEAT_MISSED_NS +
+		       pace_ns(context, leg, question.node),
+		   question.until_ns);
 }
 
 bool liveness_has_written(const struct context *context, struct liveness_question question)

@@ -3,8 +3,8 @@
  * Fencing and administrators can be wrong, and another cluster may use the same disks. Only the disks show who writes.
  *
  * So a boot outside the group counts as silent only after a read of a leg in sync that began 4.5 s after its last new heartbeat
- * was seen, and after the disk was first read. One read can suffice if that heartbeat is a member's or records a deactivation.
- * Proofs of death and activations pass this check (protocol/FENCING).
+ * was seen, and after the disk was first read. A slow writer's pace is added. One read can suffice if that heartbeat is a member's or
+ * records a deactivation. Proofs of death and activations pass this check (protocol/FENCING).
  *
  * Example: an activation first reads the disks at 0 s, and finds a slot in use. The count of that node has advanced at 2 s, so
  * the activation waits.
@@ -61,6 +61,9 @@ bool liveness_has_written(const struct context *context, struct liveness_questio
 
 /* On some disk, the last heartbeat under that ID is an active one, and not that of another member. */
 bool liveness_shows_outsider(const struct context *context, node_id_t node);
+
+/* By how much slow writers can lengthen a check. */
+uint64_t liveness_longest_pace_ns(const struct context *context);
 
 /* Takes in the reads since the last step. */
 void liveness_observe(const struct context *context);
