@@ -10,6 +10,12 @@ cc = meson.get_compiler('c')
 if cc.get_define('__SIZEOF_INT128__') == ''
   error('mirrorlogd needs a 64-bit system: this compiler has no __int128')
 endif
+if not cc.has_header_symbol('unistd.h', 'close_range', args: '-D_GNU_SOURCE')
+  error('mirrorlogd needs glibc 2.34 or later: this C library has no close_range()')
+endif
+if not cc.has_header_symbol('linux/loop.h', 'LOOP_CONFIGURE')
+  error('mirrorlogd needs Linux 5.10 or later: these kernel headers have no LOOP_CONFIGURE')
+endif
 
 add_project_arguments(
   cc.get_supported_arguments(

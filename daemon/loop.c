@@ -318,11 +318,13 @@ static void look(void *context)
 		abort(); /* out of memory; see port_alloc() */
 }
 
-/* Nothing has happened, so these are no warnings. `mirrorlogctl check-setup` judges them. */
+/* Nothing has happened, so the defects are no warnings. `mirrorlogctl check-setup` judges them. */
 static void log_kernel_defects(void)
 {
 	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO, DEFECT_IGNORED_ERRORS,
-						     DEFECT_OPEN_GROUP, DEFECT_HUNG_TASK};
+						     DEFECT_OPEN_GROUP, DEFECT_HUNG_TASK,
+						     DEFECT_SPLIT_STATISTICS};
+	const char *too_old = kernel_defect_warning(DEFECT_TOO_OLD, NULL);
 
 	for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
 		const char *warning = kernel_defect_warning(defects[i], NULL);
@@ -330,6 +332,8 @@ static void log_kernel_defects(void)
 		if (warning != NULL)
 			log_write(LOG_INFO, "%s", warning);
 	}
+	if (too_old != NULL)
+		log_write(LOG_WARNING, "%s", too_old);
 }
 
 static void start_sampling(struct loop *loop)

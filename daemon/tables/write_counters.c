@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/port/system/kernel_defects.h"
 #include "daemon/tables/device.h"
 
 #define SECTOR_BYTES 512
@@ -19,6 +20,8 @@ void write_counters_create(const char *name, const struct table_plan *plan)
 	uint64_t area_regions = (regions + ROUTE_AREAS_MAX - 1) / ROUTE_AREAS_MAX;
 	char message[64];
 
+	if (kernel_defect_warning(DEFECT_SPLIT_STATISTICS, NULL) != NULL)
+		return;
 	(void)snprintf(message, sizeof(message), "@stats_create - %" PRIu64 " mirrorlogd",
 		       area_regions * (plan->region_bytes / SECTOR_BYTES));
 	(void)device_message(name, message, NULL);

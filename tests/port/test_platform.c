@@ -359,6 +359,8 @@ static void defects_depend_on_the_release(void **state)
 				 kernels[i].sectors);
 		assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, release));
 	}
+	assert_non_null(kernel_defect_warning(DEFECT_TOO_OLD, "5.9.16"));
+	assert_null(kernel_defect_warning(DEFECT_TOO_OLD, "5.10.0-32-amd64"));
 	assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.6.150"));
 	assert_non_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.7-rc1"));
 	assert_non_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.9.2-amd64"));

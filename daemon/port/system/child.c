@@ -17,6 +17,8 @@
 
 #include "daemon/port/system/deferred.h"
 
+#define ID_IS_PIDFD ((idtype_t)3) /* glibc has no P_PIDFD before 2.36 */
+
 struct child {
 	qb_loop_t *loop;
 	void (*ended_fn)(void *context, int status, int number, const char *output);
@@ -148,7 +150,7 @@ static int reap(int process_fd, int *ret_number)
 {
 	siginfo_t info = {0};
 
-	(void)waitid(P_PIDFD, (id_t)process_fd, &info, WEXITED);
+	(void)waitid(ID_IS_PIDFD, (id_t)process_fd, &info, WEXITED);
 	if (info.si_code != CLD_EXITED) {
 		*ret_number = info.si_status;
 		return CHILD_KILLED;

@@ -30,6 +30,12 @@ static const struct {
     [DEFECT_FAILED_FLUSH] =
 	{0, VERSION(5, 18),
 	 "on this kernel, a flush that fails on a leg of an external table may go unnoticed" SEE_MANUAL},
+    [DEFECT_SPLIT_STATISTICS] =
+	{0, VERSION(5, 18),
+	 "on this kernel, routes for busy regions are rebuilt about once a minute" SEE_MANUAL},
+    [DEFECT_TOO_OLD] = {0, VERSION(5, 10),
+			"mirrorlogd needs Linux 5.10 or later. On this kernel, its helpers may keep disks "
+			"and locks open, or not run at all"},
 };
 
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Kernel defects that the daemon cannot avoid; see KNOWN LIMITS in mirrorlogd(8). */
+/* Kernel defects; see KNOWN LIMITS in mirrorlogd(8). */
 #ifndef DAEMON_PORT_KERNEL_DEFECTS_H
 #define DAEMON_PORT_KERNEL_DEFECTS_H
 
@@ -8,8 +8,10 @@ enum kernel_defect {
 	DEFECT_IGNORED_ERRORS,
 	DEFECT_OPEN_GROUP,
 	DEFECT_HUNG_TASK,
-	DEFECT_LARGE_SECTORS, /* matters only with sectors of more than 512 bytes */
-	DEFECT_FAILED_FLUSH,  /* matters only for external tables */
+	DEFECT_LARGE_SECTORS,	 /* matters only with sectors of more than 512 bytes */
+	DEFECT_FAILED_FLUSH,	 /* matters only for external tables */
+	DEFECT_SPLIT_STATISTICS, /* avoided at a cost */
+	DEFECT_TOO_OLD,
 };
 
 /*
