@@ -31,6 +31,7 @@ class Busy:
 
     cluster_arguments = {}  # for subclasses
     mirror_kind = Mirror
+    log_option = "-D"
 
     def __init__(self, lab, node_count=3, token_ms=3000, fencing="none", daemon_options=(), copied=True, leg_mib=32,
                  think_ms=40, create_options=(), **arguments):  # fmt: skip
@@ -44,7 +45,7 @@ class Busy:
         self.allowed = None  # a pattern of kernel messages that the test has caused
         self.prepare(self.nodes)
         self.daemons = daemons_start(self.cluster, self.nodes, cluster_kind="none" if self.alone else "corosync", fencing=fencing,
-                                     options=[*daemon_options, *lab.options.daemon_option])  # fmt: skip
+                                     options=[*daemon_options, *lab.options.daemon_option], log_option=self.log_option)  # fmt: skip
         self.mirror = self.mirror_kind(self.cluster, **arguments)
         self.mirror.disks_scramble(lab.options.seed)
         self.mirror.create(self.nodes[0], *create_options)
