@@ -124,6 +124,7 @@ class Managed(Busy):
     monitor_slowness = 1
     think_ms = 20
     node_count = 3
+    storage_commands: list[str] = []  # in place of the guide's
 
     def __init__(self, lab, leg_mib=64, token_ms=5000, writer=True):  # pylint: disable=super-init-not-called
         self.lab = lab
@@ -252,7 +253,8 @@ class Managed(Busy):
     def configure(self, writer):
         """Does what mirrorlog(7) says, word for word, and adds the writer if it is wanted."""
         self._mirror_create()
-        self._first_cib = self.apply(*self.fencing_commands(), *recipe.commands(recipe.GFS2)[0], *([WRITER] if writer else []))
+        storage = self.storage_commands or recipe.commands(recipe.GFS2)[0]
+        self._first_cib = self.apply(*self.fencing_commands(), *storage, *([WRITER] if writer else []))
         self.running_wait(self.nodes, RESOURCES if writer else STORAGE)
 
     def gfs2_create(self) -> None:

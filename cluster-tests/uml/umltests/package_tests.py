@@ -1,21 +1,28 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The Debian package on a node that systemd manages."""
+"""The Debian and RPM packages on a node that systemd manages."""
 
 import glob
 import os
 import re
+import shutil
 import time
 
-from umlcluster.busy import Busy
-from umlcluster.checks import CheckError
+from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.checks import CheckError, expect
 from umlcluster.daemon import Daemon
-from umlcluster.lab import test, wait_until
+from umlcluster.lab import Lab, test, wait_until
 from umlcluster.load import WriterLoad
 from umlcluster.mirror import Mirror
+from umlcluster.mixed import RELEASE_0_6
+from umlcluster.release import ROOT
 from umlcluster.sandbox import command_run
+
+from .leg_tests import leg_state_wait
 
 PACKAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../contrib/package")
 DPKG = ("dpkg", "--no-triggers")  # those of other packages only cost time
+# Debian has no RPM database, and so none of the dependencies in it.
+RPM = ("rpm", "--dbpath=/var/lib/rpm", "--nodeps", "--noplugins")
 AGENT = "/usr/lib/ocf/resource.d/mirrorlog/daemon"
 CIB_TOOL = "/usr/sbin/cibadmin"
 SYSTEM_SECONDS = 100
@@ -76,8 +83,8 @@ class Service(Daemon):
         self.node.file_put("program", text)
         self.run_in_system("install", "/run/share/program", path)
 
-    def keeps_package(self, why):
-        removal = self.start_in_system("dpkg", "--remove", "mirrorlogd")
+    def keeps_package(self, why, command=("dpkg", "--remove")):
+        removal = self.start_in_system(*command, "mirrorlogd")
         if removal.wait(COMMAND_SECONDS) == 0 or why not in removal.stderr():
             raise CheckError(f"the package was removed: {removal.stderr()}")
 
@@ -100,9 +107,7 @@ class Packaged(Busy):
         self.nodes = self.cluster.nodes
         self.service = Service(self.nodes[0])
         self.daemons = {self.nodes[0]: self.service}
-        packages_build(lab, self.nodes[0].share)
-        # The options file exists already (SYSTEM), so dpkg would ask which one to keep.
-        self.service.run_in_system(*DPKG, "--force-confold", "--install", "/run/share/old.deb")
+        self.install()
         self.service.systemctl("start")
         self.mirror = Mirror(self.cluster)
         self.mirror.disks_scramble(lab.options.seed)
@@ -112,12 +117,31 @@ class Packaged(Busy):
         self.load = WriterLoad(self.mirror, lab.chance)
         self.write(self.nodes[0])
 
+    def install(self) -> None:
+        packages_build(self.lab, self.nodes[0].share)
+        # The options file exists already (SYSTEM), so dpkg would ask which one to keep.
+        self.service.run_in_system(*DPKG, "--force-confold", "--install", "/run/share/old.deb")
+
     def replace(self, what, *command):
         """Runs a command that ends the daemon; another one follows, and writes hardly wait."""
         begin, before = time.time(), self.service.systemctl("show", "--property=ExecMainStartTimestampMonotonic")
         self.service.run_in_system(*command)
         self.in_time(what, begin)
         return before != self.service.systemctl("show", "--property=ExecMainStartTimestampMonotonic")
+
+
+class RpmPackaged(Packaged):
+    """The RPM package of release 0.6 is installed, and that of this tree is new.rpm."""
+
+    def install(self) -> None:
+        for name, commit in ("old", [RELEASE_0_6]), ("new", []):
+            built = self.lab.directory("rpm")
+            command_run(f"{ROOT}/tests/rpm/build", built, str(os.cpu_count()), "with", *commit)
+            shutil.copy(f"{built}/mirrorlogd.rpm", f"{self.nodes[0].share}/{name}.rpm")
+        self.service.run_in_system(*RPM, "--install", "/run/share/old.rpm")
+
+    def version(self) -> object:
+        return (self.service.status() or {}).get("version")
 
 
 def packages_build(lab, directory):
@@ -208,3 +232,24 @@ def package(lab):
     service.run_in_system(*DPKG, "--purge", "mirrorlogd")
     if service.running():
         raise CheckError("the daemon outlives its package")
+
+
+@test
+def rpm_package(lab: Lab) -> None:
+    """rpm upgrades release 0.6 while a program writes. The new package serves the mirror, and stays as long as that."""
+    busy = RpmPackaged(lab)
+    service, node = busy.service, busy.nodes[0]
+    expect("the first release", busy.version(), "0.6.0")
+    busy.replace("upgraded", *RPM, "--upgrade", "/run/share/new.rpm")
+    installed = service.run_in_system("rpm", RPM[1], "--query", "--queryformat=%{VERSION}", "mirrorlogd")
+    wait_until("the new program runs", lambda: busy.version() == installed != "0.6.0")
+    busy.replace("killed", "systemctl", "kill", "--signal=KILL", "mirrorlogd")
+    busy.allowed += f"|{DISK_BROKEN}"
+    busy.mirror.disk_break(node, "leg0")
+    leg_state_wait(busy, 0, "out")
+    service.run_in_system("mirrorlogctl", "replace", "data", "0", busy.mirror.disk_device("spare"), "--wipe")
+    service.keeps_package("The mirror data is active", (*RPM, "--erase"))
+    busy.load.progress_wait(busy.nodes)
+    busy.end()
+    service.run_in_system(*RPM, "--erase", "mirrorlogd")
+    expect("the daemon outlives its package", service.running(), False)
