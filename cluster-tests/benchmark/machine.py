@@ -14,7 +14,7 @@ import subprocess
 from umlcluster.cluster import programs_copy
 from umlcluster.sandbox import SetupError, command_run
 
-from .packages import Packages
+from .packages import Packages, module_files
 
 GUEST = pathlib.Path(__file__).resolve().parent / "guest"
 HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2", "flock",
@@ -75,7 +75,7 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
         command_run("cc", "-O2", "-o", str(root / "bin" / source.stem), str(source))
     _copy_libraries(root)
     (root / "bin/sh").symlink_to("busybox")
-    for number, module in enumerate(packages.modules(modules)):
+    for number, module in enumerate(module_files(packages.root, modules)):
         data = module.read_bytes()
         (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
     for script in [GUEST / "init", *GUEST.glob("*.sh")]:

@@ -5,6 +5,7 @@ import pathlib
 import platform
 import re
 import shutil
+import subprocess
 
 from umlcluster.sandbox import command_run
 
@@ -15,13 +16,20 @@ def _kernel_package() -> str:
     return re.findall(r"Depends: (linux-image-\S+)", depends)[0]
 
 
+def module_files(root: pathlib.Path, names: list[str]) -> list[pathlib.Path]:
+    """Of those modules that the kernel there has, and of their dependencies, in the order in which they must be loaded."""
+    [version] = root.glob("lib/modules/*")
+    argv = ["modprobe", "--dirname", str(root), "--set-version", version.name, "--show-depends", "--all", *names]
+    lines = subprocess.run(argv, capture_output=True, text=True, check=False).stdout
+    return [pathlib.Path(path) for path in dict.fromkeys(re.findall(r"^insmod (\S+)", lines, re.M))]
+
+
 class Packages:
     def __init__(self, cache: pathlib.Path):
         self.root = cache / "root"
         if not self.root.exists():
             self._unpack(cache / "incomplete")
         [self.kernel] = self.root.glob("boot/vmlinuz-*")
-        self.version = self.kernel.name.removeprefix("vmlinuz-")
 
     def _unpack(self, scratch: pathlib.Path) -> None:
         print(f"Unpacking a kernel and mdadm into {self.root}", flush=True)
@@ -42,9 +50,3 @@ class Packages:
 
     def program(self, name: str) -> pathlib.Path:
         return next(path for folder in ("usr/sbin", "sbin", "usr/bin", "bin") if (path := self.root / folder / name).exists())
-
-    def modules(self, names: list[str]) -> list[pathlib.Path]:
-        """The files of these modules and their dependencies, in the order in which they must be loaded."""
-        kernel = ("--dirname", str(self.root), "--set-version", self.version)
-        lines = command_run("modprobe", *kernel, "--show-depends", "--all", *names)
-        return [pathlib.Path(path) for path in dict.fromkeys(re.findall(r"^insmod (\S+)", lines, re.M))]

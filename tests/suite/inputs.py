@@ -20,6 +20,10 @@ QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "contrib/man/*.7",
 INSTALLED = [f"contrib/{name}"
              for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "scsi", "sos", "systemd", "udev")]
 
+# These build their packages themselves.
+PLATFORMS = [*(f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "contrib", "tests/unit")), "meson.build",
+             *INSTALLED, *UML_HARNESS, "contrib/package", "cluster-tests/platforms", "cluster-tests/benchmark"]
+
 
 def programs(build: str) -> list[str]:
     return [f"{build}/daemon/mirrorlogd", f"{build}/daemon/ctl/mirrorlogctl", f"{build}/contrib/notify/mirrorlog-notify"]
@@ -83,4 +87,5 @@ def uml_test(name: str, build: str) -> list[str]:
     return [*programs(build), f"{build}/contrib", *INSTALLED, *UML_SUPPORT, "cluster-tests/uml/run", f"{UML_LIBRARY}/debian.py",
             "cluster-tests/shortcut-hazards", "cluster-tests/buffered-writers",
             *map(str, [*modules, *scripts, *manuals]), *([PACKAGE] if "options.package" in text else []),
+            *(["tests/rpm/build", "contrib/rpm"] if "tests/rpm" in text else []),
             *(contracts(build) if "tests/contracts" in text else [])]

@@ -35,7 +35,8 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
     pacemaker_quorum pacemaker_power_cut pacemaker_maintenance pacemaker pacemaker_late_array
     pacemaker_outdated_array pacemaker_array_stays_dead
     pacemaker_gfs2 external_dlm external_quorum leg_hangs leg_is_replaced commands_online last_leg_fails daemons_killed
-    release_upgrade release_0_3_upgrade release_0_4_upgrade package fio_on_gfs2 fio_on_ocfs2 postgres_failover
+    endurance release_0_6_pacemaker release_upgrade release_0_3_upgrade release_0_4_upgrade package rpm_package
+    fio_on_gfs2 fio_on_ocfs2 postgres_failover
     days_out_of_step days_gfs2 days_xfs days_former_recipe
     lvmlockd_recipe sbd_does_not_reset failover_recipe failover_three_nodes""".split()
 
@@ -100,6 +101,11 @@ def qemu_tests(names: list[str]) -> Iterator[Step]:
     for name in names:
         yield Step(["cluster-tests/qemu/run", f"--package={inputs.PACKAGE}", "--logs=build/logs/qemu", name],
                    [Test(name, inputs.QEMU)])
+
+
+def platform_tests(at_a_time: int) -> Iterator[Step]:
+    for name in other_tests("platforms", []):
+        yield Step(["cluster-tests/platforms/run", f"--build={GCC}", name], [Test(name, inputs.PLATFORMS)], at_a_time=at_a_time)
 
 
 def uml_tests(names: list[str], *options: str, clusters: int = CLUSTERS) -> Iterator[Step]:
@@ -181,6 +187,7 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("rest", "uml", single("demo", FOREGROUND, gcc, f"contrib/demo --no-install --build={GCC}",
                                [*UML_INPUTS, "contrib/demo*"])),
         ("rest", "qemu", Group("qemu-rest", FOREGROUND, image, lambda: qemu_tests(other_tests("qemu", QEMU_TESTS)))),
+        ("rest", "platforms", Group("platforms", FOREGROUND, gcc, lambda: platform_tests(max(1, jobs // 2)))),
         ("rest", "qemu", single("contracts", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} contracts",
                                 [*UML_INPUTS, "cluster-tests/bench*", *inputs.contracts(GCC)])),
         ("rest", "qemu", single("bench", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} gfs2 hazards",
