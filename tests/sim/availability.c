@@ -444,6 +444,16 @@ bool availability_have_halted(const struct sim *sim, node_mask_t nodes, unsigned
 	return true;
 }
 
+/* A node whose activation has failed keeps its devices for a moment. */
+bool availability_is_full(struct sim *sim)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+			if (sim->nodes[node].core != NULL && !status_of(sim, node, mirror).active)
+				return false;
+	return true;
+}
+
 void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {

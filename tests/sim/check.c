@@ -650,7 +650,7 @@ static void check_well(struct sim *sim)
 	if (trouble)
 		sim->well_since_ns = sim->now_ns;
 	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
-		if (sim_has_faults_in_force(sim) || causes_any_blame(sim) ||
+		if (sim_has_faults_in_force(sim) || causes_any_blame(sim) || !availability_is_full(sim) ||
 		    sim->now_ns < sim->well_since_ns + slow_legs_time_ns(sim, FOLLOW_REQUESTS))
 			return;
 		if (model_admits_stop(sim, lasting_name(sim->options.lasting), 0, NULL)) {

@@ -1067,6 +1067,7 @@ bool lasting_needs_admin(const struct sim *sim);
 
 /* availability.c */
 void availability_look(struct sim *sim, unsigned mirror);
+bool availability_is_full(struct sim *sim);
 bool availability_have_halted(const struct sim *sim, node_mask_t nodes, unsigned mirror);
 void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror); /* these are served now */
 void availability_expect_active(struct sim *sim, node_mask_t nodes, unsigned mirror); /* I/O may wait */
