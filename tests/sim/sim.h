@@ -338,6 +338,7 @@ struct sim_mirror {
 	uint64_t degraded_ns; /* when `activate --degraded` last began or ended */
 	uint64_t lag_ns, lag_changed_ns;
 	uint64_t former_lag_ns;	    /* the longest one so far */
+	uint64_t move_proposed_ns;  /* when this epoch first had a proposal to change the source; 0: never */
 	uint64_t source_command_ns; /* move_pause.c: when a `set-source` was last seen waiting */
 	struct decision decisions[SIM_DECISIONS];
 	unsigned decision_count;

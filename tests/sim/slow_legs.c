@@ -113,7 +113,8 @@ uint64_t slow_legs_time_ns(const struct sim *sim, unsigned requests)
 /* Daemons that judge by so few heartbeats take the random delay of a request for a lag. */
 static bool has_lagged_by_chance(const struct sim *sim, const struct sim_disk *disk)
 {
-	return sim->limits.lag_rounds != 0 && disk->delayed_ns >= sim_before(sim->now_ns, 5 * SECOND);
+	return sim->limits.lag_rounds != 0 &&
+	       disk->delayed_ns + 5 * SECOND >= sim->mirrors[disk->mirror].move_proposed_ns;
 }
 
 static void check_choice(struct sim *sim, const struct superblock *before, const struct sim_disk *from,
@@ -184,8 +185,11 @@ static void forget_reads(struct sim *sim, unsigned mirror, const struct superblo
 void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superblock *written)
 {
 	struct superblock *before = &sim->mirrors[mirror].last_epoch;
+	uint64_t *proposed_ns = &sim->mirrors[mirror].move_proposed_ns;
 
 	sim->move_proposals += written->proposal.moves_source;
+	if (written->proposal.moves_source && *proposed_ns == 0)
+		*proposed_ns = sim->now_ns;
 	if (generation_epoch(written->generation) <= generation_epoch(before->generation))
 		return;
 	if (before->generation != 0 && written->source != before->source &&
@@ -205,4 +209,5 @@ void slow_legs_write_lands(struct sim *sim, unsigned mirror, const struct superb
 	differences_epoch_lands(sim, mirror, before, written);
 	forget_reads(sim, mirror, written);
 	*before = *written;
+	*proposed_ns = 0;
 }
