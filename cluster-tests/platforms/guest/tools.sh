@@ -154,6 +154,6 @@ is_routed() {
 
 reads_use() {
 	before=$(sectors_read "$1")
-	on_mirror compare
+	on_mirror compare || exit # `await` would try again
 	[ $(($(sectors_read "$1") - before)) -gt 8192 ]
 }

@@ -91,7 +91,7 @@ class Machine:
             if disk:
                 argv += ["-drive", f"if=none,id=disk,format=raw,file={disk}", "-device", f"virtio-blk-{hardware.bus},drive=disk"]
             lines = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                   errors="replace", check=False).stdout.splitlines()
+                                   errors="replace", check=False).stdout.replace("\x1b[K", "").splitlines()
         steps = [number for number, line in enumerate(lines) if line.startswith("step ")]
         if "finished" not in lines:
             raise CheckError("\n    ".join([f"{group} on {self.arch} did not finish:", *lines[steps[-1] if steps else 0:]]))
