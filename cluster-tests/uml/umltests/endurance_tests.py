@@ -147,7 +147,8 @@ def burst_with_spread_reads(busy: Enduring) -> None:
     device = busy.mirror.slice_create(busy.witness, 1)
     load = checks.fio_start(busy.witness, device, BURST_SECONDS, busy.lab.chance.randrange(1 << 30))
     checks.fio_check(load, 10 * BURST_SECONDS)
-    checks.expect("writes were routed", write_counts(busy.witness)[0] > routed, True)
+    # The count begins again if the device is created anew.
+    checks.expect("writes were routed", write_counts(busy.witness)[0] not in (0, routed), True)
     busy.mirror.slice_remove(busy.witness, 1)
     busy.tell("set", "data", "--spread-reads", "off")
 
