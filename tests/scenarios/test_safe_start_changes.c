@@ -350,6 +350,33 @@ static void an_old_refusal_does_not_use_up_the_delay(void **state)
 	}
 }
 
+/* The visitor has had an error from leg 0 during its activation, so that disk got only its slot header. */
+static void a_visit_shows_without_a_heartbeat(void **state)
+{
+	static uint8_t superblocks[SUPERBLOCK_AREA_BYTES];
+	struct small_cluster *cluster = after_shutdown_of(1);
+	struct record_file first_host = *record_file_of(cluster, 1);
+
+	(void)state;
+	memcpy(superblocks, metadata_on_disk(cluster, 0), sizeof(superblocks));
+	node_kill_daemon(cluster, 1);
+	node_is_replaced(cluster, 1);
+	activate(cluster, 1);
+	first_disk_dies(cluster);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++) {
+		node_kill_daemon(cluster, node);
+		*record_file_of(cluster, node) = (struct record_file){0};
+	}
+	memcpy(metadata_on_disk(cluster, 0), superblocks, sizeof(superblocks));
+	*record_file_of(cluster, 1) = first_host;
+	only_these_disks_work(cluster, leg_bit(0));
+	node_is_put_back(cluster, 1);
+	node_start(cluster, 2, true);
+	node_start(cluster, 3, true);
+	assert_waits_for_person(cluster, 1, "the record may be behind on node 1");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +396,7 @@ int main(void)
 	    cmocka_unit_test(an_end_without_a_daemon_lasts_until_the_mirror_is_used),
 	    cmocka_unit_test(an_old_refusal_does_not_use_up_the_delay),
 	    cmocka_unit_test(a_leftover_that_lacks_no_member_needs_a_command),
+	    cmocka_unit_test(a_visit_shows_without_a_heartbeat),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

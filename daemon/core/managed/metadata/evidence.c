@@ -162,6 +162,22 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 	traces->has_visitor |= !was_last_used_here(context, disk, traces->users);
 }
 
+/* A disk that has just had an error gets a slot header, but no heartbeat. So only the header may show another machine with that ID. */
+static node_set_t unrecorded_boots(const struct context *context, node_set_t nodes)
+{
+	node_set_t unrecorded = 0;
+
+	NODE_FOREACH (node, nodes) {
+		const struct node_record *record = records_of(context->host, node, &context->id);
+		uint64_t boot = peers_header(context->peers, node)->boot;
+
+		node_set_put(&unrecorded, node,
+			     record != NULL && record->boot != 0 && boot != record->boot &&
+				 boot != record->earlier.boot && !host_has_member(context->host, node, boot));
+	}
+	return unrecorded;
+}
+
 /* The ballot that turns the setting off may have been published only on the missing disk. */
 static bool leg_changes_were_recorded(const struct context *context, leg_set_t judged)
 {
@@ -246,7 +262,8 @@ struct evidence evidence_judge(const struct context *context, leg_set_t judged, 
 	for (leg_set_t legs = judged; legs != 0; legs &= legs - 1)
 		add_horizons(context, leg_set_first(legs), &evidence);
 	doubt(&evidence, EVIDENCE_OUTSIDER, traces.has_visitor ? traces.users & ~needed : 0);
-	doubt(&evidence, EVIDENCE_INCOMPLETE, voters & traces.unstamped);
+	doubt(&evidence, EVIDENCE_INCOMPLETE,
+	      (voters & traces.unstamped) | unrecorded_boots(context, voters));
 	if (evidence.kind == EVIDENCE_CURRENT && (!has_headers || is_flawed(context, judged)))
 		evidence.kind = has_headers ? EVIDENCE_FLAWED : EVIDENCE_UNREAD;
 	return evidence;
