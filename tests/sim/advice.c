@@ -208,7 +208,9 @@ static void give_activation(const struct advice *advice, bool degraded)
 	refusal = await_refusal(advice);
 	if (refusal == NULL || writers_has_stranger(sim, advice->node, NODE_NONE))
 		return;
-	if ((nodes_with_devices(advice) & ~active) != 0 && strstr(refusal, "records have changed") != NULL)
+	if ((nodes_with_devices(advice) & ~active) != 0 &&
+	    (strstr(refusal, "records have changed") != NULL ||
+	     strstr(refusal, "other nodes use the disk") != NULL))
 		return;
 	if (strstr(refusal, "a node outside the group used") != NULL &&
 	    (nodes_that_run(sim, active) & ~sim->nodes[advice->node].group) != 0)
