@@ -219,6 +219,32 @@ static void a_daemon_without_disks_lets_a_reload_end_but_no_reconnect(void **sta
 	cluster_free(cluster);
 }
 
+static void a_reconnect_of_an_ending_table_waits_until_the_slot_is_read(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t life = header_on_disk(cluster, 0, 1).life;
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 1, true);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 2000);
+	assert_int_equal(ask(cluster, 1, ULOG_FLUSH, 5).error, -EIO);
+	table_begins_to_reconnect(cluster, 1);
+	headers_wait(cluster, 1);
+	leg_fails(cluster, 0, 1, false);
+	leg_fails(cluster, 1, 1, false);
+	pass_ms(cluster, 9000);
+	assert_false(answer_of(cluster, 1).given);
+	assert_int_equal(header_on_disk(cluster, 0, 1).life, life);
+	headers_come(cluster);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given && header_on_disk(cluster, 0, 1).reconnect_open);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +257,7 @@ int main(void)
 	    cmocka_unit_test(only_an_equal_request_is_a_repetition_and_the_queue_has_a_limit),
 	    cmocka_unit_test(a_daemon_without_disks_lets_a_reload_end_but_no_reconnect),
 	    cmocka_unit_test(a_daemon_without_disks_fails_no_write_before_its_stop_is_held_up),
+	    cmocka_unit_test(a_reconnect_of_an_ending_table_waits_until_the_slot_is_read),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

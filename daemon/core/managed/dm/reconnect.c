@@ -164,6 +164,9 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		reconnect_check(reconnect);
 		return false;
 	}
+	/* Storing the flag would overwrite the slot header before it is read. */
+	if (!phase_has(context, TRAIT_LOADED))
+		return false;
 	/* No table owes a RESUME for this request yet, so the end of another table may have cleared the flag meanwhile. */
 	if (*version == 0 || reconnect->state.now == RECONNECT_CLOSED) {
 		if (!reconnect_is_interrupted(reconnect))
