@@ -803,6 +803,36 @@ static void the_long_watch_after_a_crash_on_slow_disks_is_no_failure(void **stat
 	cluster_free(cluster);
 }
 
+/* The ballot for the failure must adopt a change of the settings that was accepted before, and is then repeated. */
+static void waiting_settings_do_not_keep_overtaking_a_failure(void **state)
+{
+	(void)state;
+	for (unsigned offset_ms = 0; offset_ms < 12000; offset_ms += 1000) {
+		struct small_cluster *cluster = cluster_active_on(3);
+		uint64_t epoch;
+
+		reads_after_writes_take_time(cluster);
+		leg_takes_ms(cluster, 0, NODE_NONE, 1000);
+		pass_ms(cluster, 6000);
+		for (node_id_t node = 1; node <= 3; node++) {
+			struct control_request set = command_for(CONTROL_SET, MIRROR);
+
+			settings_change_set(&set.settings, SETTING_START_AFTER, 100 * node);
+			command_begins(cluster, node, &set);
+		}
+		pass_ms(cluster, offset_ms);
+		epoch = generation_epoch(newest_label(cluster).generation);
+		for (node_id_t node = 1; node <= 3; node++)
+			write_fails(cluster, node, 1);
+		for (unsigned seconds = 0; newest_label(cluster).legs[1].state != LEG_OUT; seconds++) {
+			assert_in_range(seconds, 0, 120);
+			pass_ms(cluster, 1000);
+		}
+		assert_in_range(generation_epoch(newest_label(cluster).generation) - epoch, 1, 2);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -842,6 +872,7 @@ int main(void)
 	    cmocka_unit_test(a_missing_disk_is_failed_between_slow_searches),
 	    cmocka_unit_test(a_write_that_has_waited_long_does_not_poll_at_the_first_rate_again),
 	    cmocka_unit_test(the_long_watch_after_a_crash_on_slow_disks_is_no_failure),
+	    cmocka_unit_test(waiting_settings_do_not_keep_overtaking_a_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -162,13 +162,17 @@ void failure_request_change(struct failure *failure)
 	if (failed == 0 || kept == 0)
 		return;
 	legs = legs_to_request(failure, failed, kept);
-	if (legs == 0 || is_requested(context, legs))
+	if (legs == 0)
 		return;
+	/* The wait is not repeated if another ballot ends the epoch, and with it the request. The next one could overtake it too. */
+	if ((legs & ~failure->waiting_legs) != 0)
+		waiting_ns = context->host->now_ns;
+	failure->waiting_ns = waiting_ns;
+	failure->waiting_legs = legs;
 	/* On a slow disk, the probes can overlap for ever. */
-	if (all_are_being_probed(context, kept) && !context_is_due(context, waiting_ns + TURN_NS)) {
-		failure->waiting_ns = waiting_ns;
+	if (is_requested(context, legs) ||
+	    (all_are_being_probed(context, kept) && !context_is_due(context, waiting_ns + TURN_NS)))
 		return;
-	}
 	out = rules_failure_of(context, legs);
 	if (!rules_allow(context, &out))
 		return;

@@ -11,7 +11,8 @@ struct failure {
 	const struct devices *devices;
 	const struct lost_writes *lost_writes;
 	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
-	uint64_t waiting_ns;	       /* since then, a request waits for probes; 0: none does */
+	leg_set_t waiting_legs;	       /* that this node wants to fail */
+	uint64_t waiting_ns;	       /* since when; 0: there are none */
 };
 
 /* Request to fail the legs that do not work here, if another one in sync does. This replaces any other request. */
