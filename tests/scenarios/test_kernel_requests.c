@@ -180,16 +180,21 @@ static void only_an_equal_request_is_a_repetition_and_the_queue_has_a_limit(void
 	cluster_free(cluster);
 }
 
-static void a_daemon_without_disks_fails_no_write_before_its_stop_is_held_up(void **state)
+static void daemon_restarts_without_disks(struct small_cluster *cluster)
 {
-	struct small_cluster *cluster = cluster_active_on(1);
-
-	(void)state;
 	node_kill_daemon(cluster, 1);
 	leg_fails(cluster, 0, 1, true);
 	leg_fails(cluster, 1, 1, true);
 	helper_gets_stuck(cluster);
 	node_start(cluster, 1, false);
+}
+
+static void a_daemon_without_disks_fails_no_write_before_its_stop_is_held_up(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	daemon_restarts_without_disks(cluster);
 	for (unsigned step = 0; step < 20 && !last_plan_of(cluster, 1).stop; step++)
 		pass_ms(cluster, 100);
 	assert_true(last_plan_of(cluster, 1).stop);
@@ -205,11 +210,7 @@ static void a_daemon_without_disks_lets_a_reload_end_but_no_reconnect(void **sta
 	struct small_cluster *cluster = cluster_active_on(1);
 
 	(void)state;
-	node_kill_daemon(cluster, 1);
-	leg_fails(cluster, 0, 1, true);
-	leg_fails(cluster, 1, 1, true);
-	helper_gets_stuck(cluster);
-	node_start(cluster, 1, false);
+	daemon_restarts_without_disks(cluster);
 	pass_ms(cluster, 2000);
 	assert_true(last_plan_of(cluster, 1).stop);
 	assert_int_equal(table_comes_late(cluster, 1).error, -ESTALE);
@@ -225,11 +226,7 @@ static void a_reconnect_of_an_ending_table_waits_until_the_slot_is_read(void **s
 	uint64_t life = header_on_disk(cluster, 0, 1).life;
 
 	(void)state;
-	node_kill_daemon(cluster, 1);
-	leg_fails(cluster, 0, 1, true);
-	leg_fails(cluster, 1, 1, true);
-	helper_gets_stuck(cluster);
-	node_start(cluster, 1, false);
+	daemon_restarts_without_disks(cluster);
 	pass_ms(cluster, 2000);
 	assert_int_equal(ask(cluster, 1, ULOG_FLUSH, 5).error, -EIO);
 	table_begins_to_reconnect(cluster, 1);
