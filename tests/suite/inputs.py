@@ -21,7 +21,8 @@ INSTALLED = [f"contrib/{name}"
              for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "scsi", "sos", "systemd", "udev")]
 
 # These build their packages themselves.
-PLATFORMS = [*(f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "contrib", "tests/unit")), "meson.build",
+PLATFORMS = [*(f"{folder}/**/{name}" for folder in ("common", "protocol", "daemon", "contrib", "tests/unit")
+               for name in ("*.[ch]", "meson.build")), "meson.build", "meson_options.txt", "tests/meson.build",
              *INSTALLED, *UML_HARNESS, "contrib/package", "cluster-tests/platforms", "cluster-tests/benchmark"]
 
 
