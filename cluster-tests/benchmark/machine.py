@@ -58,6 +58,13 @@ def _copy_libraries(root: pathlib.Path) -> None:
         shutil.copy(library, copy)
 
 
+def copy_modules(kernel: pathlib.Path, names: list[str], root: pathlib.Path) -> None:
+    """guest/init loads them in the order of their file names."""
+    for number, module in enumerate(module_files(kernel, names)):
+        data = module.read_bytes()
+        (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
+
+
 def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: str) -> None:
     for name in DIRECTORIES:
         (root / name).mkdir(parents=True)
@@ -75,9 +82,7 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
         command_run("cc", "-O2", "-o", str(root / "bin" / source.stem), str(source))
     _copy_libraries(root)
     (root / "bin/sh").symlink_to("busybox")
-    for number, module in enumerate(module_files(packages.root, modules)):
-        data = module.read_bytes()
-        (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
+    copy_modules(packages.root, modules, root)
     for script in [GUEST / "init", *GUEST.glob("*.sh")]:
         shutil.copy(script, root)
     shutil.copy(GUEST.parents[1] / "shortcut-hazards", root)
@@ -85,14 +90,18 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     (root / "group").write_text(group, encoding="ascii")
 
 
+def initramfs_pack(root: pathlib.Path, initrd: pathlib.Path, *cpio: str) -> None:
+    with open(initrd, "wb") as file:
+        subprocess.run([*cpio, "-o", "-H", "newc"], cwd=root, stdout=file, stderr=subprocess.DEVNULL,
+                       input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)
+
+
 def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str]) -> list[str]:
     """Boots a machine, runs that group of guest/*.sh, and returns the lines of the console."""
     root, initrd = work_dir / group, work_dir / f"{group}.cpio"
     _fill(root, packages, build, group)
     (root / "subjects").write_text(" ".join(subjects), encoding="ascii")
-    with open(initrd, "wb") as file:
-        subprocess.run([root / "bin/busybox", "cpio", "-o", "-H", "newc"], cwd=root, stdout=file, stderr=subprocess.DEVNULL,
-                       input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)
+    initramfs_pack(root, initrd, str(root / "bin/busybox"), "cpio")
     shutil.rmtree(root)
     memory = MEMORY.get(group, "3G")
     argv = ["timeout", str(BOOT_SECONDS), _host_program("qemu-system-x86_64"), "-nodefaults", "-no-reboot", "-display", "none",

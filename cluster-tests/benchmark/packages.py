@@ -5,7 +5,6 @@ import pathlib
 import platform
 import re
 import shutil
-import subprocess
 
 from umlcluster.sandbox import command_run
 
@@ -16,11 +15,19 @@ def _kernel_package() -> str:
     return re.findall(r"Depends: (linux-image-\S+)", depends)[0]
 
 
+def modules_index(root: pathlib.Path) -> None:
+    """Lets modprobe find the modules of the kernel that was unpacked there."""
+    if not (root / "lib/modules").exists():
+        (root / "lib").mkdir(exist_ok=True)
+        (root / "lib/modules").symlink_to("../usr/lib/modules")
+    [modules] = root.glob("lib/modules/*")
+    command_run("depmod", "--basedir", str(root), modules.name)
+
+
 def module_files(root: pathlib.Path, names: list[str]) -> list[pathlib.Path]:
-    """Of those modules that the kernel there has, and of their dependencies, in the order in which they must be loaded."""
+    """Of these modules of the kernel there, and of their dependencies, in the order in which they must be loaded."""
     [version] = root.glob("lib/modules/*")
-    argv = ["modprobe", "--dirname", str(root), "--set-version", version.name, "--show-depends", "--all", *names]
-    lines = subprocess.run(argv, capture_output=True, text=True, check=False).stdout
+    lines = command_run("modprobe", "--dirname", str(root), "--set-version", version.name, "--show-depends", "--all", *names)
     return [pathlib.Path(path) for path in dict.fromkeys(re.findall(r"^insmod (\S+)", lines, re.M))]
 
 
@@ -40,11 +47,7 @@ class Packages:
                     _kernel_package(), "mdadm", "busybox-static")  # fmt: skip
         for package in scratch.glob("*.deb"):
             command_run("dpkg-deb", "--extract", str(package), str(root))
-        if not (root / "lib/modules").exists():
-            (root / "lib").mkdir(exist_ok=True)
-            (root / "lib/modules").symlink_to("../usr/lib/modules")
-        [modules] = root.glob("lib/modules/*")
-        command_run("depmod", "--basedir", str(root), modules.name)
+        modules_index(root)
         root.rename(self.root)
         shutil.rmtree(scratch)
 

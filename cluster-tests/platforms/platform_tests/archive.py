@@ -7,6 +7,7 @@ import shutil
 import tempfile
 from collections.abc import Callable
 
+from benchmark.packages import modules_index
 from umlcluster.sandbox import SetupError, command_run
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
@@ -15,18 +16,23 @@ MODULE_GROUPS = {"drivers": ("md", "block", "dax", "virtio", "s390", "connector"
                  "net": ("sctp", "ipv4", "ipv6"), "sound": ()}
 
 
+def url() -> str:
+    """Of the archive that the host uses."""
+    urls = command_run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", "Label: Debian").split()
+    if not urls:
+        raise SetupError("apt has no package list from Debian. Next: apt-get update")
+    return str(min(urls))
+
+
 class _Apt:
     """The first suite is preferred."""
 
     def __init__(self, state: pathlib.Path, arch: str, suites: list[str]):
-        urls = command_run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", "Label: Debian").split()
-        if not urls:
-            raise SetupError("apt has no package list from Debian. Next: apt-get update")
         self.downloads = state / "archives"
         for name in "lists/partial", "archives/partial", "none":
             (state / name).mkdir(parents=True)
         (state / "status").touch()
-        (state / "sources.list").write_text("".join(f"deb [signed-by={KEYRING}] {min(urls)} {suite} main\n" for suite in suites))
+        (state / "sources.list").write_text("".join(f"deb [signed-by={KEYRING}] {url()} {suite} main\n" for suite in suites))
         self._settings = state / "apt.conf"
         self._settings.write_text(f"""
             Dir::State "{state}"; Dir::State::status "{state}/status"; Dir::Cache "{state}";
@@ -63,12 +69,9 @@ def unpack_programs(root: pathlib.Path, arch: str, suite: str, packages: list[st
 def unpack_kernel(root: pathlib.Path, arch: str, suites: list[str], package: str) -> None:
     """Leaves it in `root`/image, and its modules where modprobe finds them."""
     _unpack(root, arch, suites, lambda apt: apt.run("apt-get", "download", *set(apt.kernel_parts(package))))
-    if not (root / "lib/modules").exists():
-        (root / "lib").symlink_to("usr/lib")
-    [modules] = root.glob("lib/modules/*")
     shutil.copy(next(path for path in root.rglob("vmlinu[xz]*") if path.is_file()), root / "image")
     for group, kept in MODULE_GROUPS.items():
-        for path in modules.glob(f"kernel/{group}/*/"):
+        for path in list(root.glob(f"**/lib/modules/*/kernel/{group}/*/")):
             if path.is_dir() and path.name not in kept:
                 shutil.rmtree(path)
-    command_run("depmod", "--basedir", str(root), modules.name)
+    modules_index(root)

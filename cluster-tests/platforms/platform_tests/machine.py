@@ -2,7 +2,6 @@
 """An emulated machine that runs a group of guest/life.sh from its initramfs."""
 
 import dataclasses
-import lzma
 import pathlib
 import re
 import shutil
@@ -10,14 +9,14 @@ import subprocess
 import tempfile
 
 from benchmark import machine as benchmark
-from benchmark.packages import module_files
 from umlcluster.checks import CheckError
 from umlcluster.sandbox import command_run
 
 GUEST = pathlib.Path(__file__).resolve().parents[1] / "guest"
 PACKAGES = ["busybox-static", "dmsetup", "corosync", "dlm-controld", "libcmocka0"]
 PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool"]
-MODULES = "crc32c_generic null_blk loop dm-mirror dm-log-userspace dm-delay dm-zero dm-switch dlm virtio_blk".split()
+MODULES = "null_blk loop dm-mirror dm-log-userspace dm-delay dm-zero dm-switch dlm virtio_blk".split()
+OPTIONAL_MODULES = ["crc32c_generic", "virtio_pci", "virtio_ccw"]  # other kernels have them built in, or need none
 BOOT_SECONDS = 3000
 
 
@@ -68,9 +67,8 @@ class Machine:
             self._copy_needs(shutil.copy(program, root / "bin"), root)
         for name in benchmark.LOADED_AT_RUN_TIME:
             self._copy_library(name, root)
-        for number, module in enumerate(module_files(self.kernel, [f"virtio_{HARDWARE[self.arch].bus}", *MODULES])):
-            data = module.read_bytes()
-            (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
+        optional = [name for name in OPTIONAL_MODULES if any(self.kernel.rglob(f"{name}.ko*"))]
+        benchmark.copy_modules(self.kernel, [*optional, *MODULES], root)
         for script in [benchmark.GUEST / "init", *GUEST.glob("*.sh")]:
             shutil.copy(script, root)
         (root / "group").write_text(group, encoding="ascii")
@@ -81,8 +79,7 @@ class Machine:
         with tempfile.TemporaryDirectory() as work:
             root, initrd = pathlib.Path(work, "root"), pathlib.Path(work, "initrd")
             self._fill(root, group)
-            with open(initrd, "wb") as file:
-                subprocess.run(["sh", "-c", "find . | cpio --quiet -o -H newc"], cwd=root, stdout=file, check=True)
+            benchmark.initramfs_pack(root, initrd, "cpio")
             argv = ["timeout", str(BOOT_SECONDS), *f"qemu-system-{hardware.qemu}".split(), "-nodefaults", "-no-reboot",
                     "-display", "none", "-serial", "stdio", "-m", "1G",
                     *(benchmark.TWO_CPUS if self.two_cpus else benchmark.COUNTED_CLOCK),
