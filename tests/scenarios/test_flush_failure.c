@@ -408,6 +408,28 @@ static void nothing_is_copied_from_a_source_without_its_cache_between_two_ballot
 	cluster_free(cluster);
 }
 
+/* The source cannot be failed during the log reconnect of node 2. */
+static void nothing_is_copied_from_a_source_without_its_cache_that_must_stay(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	table_begins_to_reconnect(cluster, 2);
+	pass_ms(cluster, 3000);
+	writes(cluster, 1, 5);
+	clears(cluster, 1, 5);
+	memset(data_on_disk(cluster, 1, 5), 0xcd, 50);
+	health_is(cluster, 1, "FA");
+	health_is(cluster, 1, "AA");
+	pass_ms(cluster, 15000);
+	assert_true(header_on_disk(cluster, 1, 2).reconnect_open);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
+	cluster_free(cluster);
+}
+
 /* Node 2 cannot tell node 1 of the failed flush before that one has cleared its mark and left. */
 static void what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware(void **state)
 {
@@ -548,6 +570,7 @@ int main(void)
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew),
 	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out),
 	    cmocka_unit_test(nothing_is_copied_from_a_source_without_its_cache_between_two_ballots),
+	    cmocka_unit_test(nothing_is_copied_from_a_source_without_its_cache_that_must_stay),
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_leaves_unaware),
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_before_the_report),
 	    cmocka_unit_test(a_dead_writer_costs_a_full_copy_only_if_the_disk_has_a_cache_and_answers),
