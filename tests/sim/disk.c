@@ -457,17 +457,14 @@ uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 	return disk->hang_ns[event->node];
 }
 
-/* A request of the node's kernel, or a copy of its daemon, waits in a disk of the mirror that hangs. */
+/* A request of the node's kernel waits in a disk of the mirror that hangs. */
 bool disk_holds_data_io(struct sim *sim, unsigned node, unsigned mirror)
 {
 	for (size_t i = 0; i < sim->heap_count; i++) {
 		const struct sim_event *event = sim->heap[i];
-		const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
 		const struct sim_disk *disk;
 
-		if ((event->type != SIM_LEG && event->type != SIM_IO) || event->node != node ||
-		    event->life != sim->nodes[node].life ||
-		    (event->type == SIM_IO && io->type != EFFECT_COPY))
+		if (event->type != SIM_LEG || event->node != node || event->life != sim->nodes[node].life)
 			continue;
 		disk = awaited_disk(sim, event);
 		if (disk != NULL && disk->mirror == mirror && disk_hangs(sim, disk, node))
@@ -611,8 +608,6 @@ static uint64_t io_latency(struct sim *sim)
 static void note_delay(struct sim *sim, unsigned node, uint64_t delay_ns, uint64_t lag_ns)
 {
 	wrong_disk_io_delayed(sim, node, delay_ns);
-	if (lag_ns != 0 && delay_ns > SECOND)
-		request_rate_note_lag(sim, node, delay_ns);
 	if (delay_ns <= SECOND + lag_ns)
 		return;
 	request_rate_note_slow_io(sim, node, delay_ns);

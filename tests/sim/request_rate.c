@@ -20,30 +20,12 @@ void request_rate_note_change(struct sim *sim, unsigned node)
 			sim->nodes[i].changed_ns = sim->now_ns;
 }
 
-static bool has_proposal(struct sim *sim)
-{
-	for (unsigned i = 0; i < sim->mirror_count; i++)
-		if (truth_label(sim, i)->proposal.wanted)
-			return true;
-	return false;
-}
-
 /* Its node may learn of a change only when this I/O ends, and the others may be waiting for that node. */
 void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns)
 {
-	/* A new leader announces its ballot before it writes the superblock. */
-	bool is_awaited = delay_ns > CALM_NS || has_proposal(sim);
-
 	for (unsigned i = 1; i <= sim->node_count; i++)
-		if ((i == node || is_awaited) && sim->nodes[i].changed_ns < sim->now_ns + delay_ns)
+		if ((i == node || delay_ns > CALM_NS) && sim->nodes[i].changed_ns < sim->now_ns + delay_ns)
 			sim->nodes[i].changed_ns = sim->now_ns + delay_ns;
-}
-
-/* Nodes poll the other legs for as long as a ballot takes. */
-void request_rate_note_lag(struct sim *sim, unsigned node, uint64_t delay_ns)
-{
-	if (has_proposal(sim))
-		request_rate_note_slow_io(sim, node, delay_ns);
 }
 
 /* Searches back off, so a node may learn of a repair much later. */

@@ -1081,7 +1081,6 @@ void advice_look(struct sim *sim);
 /* request_rate.c */
 void request_rate_note_change(struct sim *sim, unsigned node); /* 0: for all nodes */
 void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns);
-void request_rate_note_lag(struct sim *sim, unsigned node, uint64_t delay_ns);
 void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk);
 void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *disk); /* of all superblocks */
 void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);

@@ -530,8 +530,7 @@ static void helper_end(const struct work *work, int error)
 	struct sim_device *device = work->device;
 	struct helper *helper = device->helpers;
 
-	/* A stale route is how the daemon learns of another program's suspend, up to a poll interval later. */
-	if (error == -ESTALE || work->node->table_error_ns == work->sim->now_ns)
+	if (work->node->table_error_ns == work->sim->now_ns)
 		request_rate_note_change(work->sim, 0);
 	device->helpers = helper->next;
 	if (error == 0)
