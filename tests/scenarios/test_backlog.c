@@ -259,6 +259,20 @@ static void read_waits_for_the_queue_only_if_it_is_diverted(void **state)
 	}
 }
 
+static void diverted_read_may_be_stuck_in_a_suspended_leg(void **state)
+{
+	struct backlog backlog = backlog_on(2, LONG_QUEUE);
+
+	(void)state;
+	failure_begins(&backlog, 1);
+	reader_health_is(backlog.cluster, 2, "RA");
+	backlog.sample.mirror.queues[IO_READS].in_flight = 1;
+	run_for(&backlog, 12, ALL_LEGS);
+	assert_true(last_plan_of(backlog.cluster, 2).legs[1].suspended);
+	assert_true(status_under(&backlog).oldest_wait_ns >= IO_OUTAGE_NS);
+	cluster_free(backlog.cluster);
+}
+
 /* Its own tables are ready, so the read waits for the vote of another node. */
 static void read_does_not_wait_for_the_queue_after_the_drain(void **state)
 {
@@ -304,6 +318,7 @@ int main(void)
 	    cmocka_unit_test(writes_that_bypass_a_stuck_helper_do_not_save_its_node),
 	    cmocka_unit_test(drain_of_one_node_does_not_save_a_stuck_one),
 	    cmocka_unit_test(read_waits_for_the_queue_only_if_it_is_diverted),
+	    cmocka_unit_test(diverted_read_may_be_stuck_in_a_suspended_leg),
 	    cmocka_unit_test(read_does_not_wait_for_the_queue_after_the_drain),
 	    cmocka_unit_test(node_halts_only_when_its_drain_has_stopped),
 	};

@@ -749,6 +749,11 @@ bool devices_reads_are_diverted(const struct devices *devices)
 	return devices->health.reader[0] == 'R';
 }
 
+bool devices_reads_follow_writes(const struct devices *devices)
+{
+	return devices_reads_are_diverted(devices) && !suspends_a_leg(&devices->applied);
+}
+
 bool devices_reads_fail(const struct devices *devices)
 {
 	return devices->health.reader[1] == 'R';

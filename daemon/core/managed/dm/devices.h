@@ -156,6 +156,9 @@ bool devices_reads_are_diverted(const struct devices *devices);
 /* That way has failed too, so all reads fail. */
 bool devices_reads_fail(const struct devices *devices);
 
+/* Diverted reads queue behind the writes, and none can be held in a suspended leg instead. */
+bool devices_reads_follow_writes(const struct devices *devices);
+
 /* The leg is not out, and a write or flush of the kernel has failed on it. */
 bool devices_leg_fails_writes(const struct devices *devices, unsigned leg);
 

@@ -41,7 +41,7 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	io_wait_excuse(&health->mirror, IO_WRITES, worked_ns);
 	/* Reads wait for the writes only in a drain, or if they pass through NAME:logged. */
 	if ((progress_is_credible(health->context) && devices_applying(health->devices) != NULL) ||
-	    devices_reads_are_diverted(health->devices))
+	    devices_reads_follow_writes(health->devices))
 		io_wait_excuse(&health->mirror, IO_READS, worked_ns);
 	return worked_ns > 0;
 }
