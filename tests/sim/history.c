@@ -78,11 +78,18 @@ static bool may_have_own_writes(const struct decision *own, const struct decisio
 	return false;
 }
 
-/* By check 3, the disk of `b` then has every write that was acknowledged under `a`. That helps only if `b` is selected. */
+/*
+ * By check 3, the disk of `b` has every write that was acknowledged under `a` if that lists it, or a leg that has stayed in sync
+ * beside it. That helps only if `b` is selected.
+ */
 static bool lists_in_sync(const struct superblock *a, const struct superblock *b)
 {
-	return a->generation < b->generation && a->legs[b->self].state == LEG_GOOD &&
-	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk);
+	for (unsigned leg = 0; leg < LEGS && a->generation < b->generation; leg++)
+		if (a->legs[leg].state == LEG_GOOD && b->legs[leg].state == LEG_GOOD &&
+		    uuid_equal(&a->legs[leg].disk, &b->legs[leg].disk) &&
+		    (leg == b->self || a->legs[leg].since_epoch == b->legs[leg].since_epoch))
+			return true;
+	return false;
 }
 
 enum kinship history_compare(struct sim *sim, unsigned mirror, const struct superblock *a,
