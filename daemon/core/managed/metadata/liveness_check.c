@@ -26,8 +26,10 @@ static void note_heartbeat(const struct context *context, const struct observed_
 			   const struct heartbeat *heartbeat)
 {
 	struct sighting *sighting = &context->sightings->nodes[node - 1];
+	uint8_t *longest_s = &context->sightings->longest_pace_s;
 	bool is_new = seen->reading.number != 0;
 
+	*longest_s = context_is_active(context) ? 0 : MAX(*longest_s, heartbeat->pace_s);
 	if (node != context->node && context->host->replica.nodes[node - 1].boot == 0)
 		probes_add_modes(context->host, node,
 				 (struct known_modes){.recent = is_new ? heartbeat->fencing : 0,
@@ -126,7 +128,7 @@ static uint64_t pace_ns(const struct context *context, unsigned leg, node_id_t n
 
 uint64_t liveness_longest_pace_ns(const struct context *context)
 {
-	uint64_t longest_ns = 0;
+	uint64_t longest_ns = context->sightings->longest_pace_s * NS_PER_S;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		NODE_FOREACH (node, nodes_with_slot(context))

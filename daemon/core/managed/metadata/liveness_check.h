@@ -34,6 +34,7 @@ struct sightings {
 	struct observed_disk legs[LEGS];
 	struct sighting nodes[SLOTS_MAX];
 	uint64_t polled_ns;
+	uint8_t longest_pace_s; /* since the mirror was last active here */
 };
 
 /* In rising order of concern. */
@@ -62,7 +63,7 @@ bool liveness_has_written(const struct context *context, struct liveness_questio
 /* On some disk, the last heartbeat under that ID is an active one, and not that of another member. */
 bool liveness_shows_outsider(const struct context *context, node_id_t node);
 
-/* By how much slow writers can lengthen a check. */
+/* By how much slow writers can have lengthened a check. */
 uint64_t liveness_longest_pace_ns(const struct context *context);
 
 /* Takes in the reads since the last step. */
