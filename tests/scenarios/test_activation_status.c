@@ -109,6 +109,25 @@ static void the_first_search_for_a_leg_that_has_just_joined_is_no_failure(void *
 	cluster_free(cluster);
 }
 
+static void a_node_with_all_disks_misses_none_while_a_leg_is_being_failed(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	const struct control_request failure = change_of(cluster, 1, LEG_OUT);
+
+	(void)state;
+	tables_of_node_wait(cluster, 2);
+	command_begins(cluster, 1, &failure);
+	leg_fails(cluster, 0, 3, true);
+	leg_fails(cluster, 1, 3, true);
+	pass_ms(cluster, 12000);
+	assert_false(status_on(cluster, 3).active);
+	leg_fails(cluster, 0, 3, false);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 15000);
+	assert_status(cluster, 3, "failed", "leg-change", "until the other nodes have failed leg 1");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -118,6 +137,7 @@ int main(void)
 	    cmocka_unit_test(a_routine_wait_that_lasts_is_a_failure),
 	    cmocka_unit_test(the_wait_for_quorum_ends_with_quorum),
 	    cmocka_unit_test(the_first_search_for_a_leg_that_has_just_joined_is_no_failure),
+	    cmocka_unit_test(a_node_with_all_disks_misses_none_while_a_leg_is_being_failed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -88,6 +88,8 @@ static const struct {
     [WAIT_ACKNOWLEDGEMENT] = {MIRROR_FAILED, REASON_LEG_CHANGE,
 			      "waiting for node {node} to vote for a leg change (leg {number} {detail})",
 			      STATUS_THERE},
+    [WAIT_FAILURE] = {MIRROR_FAILED, REASON_LEG_CHANGE,
+		      "waiting until the other nodes have failed leg {number}", STATUS_EVERYWHERE},
     [WAIT_MISSING_DISK] = {MIRROR_FAILED, REASON_DISK, "waiting for a disk", CHECK_PATHS},
     [WAIT_START_DELAY] = {MIRROR_FAILED, REASON_DISK,
 			  "waiting {count} s for the disk of {leg}. The mirror then starts without it "

@@ -126,14 +126,18 @@ static bool refresh_disks(struct mirror *mirror)
 	return is_fresh;
 }
 
+static bool others_are_failing_a_leg(const struct context *context)
+{
+	return leg_change_is_failure(&context->superblock.proposal) && nodes_others_can_serve(context);
+}
+
 /* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
 static bool may_resume(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
 	return disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock) &&
-	       !nodes_are_ahead(context) &&
-	       !(leg_change_is_failure(&context->superblock.proposal) && nodes_others_can_serve(context));
+	       !nodes_are_ahead(context) && !others_are_failing_a_leg(context);
 }
 
 static bool settle(struct mirror *mirror)
@@ -158,6 +162,9 @@ static bool settle(struct mirror *mirror)
 		return begin_incarnation(mirror);
 	if (degraded_requests(context) && !nodes_others_are_running(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_USERS));
+	if (disks_all_work(context) && !nodes_are_ahead(context) && others_are_failing_a_leg(context))
+		return lifecycle_wait(mirror,
+				      CONDITION(WAIT_FAILURE, .leg = context->superblock.proposal.leg));
 	return wait_for_missing_disk(mirror);
 }
 
