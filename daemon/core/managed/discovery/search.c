@@ -312,6 +312,8 @@ static const char *choose(struct context *context, const struct event *event)
 	if (refusal != NULL)
 		return refusal;
 	context_identify(context, &superblock->mirror);
+	if (superblock->generation > context->superblock.generation)
+		disks_end_suspicions(context, superblock);
 	context->superblock = *superblock;
 	change_note_proposal(context, false);
 	(void)snprintf(context->superblock.name, sizeof(context->superblock.name), "%s",

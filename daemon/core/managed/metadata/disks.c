@@ -89,8 +89,7 @@ void disks_forget_misfit(const struct context *context, unsigned leg)
 	disk_of(context, leg)->fit = (struct fit){.misfit = MISFIT_NONE};
 }
 
-/* A cache is doubted until its leg changes, or no other leg is left. */
-static void end_suspicions(const struct context *context, const struct superblock *next)
+void disks_end_suspicions(const struct context *context, const struct superblock *next)
 {
 	leg_set_t in_sync = superblock_in_sync(next);
 	leg_set_t remaining = (in_sync & ~disks_suspects(context)) != 0 ? in_sync : 0;
@@ -109,7 +108,7 @@ void disks_follow(const struct context *context, unsigned leg, const struct supe
 	disk->was_in_sync = is_member && context->superblock.legs[leg].state == LEG_GOOD;
 	disk->inherited = (struct device_number){0};
 	disk_health_renew(&disk->health);
-	end_suspicions(context, next);
+	disks_end_suspicions(context, next);
 	if (is_member)
 		disk->failure = NULL;
 }

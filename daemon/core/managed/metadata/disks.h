@@ -164,6 +164,9 @@ leg_set_t disks_without_cache(const struct context *context);
 leg_set_t disks_suspects(const struct context *context);
 uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg);
 
+/* A cache is doubted until its leg changes, or no other leg is left. disks_follow() includes this. */
+void disks_end_suspicions(const struct context *context, const struct superblock *next);
+
 /* --- where metadata I/O goes --- */
 
 /* The source, or another in-sync leg if the source does not work or is about to be failed. */
