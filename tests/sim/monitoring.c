@@ -260,7 +260,9 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 {
 	const struct sim_device *device = &node->devices[mirror];
 	uint64_t lately_ns = sim_before(at_ns, 2 * IO_OUTAGE_NS);
-	bool is_changing = sim->mirrors[mirror].fault_ns + 2 * SECOND > at_ns ||
+	/* A node reads the decision after its heartbeat, which is a write and a read. */
+	uint64_t reading_ns = 2 * SECOND + 3 * slow_legs_lag_ns(sim, mirror, lately_ns);
+	bool is_changing = sim->mirrors[mirror].fault_ns + reading_ns > at_ns ||
 			   truth_label(sim, mirror)->proposal.wanted;
 
 	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&

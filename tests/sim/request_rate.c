@@ -97,6 +97,22 @@ static void note_slot(struct sim *sim, struct sim_node *node, unsigned mirror)
 	request_rate_note_change(sim, node->id);
 }
 
+static uint64_t count_marks(struct sim *sim, const struct sim_node *node, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+	const struct sim_disk *disk = truth_disk(sim, mirror, label->source);
+	struct region_set marks = REGION_SET_EMPTY;
+	uint64_t count;
+
+	if (disk == NULL || node->node_id > label->slots)
+		return 0;
+	slot_bits_decode(disk->metadata + superblock_marks_offset(label, node->node_id), 0,
+			 superblock_regions(label), &marks);
+	count = region_set_count(&marks);
+	region_set_fini(&marks);
+	return count;
+}
+
 void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -109,8 +125,15 @@ void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 	if (sim->now_ns >= device->window_ns + WINDOW_S * SECOND) {
 		device->window_ns = sim->now_ns;
 		device->window_requests = 0;
+		device->window_marks = count_marks(sim, node, mirror);
 	}
-	if (++device->window_requests > REQUESTS_MAX * count_legs(truth_label(sim, mirror)))
+	if (++device->window_requests <= REQUESTS_MAX * count_legs(truth_label(sim, mirror)))
+		return;
+	/* It has been yielding its marks to another node's copies. */
+	if (sim->mirrors[mirror].copied_ns > device->window_ns &&
+	    count_marks(sim, node, mirror) < device->window_marks)
+		request_rate_note_change(sim, number);
+	else
 		sim_fail(sim, 11,
 			 "node %u sends %u disk requests for %s in %llu ms, although nothing changes", number,
 			 device->window_requests, sim->mirrors[mirror].name,

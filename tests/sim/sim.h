@@ -486,6 +486,7 @@ struct sim_device {
 	struct tool tool;
 	uint64_t window_ns; /* request_rate.c */
 	unsigned window_requests;
+	uint64_t window_marks;
 	struct slot_progress {
 		uint64_t life, entered_ns, locked_ns;
 		region_t locked_first, locked_end;
