@@ -57,11 +57,6 @@ static void add_accept_records(struct superblock *superblock, struct ballots *ba
 	}
 }
 
-static bool records_flaws(const uint8_t *block)
-{
-	return (extension_sector_features(block).compatible & FEATURE_FLAWS) != 0;
-}
-
 /* A torn write or an older release has dropped the record, so the newest block that has kept it counts. */
 static void recover_flaws(struct superblock *newest, const uint8_t *bytes)
 {
@@ -70,11 +65,21 @@ static void recover_flaws(struct superblock *newest, const uint8_t *bytes)
 
 	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
 	     block += BLOCK_BYTES)
-		if (superblock_decode_block(block, &earlier) == SUPERBLOCK_GOOD && records_flaws(block) &&
+		if (superblock_decode_block(block, &earlier) == SUPERBLOCK_GOOD && !earlier.lacks_flaws &&
 		    earlier.generation > generation) {
 			generation = earlier.generation;
 			superblock_inherit_flaws(newest, &earlier);
 		}
+}
+
+bool superblock_amend(struct superblock *superblock, const struct superblock *other)
+{
+	if (!superblock->lacks_flaws || other->lacks_flaws || other->generation != superblock->generation ||
+	    flaws_are_equal(&other->flaws, &superblock->flaws))
+		return superblock_v1_amend(superblock, other);
+	superblock->flaws = other->flaws;
+	superblock->lacks_flaws = false;
+	return true;
 }
 
 enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
@@ -83,7 +88,6 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 {
 	enum superblock_verdict verdict = SUPERBLOCK_NONE;
 	struct superblock superblock, newest = {.generation = 0};
-	const uint8_t *newest_block = bytes;
 	uint64_t stored = 0, previous = 0;
 
 	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
@@ -96,10 +100,8 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 			*ret_superblock = superblock;
 			return SUPERBLOCK_NEWER;
 		}
-		if (found == SUPERBLOCK_GOOD && superblock.generation > newest.generation) {
+		if (found == SUPERBLOCK_GOOD && superblock.generation > newest.generation)
 			newest = superblock;
-			newest_block = block;
-		}
 		if (found == SUPERBLOCK_BROKEN)
 			verdict = SUPERBLOCK_BROKEN;
 		generation = found == SUPERBLOCK_GOOD ? superblock.generation : 0;
@@ -110,7 +112,7 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 	}
 	if (newest.generation == 0)
 		return verdict;
-	if (generation_has_epoch(newest.generation) && !records_flaws(newest_block))
+	if (newest.lacks_flaws)
 		recover_flaws(&newest, bytes);
 	*ret_ballots = (struct ballots){.highest = newest.generation, .stored = stored, .kept = ALL_LEGS};
 	if (!generation_has_epoch(newest.generation)) {

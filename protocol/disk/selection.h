@@ -19,6 +19,9 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 						  struct superblock *ret_superblock,
 						  struct ballots *ret_ballots);
 
+/* A read that overlaps a write can lack the extension. Completes it from another read; returns true if that changes it. */
+bool superblock_amend(struct superblock *superblock, const struct superblock *other);
+
 /*
  * A record on this disk shows it in sync. mirrorlogctl erases all records before a disk joins or returns. So a rebuilding disk with
  * one was only demoted (hazards K2 and K21): it is complete, except for any writes that reached the source alone.

@@ -64,6 +64,7 @@ struct superblock {
 	uint64_t
 	    adopted_bytes; /* the size of the contents whose head the metadata has displaced (segments.h); 0: none */
 	struct flaws flaws; /* in the extension, so not in an accept record */
+	bool lacks_flaws;   /* its block has no such extension, so `flaws` may be outdated */
 
 	bool in_transit; /* only with SUPERBLOCK_NEWER: the block is a transit record (transit.h) */
 };

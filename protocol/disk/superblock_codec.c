@@ -420,9 +420,11 @@ enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES]
 	if (version == 1) {
 		ret_superblock->generation = below_epochs(ret_superblock->generation);
 		(void)superblock_decode_v1_records(block, ret_superblock);
-	} else if (extension_sector_find(block, EXTENSION_FLAWS, &reader)) {
-		read_flaws(&reader, &ret_superblock->flaws);
+		return SUPERBLOCK_GOOD;
 	}
+	ret_superblock->lacks_flaws = (extension_sector_features(block).compatible & FEATURE_FLAWS) == 0;
+	if (extension_sector_find(block, EXTENSION_FLAWS, &reader))
+		read_flaws(&reader, &ret_superblock->flaws);
 	return SUPERBLOCK_GOOD;
 }
 

@@ -186,6 +186,34 @@ static void source_is_not_outvoted_where_a_resync_is_pending(void **state)
 	cluster_free(cluster);
 }
 
+/* A second call undoes it. */
+static void toggle_torn_extensions(struct small_cluster *cluster)
+{
+	for (unsigned leg = 0; leg < 3; leg++)
+		for (size_t block = 0; block < (size_t)CLUSTER_NODES * BLOCKS_PER_NODE; block++) {
+			uint8_t *extension = metadata_on_disk(cluster, leg) + block * BLOCK_BYTES +
+					     SECTOR_BYTES;
+
+			extension[100] ^= extension[0] != 0;
+		}
+}
+
+static void flaws_that_a_torn_read_has_missed_come_with_the_next(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(1);
+
+	(void)state;
+	deactivate(cluster, 3);
+	toggle_torn_extensions(cluster);
+	activate(cluster, 3);
+	assert_int_equal(status_on(cluster, 3).legs[1].odd_bytes, 0);
+	toggle_torn_extensions(cluster);
+	deactivate(cluster, 2); /* the others then read the superblocks */
+	pass_ms(cluster, 1000);
+	assert_int_not_equal(status_on(cluster, 3).legs[1].odd_bytes, 0);
+	cluster_free(cluster);
+}
+
 static void flaws_are_recorded_once_all_daemons_can(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
@@ -384,6 +412,7 @@ int main(void)
 	    cmocka_unit_test(more_flaws_than_the_superblock_holds_are_repaired),
 	    cmocka_unit_test(copy_of_an_odd_block_does_not_count_as_repaired),
 	    cmocka_unit_test(source_is_not_outvoted_where_a_resync_is_pending),
+	    cmocka_unit_test(flaws_that_a_torn_read_has_missed_come_with_the_next),
 	    cmocka_unit_test(flaws_are_recorded_once_all_daemons_can),
 	    cmocka_unit_test(interrupted_rebuild_writes_only_to_the_new_leg),
 	    cmocka_unit_test(window_of_a_rebuild_ends_at_a_region_for_all_legs),

@@ -10,7 +10,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/voted_legs.h"
-#include "protocol/disk/superblock_v1.h"
 #include "daemon/core/timers.h"
 
 void superblock_init(struct superblock_reader *reader, struct context *context)
@@ -35,8 +34,8 @@ void superblock_learn(const struct context *context, const struct superblock *fo
 	previous = reader->newest;
 	if (found->generation > previous.generation)
 		reader->newest = *found;
-	reader->is_amended |= superblock_v1_amend(&reader->newest, found);
-	(void)superblock_v1_amend(&reader->newest, &previous);
+	reader->is_amended |= superblock_amend(&reader->newest, found);
+	(void)superblock_amend(&reader->newest, &previous);
 }
 
 const struct superblock *superblock_newer(const struct context *context)

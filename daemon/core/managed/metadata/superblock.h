@@ -27,7 +27,7 @@ struct leg_read {
 struct superblock_reader {
 	struct context *context;
 	struct superblock newest; /* that was read or stored */
-	bool is_amended;	  /* see superblock_v1_amend() */
+	bool is_amended;	  /* see superblock_amend() */
 	uint64_t last_ticket;
 	struct leg_read reads[LEGS];
 };
