@@ -56,6 +56,12 @@ const struct slot_header *disk_header(struct sim_disk *disk, node_id_t node)
 	return header;
 }
 
+void disk_add_bits(const struct sim_disk *disk, uint64_t bitmap, uint64_t regions, struct region_set *set)
+{
+	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < regions; i++)
+		slot_bits_decode(disk->metadata + bitmap + i * BLOCK_BYTES, i, regions, set);
+}
+
 /* The disks whose metadata count: of legs that are not out. */
 struct truth {
 	struct sim *sim;
@@ -731,8 +737,7 @@ static const char *bits_text(const struct sim_disk *disk, uint64_t bitmap, uint6
 {
 	struct region_set set = REGION_SET_EMPTY;
 
-	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < regions; i++)
-		slot_bits_decode(disk->metadata + bitmap + i * BLOCK_BYTES, i, regions, &set);
+	disk_add_bits(disk, bitmap, regions, &set);
 	script_set_text(&set, text);
 	region_set_fini(&set);
 	return text;

@@ -106,8 +106,7 @@ static uint64_t count_marks(struct sim *sim, const struct sim_node *node, unsign
 
 	if (disk == NULL || node->node_id > label->slots)
 		return 0;
-	slot_bits_decode(disk->metadata + superblock_marks_offset(label, node->node_id), 0,
-			 superblock_regions(label), &marks);
+	disk_add_bits(disk, superblock_marks_offset(label, node->node_id), superblock_regions(label), &marks);
 	count = region_set_count(&marks);
 	region_set_fini(&marks);
 	return count;

@@ -1182,6 +1182,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 
 /* check.c */
 const struct slot_header *disk_header(struct sim_disk *disk, node_id_t node);
+/* Adds the regions of the bitmap that begins at this offset. */
+void disk_add_bits(const struct sim_disk *disk, uint64_t bitmap, uint64_t regions, struct region_set *set);
 bool check_reconnect_is_open(struct sim *sim, unsigned mirror);
 bool check_needs_resync(struct sim *sim,
 			unsigned mirror); /* one runs, or a dead node's slot will cause one */
