@@ -32,7 +32,8 @@ class _Apt:
         for name in "lists/partial", "archives/partial", "none":
             (state / name).mkdir(parents=True)
         (state / "status").touch()
-        (state / "sources.list").write_text("".join(f"deb [signed-by={KEYRING}] {url()} {suite} main\n" for suite in suites))
+        archive = url()
+        (state / "sources.list").write_text("".join(f"deb [signed-by={KEYRING}] {archive} {suite} main\n" for suite in suites))
         self._settings = state / "apt.conf"
         self._settings.write_text(f"""
             Dir::State "{state}"; Dir::State::status "{state}/status"; Dir::Cache "{state}";
