@@ -149,7 +149,7 @@ def setup_of_a_cluster(lab: Lab) -> None:
                     *(f"options-differ:2/--{name}" for name in ("fencing", "hang-timeout", "resync-zeroes")))
     node.shell("echo MIRRORLOGD_ACCEPT=options-differ >/etc/default/mirrorlogd")
     node.shell("""mkdir /run/sbd
-        echo '[ "$*" = "is-active sbd.service" ] && echo active' | install /dev/stdin /run/sbd/systemctl""")
+        echo '[ "$*" = "is-active sbd.service" ] && echo active' >/run/sbd/systemctl; chmod +x /run/sbd/systemctl""")
     expect_findings(node, "pacemaker-fencing:sbd", env={"PATH": "/run/sbd"})
     check_volume_groups(node)
 
