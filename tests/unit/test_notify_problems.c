@@ -30,6 +30,7 @@ static bool is_news_after(struct json_object *state, const char *reason)
 	FILE *out = fopen("/dev/null", "w");
 	bool has_news;
 
+	assert_non_null(out);
 	(void)snprintf(text, sizeof(text),
 		       "{\"data\": {\"health\": 1, \"text\": \"t\", \"signs\": {\"impaired\": null}, "
 		       "\"reason\": \"%s\"}}",

@@ -67,7 +67,11 @@ static void compare_blocks(long first, long count)
 
 static long own_share(int writer)
 {
-	return (random() % (blocks / SHARE / WRITERS) * WRITERS + writer) * SHARE;
+	long shares = blocks / SHARE / WRITERS;
+
+	if (shares == 0)
+		errx(2, "%ld blocks are too few for %d writers", blocks, WRITERS);
+	return (random() % shares * WRITERS + writer) * SHARE;
 }
 
 static void scribble(int writer)
