@@ -2,6 +2,7 @@
 """One daemon lives through many faults and commands, and what it uses does not grow."""
 
 import signal
+import statistics
 import time
 from collections.abc import Callable
 
@@ -20,14 +21,15 @@ from .spread_read_tests import spread
 PERIOD_SECONDS = 30
 CYCLES_MIN = 3
 BURST_SECONDS = 10
+SAMPLES = 20  # they must outlast the disk I/O that follows a step
 # The allocator keeps some freed memory, and a queue its largest size. All other figures may not grow at all.
 SLACK = {"memory KiB": 512, "address space KiB": 8192}
 FIGURES = {
     "memory KiB": "awk '/^RssAnon/ { print $2 }' $process/status",
     "address space KiB": "awk '/^VmSize/ { print $2 }' $process/status",
     "threads": "ls $process/task | wc -l",
-    # Threads that do disk I/O have descriptor tables of their own.
-    "descriptors": "find $process/task/*/fd -type l | wc -l",
+    # Threads that do disk I/O have descriptor tables of their own. Those that share one list the same entries.
+    "descriptors": "find $process/task/*/fd -type l -printf '%f %l\\n' | sort -u | wc -l",
     "processes": "pgrep --count mirrorlog",
     "state files": f"find {RUN_DIR} /var/lib/mirrorlogd | wc -l",
     "state KiB": f"du --summarize --total -k {RUN_DIR} /var/lib/mirrorlogd | awk 'END {{ print $1 }}'",
@@ -64,11 +66,11 @@ class Enduring(Busy):
         self.mirror.tell(some(self)[0], *words)
 
     def usage(self) -> Usage:
-        """The least of a few samples, because threads and helpers come and go."""
+        """The medians. Threads and helpers come and go, and a listing misses the descriptors of a thread that ends meanwhile."""
         checks.expect("the daemon's process", self._running_pid(), self._pid)
         script = "\n".join([f"process=/proc/{self._pid}", *(f"{command} 2>/dev/null" for command in FIGURES.values())])
-        samples = [[int(word) for word in self.witness.shell(script).split()] for _ in range(3)]
-        return dict(zip(FIGURES, map(min, *samples), strict=True))
+        samples = [[int(word) for word in self.witness.shell(script).split()] for _ in range(SAMPLES)]
+        return dict(zip(FIGURES, map(statistics.median_low, zip(*samples)), strict=True))
 
 
 def node_is_fenced(busy: Enduring, fault: Callable[[Node], None]) -> None:
