@@ -27,7 +27,7 @@ SLACK = {"memory KiB": 512, "address space KiB": 8192}
 FIGURES = {
     "memory KiB": "awk '/^RssAnon/ { print $2 }' $process/status",
     "address space KiB": "awk '/^VmSize/ { print $2 }' $process/status",
-    "threads": "ls $process/task | wc -l",
+    "threads": "awk '/^Threads/ { print $2 }' $process/status",
     # Threads that do disk I/O have descriptor tables of their own. Those that share one list the same entries.
     "descriptors": "find $process/task/*/fd -type l -printf '%f %l\\n' | sort -u | wc -l",
     "processes": "pgrep --count mirrorlog",
@@ -66,11 +66,13 @@ class Enduring(Busy):
         self.mirror.tell(some(self)[0], *words)
 
     def usage(self) -> Usage:
-        """The medians. Threads and helpers come and go, and a listing misses the descriptors of a thread that ends meanwhile."""
+        """The least of the samples: threads and helpers come and go with the load, and what has leaked is in every sample."""
         checks.expect("the daemon's process", self._running_pid(), self._pid)
         script = "\n".join([f"process=/proc/{self._pid}", *(f"{command} 2>/dev/null" for command in FIGURES.values())])
         samples = [[int(word) for word in self.witness.shell(script).split()] for _ in range(SAMPLES)]
-        return dict(zip(FIGURES, map(statistics.median_low, zip(*samples)), strict=True))
+        series = dict(zip(FIGURES, zip(*samples), strict=True))
+        # A listing can miss the descriptors of a thread that ends meanwhile, so the least of those may be too low.
+        return {name: (statistics.median_low if name == "descriptors" else min)(values) for name, values in series.items()}
 
 
 def node_is_fenced(busy: Enduring, fault: Callable[[Node], None]) -> None:
