@@ -103,15 +103,12 @@ class Daemon:
             raise Finding("hang: the daemon has not started")
 
     def reload(self) -> None:
-        def image() -> bytes:
-            """Differs after each exec, because it has randomized addresses."""
-            self.check()
-            return pathlib.Path(f"/proc/{self._process.pid}/auxv").read_bytes()
-
-        previous = image()
-        self._process.send_signal(signal.SIGHUP)
-        if not poll(lambda: image() != previous, TIMEOUT_SECONDS):
-            raise Finding("hang: the daemon has not reloaded")
+        self.check()
+        # The open file refers to the current address space, and is empty once an exec or an exit has ended that.
+        with open(f"/proc/{self._process.pid}/maps", "rb") as maps:
+            self._process.send_signal(signal.SIGHUP)
+            if not poll(lambda: not os.pread(maps.fileno(), 1, 0), TIMEOUT_SECONDS):
+                raise Finding("hang: the daemon has not reloaded")
         self._await_answer()
 
     def kill(self) -> None:
