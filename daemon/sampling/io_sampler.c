@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "daemon/core/external/io_samples.h"
+#include "daemon/core/external/status.h"
 #include "daemon/core/managed/status.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/io_stats.h"
@@ -173,7 +174,7 @@ void io_sampler_close(struct io_sampler *sampler)
 	if (sampler == NULL)
 		return;
 	(void)qb_loop_timer_del(sampler->loop, sampler->timer);
-	writeback_watch_end(sampler->writeback);
+	writeback_watch_end(sampler->writeback, external_table_count(sampler->external) > 0);
 	/* A thread that hangs uses this memory until the process ends. */
 	if (!crew_stop(sampler->crew, EXIT_TIMEOUT_S))
 		return;

@@ -128,10 +128,10 @@ struct throttling_watch *throttling_watch_open(struct crew *crew, const struct o
 	return watch;
 }
 
-/* Before the first poll, the disks of inherited external tables would count as unused. */
-void throttling_watch_end(struct throttling_watch *watch)
+/* Before the first poll, the disks of external tables would count as unused. Those tables need another daemon, which restores. */
+void throttling_watch_end(struct throttling_watch *watch, bool has_external)
 {
-	if (watch->external != NULL)
+	if (watch->external != NULL || !has_external)
 		crew_submit(watch->crew, &watch->last_job);
 }
 

@@ -17,8 +17,8 @@ struct throttling_watch *throttling_watch_open(struct crew *crew, const struct o
 void throttling_watch_poll(struct throttling_watch *watch, const dev_t *external, size_t count,
 			   bool has_changed);
 
-/* Before the crew stops: restores the disks of the mirrors that have just gone. */
-void throttling_watch_end(struct throttling_watch *watch);
+/* Before the crew stops: restores the disks of the mirrors that have just gone. `has_external`: some table stays loaded. */
+void throttling_watch_end(struct throttling_watch *watch, bool has_external);
 
 /* After it has stopped. */
 void throttling_watch_close(struct throttling_watch *watch);

@@ -208,9 +208,9 @@ struct writeback_watch *writeback_watch_open(qb_loop_t *loop, struct crew *crew,
 	return watch;
 }
 
-void writeback_watch_end(struct writeback_watch *watch)
+void writeback_watch_end(struct writeback_watch *watch, bool has_external)
 {
-	throttling_watch_end(watch->throttling);
+	throttling_watch_end(watch->throttling, has_external);
 }
 
 void writeback_watch_close(struct writeback_watch *watch)

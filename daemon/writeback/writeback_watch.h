@@ -19,8 +19,8 @@ struct writeback_watch *writeback_watch_open(qb_loop_t *loop, struct crew *crew,
 /* Call it at least once a second, with all external tables. */
 void writeback_watch_poll(struct writeback_watch *watch, const struct external_sampled *tables, size_t count);
 
-/* Before the crew stops, and after it has. */
-void writeback_watch_end(struct writeback_watch *watch);
+/* Before the crew stops, and after it has. `has_external`: some external table stays loaded. */
+void writeback_watch_end(struct writeback_watch *watch, bool has_external);
 void writeback_watch_close(struct writeback_watch *watch);
 
 #endif
