@@ -142,6 +142,7 @@ static bool run_start(struct stand_in *stand_in, struct job *job)
 
 	(void)sscanf(job->text, "%*s %" SCNu64 " %" SCNu64 " %" SCNu64, &seed, &rate, &depth);
 	users_start(stand_in->users, seed, rate, depth, now_ns());
+	stand_in->tables.is_open = true;
 	return answer(stand_in, job, "{}");
 }
 
@@ -149,7 +150,8 @@ static bool run_start(struct stand_in *stand_in, struct job *job)
 static bool run_stop(struct stand_in *stand_in, struct job *job)
 {
 	users_stop(stand_in->users);
-	return users_counts(stand_in->users, now_ns()).in_flight == 0 && answer(stand_in, job, "{}");
+	stand_in->tables.is_open = users_counts(stand_in->users, now_ns()).in_flight > 0;
+	return !stand_in->tables.is_open && answer(stand_in, job, "{}");
 }
 
 /* fail DISK 0|1 */

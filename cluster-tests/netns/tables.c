@@ -157,8 +157,9 @@ static int remove_step(struct tables *tables, unsigned devices, uint64_t command
 		if (tables->devices[device] < 0 || !leg_set_has(devices, (unsigned)device))
 			continue;
 		if (kernel_device_info(tables->kernel, (unsigned)tables->devices[device], &info) == 0)
-			return info.bios > 0 ? -EBUSY
-					     : tell(tables, (unsigned)device, KERNEL_REMOVE, NULL, command);
+			return info.bios > 0 || (device == MIRROR_DEVICE && tables->is_open)
+				   ? -EBUSY
+				   : tell(tables, (unsigned)device, KERNEL_REMOVE, NULL, command);
 		tables->devices[device] = -1; /* it is gone */
 	}
 	return 0;

@@ -17,6 +17,7 @@ struct tables {
 	bool reloads;		    /* this plan gives the mirror a new table */
 	bool is_updated;	    /* the legs and the mirror have the tables of this plan */
 	bool loaded, counted;	    /* a table for the mirror, by this plan */
+	bool is_open;		    /* users have the mirror open, also between two requests */
 };
 
 void tables_init(struct tables *tables, struct kernel *kernel);
