@@ -10,16 +10,19 @@ from umlcluster.guest import BUILD, SHARE
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.node import Node
 
-from .leg_tests import device_sysfs
-
 HAZARDS = pathlib.Path(__file__).resolve().parents[2] / "shortcut-hazards"
+
+
+def write_count(node: Node, name: str) -> int:
+    """0 if there is no such device. The daemon may remove or replace it between any two commands."""
+    stat = node.shell(f"while dmsetup ls | grep -qw {name}; do "
+                      f"cat /sys/block/$(dmsetup info -c --noheadings -o blkdevname {name})/stat && break; done; true").split()
+    return int(stat[4]) if stat else 0
 
 
 def write_counts(node):
     """Those that were routed, and those that have passed through the daemon, since their devices were created."""
-    devices = node.run("dmsetup", "ls").split()
-    return [int(node.run("cat", f"{device_sysfs(node, name)}/stat").split()[4]) if name in devices else 0
-            for name in ("data:direct", "data:logged")]
+    return [write_count(node, name) for name in ("data:direct", "data:logged")]
 
 
 def routed_regions(busy, node):
