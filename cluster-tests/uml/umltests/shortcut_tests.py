@@ -8,16 +8,26 @@ from umlcluster.busy import Busy
 from umlcluster.cluster import on_each
 from umlcluster.guest import BUILD, SHARE
 from umlcluster.lab import Lab, test, wait_until
-from umlcluster.node import Node
+from umlcluster.node import CommandError, Node
+
+from .leg_tests import device_sysfs
 
 HAZARDS = pathlib.Path(__file__).resolve().parents[2] / "shortcut-hazards"
 
 
 def write_count(node: Node, name: str) -> int:
-    """0 if there is no such device. The daemon may remove or replace it between any two commands."""
-    stat = node.shell(f"while dmsetup ls | grep -qw {name}; do "
-                      f"cat /sys/block/$(dmsetup info -c --noheadings -o blkdevname {name})/stat && break; done; true").split()
-    return int(stat[4]) if stat else 0
+    """0 if there is no such device."""
+    def read() -> int:
+        if name not in node.run("dmsetup", "ls").split():
+            return 0
+        return int(node.run("cat", f"{device_sysfs(node, name)}/stat").split()[4])
+
+    try:
+        return read()
+    except CommandError as error:
+        if "does not exist" not in str(error) and "No such" not in str(error):
+            raise
+        return read()  # the daemon has removed or replaced it since the listing
 
 
 def write_counts(node):
