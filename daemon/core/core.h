@@ -34,6 +34,7 @@ struct other_disk; /* protocol/namesake.h */
 /* Of the core for external tables; see external/external.h. */
 struct external_start;
 struct external_inspection;
+struct external_examination;
 struct external_io_request;
 struct external_io_result;
 struct mirror_target;
@@ -69,6 +70,7 @@ enum event_type {
 	EVENT_TARGETS,	 /* answers EFFECT_LIST_TARGETS */
 	EVENT_DEBT,	 /* answers EFFECT_DEBT, with `store_error` */
 	EVENT_INSPECTED, /* answers EFFECT_INSPECT */
+	EVENT_EXAMINED,	 /* answers EFFECT_EXAMINE */
 	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
 
 	EVENT_DEBT_FOUND, /* the token is a key that was read too late for EVENT_START. It precedes every EVENT_DEBT */
@@ -227,6 +229,7 @@ struct event {
 			size_t count;
 		} targets;
 		const struct external_inspection *inspected;
+		const struct external_examination *examined;
 		const struct external_io_result *table_io;
 	};
 };
@@ -269,6 +272,9 @@ enum effect_type {
 	EFFECT_FILE_REMOVE,	 /* unmap and delete the table file. No answer */
 	EFFECT_DEBT,	 /* store or erase a debt durably. The token is its key. One at a time for each */
 	EFFECT_INSPECT,	 /* examine a prospective log device without writing to it */
+	/* Read the legs' letters with a status query from another process, which causes GET_SYNC_COUNT and STATUS_INFO for each
+	 * target of that device. One at a time for a device. */
+	EFFECT_EXAMINE,
 	EFFECT_TABLE_IO, /* an operation on the legs or the log device of a table */
 };
 
@@ -377,7 +383,7 @@ struct effect {
 			const char *text; /* for the administrator; may be empty */
 			struct control_result result;
 		} answer;
-		const struct target_layout *wake;
+		const struct target_layout *wake, *examine;
 		struct {
 			uint32_t major, minor;
 			bool read_content; /* unless the device is suspended */

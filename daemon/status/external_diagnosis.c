@@ -41,6 +41,7 @@ const char *diagnosis_failure_name(enum external_failure failure)
 	case EXTERNAL_FAILED_BY_COMMAND: return "fail-kept";
 	case EXTERNAL_FAILED_STATE_LOST: return "state-lost";
 	case EXTERNAL_FAILED_UNCOPIED: return "uncopied";
+	case EXTERNAL_FAILED_REFUSED: return "refused";
 	}
 	return "unknown";
 }

@@ -19,6 +19,27 @@ struct device_id {
 	uint32_t major, minor;
 };
 
+/* Legs of one target, with one bit for each position. */
+typedef uint16_t leg_mask_t;
+
+#define FIRST_LEG ((leg_mask_t)1)
+
+static inline leg_mask_t leg_mask_of(unsigned position)
+{
+	return (leg_mask_t)(1u << position);
+}
+
+/* All legs but the first. */
+static inline leg_mask_t leg_mask_further(unsigned leg_count)
+{
+	return (leg_mask_t)((1u << leg_count) - 2);
+}
+
+/* The letters of `dmsetup status`, as a string. A: no error. D: a write or flush has failed. S: a copy has. R: a read has. */
+struct leg_letters {
+	char text[TARGET_LEGS_MAX + 1];
+};
+
 struct target_leg {
 	struct device_id device;
 	uint64_t offset_sectors;
