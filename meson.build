@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 project('mirrorlogd', 'c',
-  version: '0.7.0',
+  version: '0.8.0',
   license: 'GPL-2.0-or-later',
   meson_version: '>=0.63.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true',
