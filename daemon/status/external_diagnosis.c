@@ -28,6 +28,7 @@ const char *diagnosis_wait_name(enum external_wait wait)
 	    [EXTERNAL_WAIT_FENCING] = "fencing", [EXTERNAL_WAIT_EARLIER_IO] = "earlier-io",
 	    [EXTERNAL_WAIT_LEADER] = "leader",	 [EXTERNAL_WAIT_COPY] = "claim",
 	    [EXTERNAL_WAIT_DEVICES] = "disk",	 [EXTERNAL_WAIT_RESYNC] = "resync",
+	    [EXTERNAL_WAIT_LEG] = "leg",
 	};
 
 	return names[wait];
@@ -118,6 +119,10 @@ static void explain_failure(struct diagnosis *diagnosis, enum external_failure f
 			 "repair the tables of the other nodes, then load this one again, without "
 			 "nosync: " RELOAD_COMMANDS,
 			 name, name);
+		break;
+	case EXTERNAL_FAILED_REFUSED:
+		set_text(diagnosis, "the table is refused, and its writes wait");
+		set_help(diagnosis, "dmsetup remove --force --retry %s", name);
 		break;
 	}
 }
@@ -253,6 +258,11 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		set_help(diagnosis, "%s the resync makes no progress, on the leader: mirrorlogctl status",
 			 table->is_throttled ? THROTTLE_HELP ". If" : "if");
 		break;
+	case EXTERNAL_WAIT_LEG:
+		set_text(diagnosis, "I/O is stopped, because a leg lacks a write");
+		set_help(diagnosis, "repair that leg, or declare it lost: mirrorlogctl fail-kept %s",
+			 shell_word(diagnosis->name, "NAME").text);
+		break;
 	case EXTERNAL_WAIT_NONE:
 	case EXTERNAL_WAITS_END: break;
 	}
@@ -309,6 +319,7 @@ static bool is_stalled(const struct diagnosis_node *node, const struct external_
 	case EXTERNAL_WAIT_QUORUM:
 	case EXTERNAL_WAIT_CHECKPOINT:
 	case EXTERNAL_WAIT_ACTIVATION:
+	case EXTERNAL_WAIT_LEG:
 	case EXTERNAL_WAIT_FENCING: return true;
 	default: return table->wait_ns >= DIAGNOSIS_STALL_NS;
 	}
@@ -410,7 +421,8 @@ static bool blocks_reload(const struct external_table_status *table)
 static const char *state_name(const struct summary *summary, const struct external_log_status *log,
 			      uint64_t wait_ns)
 {
-	if (summary->failures != 0 || wait_ns >= IO_OUTAGE_NS)
+	if (summary->failures != 0 || wait_ns >= IO_OUTAGE_NS ||
+	    (summary->stalled != NULL && summary->stalled->wait == EXTERNAL_WAIT_LEG))
 		return "failed";
 	if (!summary->member)
 		return summary->joining ? "joining" : "suspended";
