@@ -192,7 +192,8 @@ struct kernel_output {
 		struct {
 			uint64_t id; /* as in kernel_command() */
 			int error;
-			char text[KERNEL_TEXT_BYTES]; /* STATUS: the line, else empty */
+			char text[KERNEL_TEXT_BYTES];	   /* STATUS: the line, else empty */
+			char letters[KERNEL_LEGS_MAX + 1]; /* STATUS: those in the line */
 		} command;
 		struct {
 			enum kernel_complaint kind;
@@ -244,6 +245,9 @@ int kernel_command(struct kernel *kernel, unsigned device, enum kernel_command_t
 /* The status command with this id continues without an output, and another may begin. Returns false if it does not run, or if an
  * abandoned one still does. */
 bool kernel_abandon_status(struct kernel *kernel, unsigned device, uint64_t id);
+
+/* As KERNEL_STATUS, but from another process, so that several can run at a time. -EBUSY if too many do. */
+int kernel_query_status(struct kernel *kernel, unsigned device, uint64_t id);
 
 /* A signal for the command of a route. If its suspend is waiting for I/O, it fails with -EINTR. */
 void kernel_interrupt(struct kernel *kernel, unsigned device);

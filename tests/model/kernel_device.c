@@ -351,7 +351,10 @@ static enum step step_worker_idle(struct kernel *kernel, struct device *device)
 
 static bool status_is_read(const struct device *device)
 {
-	return device->statuses[0].busy || device->statuses[1].busy;
+	for (unsigned i = 0; i < STATUSES_MAX; i++)
+		if (device->statuses[i].busy)
+			return true;
+	return false;
 }
 
 /* __dm_suspend(): synchronize_srcu() waits for whoever reads the status. */
@@ -543,18 +546,15 @@ static bool command_run(struct kernel *kernel, unsigned number)
 static void status_print(const struct status_command *status, int error, char *text, size_t room)
 {
 	const struct table *table = status->table;
-	char legs[KERNEL_LEGS_MAX + 1] = "";
 	char names[128] = "";
 	size_t used = 0;
 
-	for (unsigned i = 0; i < table->leg_count; i++) {
-		legs[i] = raid1_leg_char(table, i);
+	for (unsigned i = 0; i < table->leg_count; i++)
 		used += (size_t)snprintf(names + used, sizeof(names) - used, " leg%u", i);
-	}
 	snprintf(text, room, "0 %llu mirror %u%s %llu/%llu 1 %s %.150s",
 		 (unsigned long long)table->length_sectors, table->leg_count, names,
-		 (unsigned long long)status->sync_count, (unsigned long long)table->log.region_count, legs,
-		 error ? "userspace 1 COM_FAILURE" : (const char *)status->call.reply);
+		 (unsigned long long)status->sync_count, (unsigned long long)table->log.region_count,
+		 status->letters, error ? "userspace 1 COM_FAILURE" : (const char *)status->call.reply);
 }
 
 static bool status_run(struct kernel *kernel, unsigned number, unsigned index)
@@ -566,6 +566,10 @@ static bool status_run(struct kernel *kernel, unsigned number, unsigned index)
 
 	if (!status->busy)
 		return false;
+	/* The letters are older than the count. */
+	for (unsigned i = 0; table && !status->has_letters && i < table->leg_count; i++)
+		status->letters[i] = raid1_leg_char(table, i);
+	status->has_letters = true;
 	if (table && !status->counted) {
 		moved = status->call.state == CALL_IDLE || status->call.state == CALL_DONE;
 		if (!log_get_sync_count(table, &status->call, &status->sync_count))
@@ -579,12 +583,13 @@ static bool status_run(struct kernel *kernel, unsigned number, unsigned index)
 			return moved;
 	}
 	status->busy = false;
-	if (index != kernel->devices[number].asked)
+	if (index < COMMAND_STATUSES && index != kernel->devices[number].asked)
 		return true;
 	struct kernel_output *out = kernel_emit(kernel, KERNEL_COMMAND_DONE, number, table ? table->luid : 0);
 	out->command.id = status->id;
 	out->command.error = 0;
 	out->command.text[0] = '\0';
+	memcpy(out->command.letters, status->letters, sizeof(status->letters));
 	status->call.reply[CALL_REPLY_BYTES - 1] = '\0';
 	if (table)
 		status_print(status, error, out->command.text, sizeof(out->command.text));
@@ -594,12 +599,12 @@ static bool status_run(struct kernel *kernel, unsigned number, unsigned index)
 bool device_run(struct kernel *kernel, unsigned number)
 {
 	const struct device *device = &kernel->devices[number];
+	bool moved = false;
 
-	if (!device->statuses[0].busy && !device->statuses[1].busy && device->command.step == STEP_NONE)
+	if (!status_is_read(device) && device->command.step == STEP_NONE)
 		return false;
-	bool moved = status_run(kernel, number, 0);
-
-	moved |= status_run(kernel, number, 1);
+	for (unsigned i = 0; i < STATUSES_MAX; i++)
+		moved |= status_run(kernel, number, i);
 	return command_run(kernel, number) || moved;
 }
 
@@ -691,6 +696,33 @@ static int first_step(struct kernel *kernel, unsigned number, enum kernel_comman
 	return command_first_step(kernel, number, type, line);
 }
 
+static void status_begin(struct kernel *kernel, struct status_command *status, struct table *table,
+			 uint64_t id)
+{
+	status->busy = true;
+	status->has_letters = status->counted = false;
+	memset(status->letters, 0, sizeof(status->letters));
+	status->id = id;
+	status->table = table;
+	kernel->runnable = true;
+}
+
+int kernel_query_status(struct kernel *kernel, unsigned number, uint64_t id)
+{
+	struct device *device;
+
+	if (number >= KERNEL_DEVICES_MAX || !kernel->devices[number].exists ||
+	    kernel->devices[number].command.type == KERNEL_REMOVE)
+		return -ENODEV;
+	device = &kernel->devices[number];
+	for (unsigned i = COMMAND_STATUSES; i < STATUSES_MAX; i++)
+		if (!device->statuses[i].busy) {
+			status_begin(kernel, &device->statuses[i], device->live, id);
+			return 0;
+		}
+	return -EBUSY;
+}
+
 int kernel_command(struct kernel *kernel, unsigned number, enum kernel_command_type type,
 		   const struct kernel_table *line, uint64_t id)
 {
@@ -704,11 +736,7 @@ int kernel_command(struct kernel *kernel, unsigned number, enum kernel_command_t
 
 		if (status->busy || device->command.type == KERNEL_REMOVE)
 			return -EBUSY;
-		status->busy = true;
-		status->counted = false;
-		status->id = id;
-		status->table = type == KERNEL_STATUS ? device->live : device->inactive;
-		kernel->runnable = true;
+		status_begin(kernel, status, type == KERNEL_STATUS ? device->live : device->inactive, id);
 		return 0;
 	}
 	if (device->command.step != STEP_NONE)

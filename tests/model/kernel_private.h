@@ -286,12 +286,17 @@ struct command {
 };
 
 struct status_command {
-	bool busy, counted;
+	bool busy, has_letters, counted;
+	char letters[KERNEL_LEGS_MAX + 1];
 	uint64_t id;
 	struct table *table;
 	struct call call;
 	uint64_t sync_count;
 };
+
+/* The first two status commands of a device are those of kernel_command(), the others of kernel_query_status(). */
+#define COMMAND_STATUSES 2
+#define STATUSES_MAX	 6
 
 struct device {
 	bool exists;
@@ -307,7 +312,7 @@ struct device {
 	struct route route;
 	struct kernel_runs written;
 	struct command command;
-	struct status_command statuses[2];
+	struct status_command statuses[STATUSES_MAX];
 	unsigned asked; /* index of the one that kernel_command() uses; the other has lost its caller */
 };
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
-  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c',
-  'monitoring.c', 'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
+  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c',
+  'letters.c', 'lines.c', 'monitoring.c', 'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
   '../../../daemon/status/external_diagnosis.c',
   dependencies: [core_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
