@@ -24,6 +24,7 @@
 #include "daemon/port/control/healer.h"
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/disk/external_disks.h"
+#include "daemon/port/dm/examiner.h"
 #include "daemon/port/dm/health.h"
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/dm/launcher.h"
@@ -85,6 +86,7 @@ struct loop {
 		struct table_files *files;
 		struct target_list *targets;
 		struct wakes *wakes;
+		struct examiner *examiner;
 		struct node_fencing nodes[EXTERNAL_NODES_MAX]; /* for EVENT_START */
 		size_t node_count;
 		uint64_t *debts; /* likewise */
@@ -444,6 +446,7 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	case EFFECT_ANSWER: control_answer(loop->control, effect); break;
 	case EFFECT_LIST_TARGETS: target_list_request(loop->external.targets); break;
 	case EFFECT_WAKE: wakes_request(loop->external.wakes, effect->wake); break;
+	case EFFECT_EXAMINE: examiner_perform(loop->external.examiner, effect); break;
 	case EFFECT_FILE_REMOVE: table_files_remove(loop->external.files, effect->token); break;
 	case EFFECT_INSPECT:
 	case EFFECT_TABLE_IO: external_disks_perform(loop->external.disks, effect); break;
@@ -554,11 +557,28 @@ static bool host_reads_in_flight(void *context, struct device_id device)
 	return device_has_reads_in_flight(&loop->config, device);
 }
 
-static int host_find_write_error(void *context, const struct target_layout *target)
+static bool host_writes_in_flight(void *context, struct device_id device)
 {
 	const struct loop *loop = context;
 
-	return device_find_write_error(&loop->config, target);
+	return device_has_writes_in_flight(&loop->config, device);
+}
+
+static int host_read_letters(void *context, const struct target_layout *target, struct leg_letters *ret_letters)
+{
+	const struct loop *loop = context;
+
+	return device_read_letters(&loop->config, target, ret_letters);
+}
+
+static int host_find_write_error(void *context, const struct target_layout *target)
+{
+	struct leg_letters letters;
+	int error = host_read_letters(context, target, &letters);
+
+	if (error == -EOPNOTSUPP || error == -ESTALE)
+		return 0;
+	return error != 0 ? error : strchr(letters.text, 'D') != NULL;
 }
 
 static int host_resolve_path(void *context, const char *path, struct device_id *ret_device)
@@ -590,6 +610,8 @@ static struct external *external_create(struct loop *loop)
 					   .perform = host_perform,
 					   .file_create = host_file_create,
 					   .reads_in_flight = host_reads_in_flight,
+					   .writes_in_flight = host_writes_in_flight,
+					   .read_letters = host_read_letters,
 					   .find_write_error = host_find_write_error,
 					   .resolve_path = host_resolve_path};
 
@@ -608,6 +630,7 @@ static int serve_external(struct loop *loop, struct cluster_config cluster)
 	loop->external.files = table_files_new(config->run_dir);
 	loop->external.targets = target_list_new(config);
 	loop->external.wakes = wakes_new(config);
+	loop->external.examiner = examiner_new(config);
 	error = external_disks_new(config, disks_daemon(loop->disks), &loop->external.disks);
 	return error == 0 ? cluster_open(config, &cluster, &loop->external.cluster) : error;
 }
@@ -820,6 +843,7 @@ int loop_open(const struct options *options, const struct core_config *config, s
 					    .sink = {.post = event_post, .context = loop},
 					    .run_dir = options->run_dir,
 					    .write_zeroes = options->resync_zeroes == RESYNC_ZEROES_WRITE,
+					    .no_measurement = options->no_measurement,
 					    .disks_dir = options->disks_dir,
 					    .table_helper = options->table_helper};
 	if (options->table_helper == NULL)
@@ -865,6 +889,7 @@ static void close_external(struct loop *loop)
 		external_post(loop, &(struct event){.type = EVENT_EXIT});
 	cluster_close(loop->external.cluster);
 	external_disks_free(loop->external.disks);
+	examiner_free(loop->external.examiner);
 	wakes_free(loop->external.wakes);
 	target_list_free(loop->external.targets);
 	external_free(loop->external.core);

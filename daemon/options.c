@@ -37,6 +37,7 @@ enum long_option {
 	OPTION_NETLINK_PEER,
 	OPTION_DISKS_DIR,
 	OPTION_TABLE_HELPER,
+	OPTION_NO_MEASUREMENT,
 };
 
 static const struct option long_options[] = {
@@ -63,6 +64,7 @@ static const struct option long_options[] = {
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
     {"disks-dir", required_argument, NULL, OPTION_DISKS_DIR},
     {"table-helper", required_argument, NULL, OPTION_TABLE_HELPER},
+    {"no-measurement", no_argument, NULL, OPTION_NO_MEASUREMENT},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'V'},
     {NULL, 0, NULL, 0},
@@ -208,6 +210,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 	case OPTION_STATE_DIR: return path_parse(options, "state-dir", value, &options->state_dir);
 	case OPTION_DISKS_DIR: return path_parse(options, "disks-dir", value, &options->disks_dir);
 	case OPTION_TABLE_HELPER: return path_parse(options, "table-helper", value, &options->table_helper);
+	case OPTION_NO_MEASUREMENT: options->no_measurement = true; return true;
 	case OPTION_CLUSTER:
 		if (!word_parse(options, "cluster", value, cluster_names, COUNT_OF(cluster_names), &index))
 			return false;

@@ -45,6 +45,7 @@ struct options {
 	uint32_t netlink_peer;	  /* port number of a stand-in for the kernel; 0: the kernel */
 	const char *disks_dir;	  /* see struct port_config */
 	const char *table_helper; /* see struct port_config */
+	bool no_measurement;	  /* see struct port_config */
 	char error[OPTIONS_ERROR_BYTES];
 };
 

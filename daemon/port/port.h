@@ -32,7 +32,8 @@ struct port_config {
 	const char *run_dir;	   /* absolute */
 	bool write_zeroes;	   /* a resync writes zeroes also where the target reads as zeroes */
 	struct launcher *launcher; /* starts table helpers (dm/launcher.h); NULL: each one is executed */
-	/* For tests. Both are absolute. */
+	/* For tests. The paths are absolute. */
+	bool no_measurement;	  /* act as before Linux 5.18, where a mirror target cannot be measured */
 	const char *disks_dir;	  /* its files are the disks; NULL: the block devices of the host */
 	const char *table_helper; /* program that is the table helper; NULL: this program itself */
 };

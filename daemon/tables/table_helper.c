@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "daemon/port/dm/examiner.h"
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/dm/launcher.h"
 #include "daemon/port/dm/wake.h"
@@ -102,6 +103,14 @@ static int fail_queued(const char *map, const char *other)
 	return multipath_fail_queued(map, other);
 }
 
+static int examine(const char *place)
+{
+	int error = examiner_serve(place);
+
+	return error == 0 ? 0
+			  : failure_set(error, "cannot read the status at %s: %s", place, strerror(-error));
+}
+
 static int launch_helpers(void)
 {
 	(void)prctl(PR_SET_NAME, "mirror-launcher");
@@ -127,6 +136,8 @@ int table_helper_main(char *argv[])
 		error = fail_queued(argv[2], argv[3]);
 	else if (strcmp(argv[1], "wake") == 0 && argv[2] != NULL)
 		error = wake_serve(argv[2], HELPER_LOCK_FD);
+	else if (strcmp(argv[1], "examine") == 0 && argv[2] != NULL)
+		error = examine(argv[2]);
 	else if (strcmp(argv[1], LAUNCHER_ARGUMENT) == 0)
 		error = launch_helpers();
 	if (error != 0)

@@ -9,6 +9,7 @@
  *   health NAME    print the error letters of the mirror (query.h)
  *   fail-queued MAP [OTHER]  end the I/O that a multipath map has queued (multipath.h)
  *   wake PLACE     read one block of an external table on request (daemon/port/dm/wake.h)
+ *   examine PLACE  print the status of one target of an external table (daemon/port/dm/examiner.h)
  *   launcher       fork a helper for each request of the daemon (daemon/port/dm/launcher.h)
  *
  * Instead of an answer it may print "error ERRNO TEXT".

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Traces the daemon's own I/O: slots and log devices, flushes and copies. */
+/* Traces the daemon's own I/O: slots and log devices, flushes, copies and status queries. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -151,11 +151,41 @@ static const struct {
     [EXTERNAL_IO_COPY] = {"copy", TOPIC_RESYNC},
     [EXTERNAL_IO_FLUSH_WRITES] = {"flush writes", TOPIC_WRITES},
     [EXTERNAL_IO_FLUSH_COPIES] = {"flush copies", TOPIC_RESYNC},
+    [EXTERNAL_IO_SAMPLE] = {"compare a sample", TOPIC_STATE},
 };
 
 static uint64_t external_key(uint64_t table, enum external_io kind)
 {
 	return table * EXTERNAL_IO_KINDS + kind;
+}
+
+static void add_positions(struct line *line, const char *label, leg_mask_t legs)
+{
+	if (legs != 0)
+		line_add(line, "%s leg%s", label, (legs & (legs - 1)) != 0 ? "s" : "");
+	for (unsigned leg = 0; leg < TARGET_LEGS_MAX; leg++)
+		if ((legs & leg_mask_of(leg)) != 0)
+			line_add(line, " %u", leg);
+}
+
+static void add_external_copy(struct line *line, const struct external_io_request *io)
+{
+	line_add(line, " %" PRIu64 " bytes at %" PRIu64 " from leg %u", io->size_bytes, io->offset_bytes,
+		 io->source);
+	add_positions(line, " to", io->targets);
+	if (io->targets == 0)
+		line_add(line, ", read only");
+	else if (io->is_durable)
+		line_add(line, ", with flush");
+}
+
+static void add_external_error(struct line *line, const struct external_io_result *result)
+{
+	line_add(line, ": %s", strerror(-result->error));
+	add_positions(line, " on", result->failed_legs);
+	if (result->kind == EXTERNAL_IO_COPY && result->failed_legs != 0)
+		line_add(line, ", sector %" PRIu64 "%s", result->failed_sector,
+			 result->is_dead ? ", dead" : "");
 }
 
 void trace_external_io(struct trace *trace, const struct effect *effect)
@@ -168,7 +198,9 @@ void trace_external_io(struct trace *trace, const struct effect *effect)
 	line_add_external(&line, io->uuid);
 	line_add(&line, "%s", EXTERNAL_IO[io->kind].name);
 	if (io->kind == EXTERNAL_IO_COPY)
-		line_add(&line, " %" PRIu64 " bytes at %" PRIu64, io->size_bytes, io->offset_bytes);
+		add_external_copy(&line, io);
+	else if (io->kind == EXTERNAL_IO_SAMPLE)
+		line_add(&line, " of legs 0 and %u", io->source);
 	pending_add(&trace->external_io, external_key(effect->token, io->kind), io->kind, &line);
 	log_trace(line.text);
 }
@@ -181,8 +213,34 @@ void trace_external_result(struct trace *trace, const struct event *event)
 	if (!pending_take(&trace->external_io, external_key(event->token, result->kind), &io))
 		return;
 	if (result->error != 0)
-		line_add(&io.line, ": %s", strerror(-result->error));
+		add_external_error(&io.line, result);
+	else if (result->kind == EXTERNAL_IO_SAMPLE)
+		line_add(&io.line, ": %s", result->differs ? "different" : "not different");
 	else
 		line_add(&io.line, ": %s", result->kind == EXTERNAL_IO_WRITE_LOG ? "durable" : "done");
 	operation_finish(&io);
+}
+
+void trace_examine(struct trace *trace, const struct effect *effect)
+{
+	const struct target_layout *target = effect->examine;
+	struct line line = {0};
+
+	if (!budget_take(&trace->budget, TOPIC_WRITES))
+		return;
+	line_add(&line, "device %" PRIu32 ":%" PRIu32 ": query status at sector %" PRIu64,
+		 target->device.major, target->device.minor, target->start_sector);
+	pending_add(&trace->examinations, effect->token, effect->type, &line);
+	log_trace(line.text);
+}
+
+void trace_examined(struct trace *trace, const struct event *event)
+{
+	const struct external_examination *result = event->examined;
+	struct operation query;
+
+	if (!pending_take(&trace->examinations, event->token, &query))
+		return;
+	line_add(&query.line, ": %s", result->error != 0 ? strerror(-result->error) : result->letters.text);
+	operation_finish(&query);
 }

@@ -12,7 +12,7 @@ struct trace {
 	const struct core *core;
 	node_id_t node;
 	struct budget budget;
-	struct pending requests, managed_io, external_io;
+	struct pending requests, managed_io, external_io, examinations;
 	struct tally *tallies; /* after the previous step */
 	size_t tally_count;
 };
@@ -31,6 +31,8 @@ void trace_managed_io(struct trace *trace, const struct effect *effect);
 void trace_managed_result(struct trace *trace, const struct event *event);
 void trace_external_io(struct trace *trace, const struct effect *effect);
 void trace_external_result(struct trace *trace, const struct event *event);
+void trace_examine(struct trace *trace, const struct effect *effect);
+void trace_examined(struct trace *trace, const struct event *event);
 
 /* waits.c */
 void trace_managed_wait(struct trace *trace, const struct status_mirror *mirror);

@@ -44,6 +44,7 @@ void trace_event(struct trace *trace, enum traced_core kind, const struct event 
 		break;
 	case EVENT_IO: trace_managed_result(trace, event); break;
 	case EVENT_TABLE_IO: trace_external_result(trace, event); break;
+	case EVENT_EXAMINED: trace_examined(trace, event); break;
 	default: break;
 	}
 }
@@ -58,6 +59,7 @@ void trace_effect(struct trace *trace, enum traced_core kind, const struct effec
 	case EFFECT_FLUSH:
 	case EFFECT_COPY: trace_managed_io(trace, effect); break;
 	case EFFECT_TABLE_IO: trace_external_io(trace, effect); break;
+	case EFFECT_EXAMINE: trace_examine(trace, effect); break;
 	default: break;
 	}
 }

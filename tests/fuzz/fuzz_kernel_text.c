@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Texts of the kernel: a record of "kmsg", the counts in "inflight", and in "control" a line "TYPE TEXT" for each target of a device. */
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/dm-ioctl.h>
@@ -10,6 +11,7 @@
 #include "daemon/port/kernel/send_failures.h"
 #include "daemon/port/system/device.h"
 #include "daemon/port/system/dm_status.h"
+#include "daemon/port/system/leg_letters.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/tables/in_flight.h"
 #include "tests/fuzz/files.h"
@@ -52,6 +54,23 @@ static bool is_last_text(const char *text)
 	return strcmp(text, targets[target_count - 1].text) == 0;
 }
 
+/* The last target has the letters of its own line, or none. */
+static void check_letters(const char *type, const char *text)
+{
+	const struct target_layout target = {.start_sector = target_count - 1,
+					     .legs = {{.device = {8, 16}}, {.device = {8, 32}}},
+					     .leg_count = 2};
+	struct leg_letters letters, expected;
+	int error = device_read_letters(&(struct port_config){0}, &target, &letters);
+
+	FUZZ_CHECK(strlen(letters.text) == (error == 0 ? target.leg_count : 0));
+	if (strcmp(type, "mirror") != 0)
+		FUZZ_CHECK(error == -ESTALE);
+	else if (strlen(text) < MIRROR_LINE_BYTES)
+		FUZZ_CHECK(error == leg_letters_parse(text, &target, &expected) &&
+			   strcmp(letters.text, expected.text) == 0);
+}
+
 /* The last target is found, and not confused with another. */
 static void check_targets(char *lines)
 {
@@ -65,9 +84,7 @@ static void check_targets(char *lines)
 	}
 	FUZZ_CHECK(text != NULL);
 	FUZZ_CHECK(dm_table_contains(0, type, is_last_text) == (strlen(type) < DM_MAX_TYPE_NAME));
-	FUZZ_CHECK(device_find_write_error(&(struct port_config){0},
-					   &(struct target_layout){.start_sector = target_count - 1}) ==
-		   (strstr(text, "_status=D") != NULL));
+	check_letters(type, text);
 	if (multipath_map_queues(0) || multipath_map_has_no_path(0))
 		FUZZ_CHECK(target_count == 1 && strcmp(type, "multipath") == 0);
 }

@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/core/external/external.h"
 #include "daemon/port/system/deferred.h"
 #include "protocol/kernel/mirror_target.h"
 
@@ -93,6 +94,7 @@ static void copy_borrowed(struct seen_event *seen)
 		event->targets.items = copy(seen, event->targets.items,
 					    event->targets.count * sizeof(struct mirror_target));
 		break;
+	case EVENT_EXAMINED: event->examined = copy(seen, event->examined, sizeof(*event->examined)); break;
 	case EVENT_START:
 	case EVENT_INSPECTED:
 	case EVENT_TABLE_IO: fail_msg("event %d needs a sink of its own", event->type); break;

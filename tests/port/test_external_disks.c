@@ -192,7 +192,8 @@ static void copy_reaches_every_leg_at_its_offset(void **state)
 		source[i] = (uint8_t)(i % 251 + 1);
 	device_put(test, 0, 0, source, sizeof(source));
 	open_table(test, &target);
-	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = OFFSET, .size_bytes = SIZE);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .targets = leg_mask_further(target.leg_count),
+	      .offset_bytes = OFFSET, .size_bytes = SIZE);
 	expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 	START(TABLE, .kind = EXTERNAL_IO_FLUSH_COPIES);
 	expect(test, TABLE, EXTERNAL_IO_FLUSH_COPIES, 0);
@@ -205,7 +206,8 @@ static void copy_reaches_every_leg_at_its_offset(void **state)
 			    is_zero(bytes + start + SIZE, DEVICE_BYTES - start - SIZE));
 	}
 	assert_memory_equal(device_get(test, 0), source, sizeof(source));
-	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 2 * MIB, .size_bytes = 3 * MIB);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .targets = leg_mask_further(target.leg_count),
+	      .offset_bytes = 2 * MIB, .size_bytes = 3 * MIB);
 	expect(test, TABLE, EXTERNAL_IO_COPY, -EIO);
 	close_table(test);
 }
@@ -218,7 +220,8 @@ static void missing_devices_fail_only_their_operations(void **state)
 
 	assert_int_equal(unlink(device_path(test, 2)), 0);
 	open_table(test, &target);
-	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .targets = leg_mask_further(target.leg_count),
+	      .offset_bytes = 0, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_COPY, -ENOENT);
 	START(TABLE, .kind = EXTERNAL_IO_FLUSH_WRITES);
 	expect(test, TABLE, EXTERNAL_IO_FLUSH_WRITES, -ENOENT);
@@ -235,7 +238,8 @@ static void missing_devices_fail_only_their_operations(void **state)
 	START(TABLE, .kind = EXTERNAL_IO_WRITE_LOG, .extents = &extent, .extent_count = 1,
 	      .data = last.bytes);
 	expect(test, TABLE, EXTERNAL_IO_WRITE_LOG, -ENOENT);
-	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .targets = leg_mask_further(target.leg_count),
+	      .offset_bytes = 0, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 	close_table(test);
 }
@@ -253,7 +257,8 @@ static void legs_are_opened_for_writing_only_to_copy(void **state)
 		START(TABLE, .kind = EXTERNAL_IO_FLUSH_WRITES);
 		expect(test, TABLE, EXTERNAL_IO_FLUSH_WRITES, 0);
 		if (copies) {
-			START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
+			START(TABLE, .kind = EXTERNAL_IO_COPY, .targets = leg_mask_further(target.leg_count),
+			      .offset_bytes = 0, .size_bytes = 4096);
 			expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 		}
 		close_table(test);
@@ -305,7 +310,8 @@ static void hung_device_delays_no_other_table(void **state)
 	port_test_run_calls(test, 1);
 	assert_int_equal(last.table, TABLE);
 	open_table(test, &target);
-	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .targets = leg_mask_further(target.leg_count),
+	      .offset_bytes = 0, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 	close_table(test);
 	writer = open(device_path(test, 30), O_RDWR | O_CLOEXEC);

@@ -5,16 +5,21 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/copy.h"
 #include "daemon/port/disk/copy_buffer.h"
 #include "daemon/port/disk/crew.h"
+#include "daemon/port/disk/device_facts.h"
 #include "daemon/port/disk/inspect.h"
 #include "daemon/port/disk/io_lock.h"
+#include "daemon/port/disk/leg_probe.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/device.h"
 #include "daemon/port/system/log.h"
@@ -34,7 +39,8 @@ struct device {
 	bool error_logged; /* belongs to the loop */
 	struct io_lock lock;
 	int lock_fd, read_fd;
-	int write_fd; /* only one operation at a time writes, and it opens this before it starts other parts */
+	int write_fd; /* only one operation at a time writes, and it opens this before it starts other threads */
+	atomic_uint_fast64_t failed_bytes; /* the first piece of the present copy that has failed here */
 };
 
 struct operation;
@@ -52,6 +58,7 @@ struct operation {
 	struct part parts[PARTS_MAX];
 	atomic_uint parts_left;
 	atomic_int error; /* the first */
+	atomic_uint failed_legs;
 };
 
 struct table {
@@ -59,8 +66,10 @@ struct table {
 	struct external_disks *disks;
 	uint64_t id;
 	struct device_id mirror;
+	char uuid[LOG_UUID_BYTES];
 	struct crew *crew; /* NULL: no thread could be started, and every operation fails */
 	struct device devices[TARGET_LEGS_MAX + 1]; /* the legs, then the log device, if any */
+	struct external_device facts[TARGET_LEGS_MAX + 1];
 	unsigned leg_count, device_count;
 	uint32_t log_block_bytes;
 	struct operation operations[EXTERNAL_IO_KINDS];
@@ -73,9 +82,21 @@ struct table {
 	struct extent *extents;
 	size_t extent_count;
 
-	struct copy_buffer copy_buffer; /* a piece for each part */
-	uint64_t copy_end_bytes;
-	atomic_uint_fast64_t copy_next_bytes; /* the first piece that no thread has taken */
+	struct {
+		struct copy_buffer buffer; /* a piece for each thread */
+		unsigned source;
+		leg_mask_t targets;
+		bool is_durable;
+		uint64_t start_bytes, end_bytes;
+		atomic_uint_fast64_t next_bytes; /* the first piece that no thread has taken */
+		struct copy_fault fault;
+	} copy;
+
+	struct {
+		unsigned source;
+		uint64_t length_bytes;
+		bool differs;
+	} sample;
 };
 
 struct inspect_job {
@@ -141,7 +162,7 @@ static int device_make_writable(const struct table *table, struct device *device
 	return device->write_fd < 0 ? device->write_fd : 0;
 }
 
-/* Record an error for the log, since the core learns only that the operation failed. Returns `error`. */
+/* Record an error for the log. Returns `error`. */
 static int device_result(struct device *device, int error)
 {
 	if (error != 0)
@@ -149,13 +170,21 @@ static int device_result(struct device *device, int error)
 	return error;
 }
 
-static int device_read(struct device *device, void *bytes, size_t size_bytes, uint64_t offset_bytes)
+static struct open_leg device_reader(const struct device *device)
 {
-	int fd = device->read_fd;
+	return (struct open_leg){device->read_fd, device->offset_bytes};
+}
 
-	return device_result(device, fd < 0 ? fd
-					    : block_device_read(fd, bytes, size_bytes,
-								device->offset_bytes + offset_bytes));
+static struct open_leg device_writer(const struct device *device)
+{
+	return (struct open_leg){device->write_fd, device->offset_bytes};
+}
+
+static int device_flush(const struct device *device)
+{
+	if (device->read_fd < 0)
+		return device->read_fd;
+	return fdatasync(device->read_fd) == 0 ? 0 : -errno;
 }
 
 static struct device *log_device(struct table *table)
@@ -171,12 +200,28 @@ static struct table *part_table(struct job *job)
 	return ((struct part *)job)->operation->table;
 }
 
-static void part_end(struct job *job, int error)
+static void operation_keep_error(struct operation *operation, int error)
 {
-	struct operation *operation = ((struct part *)job)->operation;
 	int none = 0;
 
 	(void)atomic_compare_exchange_strong(&operation->error, &none, error);
+}
+
+/* Record the result of I/O on a leg. Returns true if it has failed. */
+static bool leg_has_failed(struct operation *operation, unsigned leg, int error)
+{
+	if (device_result(&operation->table->devices[leg], error) == 0)
+		return false;
+	atomic_fetch_or(&operation->failed_legs, leg_mask_of(leg));
+	operation_keep_error(operation, error);
+	return true;
+}
+
+static void part_end(struct job *job, int error)
+{
+	struct operation *operation = ((struct part *)job)->operation;
+
+	operation_keep_error(operation, error);
 	if (atomic_fetch_sub(&operation->parts_left, 1) == 1)
 		worker_hub_post(operation->table->disks->hub, &operation->job);
 }
@@ -192,8 +237,15 @@ static void run_open(struct job *job)
 	struct table *table = part_table(job);
 	uint64_t size_bytes;
 
-	for (unsigned i = 0; i < table->device_count; i++)
-		device_acquire(table->disks, &table->devices[i]);
+	for (unsigned i = 0; i < table->device_count; i++) {
+		struct device *device = &table->devices[i];
+
+		device_acquire(table->disks, device);
+		table->facts[i] = device_facts(&table->disks->config,
+					       (struct target_leg){device->id, device->offset_bytes / 512},
+					       device->read_fd, i == table->leg_count ? table->uuid : NULL);
+	}
+	device_facts_drop_duplicates(table->facts, table->device_count);
 	if (table->device_count > table->leg_count && log_device(table)->read_fd >= 0)
 		(void)block_device_geometry(log_device(table)->read_fd, &size_bytes, &table->log_block_bytes);
 	part_end(job, 0);
@@ -211,9 +263,12 @@ static void run_close(struct job *job)
 static void run_read_log(struct job *job)
 {
 	struct table *table = part_table(job);
+	struct device *device = log_device(table);
+	int error;
 
 	table->read_bytes = buffer_new(table->read_size_bytes);
-	part_end(job, device_read(log_device(table), table->read_bytes, table->read_size_bytes, 0));
+	error = open_leg_read(device_reader(device), table->read_bytes, table->read_size_bytes, 0);
+	part_end(job, device_result(device, error));
 }
 
 static void run_write_log(struct job *job)
@@ -231,65 +286,122 @@ static void run_write_log(struct job *job)
 static void run_flush(struct job *job)
 {
 	const struct part *part = (struct part *)job;
-	struct device *leg = &part_table(job)->devices[part - part->operation->parts];
-	int error = leg->read_fd < 0 ? leg->read_fd : 0;
+	unsigned leg = (unsigned)(part - part->operation->parts);
 
-	if (error == 0 && fdatasync(leg->read_fd) != 0)
-		error = -errno;
-	part_end(job, device_result(leg, error));
+	(void)leg_has_failed(part->operation, leg, device_flush(&part_table(job)->devices[leg]));
+	part_end(job, 0);
 }
 
-static int copy_piece(struct table *table, uint8_t *buffer, uint64_t offset_bytes)
-{
-	uint64_t left_bytes = table->copy_end_bytes - offset_bytes;
-	size_t size_bytes = left_bytes < COPY_PIECE_BYTES ? (size_t)left_bytes : COPY_PIECE_BYTES;
-	int error = device_read(&table->devices[0], buffer, size_bytes, offset_bytes);
-
-	for (struct device *leg = table->devices + 1; error == 0 && leg < table->devices + table->leg_count;
-	     leg++)
-		error = device_result(leg, block_device_write(leg->write_fd, buffer, size_bytes,
-							      leg->offset_bytes + offset_bytes));
-	return error;
-}
-
-static void run_copy_pieces(struct job *job)
+static void run_sample(struct job *job)
 {
 	struct table *table = part_table(job);
-	const struct part *part = (struct part *)job;
-	uint8_t *buffer = table->copy_buffer.bytes +
-			  (size_t)(part - part->operation->parts) * COPY_PIECE_BYTES;
-	int error = 0;
 
-	while (error == 0 && atomic_load(&table->operations[EXTERNAL_IO_COPY].error) == 0) {
-		uint64_t offset_bytes = atomic_fetch_add(&table->copy_next_bytes, COPY_PIECE_BYTES);
-
-		if (offset_bytes >= table->copy_end_bytes)
-			break;
-		error = copy_piece(table, buffer, offset_bytes);
-	}
-	part_end(job, error);
+	part_end(job, leg_probe_sample(device_reader(&table->devices[table->sample.source]),
+				       device_reader(&table->devices[0]), table->sample.length_bytes,
+				       &table->sample.differs));
 }
 
-/* Open the other legs for writing, then copy with one thread per piece, up to the depth of the buffer. */
+/* --- copies, in the table's threads --- */
+
+static bool is_target(const struct table *table, unsigned leg)
+{
+	return (table->copy.targets & leg_mask_of(leg)) != 0;
+}
+
+static uint64_t piece_end(const struct table *table, uint64_t offset_bytes)
+{
+	return MIN(offset_bytes + COPY_PIECE_BYTES, table->copy.end_bytes);
+}
+
+static bool copy_has_error(struct table *table)
+{
+	return atomic_load(&table->operations[EXTERNAL_IO_COPY].error) != 0;
+}
+
+/* Record the result of a leg's I/O for the piece at this offset. Returns true if it has failed. */
+static bool piece_has_failed(struct table *table, unsigned leg, uint64_t offset_bytes, int error)
+{
+	atomic_uint_fast64_t *first = &table->devices[leg].failed_bytes;
+	uint_fast64_t known;
+
+	if (!leg_has_failed(&table->operations[EXTERNAL_IO_COPY], leg, error))
+		return false;
+	known = atomic_load(first);
+	while (offset_bytes < known && !atomic_compare_exchange_weak(first, &known, offset_bytes))
+		;
+	return true;
+}
+
+static void copy_piece(struct table *table, uint8_t *buffer, uint64_t offset_bytes)
+{
+	uint64_t size_bytes = piece_end(table, offset_bytes) - offset_bytes;
+	int error = open_leg_read(device_reader(&table->devices[table->copy.source]), buffer, size_bytes,
+				  offset_bytes);
+
+	if (piece_has_failed(table, table->copy.source, offset_bytes, error))
+		return;
+	for (unsigned leg = 0; leg < table->leg_count; leg++) {
+		if (!is_target(table, leg))
+			continue;
+		error = open_leg_write(device_writer(&table->devices[leg]), buffer, size_bytes, offset_bytes);
+		(void)piece_has_failed(table, leg, offset_bytes, error);
+	}
+}
+
+/* Pieces are taken in order and always completed, so none before a failed piece is left out. */
+static void copy_pieces(void *context, unsigned thread)
+{
+	struct table *table = context;
+
+	while (!copy_has_error(table)) {
+		uint64_t offset_bytes = atomic_fetch_add(&table->copy.next_bytes, COPY_PIECE_BYTES);
+
+		if (offset_bytes >= table->copy.end_bytes)
+			break;
+		copy_piece(table, table->copy.buffer.bytes + thread * COPY_PIECE_BYTES, offset_bytes);
+	}
+}
+
+static struct copy_fault find_fault(struct table *table, unsigned leg)
+{
+	const struct open_leg target = device_writer(&table->devices[leg]);
+	const uint64_t offset_bytes = atomic_load(&table->devices[leg].failed_bytes);
+
+	return leg_probe_fault(&(struct failed_copy){
+	    .source = device_reader(&table->devices[table->copy.source]),
+	    .target = leg == table->copy.source ? NULL : &target,
+	    .start_bytes = table->copy.start_bytes,
+	    .end_bytes = table->copy.end_bytes,
+	    .request_bytes = offset_bytes,
+	    .request_end_bytes = piece_end(table, offset_bytes),
+	    .buffer = table->copy.buffer.bytes,
+	});
+}
+
+/* Copy with one thread per piece, up to the depth of the buffer. A failed open or flush counts for the first piece. */
 static void run_copy(struct job *job)
 {
 	struct table *table = part_table(job);
-	struct operation *operation = &table->operations[EXTERNAL_IO_COPY];
-	uint64_t size_bytes = table->copy_end_bytes - atomic_load(&table->copy_next_bytes);
-	int error = 0;
+	const uint64_t start_bytes = table->copy.start_bytes;
+	const uint64_t pieces = howmany(table->copy.end_bytes - start_bytes, COPY_PIECE_BYTES);
+	unsigned failed_legs;
 
-	for (unsigned leg = 1; error == 0 && leg < table->leg_count; leg++)
-		error = device_result(&table->devices[leg],
-				      device_make_writable(table, &table->devices[leg]));
-	if (error != 0) {
-		part_end(job, error);
-		return;
+	for (unsigned leg = 0; leg < table->leg_count; leg++) {
+		atomic_store(&table->devices[leg].failed_bytes, UINT64_MAX);
+		if (is_target(table, leg))
+			(void)piece_has_failed(table, leg, start_bytes,
+					       device_make_writable(table, &table->devices[leg]));
 	}
-	for (unsigned i = 1; i < table->copy_buffer.depth && i * COPY_PIECE_BYTES < size_bytes; i++) {
-		atomic_fetch_add(&operation->parts_left, 1);
-		part_submit(operation, i, run_copy_pieces);
-	}
-	run_copy_pieces(job);
+	crew_run_batch(table->crew, copy_pieces, table, (unsigned)MIN(pieces, table->copy.buffer.depth));
+	if (table->copy.is_durable && !copy_has_error(table))
+		for (unsigned leg = 0; leg < table->leg_count; leg++)
+			if (is_target(table, leg))
+				(void)piece_has_failed(table, leg, start_bytes,
+						       device_flush(&table->devices[leg]));
+	failed_legs = atomic_load(&table->operations[EXTERNAL_IO_COPY].failed_legs);
+	if (failed_legs != 0)
+		table->copy.fault = find_fault(table, (unsigned)ffs((int)failed_legs) - 1);
+	part_end(job, 0);
 }
 
 /* --- operations, in the loop --- */
@@ -315,7 +427,7 @@ static void table_free(struct table *table)
 {
 	LIST_REMOVE(table, entry);
 	write_buffer_release(table);
-	copy_buffer_free(table->copy_buffer);
+	copy_buffer_free(table->copy.buffer);
 	free(table->kept_buffer);
 	free(table->read_bytes);
 	free(table);
@@ -344,6 +456,7 @@ static void operation_finish(struct job *job)
 	const struct event_sink *sink = &table->disks->config.sink;
 	struct external_io_result result = {.kind = operation->kind,
 					    .error = atomic_load(&operation->error),
+					    .failed_legs = (leg_mask_t)atomic_load(&operation->failed_legs),
 					    .block_bytes = 512};
 	uint8_t *read_bytes = NULL;
 	uint64_t id = table->id;
@@ -352,6 +465,7 @@ static void operation_finish(struct job *job)
 		log_device_errors(table);
 	if (result.kind == EXTERNAL_IO_OPEN) {
 		result.block_bytes = table->log_block_bytes;
+		result.devices = table->facts;
 	} else if (result.kind == EXTERNAL_IO_READ_LOG) {
 		read_bytes = table->read_bytes;
 		table->read_bytes = NULL;
@@ -359,8 +473,12 @@ static void operation_finish(struct job *job)
 	} else if (result.kind == EXTERNAL_IO_WRITE_LOG) {
 		write_buffer_release(table);
 	} else if (result.kind == EXTERNAL_IO_COPY) {
-		copy_buffer_give(&table->disks->spare_buffer, table->disks->config.loop, table->copy_buffer);
-		table->copy_buffer = (struct copy_buffer){0};
+		copy_buffer_give(&table->disks->spare_buffer, table->disks->config.loop, table->copy.buffer);
+		table->copy.buffer = (struct copy_buffer){0};
+		result.failed_sector = table->copy.fault.sector;
+		result.is_dead = table->copy.fault.is_dead;
+	} else if (result.kind == EXTERNAL_IO_SAMPLE) {
+		result.differs = table->sample.differs;
 	} else if (result.kind == EXTERNAL_IO_CLOSE) {
 		if (table->crew != NULL)
 			(void)crew_stop(table->crew, 0);
@@ -380,6 +498,7 @@ static void operation_start(struct table *table, enum external_io kind, unsigned
 	operation->table = table;
 	operation->kind = kind;
 	atomic_store(&operation->error, 0);
+	atomic_store(&operation->failed_legs, 0);
 	if (table->crew == NULL) {
 		if (kind != EXTERNAL_IO_OPEN && kind != EXTERNAL_IO_CLOSE)
 			atomic_store(&operation->error, -ENOMEM);
@@ -407,9 +526,9 @@ static void table_add_device(struct table *table, struct device_id id, uint64_t 
 	};
 }
 
-static void start_open(struct external_disks *disks, uint64_t id, const struct target_layout *target,
-		       const struct device_id *log)
+static void start_open(struct external_disks *disks, uint64_t id, const struct external_io_request *request)
 {
+	const struct target_layout *target = request->target;
 	struct table *table = port_alloc(sizeof(*table));
 	int error = crew_start(disks->hub, "external table", FIRST_THREADS, &table->crew);
 
@@ -420,12 +539,13 @@ static void start_open(struct external_disks *disks, uint64_t id, const struct t
 	table->disks = disks;
 	table->id = id;
 	table->mirror = target->device;
+	(void)snprintf(table->uuid, sizeof(table->uuid), "%s", request->uuid != NULL ? request->uuid : "");
 	table->leg_count = target->leg_count;
 	table->log_block_bytes = 512;
 	for (unsigned leg = 0; leg < target->leg_count; leg++)
 		table_add_device(table, target->legs[leg].device, target->legs[leg].offset_sectors);
-	if (log != NULL) {
-		table_add_device(table, *log, 0);
+	if (request->log_device != NULL) {
+		table_add_device(table, *request->log_device, 0);
 		table->kept_buffer = buffer_new(KEPT_BUFFER_BYTES);
 	}
 	LIST_INSERT_HEAD(&disks->tables, table, entry);
@@ -450,12 +570,34 @@ static void start_write_log(struct table *table, const struct extent *extents, s
 	operation_start(table, EXTERNAL_IO_WRITE_LOG, 1, run_write_log);
 }
 
+static void start_copy(struct table *table, const struct external_io_request *request)
+{
+	assert(request->source < table->leg_count && (request->targets & leg_mask_of(request->source)) == 0);
+	table->copy.buffer = copy_buffer_take(&table->disks->spare_buffer, COPY_DEPTH_BASIC);
+	table->copy.source = request->source;
+	table->copy.targets = request->targets;
+	table->copy.is_durable = request->is_durable;
+	table->copy.start_bytes = request->offset_bytes;
+	table->copy.end_bytes = request->offset_bytes + request->size_bytes;
+	atomic_store(&table->copy.next_bytes, request->offset_bytes);
+	table->copy.fault = (struct copy_fault){.sector = request->offset_bytes / 512};
+	operation_start(table, EXTERNAL_IO_COPY, 1, run_copy);
+}
+
+static void start_sample(struct table *table, const struct external_io_request *request)
+{
+	assert(request->source < table->leg_count);
+	table->sample.source = request->source;
+	table->sample.length_bytes = request->size_bytes;
+	operation_start(table, EXTERNAL_IO_SAMPLE, 1, run_sample);
+}
+
 static void start_io(struct external_disks *disks, uint64_t id, const struct external_io_request *request)
 {
 	struct table *table = request->kind == EXTERNAL_IO_OPEN ? NULL : table_find(disks, id);
 
 	switch (request->kind) {
-	case EXTERNAL_IO_OPEN: start_open(disks, id, request->target, request->log_device); break;
+	case EXTERNAL_IO_OPEN: start_open(disks, id, request); break;
 	case EXTERNAL_IO_CLOSE: operation_start(table, request->kind, 1, run_close); break;
 	case EXTERNAL_IO_READ_LOG:
 		table->read_size_bytes = (size_t)request->size_bytes;
@@ -464,12 +606,8 @@ static void start_io(struct external_disks *disks, uint64_t id, const struct ext
 	case EXTERNAL_IO_WRITE_LOG:
 		start_write_log(table, request->extents, request->extent_count, request->data);
 		break;
-	case EXTERNAL_IO_COPY:
-		table->copy_buffer = copy_buffer_take(&disks->spare_buffer, COPY_DEPTH_BASIC);
-		atomic_store(&table->copy_next_bytes, request->offset_bytes);
-		table->copy_end_bytes = request->offset_bytes + request->size_bytes;
-		operation_start(table, request->kind, 1, run_copy);
-		break;
+	case EXTERNAL_IO_COPY: start_copy(table, request); break;
+	case EXTERNAL_IO_SAMPLE: start_sample(table, request); break;
 	case EXTERNAL_IO_FLUSH_WRITES:
 	case EXTERNAL_IO_FLUSH_COPIES:
 		operation_start(table, request->kind, table->leg_count, run_flush);

@@ -104,6 +104,7 @@ void inspect_device(const struct port_config *config, struct device_id device, b
 	if (fd < 0)
 		return;
 	result->error = block_device_geometry(fd, &result->size_bytes, &result->block_bytes);
+	result->is_read_only = block_device_is_read_only(fd);
 	if (result->error == 0 && read_content && result->size_bytes > 0 &&
 	    !device_stack_is_suspended(config, device) && !examine_start(fd, ret_inspection))
 		find_signature(config, device, ret_inspection->text);

@@ -97,6 +97,16 @@ int block_device_geometry(int fd, uint64_t *ret_size_bytes, uint32_t *ret_block_
 	return 0;
 }
 
+bool block_device_is_read_only(int fd)
+{
+	struct stat status;
+	int is_read_only = 0;
+
+	if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode))
+		return (status.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) == 0;
+	return ioctl(fd, BLKROGET, &is_read_only) == 0 && is_read_only != 0;
+}
+
 /* All of it, in as many calls as it takes. `flags` are those of pwritev2(2). */
 static int transfer(int fd, char *at, size_t size_bytes, uint64_t offset_bytes, bool write, int flags)
 {

@@ -19,6 +19,9 @@ int block_device_open(uint32_t major, uint32_t minor, int flags, const char *scr
  * Returns 0 or a negative errno. */
 int block_device_geometry(int fd, uint64_t *ret_size_bytes, uint32_t *ret_block_bytes);
 
+/* True if the block device is write-protected, or if the regular file has no write permission for anybody. */
+bool block_device_is_read_only(int fd);
+
 /* All bytes or an error: 0, or a negative errno; -EIO when the end of the device comes before. */
 int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes);
 int block_device_write(int fd, const void *bytes, size_t size_bytes, uint64_t offset_bytes);

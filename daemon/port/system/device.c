@@ -14,6 +14,7 @@
 
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/dm_status.h"
+#include "daemon/port/system/leg_letters.h"
 #include "daemon/port/system/sysfs.h"
 
 static int open_file(const char *dir, struct device_id device, int flags)
@@ -50,21 +51,22 @@ int device_resolve(const char *path, struct device_id *ret_device)
 	return 0;
 }
 
-/* Each leg has ",mirror_device_N_status=" and its letter. A failed flush shows as D too; F needs the kernel's own log. */
-static bool shows_write_error(const char *measurement)
+int device_read_letters(const struct port_config *config, const struct target_layout *target,
+			struct leg_letters *ret_letters)
 {
-	return strstr(measurement, "_status=D") != NULL;
-}
+	char line[MIRROR_LINE_BYTES];
+	int error;
 
-int device_find_write_error(const struct port_config *config, const struct target_layout *target)
-{
-	int found;
-
-	if (config->disks_dir != NULL)
+	*ret_letters = (struct leg_letters){""};
+	if (config->no_measurement)
+		return -EOPNOTSUPP;
+	if (config->disks_dir != NULL) {
+		memset(ret_letters->text, 'A', target->leg_count);
 		return 0;
-	found = dm_measurement_matches(makedev(target->device.major, target->device.minor),
-				       target->start_sector, shows_write_error);
-	return found == -EOPNOTSUPP ? 0 : found;
+	}
+	error = dm_read_target(makedev(target->device.major, target->device.minor), target->start_sector,
+			       "mirror", DM_LINE_MEASUREMENT, line, sizeof(line));
+	return error != 0 ? error : leg_letters_parse(line, target, ret_letters);
 }
 
 /* --- sysfs --- */
@@ -115,6 +117,16 @@ bool device_is_suspended(const struct port_config *config, struct device_id devi
 bool device_has_reads_in_flight(const struct port_config *config, struct device_id device)
 {
 	return device_attribute_is_set(config, device, "inflight"); /* "READS WRITES" */
+}
+
+bool device_has_writes_in_flight(const struct port_config *config, struct device_id device)
+{
+	char counts[64];
+	unsigned writes;
+
+	return config->disks_dir == NULL &&
+	       sysfs_read(makedev(device.major, device.minor), "inflight", counts, sizeof(counts)) &&
+	       sscanf(counts, "%*u %u", &writes) == 1 && writes != 0;
 }
 
 void device_update_name(const struct port_config *config, struct device_id device,

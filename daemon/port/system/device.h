@@ -15,9 +15,10 @@ int device_open(const struct port_config *config, struct device_id device, int f
 /* Returns 0, -ENOTBLK if the path is not a block device, or another negative errno. */
 int device_resolve(const char *path, struct device_id *ret_device);
 
-/* 1 if the live mirror target has recorded a failed write or flush on a leg, 0 if not or if the kernel is too old to tell, or a
- * negative errno. Causes no log request. */
-int device_find_write_error(const struct port_config *config, const struct target_layout *target);
+/* Read the legs' letters of a live mirror target without causing a log request. Returns 0 or a negative errno: -EOPNOTSUPP before
+ * Linux 5.18, and -ESTALE if the live table has no mirror with these legs there. */
+int device_read_letters(const struct port_config *config, const struct target_layout *target,
+			struct leg_letters *ret_letters);
 
 /* These read sysfs, which does not wait for the device. An unknown device gives false. */
 
@@ -26,6 +27,7 @@ bool device_is_suspended(const struct port_config *config, struct device_id devi
 /* True if this device, or any device below it, is suspended: a read may then block until the resume. */
 bool device_stack_is_suspended(const struct port_config *config, struct device_id device);
 bool device_has_reads_in_flight(const struct port_config *config, struct device_id device);
+bool device_has_writes_in_flight(const struct port_config *config, struct device_id device);
 
 /* Replace `name` with the present name of a device-mapper device, if it has one. */
 void device_update_name(const struct port_config *config, struct device_id device,

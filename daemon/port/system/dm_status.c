@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -30,10 +31,21 @@ static int call_mapper(unsigned long command, struct dm_ioctl *request)
 	return error;
 }
 
-/* One line for each target of the live table. The caller frees the answer. Returns NULL after an error, and sets errno. */
-static struct dm_ioctl *read_lines(dev_t device, uint32_t flags)
+static int check_measurement(void)
 {
-	int error = 0;
+	struct dm_ioctl mapper = {.data_size = sizeof(mapper)};
+	int error = call_mapper(DM_VERSION, &mapper);
+
+	return error == 0 && mapper.version[1] < MEASUREMENT_VERSION_MINOR ? -EOPNOTSUPP : error;
+}
+
+/* One line for each target of the live table. The caller frees the answer. Returns NULL after an error, and sets errno. */
+static struct dm_ioctl *read_lines(dev_t device, enum dm_line line)
+{
+	static const uint32_t flags[] = {[DM_LINE_STATUS] = 0,
+					 [DM_LINE_TABLE] = DM_STATUS_TABLE_FLAG,
+					 [DM_LINE_MEASUREMENT] = DM_IMA_MEASUREMENT_FLAG};
+	int error = line == DM_LINE_MEASUREMENT ? check_measurement() : 0;
 
 	for (uint32_t size_bytes = ANSWER_BYTES_MIN; error == 0 && size_bytes <= ANSWER_BYTES_MAX;
 	     size_bytes *= 4) {
@@ -43,7 +55,7 @@ static struct dm_ioctl *read_lines(dev_t device, uint32_t flags)
 			return NULL;
 		*request = (struct dm_ioctl){.data_size = size_bytes - 1,
 					     .data_start = sizeof(*request),
-					     .flags = DM_NOFLUSH_FLAG | flags,
+					     .flags = DM_NOFLUSH_FLAG | flags[line],
 					     .dev = device};
 		error = call_mapper(DM_TABLE_STATUS, request);
 		if (error == 0 && (request->flags & DM_BUFFER_FULL_FLAG) == 0)
@@ -79,7 +91,7 @@ static bool contains(const struct dm_ioctl *answer, const char *type, bool (*mat
 
 bool dm_status_matches(dev_t device, const char *type, enum dm_line line, bool (*match_fn)(const char *text))
 {
-	struct dm_ioctl *answer = read_lines(device, line == DM_LINE_TABLE ? DM_STATUS_TABLE_FLAG : 0);
+	struct dm_ioctl *answer = read_lines(device, line);
 	bool matches = answer != NULL && answer->target_count == 1 && contains(answer, type, match_fn);
 
 	free(answer);
@@ -88,32 +100,48 @@ bool dm_status_matches(dev_t device, const char *type, enum dm_line line, bool (
 
 bool dm_table_contains(dev_t device, const char *type, bool (*match_fn)(const char *text))
 {
-	struct dm_ioctl *answer = read_lines(device, DM_STATUS_TABLE_FLAG);
+	struct dm_ioctl *answer = read_lines(device, DM_LINE_TABLE);
 	bool matches = answer != NULL && contains(answer, type, match_fn);
 
 	free(answer);
 	return matches;
 }
 
-int dm_measurement_matches(dev_t device, uint64_t start_sector, bool (*match_fn)(const char *text))
+static bool copy_line(const struct dm_ioctl *answer, uint64_t start_sector, const char *type, char *ret_text,
+		      size_t size)
 {
-	struct dm_ioctl mapper = {.data_size = sizeof(mapper)}, *answer;
 	struct dm_target_spec target = {.next = 0};
-	int error = call_mapper(DM_VERSION, &mapper);
-	bool matches = false;
 
-	if (error != 0)
-		return error;
-	if (mapper.version[1] < MEASUREMENT_VERSION_MINOR)
-		return -EOPNOTSUPP;
-	answer = read_lines(device, DM_IMA_MEASUREMENT_FLAG);
-	if (answer == NULL)
-		return -errno;
-	for (unsigned i = 0; !matches && i < answer->target_count; i++) {
+	for (unsigned i = 0; i < answer->target_count; i++) {
 		const char *text = next_line(answer, &target);
 
-		matches = target.sector_start == start_sector && match_fn(text);
+		if (target.sector_start == start_sector && strcmp(target.target_type, type) == 0) {
+			(void)snprintf(ret_text, size, "%s", text);
+			return true;
+		}
 	}
+	return false;
+}
+
+bool dm_read_sole_target(dev_t device, const char *type, char *ret_text, size_t size)
+{
+	struct dm_ioctl *answer = read_lines(device, DM_LINE_TABLE);
+	bool is_found = answer != NULL && answer->target_count == 1 &&
+			copy_line(answer, 0, type, ret_text, size);
+
 	free(answer);
-	return matches;
+	return is_found;
+}
+
+int dm_read_target(dev_t device, uint64_t start_sector, const char *type, enum dm_line line, char *ret_text,
+		   size_t size)
+{
+	struct dm_ioctl *answer = read_lines(device, line);
+	int error;
+
+	if (answer == NULL)
+		return -errno;
+	error = copy_line(answer, start_sector, type, ret_text, size) ? 0 : -ESTALE;
+	free(answer);
+	return error;
 }

@@ -4,10 +4,12 @@
 #define DAEMON_PORT_SYSTEM_DM_STATUS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-enum dm_line { DM_LINE_STATUS, DM_LINE_TABLE };
+/* What `dmsetup status`, `table` and `measure` print. Of these, only the status of a mirror waits for its log. */
+enum dm_line { DM_LINE_STATUS, DM_LINE_TABLE, DM_LINE_MEASUREMENT };
 
 /* True if the device has a single target of this type, and `match_fn` accepts that line of it. Causes no I/O on a disk. */
 bool dm_status_matches(dev_t device, const char *type, enum dm_line line, bool (*match_fn)(const char *text));
@@ -15,8 +17,12 @@ bool dm_status_matches(dev_t device, const char *type, enum dm_line line, bool (
 /* The same for any line of a table, which may have several targets. */
 bool dm_table_contains(dev_t device, const char *type, bool (*match_fn)(const char *text));
 
-/* 1 if `match_fn` accepts what `dmsetup measure` prints for the target that begins at this sector, 0 if not, or a negative errno:
- * -EOPNOTSUPP before Linux 5.18. Unlike its status, the measurement of a mirror does not wait for the log. */
-int dm_measurement_matches(dev_t device, uint64_t start_sector, bool (*match_fn)(const char *text));
+/* Copy the table line of a device that has a single target, of this type. Returns false for any other device. */
+bool dm_read_sole_target(dev_t device, const char *type, char *ret_text, size_t size);
+
+/* Copy as much as fits of a line of the live target that begins at this sector. Returns 0 or a negative errno: -ESTALE if there
+ * is no such target of this type, and -EOPNOTSUPP for a measurement before Linux 5.18. */
+int dm_read_target(dev_t device, uint64_t start_sector, const char *type, enum dm_line line, char *ret_text,
+		   size_t size);
 
 #endif

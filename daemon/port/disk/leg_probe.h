@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Small I/O that examines the legs of an external table: where a copy has failed, and whether two legs differ. Any thread. */
+#ifndef DAEMON_PORT_DISK_LEG_PROBE_H
+#define DAEMON_PORT_DISK_LEG_PROBE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Other offsets in this file are relative to `offset_bytes`. */
+struct open_leg {
+	int fd; /* or the negative errno with which the open has failed, which each read and write then returns */
+	uint64_t offset_bytes;
+};
+
+int open_leg_read(struct open_leg leg, void *bytes, uint64_t size_bytes, uint64_t offset_bytes);
+int open_leg_write(struct open_leg leg, const void *bytes, uint64_t size_bytes, uint64_t offset_bytes);
+
+struct failed_copy {
+	struct open_leg source;
+	const struct open_leg *target;		   /* the leg that has failed; NULL if that is the source */
+	uint64_t start_bytes, end_bytes;	   /* the whole range */
+	uint64_t request_bytes, request_end_bytes; /* the request that has failed */
+	uint8_t *buffer;			   /* aligned, and as large as that request */
+};
+
+struct copy_fault {
+	uint64_t sector; /* the first that fails again; if none does, the start of the request */
+	bool is_dead;	 /* the first and the last block of the range both fail */
+};
+
+/* Repeat parts of a copy to find its fault. A target gets only the source's data. A dead leg gets three requests at most. */
+struct copy_fault leg_probe_fault(const struct failed_copy *copy);
+
+/*
+ * Compare the start of two legs, and blocks spread over the rest. A block that is one repeated byte on `source` proves nothing,
+ * and is ignored. The legs differ if there are other blocks, and `other` has none of them. Returns 0 or a negative errno.
+ */
+int leg_probe_sample(struct open_leg source, struct open_leg other, uint64_t length_bytes, bool *ret_differs);
+
+#endif
