@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/sysmacros.h>
 
+#include "daemon/port/system/sysfs.h"
 #include "daemon/tables/device.h"
 #include "daemon/tables/table_lines.h"
 #include "protocol/kernel/mirror_target.h"
@@ -33,6 +34,24 @@ static int run_task(struct dm_task *task)
 	return dm_task_get_errno(task) != 0 ? -dm_task_get_errno(task) : -EIO;
 }
 
+/*
+ * An external table asks for stable pages too (hazard K27). The kernel resets that flag when a table becomes live, and the
+ * table's first resume then waits for this listing, so the flag is set before anybody can mount the device or stack another on
+ * it. A running device is left alone, because writing the flag can wait for its I/O.
+ */
+static void request_stable_pages(const char *line)
+{
+	struct mirror_target target;
+	uint64_t flag;
+	dev_t device;
+
+	if (!mirror_target_parse(line, &target) || target.inactive || !target.suspended)
+		return;
+	device = makedev(target.layout.device.major, target.layout.device.minor);
+	if (sysfs_read_number(device, "queue/stable_writes", &flag) && flag == 0)
+		(void)sysfs_write_number(device, "queue/stable_writes", 1);
+}
+
 static void print_targets(FILE *out, struct dm_task *task, const struct dm_info *info, bool inactive)
 {
 	struct mirror_target_row row = {.device = {info->major, info->minor},
@@ -49,8 +68,10 @@ static void print_targets(FILE *out, struct dm_task *task, const struct dm_info 
 					  &parameters);
 		row.parameters = parameters;
 		if (type != NULL && strcmp(type, "mirror") == 0 &&
-		    strncmp(parameters, "userspace ", 10) == 0 && mirror_target_format(&row, line))
+		    strncmp(parameters, "userspace ", 10) == 0 && mirror_target_format(&row, line)) {
+			request_stable_pages(line);
 			fputs(line, out);
+		}
 	} while (next != NULL);
 }
 

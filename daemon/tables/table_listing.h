@@ -9,6 +9,7 @@
  * "dLEG=MAJOR:MINOR" names the device to which a leg writes.
  *
  * Print a line as in protocol/kernel/mirror_target.h for each `mirror userspace` target in the active or inactive table of any other device.
+ * If that table is active and its device is suspended, also make the device ask for stable pages.
  *
  * Only table text is read, which the kernel provides without asking the daemon. So this works while no daemon
  * answers, and while a suspend or resume waits. Returns 0, or a negative errno without printing anything.

@@ -6,6 +6,8 @@ from collections.abc import Callable
 
 from umlcluster.busy import Busy
 from umlcluster.external.expect import expect_equal
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.testbed import Testbed
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.node import Node
 
@@ -79,3 +81,27 @@ def stable_pages_stay_cleared(lab: Lab) -> None:
     busy.good_wait()
     expect_equal("the flag after an upgrade", _flag(node, "data"), "1")
     busy.end()
+
+
+@test
+def stable_pages_of_external_table(lab: Lab) -> None:
+    """The flag is set as soon as a table's resume returns, so a device that is stacked on it at once inherits it."""
+    testbed = Testbed.boot(lab, cluster_kind="none")
+    node, mirror = testbed.node, ExternalMirror(testbed)
+    table = f"--table '{mirror.table.line()}'"
+    flag = "/sys/block/dm-200/queue/stable_writes"
+
+    # The shell reads the flag without starting another process.
+    def flag_after(commands: str) -> str:
+        return str(node.shell(f"set -e; {commands}; read -r flag <{flag}; echo $flag")).strip()
+
+    expect_equal("the flag of the legs", [_flag(node, leg.name) for leg in mirror.legs], ["0", "0"])
+    expect_equal("the flag after the creation", flag_after(f"dmsetup create mirror -j {testbed.major} -m 200 {table}"), "1")
+    reload = f"dmsetup load mirror {table}; dmsetup resume --noflush --nolockfs mirror"
+    for _ in range(5):
+        expect_equal("the flag after a reload", flag_after(f"echo 0 >{flag}; {reload}"), "1")
+    expect_equal("the flag after a suspend", flag_after("dmsetup suspend mirror; dmsetup resume mirror"), "1")
+    node.shell(f"{reload}; dmsetup create volume --table '0 8 linear {testbed.major}:200 0'")
+    expect_equal("the flag of a volume", _flag(node, "volume"), "1")
+    node.run("dmsetup", "remove", "--retry", "volume", "mirror")
+    testbed.end_case()
