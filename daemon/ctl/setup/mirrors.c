@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* check-setup: whether each mirror is redundant now, and whether its disks and settings can keep it so. */
+#include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
 
@@ -100,10 +101,16 @@ static void check_mirror(struct setup *setup, const struct found_mirror *mirror)
 					 2 * settings[SETTING_RE_ADD_AFTER]));
 }
 
-static bool ignores_errors(const char *table)
+/* LVM gives the table of a pvmove no features, and its log a UUID with this ending. */
+static bool lacks_handle_errors(const char *table)
 {
-	return after_prefix(table, "userspace ") != NULL &&
-	       (strstr(table, " handle_errors") == NULL || strstr(table, " keep_log") != NULL);
+	return after_prefix(table, "userspace ") != NULL && strstr(table, " handle_errors") == NULL &&
+	       (strstr(table, "-pvmove ") == NULL || strstr(table, "clustered-core ") == NULL);
+}
+
+static bool has_keep_log(const char *table)
+{
+	return after_prefix(table, "userspace ") != NULL && strstr(table, " keep_log") != NULL;
 }
 
 static void check_table(void *context, dev_t device)
@@ -111,18 +118,55 @@ static void check_table(void *context, dev_t device)
 	(void)context;
 	char name[NAME_BYTES];
 
-	if (sysfs_read(device, "dm/name", name, sizeof(name)) &&
-	    dm_table_contains(device, "mirror", ignores_errors))
-		report_add("external-table", HEALTH_CRITICAL, name,
-			   report_format("the table of %s lacks handle_errors, or has keep_log", name),
-			   "the kernel acknowledges writes that have missed a leg",
-			   "reload it; see mirrorlog-external(7)");
+	if (!sysfs_read(device, "dm/name", name, sizeof(name)))
+		return;
+	if (dm_table_contains(device, "mirror", lacks_handle_errors))
+		report_add("external-table", HEALTH_WARNING, name,
+			   report_format("the table of %s lacks handle_errors", name),
+			   "the kernel acknowledges writes and flushes that have missed a leg, and raises no "
+			   "device-mapper event",
+			   "reload it with handle_errors; see mirrorlog-external(7)");
+	else if (dm_table_contains(device, "mirror", has_keep_log))
+		report_add("external-table", HEALTH_WARNING, name,
+			   report_format("the table of %s has keep_log", name),
+			   "the kernel acknowledges writes and flushes that have missed a leg",
+			   "reload it without keep_log; see mirrorlog-external(7)");
+}
+
+static dev_t external_leg_device(struct json_object *log, size_t leg)
+{
+	const char *text = json_object_get_string(json_object_array_get_idx(member(log, "leg_devices"), leg));
+	char *end = NULL;
+	unsigned long number = strtoul(text != NULL ? text : "", &end, 10);
+
+	return *end == ':' ? makedev(number, strtoul(end + 1, NULL, 10)) : 0;
+}
+
+/* A pvmove may well move data within one disk. */
+static void check_external_legs(struct json_object *log)
+{
+	size_t count = member_flag(log, "pvmove") ? 0 : array_count(member(log, "leg_devices"));
+	char shared[NAME_BYTES];
+
+	for (size_t leg = 0; leg < count; leg++)
+		for (size_t other = leg + 1; other < count; other++)
+			if (shared_device_find(external_leg_device(log, leg), external_leg_device(log, other),
+					       shared, sizeof(shared)))
+				report_add("shared-device", HEALTH_WARNING, log_title(log),
+					   report_format("the legs %zu and %zu of %s both lie on %s", leg,
+							 other, log_title(log), shared),
+					   "they fail together",
+					   "replace one by an independent disk; see mirrorlog-external(7)");
 }
 
 void check_mirrors(struct setup *setup)
 {
+	struct json_object *logs = member(setup->status, "logs");
+
 	check_active(member(setup->status, "mirrors"));
-	check_active(member(setup->status, "logs"));
+	check_active(logs);
+	for (size_t i = 0; i < array_count(logs); i++)
+		check_external_legs(json_object_array_get_idx(logs, i));
 	FOR_FOUND_MIRRORS (mirror, &setup->found)
 		check_mirror(setup, mirror);
 	sysfs_visit_all(check_table, NULL);

@@ -170,6 +170,7 @@ void check_queueing(struct setup *setup)
 			if (disk->major != 0 && inventory_role(mirror, disk) != ROLE_FORMER)
 				check_disk(&walk, disk);
 	for (size_t i = 0; i < array_count(logs); i++)
-		check_tables(&walk, member(json_object_array_get_idx(logs, i), "tables"));
+		if (!member_flag(json_object_array_get_idx(logs, i), "pvmove"))
+			check_tables(&walk, member(json_object_array_get_idx(logs, i), "tables"));
 	query_free(&walk.maps);
 }
