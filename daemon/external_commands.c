@@ -52,15 +52,41 @@ static int resolve_log(const struct external_status *status, const char *word, c
 	return error;
 }
 
-static int fail_kept(struct external *external, uint64_t now_ns, const char *uuid,
-		     char ret_text[CONTROL_TEXT_BYTES])
+static bool has_wait(const struct external_status *status, const char *uuid, enum external_wait wait)
+{
+	for (size_t i = 0; uuid != NULL && i < status->log_count; i++) {
+		const struct external_log_status *log = &status->logs[i];
+
+		for (size_t j = 0; j < log->table_count && strcmp(log->uuid, uuid) == 0; j++)
+			if (log->tables[j].wait == wait)
+				return true;
+	}
+	return false;
+}
+
+/* `status` was taken before the command. */
+static const char *after_fail_kept(const struct external_status *status, const char *uuid)
+{
+	if (has_wait(status, uuid, EXTERNAL_WAIT_LEG))
+		return "The leg is declared lost, and the table must be replaced without it. Next: "
+		       "mirrorlogctl status";
+	if (has_wait(status, uuid, EXTERNAL_WAIT_ACTIVATION))
+		return "The waiting table is refused, and its resume returns. Next: mirrorlogctl status";
+	return "Next: dmsetup suspend --nolockfs NAME ends the waiting writes with an error; then remove or "
+	       "reload the table";
+}
+
+static int fail_kept(struct external *external, const struct external_status *status, uint64_t now_ns,
+		     const char *uuid, char ret_text[CONTROL_TEXT_BYTES])
 {
 	unsigned tables = 0;
 	int error = external_fail_kept(external, now_ns, uuid, &tables);
 
 	if (error == -EBUSY)
-		(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
-			       "fail-kept is refused while this node has quorum. Next: mirrorlogctl status");
+		(void)
+		    snprintf(ret_text, CONTROL_TEXT_BYTES,
+			     "fail-kept is refused while this node has quorum, unless it names a table that "
+			     "waits with the reason mismatch or leg. Next: mirrorlogctl status");
 	if (error != 0)
 		return error;
 	if (tables == 0) {
@@ -68,10 +94,8 @@ static int fail_kept(struct external *external, uint64_t now_ns, const char *uui
 			       "no table with handle_errors has a waiting write");
 		return 0;
 	}
-	(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
-		       "failed %u %s. Next: dmsetup suspend --nolockfs NAME ends the waiting writes with an "
-		       "error; then remove or reload the table",
-		       tables, tables == 1 ? "table" : "tables");
+	(void)snprintf(ret_text, CONTROL_TEXT_BYTES, "failed %u %s. %s", tables,
+		       tables == 1 ? "table" : "tables", after_fail_kept(status, uuid));
 	return 0;
 }
 
@@ -94,7 +118,7 @@ int admin_command(struct external *external, const struct external_status *statu
 				       "node %u is alive, and a member of the group: power it off first",
 				       request->node);
 		return error;
-	case CONTROL_FAIL_KEPT: return fail_kept(external, now_ns, all ? NULL : uuid, ret_text);
+	case CONTROL_FAIL_KEPT: return fail_kept(external, status, now_ns, all ? NULL : uuid, ret_text);
 	case CONTROL_REPAIR_PAUSE:
 	case CONTROL_REPAIR_RESUME:
 		external_repair_pause(external, now_ns, request->type == CONTROL_REPAIR_PAUSE);

@@ -193,7 +193,8 @@ static void print_open(FILE *out, struct json_object *problem, enum stage stage,
 		       *event != '\0' ? event : text);
 	fputs(stage == STAGE_LASTING ? "Not solved yet:\n" : "New or worse:\n", out);
 	print_text(out, event, TEXT_BYTES);
-	print_text(out, text, TEXT_BYTES);
+	if (strcmp(text, event) != 0)
+		print_text(out, text, TEXT_BYTES);
 }
 
 static void print_ended(FILE *out, struct json_object *problem, enum stage stage,

@@ -79,6 +79,17 @@ static void add_loss(struct json_object *survey, const char *name, struct json_o
 	json_object_object_add(subject, "is_common", json_object_new_boolean(is_common));
 }
 
+static void add_leg_errors(struct json_object *signs, struct json_object *legs)
+{
+	static const char *const ERRORS[] = {"read_failed", "write_failed", "copy_failed", NULL};
+
+	for (size_t i = 0; i < array_count(legs); i++)
+		for (const char *const *error = ERRORS; *error != NULL; error++)
+			if (member_flag(json_object_array_get_idx(legs, i), *error))
+				add_sign(signs, *error,
+					 member_text(json_object_array_get_idx(legs, i), "path"));
+}
+
 /* Returns true if there is no sign but of legs that are out. */
 static bool add_signs(struct json_object *signs, struct json_object *mirror)
 {
@@ -96,6 +107,7 @@ static bool add_signs(struct json_object *signs, struct json_object *mirror)
 		else if (*leg->fault != '\0')
 			add_sign(signs, name, leg->fault);
 	}
+	add_leg_errors(signs, member(mirror, "leg_states"));
 	/* A reason without advice, such as a rebuild, ends by itself. */
 	if (*member_text(mirror, "help") != '\0' && strcmp(reason, "leg-out") != 0)
 		add_sign(signs, "reason", reason);
@@ -126,9 +138,20 @@ static void add_activation(struct json_object *survey, const char *name, struct 
 	json_object_object_add(subject, "is_retried", json_object_new_boolean(true));
 }
 
+/* The name of a managed mirror has no spaces, so it cannot collide with this key. */
+static const char *external_key(struct json_object *log, char ret_key[TEXT_BYTES])
+{
+	char key[LOG_KEY_BYTES];
+
+	(void)snprintf(ret_key, TEXT_BYTES, "the log %s", log_key(log, key));
+	return ret_key;
+}
+
 static void add_mirror(struct json_object *survey, struct json_object *mirror)
 {
-	const char *key = member_text(mirror, member(mirror, "legs") != NULL ? "name" : "uuid");
+	char buffer[TEXT_BYTES];
+	const char *key = member(mirror, "legs") != NULL ? member_text(mirror, "name")
+							 : external_key(mirror, buffer);
 	enum health health = check_mirror_health(mirror);
 	char text[TEXT_BYTES] = "";
 	FILE *out = fmemopen(text, sizeof(text) - 1, "w");
@@ -149,6 +172,33 @@ static void add_mirror(struct json_object *survey, struct json_object *mirror)
 	json_object_object_add(member(survey, key), "mailed", json_object_get(member(mirror, "mailed")));
 	if (member(mirror, "legs") != NULL && member_flag(mirror, "active"))
 		add_activation(survey, key, member(mirror, "last_refusal"), HEALTH_OK);
+}
+
+/* The last event of each log counts, except that a failed read does not hide a lost leg. */
+static void add_leg_event(struct json_object *survey, struct json_object *event)
+{
+	bool is_loss = member_flag(event, "write_failed") || member_flag(event, "copy_failed");
+	char key[TEXT_BYTES], when[DATE_TEXT_BYTES];
+	struct json_object *subject;
+
+	if (member(survey, external_key(event, key)) == NULL)
+		(void)add_subject(survey, key, HEALTH_UNKNOWN, "");
+	subject = member(survey, key);
+	if (!is_loss && member_flag(subject, "is_loss"))
+		return;
+	date_text(member_number(event, "at_s"), when);
+	set_text(
+	    survey, key, "event_text", "%s had a leg failure at %s: %s%s", log_title(event), when,
+	    member_text(event, "text"),
+	    member_number(subject, "health") == HEALTH_UNKNOWN
+		? ". Its table has been replaced or removed since, so the volume may have only one copy. "
+		  "Next: dmsetup table"
+		: "");
+	json_object_object_add(subject, "event_s", json_object_get(member(event, "at_s")));
+	json_object_object_add(subject, "is_loss", json_object_new_boolean(is_loss));
+	json_object_object_add(subject, "is_lasting",
+			       json_object_new_boolean(strstr(member_text(subject, "text"),
+							      member_text(event, "text")) != NULL));
 }
 
 static void add_node(struct json_object *survey, struct json_object *status)
@@ -231,6 +281,7 @@ struct json_object *survey_health(const char *run_dir, bool *ret_has_daemon)
 		add_node(survey, answer.object);
 	add_each(survey, member(answer.object, "mirrors"), add_mirror);
 	add_each(survey, member(answer.object, "logs"), add_mirror);
+	add_each(survey, member(answer.object, "leg_events"), add_leg_event);
 	add_each(survey, member(answer.object, "refused"), add_refusal);
 	if (trouble == NULL && !member_flag(answer.object, "starting"))
 		(void)add_subject(survey, SURVEY_OTHERS, HEALTH_UNKNOWN, "");

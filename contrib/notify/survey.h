@@ -12,9 +12,10 @@
  *   signs    an object whose keys tell the subject's problems apart. They do not change with time or progress.
  *   reason   the daemon's keyword, if any. Two problems that pass do not count as one that lasts
  *   well     the words for the end of its problem
- * A managed mirror and its activation have these too:
+ * A mirror, an external log and an activation have these too. A log that has gone keeps them, with HEALTH_UNKNOWN:
  *   event_s, event_text   the last loss of a leg, or the last failure, even if that has ended
  *   is_lasting            it has not ended, so `text` has the cause
+ *   is_loss               of an external log: the event is more than a failed read
  *   is_retried            further events belong to the same problem
  *   is_common             any node would report the same
  *   mailed                see duplicates.h

@@ -206,7 +206,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "External table {{ $labels.uuid }} has failed or hangs on {{ $labels.instance }}"
+          summary: "External table {{ or $labels.refused $labels.uuid }} has failed, hangs or was refused on {{ $labels.instance }}"
           description: "See FAILURES in mirrorlog-external(7). Next: mirrorlogctl status"
 
       - alert: MirrorlogLogDeviceFailed
@@ -236,10 +236,21 @@ groups:
           summary: "Leg {{ $labels.leg }} of external table {{ $labels.uuid }} is slow or hangs on {{ $labels.instance }}"
           description: "Every write waits for it. Check the paths to its disk. Next: mirrorlogctl status"
 
+      - alert: MirrorlogTableLegError
+        expr: mirrorlogd_log_leg_write_failed == 1 or mirrorlogd_log_leg_copy_failed == 1 or mirrorlogd_log_leg_read_failed == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "I/O on leg {{ $labels.leg }} ({{ $labels.device }}) of external table {{ $labels.uuid }} has failed on {{ $labels.instance }}"
+          description: "Do not drop the leg before you know that another is complete. Next: mirrorlogctl status"
+
+      # The count of a pvmove starts again with each segment.
       - alert: MirrorlogTableResyncStalled
         expr: |
           mirrorlogd_log_regions - mirrorlogd_log_synced_regions > 0 and delta(mirrorlogd_log_synced_regions[15m]) <= 0
             and mirrorlogd_log_members > 0
+            unless (mirrorlogd_log_pvmove == 1 and changes(mirrorlogd_log_synced_regions[15m]) > 0)
         for: 30m
         labels:
           severity: warning

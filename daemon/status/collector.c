@@ -12,12 +12,14 @@
 #include "daemon/port/system/service_manager.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/status/external_monitor.h"
+#include "daemon/status/leg_paths.h"
 #include "daemon/status/managed_disk_warnings.h"
 #include "daemon/status/managed_json.h"
 
 struct collector {
 	struct history *history;
 	struct disk_warnings *disk_warnings;
+	struct leg_paths *leg_paths;
 	char external_summary[MONITOR_SUMMARY_BYTES];
 	node_set_t members, missed; /* the second had to be waited for, and are not back */
 };
@@ -33,6 +35,7 @@ struct collector *collector_new(void)
 
 	collector->history = history_new(log_line);
 	collector->disk_warnings = disk_warnings_new();
+	collector->leg_paths = leg_paths_new();
 	return collector;
 }
 
@@ -42,6 +45,7 @@ void collector_free(struct collector *collector)
 		return;
 	history_free(collector->history);
 	disk_warnings_free(collector->disk_warnings);
+	leg_paths_free(collector->leg_paths);
 	free(collector);
 }
 
@@ -121,6 +125,7 @@ static void update_external(struct collector *collector, const struct status_sou
 					    .node = source->node,
 					    .fencing = source->fencing,
 					    .boot = source->boot,
+					    .namer = leg_paths_namer(collector->leg_paths),
 					    .netlink = netlink_count(source->netlink),
 					    .now_ns = source->now_ns,
 					    .wall_s = source->wall_s};
@@ -128,6 +133,9 @@ static void update_external(struct collector *collector, const struct status_sou
 	if (external != NULL)
 		collector->missed |= set_of(external->awaited, external->awaited_count);
 	monitor_update(collector->history, &input, status, collector->external_summary);
+	/* Only now, because a new event may name a leg that has left with its table. */
+	if (external != NULL)
+		leg_paths_follow(collector->leg_paths, external);
 	external_status_free(external);
 }
 

@@ -2,16 +2,14 @@
 #include "daemon/status/external_diagnosis.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "common/shell_word.h"
 #include "daemon/core/io_wait.h"
 #include "daemon/core/timers.h"
-
-/* A resume that replaces the table must not flush, because the old table may hold writes back. */
-#define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
+#include "daemon/status/external_entries.h"
+#include "daemon/status/external_failures.h"
+#include "daemon/status/external_sentences.h"
 
 #define HANG_HELP "look for a device that hangs or is suspended: dmsetup info -c; dmesg"
 
@@ -47,89 +45,11 @@ const char *diagnosis_failure_name(enum external_failure failure)
 	return "unknown";
 }
 
-/* --- sentences --- */
-
-__attribute__((format(printf, 2, 3))) static void set_text(struct diagnosis *diagnosis, const char *format,
-							   ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	(void)vsnprintf(diagnosis->text, sizeof(diagnosis->text), format, arguments);
-	va_end(arguments);
-}
-
-__attribute__((format(printf, 2, 3))) static void set_help(struct diagnosis *diagnosis, const char *format,
-							   ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	(void)vsnprintf(diagnosis->help, sizeof(diagnosis->help), format, arguments);
-	va_end(arguments);
-}
-
-/* --- failures --- */
-
-static void explain_failure(struct diagnosis *diagnosis, enum external_failure failure)
-{
-	const struct shell_word word = shell_word(diagnosis->name, "NAME");
-	const char *name = word.text;
-
-	diagnosis->reason = diagnosis_failure_name(failure);
-	diagnosis->is_failure = true;
-	switch (failure) {
-	case EXTERNAL_FAILED_LEG:
-		set_text(diagnosis, "a write, copy or flush failed on a leg. The legs differ, and writes may "
-				    "wait, until the table is replaced");
-		set_help(diagnosis,
-			 "find the leg with dmsetup status %s, suspend all nodes, and load a table with "
-			 "working legs. The first leg must hold the data, and a new leg needs an erased log "
-			 "(LVM: lvconvert --repair); see mirrorlog-external(7)",
-			 name);
-		break;
-	case EXTERNAL_FAILED_LOG_DEVICE:
-		set_text(diagnosis, "the log device failed. With handle_errors, writes wait until the table "
-				    "is replaced");
-		set_help(diagnosis,
-			 "suspend all nodes, and on each load a table with an erased log device and without "
-			 "nosync: " RELOAD_COMMANDS " (LVM: lvconvert --repair); see mirrorlog-external(7)",
-			 name, name);
-		break;
-	case EXTERNAL_FAILED_BY_COMMAND:
-		set_text(diagnosis, "fail-kept has failed this table, and the kernel holds its writes");
-		set_help(diagnosis,
-			 "dmsetup suspend --nolockfs %s ends them with an I/O error. Then remove the table, "
-			 "or load it again when quorum is back",
-			 name);
-		break;
-	case EXTERNAL_FAILED_STATE_LOST:
-		set_text(diagnosis, "the daemon has lost the state of this table. All regions count as dirty "
-				    "until the table is reloaded; a suspend and resume is not enough");
-		set_help(diagnosis,
-			 "load the table again, without nosync: " RELOAD_COMMANDS
-			 " (LVM skips an identical reload: lvchange -an, then -ay)",
-			 name, name);
-		break;
-	case EXTERNAL_FAILED_UNCOPIED:
-		set_text(diagnosis,
-			 "a failed table has stopped the resync, so this one may use only the first "
-			 "leg of regions that are not in sync");
-		set_help(diagnosis,
-			 "repair the tables of the other nodes, then load this one again, without "
-			 "nosync: " RELOAD_COMMANDS,
-			 name, name);
-		break;
-	case EXTERNAL_FAILED_REFUSED:
-		set_text(diagnosis, "the table is refused, and its writes wait");
-		set_help(diagnosis, "dmsetup remove --force --retry %s", name);
-		break;
-	}
-}
-
-/* A damaged leg comes first: its repair includes a reload, and a reload alone does not repair it. */
+/* After a refusal, a damaged leg comes first: its repair includes a reload, and a reload alone does not repair it. */
 static enum external_failure worst_failure(unsigned failures)
 {
+	if ((failures & EXTERNAL_FAILED_REFUSED) != 0)
+		return EXTERNAL_FAILED_REFUSED;
 	return (enum external_failure)(failures & -failures);
 }
 
@@ -196,6 +116,34 @@ static void explain_wait_for_node(struct diagnosis *diagnosis, enum external_wai
 	}
 }
 
+static void explain_mismatch(struct diagnosis *diagnosis, const struct external_table_status *table)
+{
+	const struct shell_word name = device_word(table->name[0] != '\0' ? table->name : diagnosis->name);
+	const struct external_rival *rival = &table->rival;
+	bool is_local = rival->name[0] != '\0';
+	char other[DIAGNOSIS_NAME_BYTES + 32] = "the running tables", shown[DIAGNOSIS_NAME_BYTES];
+
+	if (is_local)
+		(void)snprintf(other, sizeof(other), "%s on this node",
+			       printable(rival->name, shown, sizeof(shown)));
+	else if (rival->node != NODE_NONE)
+		(void)snprintf(other, sizeof(other), "the table on node %u", rival->node);
+	set_text(diagnosis,
+		 "a resume waits until all nodes have suspended the mirror, because its legs, size or log "
+		 "differ from those of %s. This table then takes effect",
+		 other);
+	if (table->is_pvmove)
+		set_help(diagnosis, "if this lasts: mirrorlogctl fail-kept %s, then " ABORT_HELP, name.text);
+	else
+		set_help(
+		    diagnosis,
+		    "if this table is wrong: mirrorlogctl fail-kept %s. If it is right, %s: dmsetup "
+		    "suspend --noflush --nolockfs %s. Then load it there, and resume. If it has a new leg, "
+		    "and a disk has no WWID or LVM UUID, read mirrorlog-external(7) first",
+		    name.text, is_local ? "here and on every other node" : "on every other node",
+		    is_local ? device_word(rival->name).text : name.text);
+}
+
 static void explain_wait(struct diagnosis *diagnosis, const struct external_table_status *table,
 			 const struct diagnosis_node *node)
 {
@@ -229,19 +177,7 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		set_help(diagnosis, node->fencing == FENCING_DLM ? "dlm_tool status; dlm_tool ls"
 								 : "corosync-cmapctl nodelist");
 		break;
-	case EXTERNAL_WAIT_ACTIVATION:
-		set_text(
-		    diagnosis,
-		    "a resume waits until all nodes have suspended the mirror, because its legs, size or "
-		    "log differ from those of the running tables. This table then takes effect as it is");
-		set_help(diagnosis,
-			 "if this table is right, on every other node: dmsetup suspend --noflush --nolockfs "
-			 "%s. Then load "
-			 "it there, and resume. A new leg is copied only if this table has a core log or "
-			 "`sync`; otherwise "
-			 "read mirrorlog-external(7) first",
-			 shell_word(diagnosis->name, "NAME").text);
-		break;
+	case EXTERNAL_WAIT_ACTIVATION: explain_mismatch(diagnosis, table); break;
 	case EXTERNAL_WAIT_FENCING:
 		explain_fencing(diagnosis, node, "Resumes, resync and writes to unmarked regions wait");
 		break;
@@ -259,9 +195,9 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 			 table->is_throttled ? THROTTLE_HELP ". If" : "if");
 		break;
 	case EXTERNAL_WAIT_LEG:
-		set_text(diagnosis, "I/O is stopped, because a leg lacks a write");
-		set_help(diagnosis, "repair that leg, or declare it lost: mirrorlogctl fail-kept %s",
-			 shell_word(diagnosis->name, "NAME").text);
+		diagnosis->table = table;
+		diagnosis->is_failure = true;
+		explain_leg_wait(diagnosis, node);
 		break;
 	case EXTERNAL_WAIT_NONE:
 	case EXTERNAL_WAITS_END: break;
@@ -280,7 +216,7 @@ static const struct external_leg_status *find_hung_leg(const struct external_tab
 }
 
 /* A wait that only the kernel's I/O statistics show. */
-static void explain_kernel_wait(struct diagnosis *diagnosis)
+static void explain_kernel_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node)
 {
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *leg = find_hung_leg(table);
@@ -294,8 +230,9 @@ static void explain_kernel_wait(struct diagnosis *diagnosis)
 	}
 	if (leg != NULL) {
 		diagnosis->reason = "disk";
-		set_text(diagnosis, "leg %td (%u:%u) has not answered for %" PRIu64 " s", leg - table->legs,
-			 leg->device.major, leg->device.minor, leg->wait_ns / CORE_NS_PER_S);
+		set_text(diagnosis, "%s has not answered for %" PRIu64 " s",
+			 leg_title(&node->namer, leg, (unsigned)(leg - table->legs)).text,
+			 leg->wait_ns / CORE_NS_PER_S);
 	} else {
 		diagnosis->reason = "stalled";
 		set_text(diagnosis, "%s",
@@ -304,6 +241,8 @@ static void explain_kernel_wait(struct diagnosis *diagnosis)
 	}
 	if (leg != NULL || table->io_blocked)
 		set_help(diagnosis, HANG_HELP);
+	else if (table->is_pvmove)
+		set_help(diagnosis, HANG_HELP ". If there is none: " ABORT_HELP);
 	else /* only a reload ends the wait of a flush whose error the kernel has erased (hazard K3) */
 		set_help(diagnosis, HANG_HELP ". If there is none, load the table again: " RELOAD_COMMANDS,
 			 name.text, name.text);
@@ -332,11 +271,39 @@ struct summary {
 	bool member, joining;
 	unsigned failures;
 	const struct external_table_status *stalled; /* the one that has waited longest, or NULL */
+	bool waits_for_leg;			     /* `stalled` does so, however briefly */
 };
 
 static bool is_idle(const struct external_table_status *table)
 {
 	return strcmp(table->membership, "idle") == 0;
+}
+
+/* A refused table is resumed without joining its log. */
+static bool is_in_use(const struct external_table_status *table)
+{
+	return !is_idle(table) || external_table_is_refused(table);
+}
+
+/* True if the status should report the legs of `table` instead of those of `other`. */
+static bool has_better_legs(const struct external_table_status *table,
+			    const struct external_table_status *other)
+{
+	if (table->leg_count == 0 || other->leg_count == 0)
+		return other->leg_count == 0;
+	if (table->io_wait_ns != other->io_wait_ns)
+		return table->io_wait_ns > other->io_wait_ns;
+	return is_in_use(table) && !is_in_use(other);
+}
+
+static void note_stall(struct summary *summary, const struct diagnosis_node *node,
+		       const struct external_table_status *table)
+{
+	if (summary->waits_for_leg || !is_stalled(node, table))
+		return;
+	summary->waits_for_leg = table->wait == EXTERNAL_WAIT_LEG;
+	if (summary->waits_for_leg || summary->stalled == NULL || table->wait_ns > summary->stalled->wait_ns)
+		summary->stalled = table;
 }
 
 static struct summary summarize(const struct diagnosis_node *node, const struct external_log_status *log,
@@ -354,20 +321,17 @@ static struct summary summarize(const struct diagnosis_node *node, const struct 
 			summary.member = true;
 		else if (!is_idle(table))
 			summary.joining = true;
-		*(is_idle(table) ? &idle_failures : &summary.failures) |= table->failures;
-		if (is_stalled(node, table) &&
-		    (summary.stalled == NULL || table->wait_ns > summary.stalled->wait_ns))
-			summary.stalled = table;
+		*(is_in_use(table) ? &summary.failures : &idle_failures) |= table->failures;
+		note_stall(&summary, node, table);
 		if (table->wait_ns > diagnosis->wait_ns)
 			diagnosis->wait_ns = table->wait_ns;
 		if (table->io_wait_ns > diagnosis->wait_ns)
 			diagnosis->wait_ns = table->io_wait_ns;
-		if (diagnosis->table == NULL || table->io_wait_ns > diagnosis->table->io_wait_ns ||
-		    diagnosis->table->leg_count == 0)
+		if (diagnosis->table == NULL || has_better_legs(table, diagnosis->table))
 			diagnosis->table = table;
 	}
 	/* A replaced table exists until its successor has resumed. Its failure must not hide what that waits for. */
-	if (!summary.member && !summary.joining)
+	if (!summary.member && !summary.joining && summary.failures == 0)
 		summary.failures = idle_failures;
 	if (summary.member && log->device_failed)
 		summary.failures |= EXTERNAL_FAILED_LOG_DEVICE;
@@ -380,6 +344,39 @@ static node_id_t find_failed_member(const struct external_log_status *log)
 		if (log->members[i].failed)
 			return log->members[i].node;
 	return NODE_NONE;
+}
+
+/* The table that has this failure, preferably one in use; NULL if only the log has it. */
+static const struct external_table_status *find_failed_table(const struct external_log_status *log,
+							     enum external_failure failure)
+{
+	const struct external_table_status *found = NULL;
+
+	for (size_t i = 0; i < log->table_count; i++)
+		if ((log->tables[i].failures & failure) != 0 && (found == NULL || !is_in_use(found)))
+			found = &log->tables[i];
+	return found;
+}
+
+static const struct external_table_status *find_table_with_error(const struct external_log_status *log)
+{
+	for (size_t i = 0; i < log->table_count; i++)
+		if (is_in_use(&log->tables[i]) &&
+		    leg_find_error(&log->tables[i], LEG_ERROR_ANY) < log->tables[i].leg_count)
+			return &log->tables[i];
+	return NULL;
+}
+
+static void report_failure(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+			   const struct external_log_status *log, enum external_failure failure)
+{
+	const struct external_table_status *table = find_failed_table(log, failure);
+
+	if (table != NULL)
+		diagnosis->table = table;
+	diagnosis->reason = diagnosis_failure_name(failure);
+	diagnosis->is_failure = true;
+	explain_failure(diagnosis, node, log, failure);
 }
 
 static bool is_throttled(const struct external_log_status *log)
@@ -401,6 +398,15 @@ static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_n
 		return;
 	}
 	diagnosis->reason = "copying";
+	/* Advice would make a warning of a routine pvmove. */
+	if (diagnosis->table->is_pvmove && !log->is_starved) {
+		set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be moved%s",
+			 log->regions - log->synced_regions, log->regions,
+			 is_throttled(log)
+			     ? ". Until then writes are slow; see --copy-on-access in mirrorlogd(8)"
+			     : "");
+		return;
+	}
 	set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be resynced",
 		 log->regions - log->synced_regions, log->regions);
 	if (is_throttled(log))
@@ -421,14 +427,22 @@ static bool blocks_reload(const struct external_table_status *table)
 static const char *state_name(const struct summary *summary, const struct external_log_status *log,
 			      uint64_t wait_ns)
 {
-	if (summary->failures != 0 || wait_ns >= IO_OUTAGE_NS ||
-	    (summary->stalled != NULL && summary->stalled->wait == EXTERNAL_WAIT_LEG))
+	if (summary->failures != 0 || wait_ns >= IO_OUTAGE_NS || summary->waits_for_leg)
 		return "failed";
 	if (!summary->member)
 		return summary->joining ? "joining" : "suspended";
 	if (find_failed_member(log) != NODE_NONE)
 		return "degraded";
 	return log->synced_regions < log->regions ? "copying" : "good";
+}
+
+/* After fail-kept the node is to be shut down, so the missing quorum is no news. A refused table needs nothing to be removed. */
+static bool failure_comes_first(const struct summary *summary)
+{
+	if (summary->failures == 0 || summary->waits_for_leg)
+		return false;
+	return !blocks_reload(summary->stalled) ||
+	       (summary->failures & (EXTERNAL_FAILED_BY_COMMAND | EXTERNAL_FAILED_REFUSED)) != 0;
 }
 
 void diagnose(const struct diagnosis_node *node, const struct external_log_status *log,
@@ -440,13 +454,12 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 	*diagnosis = (struct diagnosis){.reason = "none"};
 	summary = summarize(node, log, diagnosis);
 	diagnosis->state = state_name(&summary, log, diagnosis->wait_ns);
-	/* After fail-kept the node is to be shut down, so the missing quorum is no news. */
-	if (summary.failures != 0 &&
-	    (!blocks_reload(summary.stalled) || (summary.failures & EXTERNAL_FAILED_BY_COMMAND) != 0)) {
-		explain_failure(diagnosis, worst_failure(summary.failures));
+	if (failure_comes_first(&summary)) {
+		report_failure(diagnosis, node, log, worst_failure(summary.failures));
 	} else if (diagnosis->wait_ns >= IO_OUTAGE_NS && !blocks_reload(summary.stalled) &&
+		   !summary.waits_for_leg &&
 		   (summary.stalled == NULL || find_hung_leg(diagnosis->table) != NULL)) {
-		explain_kernel_wait(diagnosis);
+		explain_kernel_wait(diagnosis, node);
 	} else if (summary.stalled != NULL) {
 		explain_wait(diagnosis, summary.stalled, node);
 	} else if (summary.member && find_failed_member(log) != NODE_NONE) {
@@ -462,6 +475,10 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_FENCING);
 		diagnosis->node = log->absent_node;
 		explain_fencing(diagnosis, node, "Writes continue, but resync waits");
+	} else if (find_table_with_error(log) != NULL) {
+		diagnosis->reason = "leg-error";
+		diagnosis->table = find_table_with_error(log);
+		explain_leg_error(diagnosis, node);
 	} else if (summary.member && log->synced_regions < log->regions) {
 		explain_resync(diagnosis, node, log);
 	}

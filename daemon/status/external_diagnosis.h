@@ -5,14 +5,15 @@
 
 #include "common/printable.h"
 #include "daemon/core/external/status.h"
+#include "daemon/status/external_legs.h"
 #include "protocol/fencing.h"
 
 /* Waits that occur in normal operation are reported only once they have lasted this long. */
 #define DIAGNOSIS_STALL_NS (5 * CORE_NS_PER_S)
 
 #define DIAGNOSIS_NAME_BYTES PRINTABLE_BYTES(LOG_UUID_BYTES)
-#define DIAGNOSIS_TEXT_BYTES 320
-#define DIAGNOSIS_HELP_BYTES (2 * DIAGNOSIS_NAME_BYTES + 320)
+#define DIAGNOSIS_TEXT_BYTES (DIAGNOSIS_NAME_BYTES + 320)
+#define DIAGNOSIS_HELP_BYTES (3 * DIAGNOSIS_NAME_BYTES + 480)
 
 /* What the diagnosis needs to know about this node. */
 struct diagnosis_node {
@@ -20,6 +21,7 @@ struct diagnosis_node {
 	enum fencing fencing;
 	bool connected, repair_paused;
 	const struct external_status *external;
+	struct leg_namer namer;
 };
 
 /* `state` and `reason` are static keywords that mirrorlog-status(7) lists. Only the sentences may change. */
@@ -37,7 +39,7 @@ struct diagnosis {
 	uint64_t since_s, copy_bytes_per_s;
 };
 
-/* The log must have a table on this node. */
+/* The log must have a table on this node. A refused table hides the others, unless the log is an entry of external_entries.h. */
 void diagnose(const struct diagnosis_node *node, const struct external_log_status *log,
 	      struct diagnosis *ret_diagnosis);
 

@@ -3,6 +3,7 @@
 
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
+#include "daemon/status/external_entries.h"
 #include "daemon/status/problem.h"
 #include "protocol/fields.h"
 
@@ -78,10 +79,26 @@ static void add_tables(struct json_object *object, const struct external_log_sta
 	number_add(object, "waiting_requests", waiting);
 }
 
-static void add_legs(struct json_object *object, const struct external_table_status *table)
+static void add_leg(struct json_object *object, const struct external_leg_status *leg, const char *path)
+{
+	text_add(object, "path", path);
+	flag_add(object, "incomplete", leg->is_incomplete);
+	flag_add(object, "read_failed", (leg->errors & LEG_ERROR_READ) != 0);
+	flag_add(object, "write_failed", (leg->errors & LEG_ERROR_WRITE) != 0);
+	flag_add(object, "copy_failed", (leg->errors & LEG_ERROR_COPY) != 0);
+	if ((leg->errors & LEG_ERROR_COPY) == 0)
+		return;
+	number_add(object, "sector", leg->sector);
+	flag_add(object, "sector_exact", leg->is_sector_exact);
+}
+
+/* The key "legs" is not available, because clients tell managed mirrors by it. */
+static void add_legs(struct json_object *object, const struct external_table_status *table,
+		     const struct leg_namer *namer)
 {
 	struct json_object *devices = array_add(object, "leg_devices"),
-			   *waits = array_add(object, "leg_wait_ms");
+			   *waits = array_add(object, "leg_wait_ms"),
+			   *states = array_add(object, "leg_states");
 	char device[32];
 
 	for (const struct external_leg_status *leg = table->legs; leg < table->legs + table->leg_count;
@@ -89,6 +106,7 @@ static void add_legs(struct json_object *object, const struct external_table_sta
 		(void)snprintf(device, sizeof(device), "%u:%u", leg->device.major, leg->device.minor);
 		json_object_array_add(devices, json_object_new_string(device));
 		json_object_array_add(waits, json_object_new_uint64(leg->wait_ns / NS_PER_MS));
+		add_leg(object_append(states), leg, leg_path(namer, leg->device).text);
 	}
 }
 
@@ -121,7 +139,7 @@ static void add_regions(struct json_object *object, const struct external_log_st
 }
 
 void external_json_add_log(struct json_object *status, const struct external_log_status *log,
-			   const struct diagnosis *diagnosis)
+			   const struct diagnosis *diagnosis, const struct leg_namer *namer)
 {
 	struct json_object *object = object_append(json_object_object_get(status, "logs"));
 	char device[32] = "";
@@ -133,7 +151,9 @@ void external_json_add_log(struct json_object *status, const struct external_log
 	text_add(object, "state", diagnosis->state);
 	problem_add(object, external_problem(diagnosis));
 	number_add(object, "oldest_wait_ms", diagnosis->wait_ns / NS_PER_MS);
-	add_legs(object, diagnosis->table);
+	flag_add(object, "refused", external_entry_is_refused(log));
+	flag_add(object, "pvmove", diagnosis->table->is_pvmove);
+	add_legs(object, diagnosis->table, namer);
 	flag_add(object, "disk", log->disk);
 	text_add(object, "device", device);
 	text_add(object, "health", log->device_failed ? "D" : "A");
@@ -146,6 +166,22 @@ void external_json_add_log(struct json_object *status, const struct external_log
 }
 
 /* --- the node --- */
+
+void external_json_add_leg_events(struct json_object *status, const struct leg_events *events)
+{
+	struct json_object *array = array_add(status, "leg_events");
+
+	for (const struct leg_event *event = events->items; event < events->items + events->count; event++) {
+		struct json_object *object = object_append(array);
+
+		number_add(object, "at_s", event->at_s);
+		text_add(object, "uuid", event->error.uuid);
+		text_add(object, "name", event->error.name);
+		number_add(object, "leg", event->error.position);
+		add_leg(object, &event->error.leg, event->path.text);
+		text_add(object, "text", event->text.text);
+	}
+}
 
 static void add_counters(struct json_object *status, const struct external_status *external,
 			 const struct netlink_counts *netlink)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "daemon/status/external_deprecated.h"
+#include "daemon/status/external_entries.h"
 #include "daemon/status/external_json.h"
 
 static void summarize(const struct diagnosis *diagnosis, char ret_summary[MONITOR_SUMMARY_BYTES])
@@ -15,34 +16,52 @@ static void summarize(const struct diagnosis *diagnosis, char ret_summary[MONITO
 	(void)printable(line, ret_summary, MONITOR_SUMMARY_BYTES); /* cuts between characters */
 }
 
+struct update {
+	struct history *history;
+	const struct monitor_input *input;
+	struct diagnosis_node node;
+	struct json_object *status;
+	char *summary;
+};
+
+static void update_entry(void *context, const struct external_log_status *entry)
+{
+	const struct update *update = context;
+	struct diagnosis diagnosis;
+
+	diagnose(&update->node, entry, &diagnosis);
+	history_update_external(update->history, entry, &diagnosis, update->input->now_ns,
+				update->input->wall_s);
+	if (diagnosis.help[0] != '\0')
+		summarize(&diagnosis, update->summary);
+	if (update->status != NULL)
+		external_json_add_log(update->status, entry, &diagnosis, &update->input->namer);
+}
+
 void monitor_update(struct history *history, const struct monitor_input *input, struct json_object *status,
 		    char ret_summary[MONITOR_SUMMARY_BYTES])
 {
 	static const struct external_status starting;
 	const struct external_status *external = input->external == NULL ? &starting : input->external;
-	const struct diagnosis_node node = {.node = input->node,
-					    .fencing = input->fencing,
-					    .external = external,
-					    .connected = external->connected,
-					    .repair_paused = external->repair_paused};
+	struct update update = {.history = history,
+				.input = input,
+				.node = {.node = input->node,
+					 .fencing = input->fencing,
+					 .external = external,
+					 .namer = input->namer,
+					 .connected = external->connected,
+					 .repair_paused = external->repair_paused},
+				.status = status,
+				.summary = ret_summary};
 
 	ret_summary[0] = '\0';
-	if (status != NULL)
+	history_update_leg_events(history, external, &input->namer, input->now_ns, input->wall_s);
+	if (status != NULL) {
 		external_json_add_node(status, external, &input->netlink, input->boot);
-	for (size_t i = 0; i < external->log_count; i++) {
-		const struct external_log_status *log = &external->logs[i];
-		struct diagnosis diagnosis;
-
-		/* Like managed mirrors, a log is reported only on the nodes that use it. */
-		if (log->table_count == 0)
-			continue;
-		diagnose(&node, log, &diagnosis);
-		history_update_external(history, log, &diagnosis, input->now_ns, input->wall_s);
-		if (diagnosis.help[0] != '\0')
-			summarize(&diagnosis, ret_summary);
-		if (status != NULL)
-			external_json_add_log(status, log, &diagnosis);
+		external_json_add_leg_events(status, history_leg_events(history));
 	}
+	for (size_t i = 0; i < external->log_count; i++)
+		external_entries_visit(&external->logs[i], update_entry, &update);
 	history_prune_external(history);
 	if (status != NULL)
 		deprecated_keys_add(status);

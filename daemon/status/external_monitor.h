@@ -18,6 +18,7 @@ struct monitor_input {
 	node_id_t node;
 	enum fencing fencing;
 	uint64_t boot;
+	struct leg_namer namer;
 	struct netlink_counts netlink;
 	uint64_t now_ns, wall_s;
 };

@@ -10,6 +10,7 @@
 
 #include "common/duration.h"
 #include "common/memory.h"
+#include "daemon/status/external_entries.h"
 #include "daemon/status/problem.h"
 #include "protocol/fields.h"
 #include "daemon/core/timers.h"
@@ -28,6 +29,9 @@
 /* The resync rate is averaged over one to two of these periods. */
 #define RATE_PERIOD_NS (10 * CORE_NS_PER_S)
 
+/* A refused table has its device's name after the UUID, which it may share with a running mirror. */
+#define KEY_BYTES (LOG_UUID_BYTES + TARGET_NAME_BYTES)
+
 /* The progress of a resync. `done` grows by one with each region; only its differences have a meaning. */
 struct sample {
 	uint64_t at_ns, done;
@@ -36,7 +40,7 @@ struct sample {
 struct record {
 	LIST_ENTRY(record) entry;
 	bool external;
-	char key[LOG_UUID_BYTES];	 /* a mirror's name or a log's UUID; empty for the node */
+	char key[KEY_BYTES];		 /* a mirror's name or a log's UUID; empty for the node */
 	char name[DIAGNOSIS_NAME_BYTES]; /* that log lines begin with */
 	bool updated;
 	const char *reason;
@@ -57,6 +61,7 @@ struct record {
 struct history {
 	history_say_fn *say_fn;
 	LIST_HEAD(, record) records;
+	struct leg_events leg_events;
 	uint64_t now_ns, wall_s; /* of the current update */
 };
 
@@ -443,13 +448,24 @@ static void follow_diagnosis(const struct history *history, struct record *recor
 		begin_loss(history, record, LOG_ERR, external_problem(diagnosis));
 }
 
+static struct record *touch_entry(struct history *history, const struct external_log_status *log,
+				  const char *name)
+{
+	char key[KEY_BYTES];
+
+	if (!external_entry_is_refused(log))
+		return touch(history, true, log->uuid, name);
+	(void)snprintf(key, sizeof(key), "%s %s", log->uuid, log->tables[0].name);
+	return touch(history, true, key, name);
+}
+
 void history_update_external(struct history *history, const struct external_log_status *log,
 			     struct diagnosis *diagnosis, uint64_t now_ns, uint64_t wall_s)
 {
 	char uuid[DIAGNOSIS_NAME_BYTES];
 	const char *name = diagnosis->name[0] != '\0' ? diagnosis->name
 						      : printable(log->uuid, uuid, sizeof(uuid));
-	struct record *record = touch(history, true, log->uuid, name);
+	struct record *record = touch_entry(history, log, name);
 	bool resyncing = log->known && log->synced_regions != log->regions;
 
 	history->now_ns = now_ns;
@@ -468,4 +484,48 @@ void history_update_external(struct history *history, const struct external_log_
 void history_prune_external(struct history *history)
 {
 	prune(history, true);
+}
+
+/* --- errors on the legs of external tables --- */
+
+static struct leg_event *append_leg_event(struct leg_events *events)
+{
+	if (events->count == EXTERNAL_LEG_EVENTS)
+		memmove(events->items, events->items + 1, --events->count * sizeof(*events->items));
+	return &events->items[events->count++];
+}
+
+static void log_leg_event(const struct history *history, const struct leg_event *event)
+{
+	char name[DIAGNOSIS_NAME_BYTES], line[EXTERNAL_LINE_BYTES];
+
+	(void)snprintf(line, sizeof(line), "%s: %s", printable(event->error.name, name, sizeof(name)),
+		       event->text.text);
+	history->say_fn(event->error.leg.errors == LEG_ERROR_READ ? LOG_WARNING : LOG_ERR, line);
+}
+
+void history_update_leg_events(struct history *history, const struct external_status *status,
+			       const struct leg_namer *namer, uint64_t now_ns, uint64_t wall_s)
+{
+	struct leg_events *events = &history->leg_events;
+
+	for (size_t i = 0; i < status->leg_event_count; i++) {
+		const struct external_leg_event *error = &status->leg_events[i];
+		uint64_t age_s = now_ns > error->at_ns ? (now_ns - error->at_ns) / CORE_NS_PER_S : 0;
+		struct leg_event *event;
+
+		if (events->count > 0 && error->serial <= events->items[events->count - 1].error.serial)
+			continue;
+		event = append_leg_event(events);
+		*event = (struct leg_event){.error = *error,
+					    .at_s = wall_s - age_s,
+					    .path = leg_path(namer, error->leg.device),
+					    .text = leg_error_text(namer, &error->leg, error->position)};
+		log_leg_event(history, event);
+	}
+}
+
+const struct leg_events *history_leg_events(const struct history *history)
+{
+	return &history->leg_events;
 }

@@ -25,9 +25,26 @@ void history_free(struct history *history); /* NULL is allowed */
 void history_update_managed(struct history *history, struct core_status *status, uint64_t now_ns,
 			    uint64_t wall_s);
 
-/* The same for one external log. */
+/* The same for one entry of an external log. */
 void history_update_external(struct history *history, const struct external_log_status *log,
 			     struct diagnosis *diagnosis, uint64_t now_ns, uint64_t wall_s);
+
+/* An error on a leg of an external table, with what can be found out only soon after it. */
+struct leg_event {
+	struct external_leg_event error;
+	uint64_t at_s;
+	struct leg_text path, text;
+};
+
+struct leg_events {
+	struct leg_event items[EXTERNAL_LEG_EVENTS]; /* oldest first */
+	size_t count;
+};
+
+/* Log and keep the events that are new in this status. They outlast their tables. */
+void history_update_leg_events(struct history *history, const struct external_status *status,
+			       const struct leg_namer *namer, uint64_t now_ns, uint64_t wall_s);
+const struct leg_events *history_leg_events(const struct history *history);
 
 /* Forget the external logs that were not updated since the previous call. */
 void history_prune_external(struct history *history);

@@ -21,6 +21,14 @@ static void on_line(int priority, const char *line)
 	(void)snprintf(the_node.logged + size, sizeof(the_node.logged) - size, "%s\n", line);
 }
 
+static const char *find_path(void *context, struct device_id device)
+{
+	(void)context;
+	if (device.major != 8)
+		return NULL;
+	return device.minor == 0 ? "/dev/sda" : "/dev/sdb";
+}
+
 int node_set_up(void **state)
 {
 	struct monitored_node *node = &the_node;
@@ -48,7 +56,13 @@ int node_set_up(void **state)
 		    .member_count = 2,
 		    .tables = node->tables,
 		    .table_count = 1},
-	    .tables = {{.luid = 1, .name = "m", .state = "resumed", .membership = "member", .leg_count = 2},
+	    .tables = {{.luid = 1,
+			.name = "m",
+			.state = "resumed",
+			.membership = "member",
+			.leg_count = 2,
+			.handle_errors = true,
+			.legs = {{.device = {8, 0}}, {.device = {8, 16}}}},
 		       {.luid = 2, .state = "constructed", .membership = "idle"}},
 	    .members = {{.node = 1, .tables = 1}, {.node = 2, .tables = 1}},
 	    .history = history_new(on_line),
@@ -72,6 +86,7 @@ struct json_object *node_look(struct monitored_node *node)
 	const struct monitor_input input = {.external = &node->external,
 					    .node = node->managed.node,
 					    .fencing = node->fencing,
+					    .namer = {.path_fn = find_path},
 					    .boot = 0xb007,
 					    .now_ns = (100 + node->seconds) * CORE_NS_PER_S,
 					    .wall_s = NOON + node->seconds};

@@ -8,7 +8,7 @@
 
 #define PRINTED_BYTES 32768
 
-/* Node 1 of nodes 1 and 2. The log "m-log" of device "m" has 2048 regions of 512 KiB; node 2 leads. */
+/* Node 1 of nodes 1 and 2. The log "m-log" of device "m" has 2048 regions of 512 KiB on /dev/sda and /dev/sdb; node 2 leads. */
 struct monitored_node {
 	struct core_status managed;
 	struct external_status external;

@@ -31,7 +31,8 @@ static void healthy_log_is_one_row(void **state)
 	assert_string_equal(node_text(node),
 			    NODE_LINE "\n"
 				      "EXTERNAL  STATE  SIZE   IN SYNC  LOG    LEADER  ACTIVE ON  UUID\n"
-				      "m         good   1 GiB  100 %    253:4  2       1 2        m-log\n");
+				      "m         good   1 GiB  100 %    253:4  2       1 2        m-log\n"
+				      "  legs: 0 /dev/sda, 1 /dev/sdb\n");
 	assert_string_equal(node_check(node, NULL), "OK: active mirrors: 0, external logs: 1\n");
 }
 
@@ -71,8 +72,8 @@ static void wait_in_the_kernel_is_critical_and_names_the_leg(void **state)
 	table->io_wait_ns = 12 * CORE_NS_PER_S;
 	assert_contains(node_check(node, NULL), "CRITICAL: m failed, I/O has waited for 12 s");
 	assert_string_equal(node_member(node, "/logs/0/reason"), "\"stalled\"");
-	table->legs[1] = (struct external_leg_status){{8, 16}, table->io_wait_ns};
-	assert_contains(node_check(node, NULL), "leg 1 (8:16) has not answered for 12 s");
+	table->legs[1].wait_ns = table->io_wait_ns;
+	assert_contains(node_check(node, NULL), "leg 1 (/dev/sdb) has not answered for 12 s");
 	assert_contains(node_metrics(node),
 			"\nmirrorlogd_log_leg_wait_seconds{uuid=\"m-log\",leg=\"1\"} 12.000\n");
 }
@@ -87,8 +88,7 @@ static void every_failure_is_critical_and_has_a_next_step(void **state)
 		assert_contains(node->printed, diagnosis_failure_name(failure));
 		assert_contains(node->printed, failure == EXTERNAL_FAILED_BY_COMMAND
 						   ? "dmsetup suspend --nolockfs m "
-					       : failure == EXTERNAL_FAILED_LEG ? "dmsetup status m,"
-										: "dmsetup load m --table");
+						   : "dmsetup load m --table");
 		assert_contains(node_check(node, "m"), "CRITICAL: m failed: ");
 		assert_contains(node_metrics(node), "\nmirrorlogd_log_failed{uuid=\"m-log\"} 1\n");
 	}
@@ -149,7 +149,7 @@ static void replaced_table_does_not_hide_a_waiting_resume(void **state)
 	set_wait(&node->tables[1], EXTERNAL_WAIT_ACTIVATION, 1);
 	assert_contains(node_text(node), "waits until all nodes have suspended the mirror");
 	assert_contains(node->printed, "on every other node: dmsetup suspend --noflush --nolockfs m.");
-	assert_contains(node->printed, "A new leg is copied only if");
+	assert_contains(node->printed, "if this table is wrong: mirrorlogctl fail-kept m.");
 	assert_contains(node->printed,
 			"  table 1 of m: suspended, idle, FAILED\n  table 2: resumed, joining\n");
 }
@@ -249,7 +249,7 @@ static void names_and_uuids_are_escaped(void **state)
 	node->tables[0].failures = EXTERNAL_FAILED_LEG;
 	assert_contains(node_text(node), "\nit's;\\x1b%s  FAILED");
 	assert_contains(node->printed, "  a\"\\\\x0a\\xff\n");
-	assert_contains(node->printed, "dmsetup status 'it'\\''s;\\x1b%s',");
+	assert_contains(node->printed, "dmsetup load 'it'\\''s;\\x1b%s' --table");
 	assert_contains(node_metrics(node),
 			"_log_info{uuid=\"a\\\"\\\\\\\\x0a\\\\xff\",name=\"it's;\\\\x1b%s\"} 1\n");
 	assert_contains(node_check(node, node->log.uuid), " failed: ");

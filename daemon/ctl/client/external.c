@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/client/external.h"
 
+#include <stdio.h>
 #include <string.h>
 
-#include "common/printable.h"
-#include "common/types.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/say.h"
 
@@ -18,7 +17,7 @@ bool log_is_called(struct json_object *log, const char *word)
 	for (size_t i = 0; i < array_count(tables); i++)
 		if (strcmp(member_text(json_object_array_get_idx(tables, i), "name"), shown) == 0)
 			return true;
-	return strcmp(member_text(log, "uuid"), shown) == 0;
+	return strcmp(member_text(log, "uuid"), shown) == 0 || strcmp(member_text(log, "name"), shown) == 0;
 }
 
 struct json_object *status_log(struct json_object *status, const char *word)
@@ -34,6 +33,15 @@ struct json_object *status_log(struct json_object *status, const char *word)
 const char *log_title(struct json_object *log)
 {
 	return member_text(log, *member_text(log, "name") != '\0' ? "name" : "uuid");
+}
+
+const char *log_key(struct json_object *log, char ret_key[LOG_KEY_BYTES])
+{
+	bool is_refused = member_flag(log, "refused");
+
+	(void)snprintf(ret_key, LOG_KEY_BYTES, "%s%s%s", member_text(log, "uuid"), is_refused ? " " : "",
+		       is_refused ? member_text(log, "name") : "");
+	return ret_key;
 }
 
 bool complain_if_external(struct json_object *status, const char *name)

@@ -192,7 +192,11 @@ const struct command command_table[] = {
      .details = RATE_FORMS, .options = {{"--all", "for each present and future log"}},
      .example = "--all 20M"},
     {"fail-kept", command_fail_kept, NAME_EXTERNAL, GROUP_EXTERNAL, .words = {OPTIONAL("UUID", TEXT)},
-     .summary = "fail the writes that wait for quorum", .example = "vg-lv"},
+     .summary = "end a wait for quorum, for other tables or for a leg",
+     .details =
+	 "Without quorum, it fails the waiting writes. With a UUID or device name, it also refuses a\n"
+	 "table that waits with the reason mismatch, or declares the leg lost that stops a table's I/O.",
+     .example = "vg-lv"},
     {.name = NULL},
 };
 

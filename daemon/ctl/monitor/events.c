@@ -2,8 +2,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "common/printable.h"
-#include "common/types.h"
+#include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/monitor/watch.h"
 #include "protocol/settings.h"
@@ -27,11 +26,14 @@ static const char *const mirror_members[] = {"uuid",
 					     "last_verify",
 					     "lost_writes_s",
 					     NULL};
-static const char *const log_members[] = {"name",	"state",  "reason",	  "waits_for_node", "health",
-					  "size_bytes", "leader", "active_nodes", "repair_rate",    NULL};
+static const char *const log_members[] = {"name",	 "state",      "reason", "waits_for_node",
+					  "health",	 "size_bytes", "leader", "active_nodes",
+					  "repair_rate", "leg_states", NULL};
 
-#define NODE_KEY       ""  /* no mirror has this name */
-#define LOG_KEY_PREFIX '/' /* nor one that begins with this; the UUID of an external log follows */
+#define NODE_KEY	   ""  /* no mirror has this name */
+#define LOG_KEY_PREFIX	   '/' /* nor one that begins with this; the key of an external log follows */
+#define REFUSED_KEY_PREFIX '!' /* instead, for a refused table */
+#define LEG_EVENTS_KEY	   ":"
 
 /* Takes over `object`; NULL: the event has none. */
 static void line_print(FILE *out, const char *event, const char *key, struct json_object *object)
@@ -72,25 +74,33 @@ static void look(FILE *out, struct json_object *seen, const char *name, const ch
 	json_object_object_add(seen, name, now);
 }
 
-/* The status without its mirrors and logs, which have lines of their own. */
+/* The status without its mirrors, logs and leg events, which have lines of their own. */
 static struct json_object *node_of(struct json_object *status)
 {
 	struct json_object *node = json_object_new_object();
 
 	json_object_object_foreach(status, key, value)
 	{
-		if (strcmp(key, "mirrors") != 0 && strcmp(key, "logs") != 0)
+		if (strcmp(key, "mirrors") != 0 && strcmp(key, "logs") != 0 && strcmp(key, "leg_events") != 0)
 			json_object_object_add(node, key, json_object_get(value));
 	}
 	return node;
 }
 
-static bool has_log(struct json_object *status, const char *uuid)
+static const char *seen_key(struct json_object *log, char ret_key[LOG_KEY_BYTES + 1])
+{
+	ret_key[0] = member_flag(log, "refused") ? REFUSED_KEY_PREFIX : LOG_KEY_PREFIX;
+	(void)log_key(log, ret_key + 1);
+	return ret_key;
+}
+
+static bool has_log(struct json_object *status, const char *key)
 {
 	struct json_object *logs = member(status, "logs");
+	char other[LOG_KEY_BYTES + 1];
 
 	for (size_t i = 0; i < array_count(logs); i++)
-		if (strcmp(member_text(json_object_array_get_idx(logs, i), "uuid"), uuid) == 0)
+		if (strcmp(seen_key(json_object_array_get_idx(logs, i), other), key) == 0)
 			return true;
 	return false;
 }
@@ -99,25 +109,47 @@ static void look_at_logs(FILE *out, struct json_object *seen, struct json_object
 {
 	for (size_t i = 0; i < array_count(logs); i++) {
 		struct json_object *log = json_object_array_get_idx(logs, i);
-		char key[PRINTABLE_BYTES(LOG_UUID_BYTES) + 1];
+		char key[LOG_KEY_BYTES + 1];
 
-		(void)snprintf(key, sizeof(key), "%c%s", LOG_KEY_PREFIX, member_text(log, "uuid"));
-		look(out, seen, key, "log", log, log_members);
+		look(out, seen, seen_key(log, key), "log", log, log_members);
 	}
+}
+
+static bool contains(struct json_object *array, struct json_object *item)
+{
+	for (size_t i = 0; i < array_count(array); i++)
+		if (json_object_equal(json_object_array_get_idx(array, i), item))
+			return true;
+	return false;
+}
+
+static void look_at_leg_events(FILE *out, struct json_object *seen, struct json_object *leg_events)
+{
+	for (size_t i = 0; i < array_count(leg_events); i++) {
+		struct json_object *event = json_object_array_get_idx(leg_events, i);
+
+		if (!contains(member(seen, LEG_EVENTS_KEY), event))
+			line_print(out, "leg-error", "leg", json_object_get(event));
+	}
+	json_object_object_add(seen, LEG_EVENTS_KEY, json_object_get(leg_events));
 }
 
 static void look_for_gone(FILE *out, struct json_object *seen, struct json_object *status)
 {
 	json_object_object_foreach(seen, name, value)
 	{
-		bool is_log = name[0] == LOG_KEY_PREFIX;
+		bool is_log = name[0] == LOG_KEY_PREFIX || name[0] == REFUSED_KEY_PREFIX;
 
 		(void)value;
-		if (strcmp(name, NODE_KEY) == 0 ||
-		    (is_log ? has_log(status, name + 1) : status_mirror(status, name) != NULL))
+		if (strcmp(name, NODE_KEY) == 0 || strcmp(name, LEG_EVENTS_KEY) == 0 ||
+		    (is_log ? has_log(status, name) : status_mirror(status, name) != NULL))
 			continue;
-		line_print(out, is_log ? "log-gone" : "gone", is_log ? "uuid" : "name",
-			   json_object_new_string(is_log ? name + 1 : name));
+		if (name[0] == REFUSED_KEY_PREFIX)
+			line_print(out, "refused-gone", "name",
+				   json_object_new_string(name + strcspn(name, " ") + 1));
+		else
+			line_print(out, is_log ? "log-gone" : "gone", is_log ? "uuid" : "name",
+				   json_object_new_string(is_log ? name + 1 : name));
 		json_object_object_del(seen, name); /* json-c allows it for the member that the loop is at */
 	}
 }
@@ -145,6 +177,7 @@ void events_print(struct events *events, FILE *out, struct json_object *status)
 
 		look(out, events->seen, member_text(mirror, "name"), "mirror", mirror, mirror_members);
 	}
+	look_at_leg_events(out, events->seen, member(status, "leg_events"));
 	look_at_logs(out, events->seen, member(status, "logs"));
 	look_for_gone(out, events->seen, status);
 }

@@ -22,6 +22,10 @@ enum conversion {
 	IS_VERIFYING,
 	LEG_IS_UP,
 	LEG_IS_SLOW,
+	LEG_IS_INCOMPLETE,
+	LEG_READ_FAILED,
+	LEG_WRITE_FAILED,
+	LEG_COPY_FAILED,
 };
 
 struct metric {
@@ -154,6 +158,15 @@ static const struct metric metrics[] = {
      "Requests of this node's kernel that wait, and why."},
     {EXTERNAL, "log_leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
      "How long the leg has not answered this node."},
+    {EXTERNAL, "log_leg_incomplete", "gauge", "/leg_states", LEG_IS_INCOMPLETE, "leg",
+     "The leg lacks data that another leg has."},
+    {EXTERNAL, "log_leg_read_failed", "gauge", "/leg_states", LEG_READ_FAILED, "leg",
+     "A read from the leg has failed on this node since the table was loaded."},
+    {EXTERNAL, "log_leg_write_failed", "gauge", "/leg_states", LEG_WRITE_FAILED, "leg",
+     "A write or flush to the leg has failed on this node since the table was loaded."},
+    {EXTERNAL, "log_leg_copy_failed", "gauge", "/leg_states", LEG_COPY_FAILED, "leg",
+     "A copy from or to the leg has failed on this node since the table was loaded."},
+    {EXTERNAL, "log_pvmove", "gauge", "/pvmove", FLAG, NULL, "The table belongs to a pvmove."},
 
     {NODE, "nodes", "gauge", "/nodes", NUMBER, NULL,
      "Deprecated: nodes that run a daemon or are waited for."},
@@ -206,6 +219,10 @@ static uint64_t convert(enum conversion conversion, struct json_object *object, 
 	case IS_VERIFYING: return number != 0 || member(object, "verifying_node") != NULL;
 	case LEG_IS_UP: return leg_is_up(object, leg);
 	case LEG_IS_SLOW: return leg_is_slow(object, leg);
+	case LEG_IS_INCOMPLETE: return member_flag(value, "incomplete");
+	case LEG_READ_FAILED: return member_flag(value, "read_failed");
+	case LEG_WRITE_FAILED: return member_flag(value, "write_failed");
+	case LEG_COPY_FAILED: return member_flag(value, "copy_failed");
 	}
 	return number;
 }
@@ -227,17 +244,22 @@ static void print_label(FILE *out, char separator, const char *name, const char 
 	fputc('"', out);
 }
 
-/* `label_text` is the value of the metric's own label, if it has one. */
+/* `label_text` is the value of the metric's own label, if it has one. `path` is that of an external leg, or empty. */
 static void print_sample(FILE *out, const struct metric *metric, struct json_object *object,
-			 const char *label_text, uint64_t number)
+			 const char *label_text, const char *path, uint64_t number)
 {
 	fprintf(out, "mirrorlogd_%s", metric->name);
 	if (metric->scope == MANAGED)
 		print_label(out, '{', "mirror", member_text(object, "name"));
 	else if (metric->scope == EXTERNAL)
 		print_label(out, '{', "uuid", member_text(object, "uuid"));
+	/* A refused table can have the UUID of a running mirror, and two series must not have the same labels. */
+	if (metric->scope == EXTERNAL && member_flag(object, "refused"))
+		print_label(out, ',', "refused", member_text(object, "name"));
 	if (metric->label != NULL)
 		print_label(out, metric->scope == NODE ? '{' : ',', metric->label, label_text);
+	if (*path != '\0')
+		print_label(out, ',', "device", path);
 	if (metric->scope != NODE || metric->label != NULL)
 		fputc('}', out);
 	if (metric->conversion == MILLISECONDS)
@@ -259,16 +281,17 @@ static void print_samples(FILE *out, const struct metric *metric, struct json_ob
 	char leg[24];
 
 	if (metric->label == NULL) {
-		print_sample(out, metric, object, "", convert(metric->conversion, object, value, 0));
+		print_sample(out, metric, object, "", "", convert(metric->conversion, object, value, 0));
 	} else if (strcmp(metric->label, "leg") != 0) {
-		print_sample(out, metric, object, member_text(object, metric->label),
+		print_sample(out, metric, object, member_text(object, metric->label), "",
 			     convert(metric->conversion, object, value, 0));
 	} else {
 		for (size_t i = 0; i < array_count(value); i++) {
+			struct json_object *item = json_object_array_get_idx(value, i);
+
 			(void)snprintf(leg, sizeof(leg), "%zu", i);
-			print_sample(out, metric, object, leg,
-				     convert(metric->conversion, object, json_object_array_get_idx(value, i),
-					     i));
+			print_sample(out, metric, object, leg, member_text(item, "path"),
+				     convert(metric->conversion, object, item, i));
 		}
 	}
 }

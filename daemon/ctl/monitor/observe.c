@@ -37,6 +37,13 @@ static void terse_print(FILE *out, struct json_object *status)
 	status_terse_print(out, status, time(NULL));
 }
 
+static void keep_only_called(struct json_object *logs, const char *name)
+{
+	for (size_t i = array_count(logs); i-- > 0;)
+		if (!log_is_called(json_object_array_get_idx(logs, i), name))
+			(void)json_object_array_del_idx(logs, i, 1);
+}
+
 /* Remove all other mirrors and logs from the status. Returns false if none is left. */
 static bool keep_only(struct json_object *status, const char *name)
 {
@@ -45,9 +52,8 @@ static bool keep_only(struct json_object *status, const char *name)
 	for (size_t i = array_count(mirrors); i-- > 0;)
 		if (strcmp(member_text(json_object_array_get_idx(mirrors, i), "name"), name) != 0)
 			(void)json_object_array_del_idx(mirrors, i, 1);
-	for (size_t i = array_count(logs); i-- > 0;)
-		if (!log_is_called(json_object_array_get_idx(logs, i), name))
-			(void)json_object_array_del_idx(logs, i, 1);
+	keep_only_called(logs, name);
+	keep_only_called(member(status, "leg_events"), name);
 	return array_count(mirrors) + array_count(logs) > 0;
 }
 

@@ -2,6 +2,7 @@
 #include "daemon/ctl/monitor/status_text.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/duration.h"
@@ -642,6 +643,58 @@ static void tables_note(struct table *table, struct json_object *tables)
 	}
 }
 
+static void external_leg_print(FILE *out, struct json_object *leg)
+{
+	static const char *const FACTS[][2] = {{"incomplete", "incomplete"},
+					       {"read_failed", "READ FAILED"},
+					       {"write_failed", "WRITE FAILED"},
+					       {"copy_failed", "COPY FAILED"}};
+	bool has_facts = false;
+
+	fputs(member_text(leg, "path"), out);
+	for (size_t i = 0; i < sizeof(FACTS) / sizeof(FACTS[0]); i++) {
+		if (!member_flag(leg, FACTS[i][0]))
+			continue;
+		fprintf(out, "%s%s", has_facts ? ", " : " (", FACTS[i][1]);
+		has_facts = true;
+	}
+	if (has_facts)
+		fputc(')', out);
+}
+
+/* "legs: 0 /dev/sdb, 1 /dev/sdc (incomplete, COPY FAILED)" */
+static void external_legs_note(struct table *table, struct json_object *legs)
+{
+	char *text = NULL;
+	size_t size;
+	FILE *out = array_count(legs) > 0 ? open_memstream(&text, &size) : NULL;
+
+	if (out == NULL)
+		return;
+	for (size_t i = 0; i < array_count(legs); i++) {
+		fprintf(out, "%s%zu ", i == 0 ? "" : ", ", i);
+		external_leg_print(out, json_object_array_get_idx(legs, i));
+	}
+	if (fclose(out) == 0)
+		table_note(table, "legs: %s", text);
+	free(text);
+}
+
+/* The columns from SIZE to LOG. The status has them only for the tables that belong to the log. */
+static void log_cells(struct table *table, struct json_object *log)
+{
+	char text[CELL_BYTES], size[SIZE_TEXT_BYTES];
+
+	if (member_flag(log, "refused")) {
+		table_cells(table, "-", "-", "-", NULL);
+		return;
+	}
+	table_cell(table, "%s", size_text(member_number(log, "size_bytes"), size));
+	table_cell(table, "%s", log_sync_text(log, text));
+	table_cell(table, "%s%s", member_flag(log, "disk") ? member_text(log, "device") : "core",
+		   strcmp(member_text(log, "health"), "D") == 0 ? " FAILED" : "");
+}
+
 static void log_add(struct table *table, struct json_object *log, time_t now)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
@@ -649,10 +702,7 @@ static void log_add(struct table *table, struct json_object *log, time_t now)
 	table_row(table);
 	table_cell(table, "%s", *member_text(log, "name") == '\0' ? "-" : member_text(log, "name"));
 	table_cell(table, "%s", state_text(log));
-	table_cell(table, "%s", size_text(member_number(log, "size_bytes"), size));
-	table_cell(table, "%s", log_sync_text(log, text));
-	table_cell(table, "%s%s", member_flag(log, "disk") ? member_text(log, "device") : "core",
-		   strcmp(member_text(log, "health"), "D") == 0 ? " FAILED" : "");
+	log_cells(table, log);
 	table_cell(table, "%s", member(log, "leader") == NULL ? "-" : member_text(log, "leader"));
 	table_cell(table, "%s", *nodes_text(member(log, "active_nodes"), text) == '\0' ? "-" : text);
 	table_cell(table, "%s", member_text(log, "uuid"));
@@ -663,6 +713,7 @@ static void log_add(struct table *table, struct json_object *log, time_t now)
 	if (member_number(log, "repair_rate") > 0)
 		table_note(table, "repair by this node is limited to %s/s",
 			   size_text(member_number(log, "repair_rate"), size));
+	external_legs_note(table, member(log, "leg_states"));
 	tables_note(table, member(log, "tables"));
 }
 

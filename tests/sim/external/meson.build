@@ -4,6 +4,9 @@ external_world_lib = static_library('external_world',
   'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c',
   'letters.c', 'lines.c', 'monitoring.c', 'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
   '../../../daemon/status/external_diagnosis.c',
+  '../../../daemon/status/external_entries.c',
+  '../../../daemon/status/external_failures.c',
+  '../../../daemon/status/external_legs.c',
   dependencies: [core_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
   dependencies: [core_dep, kernel_model_dep])

@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/status/external_failures.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/status/external_sentences.h"
+
+#define LEG_LOST (LEG_ERROR_WRITE | LEG_ERROR_COPY)
+
+#define MANUAL "; see mirrorlog-external(7)"
+
+static struct shell_word name_of(const struct diagnosis *diagnosis)
+{
+	return device_word(diagnosis->table->name);
+}
+
+static struct leg_text title_of(const struct diagnosis *diagnosis, const struct diagnosis_node *node,
+				unsigned position)
+{
+	return leg_title(&node->namer, &diagnosis->table->legs[position], position);
+}
+
+/* --- failed legs --- */
+
+/* A leg that could take the place of the first one; 0 if there is none. */
+static unsigned find_complete_leg(const struct external_table_status *table)
+{
+	for (unsigned position = 1; position < table->leg_count; position++)
+		if (!table->legs[position].is_incomplete && (table->legs[position].errors & LEG_LOST) == 0)
+			return position;
+	return 0;
+}
+
+static const char *effect_of_lost_leg(const struct external_table_status *table)
+{
+	if (table->legs[0].is_incomplete)
+		return "The first leg is outdated, and must not be used again";
+	if (table->handle_errors && !table->keep_log &&
+	    leg_find_error(table, LEG_ERROR_WRITE) < table->leg_count)
+		return "Writes wait until the table is replaced";
+	if (table->is_pvmove)
+		return "The move has stopped, and the volume keeps running on its first leg, the source";
+	return "Resync has stopped, and the volume keeps running on its first leg";
+}
+
+static void advise_dropping_first_leg(struct diagnosis *diagnosis, unsigned complete)
+{
+	set_help(diagnosis,
+		 "check the other nodes with mirrorlogctl status. Then suspend all nodes, and load "
+		 "a table that has leg %u first and lacks leg 0 (LVM: lvconvert --repair)" MANUAL,
+		 complete);
+}
+
+/* Writing a bad sector makes the disk remap it. */
+static void advise_on_unreadable_source(struct diagnosis *diagnosis)
+{
+	const struct shell_word name = name_of(diagnosis);
+
+	if (diagnosis->table->is_pvmove)
+		set_help(diagnosis,
+			 "do NOT remove that disk, which has the only complete copy. Run " ABORT_HELP
+			 ", restore the disk's paths or rewrite that sector through the volume (its "
+			 "content is lost), and start pvmove again" MANUAL);
+	else
+		set_help(
+		    diagnosis,
+		    "do NOT drop leg 0, the only complete leg. Restore its paths, or rewrite the bad sector "
+		    "through the mirror (its content is lost); there its number is lower by the leg's OFFSET "
+		    "and higher by the table's START. Then, on each node: " RELOAD_COMMANDS MANUAL,
+		    name.text, name.text);
+}
+
+static void advise_on_first_leg(struct diagnosis *diagnosis, const struct external_log_status *log)
+{
+	const struct external_table_status *table = diagnosis->table;
+	const struct external_leg_status *first = &table->legs[0];
+	const struct shell_word name = name_of(diagnosis);
+	unsigned complete = table->is_pvmove ? 0 : find_complete_leg(table);
+
+	if (!first->is_incomplete && (first->errors & LEG_ERROR_WRITE) == 0 &&
+	    (complete == 0 || log->unsynced_regions > 0))
+		advise_on_unreadable_source(diagnosis);
+	else if (complete != 0)
+		advise_dropping_first_leg(diagnosis, complete);
+	else if (table->is_pvmove && first->is_incomplete)
+		set_help(diagnosis,
+			 "stop the volume's users, and save its data from both disks, which dmsetup "
+			 "table %s shows. " ABORT_HELP
+			 " returns to the source, and loses the writes that it has missed" MANUAL,
+			 name.text);
+	else if (table->is_pvmove)
+		set_help(diagnosis,
+			 "make sure that this disk works, then: " ABORT_HELP ", and start pvmove again");
+	else
+		set_help(
+		    diagnosis,
+		    "do NOT drop leg 0, because no other leg is complete. Make sure that it works, then, on "
+		    "each node: " RELOAD_COMMANDS MANUAL,
+		    name.text, name.text);
+}
+
+/* The kernel can erase its record of an error (hazard K3). */
+static void explain_unknown_leg(struct diagnosis *diagnosis)
+{
+	const struct shell_word name = name_of(diagnosis);
+
+	set_text(diagnosis, "a write, copy or flush failed on a leg, and it is not known on which. The legs "
+			    "differ, and writes may wait, until the table is replaced");
+	if (diagnosis->table->is_pvmove)
+		set_help(diagnosis, "find the disk with dmesg, then: " ABORT_HELP);
+	else
+		set_help(
+		    diagnosis,
+		    "find the disk with dmesg, and read mirrorlog-external(7) before you drop a leg. If all "
+		    "legs work again: " RELOAD_COMMANDS,
+		    name.text, name.text);
+}
+
+static void explain_lost_leg(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+			     const struct external_log_status *log)
+{
+	const struct external_table_status *table = diagnosis->table;
+	unsigned position = table->legs[0].is_incomplete ? 0 : leg_find_error(table, LEG_LOST);
+
+	if (position == table->leg_count) {
+		explain_unknown_leg(diagnosis);
+		return;
+	}
+	if ((table->legs[position].errors & LEG_LOST) != 0)
+		set_text(diagnosis, "%s. %s",
+			 leg_error_text(&node->namer, &table->legs[position], position).text,
+			 effect_of_lost_leg(table));
+	else
+		set_text(diagnosis, "%s has missed writes. %s", title_of(diagnosis, node, 0).text,
+			 effect_of_lost_leg(table));
+	if (position == 0)
+		advise_on_first_leg(diagnosis, log);
+	else if (table->is_pvmove)
+		set_help(diagnosis, ABORT_HELP ", then move the data to a disk that works");
+	else
+		set_help(
+		    diagnosis,
+		    "on each node: dmsetup suspend --noflush --nolockfs %s. Then load a table in which leg "
+		    "%u is replaced, or works again, and resume (LVM: lvconvert --repair)" MANUAL,
+		    name_of(diagnosis).text, position);
+}
+
+/* The leader has made the copy, so only its status has the disk and the sector. */
+static void explain_uncopied(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+			     const struct external_log_status *log)
+{
+	const struct shell_word name = name_of(diagnosis);
+	char where[32] = "the other nodes";
+
+	for (size_t i = 0; i < log->member_count; i++)
+		if (log->members[i].failed && log->members[i].node != node->node &&
+		    (diagnosis->node == NODE_NONE || log->members[i].node == log->leader))
+			diagnosis->node = log->members[i].node;
+	if (diagnosis->node != NODE_NONE)
+		(void)snprintf(where, sizeof(where), "node %u", diagnosis->node);
+	set_text(diagnosis,
+		 "a failed table has stopped the %s. The volume keeps running on its first leg, "
+		 "which alone has the regions that were not copied",
+		 diagnosis->table->is_pvmove ? "move" : "resync");
+	if (diagnosis->table->is_pvmove)
+		set_help(diagnosis,
+			 "on %s, mirrorlogctl status names the disk and the sector. Then: " ABORT_HELP,
+			 where);
+	else
+		set_help(diagnosis,
+			 "do NOT drop leg 0. On %s, mirrorlogctl status names the disk, the sector and the "
+			 "repair. "
+			 "Then load this table again, without nosync: " RELOAD_COMMANDS,
+			 where, name.text, name.text);
+}
+
+/* --- refused tables --- */
+
+static const char *correction(enum table_refusal refusal)
+{
+	switch (refusal) {
+	case REFUSAL_LEGS_OVERLAP:
+	case REFUSAL_LEG_IN_USE: return "legs of its own";
+	case REFUSAL_LOG_OVERLAPS_LEG:
+	case REFUSAL_LOG_IN_USE: return "a log device of its own";
+	case REFUSAL_LOG_READ_ONLY: return "a log device that this node can write to";
+	case REFUSAL_UUID_IN_USE: return "a UUID of its own for each mirror target";
+	case REFUSAL_MISMATCH: return "the legs, size and log of the running tables";
+	case REFUSAL_FIRST_LEG_OUTDATED:
+	case REFUSAL_FIRST_LEG_FOREIGN:
+		return "a complete leg first. Only if the present first leg has the data that you want, add "
+		       "`sync` instead, which overwrites the other legs";
+	case REFUSAL_STALE_KERNEL: return "the table that the other nodes have, or else the same one";
+	case REFUSAL_NONE:
+	case REFUSALS_END: break;
+	}
+	return "a correct table";
+}
+
+static void explain_refusal(struct diagnosis *diagnosis)
+{
+	const struct external_table_status *table = diagnosis->table;
+	bool holds_reads = table_refusal_holds_reads(table->refusal);
+	const struct shell_word name = name_of(diagnosis);
+	char rival[DIAGNOSIS_NAME_BYTES + 32] = "", shown[DIAGNOSIS_NAME_BYTES];
+
+	if (table->rival.name[0] != '\0' && strcmp(table->rival.name, table->name) == 0)
+		(void)snprintf(rival, sizeof(rival), " (another target of the same device)");
+	else if (table->rival.name[0] != '\0')
+		(void)snprintf(rival, sizeof(rival), " (%s, on this node)",
+			       printable(table->rival.name, shown, sizeof(shown)));
+	else if (table->rival.node != NODE_NONE)
+		(void)snprintf(rival, sizeof(rival), " (on node %u)", table->rival.node);
+	set_text(diagnosis, "the table is refused, because %s%s. Its %s wait",
+		 table_refusal_text(table->refusal), rival, holds_reads ? "reads and writes" : "writes");
+	if (table->is_pvmove)
+		set_help(diagnosis, ABORT_HELP MANUAL);
+	else if (holds_reads)
+		set_help(diagnosis, "dmsetup remove --force --retry %s, then create it again with %s" MANUAL,
+			 name.text, correction(table->refusal));
+	else
+		set_help(diagnosis, "dmsetup remove --force --retry %s. Or give it %s: " RELOAD_COMMANDS,
+			 name.text, correction(table->refusal), name.text, name.text);
+}
+
+/* --- all failures --- */
+
+static void explain_lost_state(struct diagnosis *diagnosis)
+{
+	const struct shell_word name = name_of(diagnosis);
+
+	set_text(diagnosis, "the daemon has lost the state of this table. All regions count as dirty until "
+			    "the table is replaced; a suspend and resume is not enough");
+	if (diagnosis->table->is_pvmove)
+		set_help(diagnosis, ABORT_HELP ", and start pvmove again");
+	else
+		set_help(diagnosis,
+			 "load the table again, without nosync: " RELOAD_COMMANDS
+			 " (LVM skips an identical reload: lvchange -an, then -ay)",
+			 name.text, name.text);
+}
+
+void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+		     const struct external_log_status *log, enum external_failure failure)
+{
+	const struct shell_word name = name_of(diagnosis);
+
+	/* Any other advice would keep the outdated leg. */
+	if (failure != EXTERNAL_FAILED_REFUSED && diagnosis->table->legs[0].is_incomplete)
+		failure = EXTERNAL_FAILED_LEG;
+	switch (failure) {
+	case EXTERNAL_FAILED_LEG: explain_lost_leg(diagnosis, node, log); break;
+	case EXTERNAL_FAILED_LOG_DEVICE:
+		set_text(diagnosis, "the log device failed. With handle_errors, writes wait until "
+				    "the table is replaced");
+		set_help(diagnosis,
+			 "suspend all nodes, and on each load a table with an erased log device and without "
+			 "nosync: " RELOAD_COMMANDS " (LVM: lvconvert --repair)" MANUAL,
+			 name.text, name.text);
+		break;
+	case EXTERNAL_FAILED_BY_COMMAND:
+		set_text(diagnosis, "fail-kept has failed this table, and the kernel holds its writes");
+		set_help(diagnosis, "dmsetup suspend --nolockfs %s ends them with an I/O error. Then %s",
+			 name.text,
+			 diagnosis->table->is_pvmove
+			     ? ABORT_HELP
+			     : "remove the table, or load it again when quorum is back");
+		break;
+	case EXTERNAL_FAILED_STATE_LOST: explain_lost_state(diagnosis); break;
+	case EXTERNAL_FAILED_UNCOPIED: explain_uncopied(diagnosis, node, log); break;
+	case EXTERNAL_FAILED_REFUSED: explain_refusal(diagnosis); break;
+	}
+}
+
+/* --- errors that have not failed the table, or not yet for good --- */
+
+static bool waits_for_destination(const struct external_table_status *table)
+{
+	const struct external_leg_status *first = &table->legs[0];
+
+	if (!table->is_pvmove || first->is_incomplete)
+		return false;
+	return (first->errors & LEG_ERROR_WRITE) == 0 ||
+	       (strcmp(table->state, "resumed") != 0 && (table->legs[1].errors & LEG_ERROR_WRITE) != 0);
+}
+
+static const char *after_declaring_lost(const struct external_table_status *table)
+{
+	if (waits_for_destination(table))
+		return "If LVM then switches to that disk, the writes that it has missed are lost";
+	if (table->is_pvmove)
+		return ABORT_HELP " then loses the writes that only the destination has";
+	return "The table must then be replaced without that leg";
+}
+
+void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node)
+{
+	const struct external_table_status *table = diagnosis->table;
+	bool is_destination = waits_for_destination(table);
+	bool can_heal = !table->keep_log && !table->legs[0].is_incomplete;
+
+	set_text(diagnosis, "%s, because %s has missed a write%s",
+		 is_destination ? "the suspend of this pvmove waits" : "I/O is stopped",
+		 title_of(diagnosis, node, is_destination ? 1 : 0).text,
+		 can_heal ? ". It continues by itself when that leg works again" : "");
+	set_help(diagnosis, "%sdeclare that leg lost: mirrorlogctl fail-kept %s. %s" MANUAL,
+		 can_heal ? "restore the paths to that disk. If that is impossible, " : "",
+		 name_of(diagnosis).text, after_declaring_lost(table));
+}
+
+void explain_leg_error(struct diagnosis *diagnosis, const struct diagnosis_node *node)
+{
+	const struct external_table_status *table = diagnosis->table;
+	unsigned position = leg_find_error(table, LEG_ERROR_ANY);
+	const struct shell_word name = name_of(diagnosis);
+
+	set_text(diagnosis, "%s. The table has not failed, and still uses that leg",
+		 leg_error_text(&node->namer, &table->legs[position], position).text);
+	if (table->is_pvmove)
+		set_help(diagnosis, "check that disk and its paths: dmesg");
+	else
+		set_help(diagnosis,
+			 "check that disk and its paths: dmesg. %s. If it works, a reload ends this "
+			 "warning: " RELOAD_COMMANDS,
+			 position == 0 && find_complete_leg(table) == 0
+			     ? "Do NOT drop it, because no other leg is complete"
+			     : "If it is faulty, replace the leg as in mirrorlog-external(7)",
+			 name.text, name.text);
+}

@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What status, check, events and metrics say about the legs of external tables, about refused tables and about a pvmove. */
+#include "tests/unit/unit.h"
+
+#include "tests/unit/monitored_node.h"
+
+static void assert_lacks(const char *text, const char *part)
+{
+	if (strstr(text, part) != NULL)
+		fail_msg("'%s' is in:\n%s", part, text);
+}
+
+static struct external_table_status *begin_resync(struct monitored_node *node)
+{
+	node->log.unsynced_regions = 48;
+	node->log.synced_regions = 2000;
+	node->tables[0].legs[1].is_incomplete = true;
+	return &node->tables[0];
+}
+
+static struct external_table_status *begin_pvmove(struct monitored_node *node)
+{
+	node->tables[0].is_pvmove = true;
+	node->tables[0].handle_errors = false;
+	return begin_resync(node);
+}
+
+static void fail_leg(struct external_table_status *table, unsigned position, unsigned errors)
+{
+	table->failures |= EXTERNAL_FAILED_LEG;
+	table->legs[position].errors |= errors;
+	table->legs[position].sector = 4104;
+	table->legs[position].is_sector_exact = true;
+}
+
+/* --- errors --- */
+
+static void read_error_is_a_warning_that_names_the_leg(void **state)
+{
+	struct monitored_node *node = *state;
+
+	node->tables[0].legs[0].errors = LEG_ERROR_READ;
+	assert_contains(node_check(node, NULL), "WARNING: m good: a read from leg 0 (/dev/sda) failed");
+	assert_contains(node_text(node), "  legs: 0 /dev/sda (READ FAILED), 1 /dev/sdb\n");
+	assert_contains(node_metrics(node),
+			"_log_leg_read_failed{uuid=\"m-log\",leg=\"0\",device=\"/dev/sda\"} 1\n");
+	assert_contains(node->printed,
+			"_log_leg_read_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 0\n");
+	assert_contains(node->printed, "_log_failed{uuid=\"m-log\"} 0\n");
+	(void)begin_resync(node);
+	assert_contains(node_check(node, NULL), "Do NOT drop it");
+}
+
+static void unreadable_source_must_not_be_dropped(void **state)
+{
+	struct monitored_node *node = *state;
+
+	fail_leg(begin_resync(node), 0, LEG_ERROR_COPY);
+	assert_contains(node_check(node, NULL),
+			"CRITICAL: m failed: a copy from leg 0 (/dev/sda) failed at sector 4104. Resync has "
+			"stopped, and the volume keeps running on its first leg. Next: do NOT drop leg 0");
+	assert_contains(node->printed, "rewrite the bad sector through the mirror");
+	assert_contains(node->printed, "dmsetup load m --table");
+	assert_string_equal(node_member(node, "/logs/0/leg_states/0/sector"), "4104");
+	node->tables[0].legs[1].is_incomplete = false;
+	assert_contains(node_check(node, NULL), "do NOT drop leg 0");
+}
+
+static void failed_destination_is_to_be_replaced(void **state)
+{
+	struct monitored_node *node = *state;
+
+	fail_leg(begin_resync(node), 1, LEG_ERROR_COPY);
+	node->tables[0].legs[1].is_sector_exact = false;
+	assert_contains(node_text(node),
+			"a copy to leg 1 (/dev/sdb) failed in the region that begins at sector 4104");
+	assert_contains(node->printed, "a table in which leg 1 is replaced");
+	assert_contains(node->printed, "1 /dev/sdb (incomplete, COPY FAILED)\n");
+	assert_contains(node_metrics(node),
+			"_leg_copy_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 1\n");
+	assert_contains(node->printed, "_leg_incomplete{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 1\n");
+	assert_contains(node->printed, "_leg_write_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 0\n");
+}
+
+static void failed_first_leg_is_dropped_only_for_a_complete_one(void **state)
+{
+	struct monitored_node *node = *state;
+
+	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
+	assert_contains(node_check(node, NULL), "a write or flush to leg 0 (/dev/sda) failed. Writes wait");
+	assert_contains(node->printed, "has leg 1 first and lacks leg 0");
+	(void)begin_resync(node);
+	assert_contains(node_check(node, NULL), "do NOT drop leg 0");
+}
+
+static void uncopied_table_refers_to_the_leader(void **state)
+{
+	struct monitored_node *node = *state;
+
+	begin_resync(node)->failures = EXTERNAL_FAILED_UNCOPIED;
+	node->members[0].failed = node->members[1].failed = true;
+	assert_contains(node_check(node, NULL), "The volume keeps running on its first leg");
+	assert_contains(node->printed, "On node 2, mirrorlogctl status names the disk");
+}
+
+static void wait_for_a_leg_is_critical_at_once(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = &node->tables[0];
+
+	table->handle_errors = false;
+	table->wait = EXTERNAL_WAIT_LEG;
+	fail_leg(table, 0, LEG_ERROR_WRITE);
+	assert_contains(node_check(node, NULL),
+			"CRITICAL: m failed: I/O is stopped, because leg 0 (/dev/sda) has missed a write. It "
+			"continues by itself");
+	assert_contains(node->printed, "mirrorlogctl fail-kept m. The table must then be replaced without");
+	assert_contains(node->logged, "m: leg: I/O is stopped");
+	table->io_wait_ns = table->legs[0].wait_ns = 20 * CORE_NS_PER_S;
+	assert_string_equal(node_member(node, "/logs/0/reason"), "\"leg\"");
+	table->keep_log = true;
+	assert_lacks(node_check(node, NULL), "by itself");
+}
+
+static void outdated_first_leg_is_never_reloaded(void **state)
+{
+	struct monitored_node *node = *state;
+
+	node->tables[0].legs[0].is_incomplete = true;
+	node->tables[0].wait = EXTERNAL_WAIT_LEG;
+	assert_contains(node_check(node, NULL), "CRITICAL: m failed: I/O is stopped, because leg 0");
+	assert_lacks(node->printed, "by itself");
+	node->tables[0].wait = EXTERNAL_WAIT_NONE;
+	node->tables[0].failures = EXTERNAL_FAILED_BY_COMMAND;
+	assert_contains(node_check(node, NULL), "has leg 1 first and lacks leg 0");
+}
+
+/* --- pvmove --- */
+
+static void running_pvmove_is_no_alarm(void **state)
+{
+	struct monitored_node *node = *state;
+
+	begin_resync(node)->is_throttled = true;
+	assert_contains(node_check(node, NULL), "WARNING");
+	(void)begin_pvmove(node);
+	assert_contains(node_check(node, NULL), "OK");
+	assert_contains(node_text(node), "48 of 2048 regions remain to be moved");
+	assert_contains(node_metrics(node), "_log_pvmove{uuid=\"m-log\"} 1\n");
+}
+
+static void assert_advises_abort(struct monitored_node *node)
+{
+	assert_contains(node_check(node, NULL), "pvmove --abort");
+	assert_lacks(node->printed, "load ");
+}
+
+static void failed_pvmove_is_aborted_and_never_reloaded(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = begin_pvmove(node);
+	const struct external_table_status sound = *table;
+
+	for (unsigned failure = 1; failure <= EXTERNAL_FAILED_REFUSED; failure <<= 1) {
+		table->failures = failure;
+		if (failure != EXTERNAL_FAILED_LOG_DEVICE) /* it has none */
+			assert_advises_abort(node);
+	}
+	for (unsigned position = 0; position < 2; position++)
+		for (unsigned errors = 1; errors <= LEG_ERROR_ANY; errors++) {
+			*table = sound;
+			fail_leg(table, position, errors);
+			assert_advises_abort(node);
+		}
+	*table = sound;
+	table->io_wait_ns = 20 * CORE_NS_PER_S;
+	assert_advises_abort(node);
+	table->wait = EXTERNAL_WAIT_ACTIVATION;
+	assert_advises_abort(node);
+}
+
+static void suspend_of_a_pvmove_waits_for_its_destination(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = begin_pvmove(node);
+
+	table->wait = EXTERNAL_WAIT_LEG;
+	fail_leg(table, 0, LEG_ERROR_WRITE);
+	fail_leg(table, 1, LEG_ERROR_WRITE);
+	assert_contains(node_check(node, NULL), "I/O is stopped, because leg 0 (/dev/sda)");
+	table->state = "suspending";
+	assert_contains(node_check(node, NULL), "the suspend of this pvmove waits, because leg 1 (/dev/sdb)");
+}
+
+/* --- refused tables --- */
+
+static struct external_table_status *add_clone(struct monitored_node *node, enum table_refusal refusal)
+{
+	node->log.table_count = 2;
+	node->tables[1] = (struct external_table_status){.name = "clone",
+							 .state = "resumed",
+							 .membership = "idle",
+							 .leg_count = 2,
+							 .legs = {{.device = {7, 0}}, {.device = {7, 1}}},
+							 .failures = EXTERNAL_FAILED_REFUSED,
+							 .refusal = refusal,
+							 .rival = {.node = 1, .name = "m"},
+							 .io_wait_ns = 20 * CORE_NS_PER_S};
+	return &node->tables[1];
+}
+
+static void refused_table_is_reported_beside_the_running_mirror(void **state)
+{
+	struct monitored_node *node = *state;
+
+	(void)add_clone(node, REFUSAL_UUID_IN_USE);
+	assert_contains(node_text(node), "\nm         good    1 GiB  100 % ");
+	assert_contains(node->printed, "\nclone     FAILED  -      -  ");
+	assert_contains(node->printed, "  legs: 0 7:0, 1 7:1\n");
+	assert_contains(node_check(node, NULL), "CRITICAL: clone failed");
+	assert_contains(node->printed, "other legs has its UUID (m, on this node). Its writes wait. Next: "
+				       "dmsetup remove --force --retry clone");
+	assert_lacks(node->printed, "m failed");
+	assert_contains(node_metrics(node), "_log_failed{uuid=\"m-log\"} 0\n");
+	assert_contains(node->printed, "_log_failed{uuid=\"m-log\",refused=\"clone\"} 1\n");
+	assert_contains(node->logged, "clone: refused: ");
+	assert_null(strstr(strstr(node->logged, "refused: ") + 1, "refused: "));
+	assert_lacks(node->logged, "solved");
+}
+
+static void removal_of_a_refused_table_is_not_that_of_the_log(void **state)
+{
+	struct monitored_node *node = *state;
+
+	(void)add_clone(node, REFUSAL_UUID_IN_USE);
+	assert_contains(node_events(node), "\"refused\":true");
+	assert_string_equal(node_events(node), "");
+	node->log.table_count = 1;
+	assert_contains(node_events(node), "\"event\":\"refused-gone\",\"name\":\"clone\"}\n");
+	assert_lacks(node->printed, "m-log");
+}
+
+static void refused_targets_of_one_device_share_an_entry(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *clone = add_clone(node, REFUSAL_UUID_IN_USE);
+
+	memcpy(clone->rival.name, clone->name, sizeof(clone->name));
+	node->tables[0] = *clone;
+	assert_contains(node_metrics(node), "\nmirrorlogd_logs 1\n");
+	assert_contains(node_check(node, NULL), "(another target of the same device)");
+}
+
+static void each_refusal_has_its_cause_and_way_out(void **state)
+{
+	struct monitored_node *node = *state;
+
+	for (enum table_refusal refusal = REFUSAL_NONE; refusal < REFUSALS_END; refusal++) {
+		bool has_override = refusal == REFUSAL_FIRST_LEG_OUTDATED ||
+				    refusal == REFUSAL_FIRST_LEG_FOREIGN;
+
+		add_clone(node, refusal)->rival = (struct external_rival){.node = 2};
+		assert_contains(node_check(node, NULL), table_refusal_text(refusal));
+		assert_contains(node->printed, " (on node 2). ");
+		assert_contains(node->printed, "dmsetup remove --force --retry clone");
+		assert_int_equal(strstr(node->printed, "dmsetup load") == NULL,
+				 table_refusal_holds_reads(refusal));
+		assert_int_equal(strstr(node->printed, "`sync`") != NULL, has_override);
+	}
+}
+
+static void mismatch_names_the_local_rival(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *clone = add_clone(node, REFUSAL_NONE);
+
+	clone->failures = 0;
+	clone->membership = "joining";
+	clone->wait = EXTERNAL_WAIT_ACTIVATION;
+	assert_contains(node_check(node, NULL), "differ from those of m on this node");
+	assert_contains(node->printed, "mirrorlogctl fail-kept clone.");
+	assert_contains(node->printed,
+			"here and on every other node: dmsetup suspend --noflush --nolockfs m.");
+}
+
+static void longest_names_do_not_cut_a_refusal(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *clone = add_clone(node, REFUSAL_UUID_IN_USE);
+
+	memset(clone->name, '\'', sizeof(clone->name) - 1);
+	memset(clone->rival.name, 0xfe, sizeof(clone->rival.name) - 1);
+	assert_contains(node_check(node, NULL), "Its writes wait. Next: ");
+	assert_contains(node->printed, "'\n");
+}
+
+/* --- events --- */
+
+static void add_event(struct monitored_node *node, uint64_t serial)
+{
+	node->external.leg_event_count = 1;
+	node->external.leg_events[0] = (struct external_leg_event){.serial = serial,
+								   .at_ns = (97 + node->seconds) *
+									    CORE_NS_PER_S,
+								   .uuid = "m-log",
+								   .name = "m",
+								   .position = 1,
+								   .leg = {.device = {8, 16},
+									   .errors = LEG_ERROR_WRITE}};
+}
+
+static void lost_leg_is_one_event_although_its_table_has_gone(void **state)
+{
+	struct monitored_node *node = *state;
+
+	node->external.log_count = 0;
+	(void)node_events(node);
+	add_event(node, 1);
+	assert_contains(node_events(node), "\"event\":\"leg-error\",\"leg\":{\"at_s\":1766059198,");
+	assert_string_equal(node_events(node), "");
+	assert_string_equal(node->logged, "m: a write or flush to leg 1 (/dev/sdb) failed\n");
+	assert_string_equal(node_member(node, "/leg_events/0/write_failed"), "true");
+	assert_contains(node_check(node, NULL), "OK");
+}
+
+static void only_the_latest_events_are_kept(void **state)
+{
+	struct monitored_node *node = *state;
+
+	for (uint64_t serial = 1; serial <= EXTERNAL_LEG_EVENTS + 2; serial++) {
+		add_event(node, serial);
+		(void)node_look(node);
+	}
+	assert_int_equal(json_object_array_length(json_object_object_get(node->status, "leg_events")),
+			 EXTERNAL_LEG_EVENTS);
+	assert_string_equal(node_member(node, "/leg_events/0/at_s"), "1766059199");
+}
+
+#define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, node_set_up, node_tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    WITH_NODE(read_error_is_a_warning_that_names_the_leg),
+	    WITH_NODE(unreadable_source_must_not_be_dropped),
+	    WITH_NODE(failed_destination_is_to_be_replaced),
+	    WITH_NODE(failed_first_leg_is_dropped_only_for_a_complete_one),
+	    WITH_NODE(uncopied_table_refers_to_the_leader),
+	    WITH_NODE(wait_for_a_leg_is_critical_at_once),
+	    WITH_NODE(outdated_first_leg_is_never_reloaded),
+	    WITH_NODE(running_pvmove_is_no_alarm),
+	    WITH_NODE(failed_pvmove_is_aborted_and_never_reloaded),
+	    WITH_NODE(suspend_of_a_pvmove_waits_for_its_destination),
+	    WITH_NODE(refused_table_is_reported_beside_the_running_mirror),
+	    WITH_NODE(removal_of_a_refused_table_is_not_that_of_the_log),
+	    WITH_NODE(refused_targets_of_one_device_share_an_entry),
+	    WITH_NODE(each_refusal_has_its_cause_and_way_out),
+	    WITH_NODE(mismatch_names_the_local_rival),
+	    WITH_NODE(longest_names_do_not_cut_a_refusal),
+	    WITH_NODE(lost_leg_is_one_event_although_its_table_has_gone),
+	    WITH_NODE(only_the_latest_events_are_kept),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
