@@ -36,6 +36,11 @@ foreach name : ['health', 'launcher', 'tables', 'writeback']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+test('device_facts', executable('test_port_device_facts', 'test_device_facts.c', dependencies: port_test_dep,
+  link_args: '-Wl,--wrap=dm_read_sole_target'), suite: 'unit', protocol: 'exitcode')
+test('external_trace', executable('test_port_external_trace', 'test_external_trace.c', trace_sources,
+  dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+executable('leg_operation', 'leg_operation.c', dependencies: port_dep)
 test('throttling', executable('test_port_throttling', 'test_throttling.c', dependencies: port_test_dep,
   link_args: '-Wl,--wrap=multipath_map_has_no_path'), suite: 'unit', protocol: 'exitcode')
 test('health_events', executable('test_port_health_events', 'test_health_events.c', dependencies: port_test_dep,

@@ -4,11 +4,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "common/bytes.h"
@@ -29,6 +32,8 @@ static struct {
 	uint64_t table;
 	struct external_io_result result;
 	uint8_t bytes[4096];
+	struct external_device devices[TARGET_LEGS_MAX + 1];
+	unsigned device_count; /* that the next open reports */
 	struct external_inspection inspection;
 	char content[128];
 } last;
@@ -42,6 +47,8 @@ static void on_event(void *context, const struct event *event)
 		last.result = *event->table_io;
 		if (last.result.bytes != NULL)
 			memcpy(last.bytes, last.result.bytes, sizeof(last.bytes));
+		if (last.result.kind == EXTERNAL_IO_OPEN)
+			memcpy(last.devices, last.result.devices, last.device_count * sizeof(*last.devices));
 	} else {
 		assert_int_equal(event->type, EVENT_INSPECTED);
 		last.inspection = *event->inspected;
@@ -132,8 +139,10 @@ static void expect(struct port_test *test, uint64_t table, enum external_io kind
 
 static void open_table(struct port_test *test, const struct target_layout *target)
 {
+	last.device_count = target->leg_count + 1;
 	START(TABLE, .kind = EXTERNAL_IO_OPEN, .target = target, .log_device = &log_device);
 	expect(test, TABLE, EXTERNAL_IO_OPEN, 0);
+	last.device_count = 0;
 }
 
 static void close_table(struct port_test *test)
@@ -267,6 +276,283 @@ static void legs_are_opened_for_writing_only_to_copy(void **state)
 	close(watch.fd);
 }
 
+/* --- faults of the legs --- */
+
+#define LEGS_WITH_FAULTS 3
+
+/* A range of a leg's file fails, as long as `errors_left` is positive. A flush counts as a write to the byte after the file. */
+static struct fault {
+	ino_t inode;
+	off_t start, end;
+	atomic_int errors_left;
+	atomic_uint requests, flushes;
+} faults[LEGS_WITH_FAULTS];
+
+static struct fault *fault_of(int fd)
+{
+	struct stat status;
+
+	for (unsigned leg = 0; leg < LEGS_WITH_FAULTS && fstat(fd, &status) == 0; leg++)
+		if (faults[leg].inode == status.st_ino)
+			return &faults[leg];
+	return NULL;
+}
+
+static bool request_fails(int fd, off_t offset, size_t size)
+{
+	struct fault *fault = fault_of(fd);
+
+	if (fault == NULL)
+		return false;
+	atomic_fetch_add(offset == DEVICE_BYTES ? &fault->flushes : &fault->requests, 1);
+	errno = EIO;
+	return offset < fault->end && offset + (off_t)size > fault->start &&
+	       atomic_fetch_sub(&fault->errors_left, 1) > 0;
+}
+
+/* These three take the place of the C library's. */
+ssize_t preadv2(int fd, const struct iovec *vector, int count, off_t offset, int flags)
+{
+	(void)flags;
+	return request_fails(fd, offset, vector->iov_len) ? -1 : preadv(fd, vector, count, offset);
+}
+
+ssize_t pwritev2(int fd, const struct iovec *vector, int count, off_t offset, int flags)
+{
+	(void)flags;
+	return request_fails(fd, offset, vector->iov_len) ? -1 : pwritev(fd, vector, count, offset);
+}
+
+int fdatasync(int fd)
+{
+	return request_fails(fd, DEVICE_BYTES, 1) ? -1 : fsync(fd);
+}
+
+static int teardown_faults(void **state)
+{
+	memset(faults, 0, sizeof(faults));
+	return teardown(state);
+}
+
+/* The sectors are relative to the target. */
+static void set_fault(const struct port_test *test, unsigned leg, off_t sector, off_t sectors, int errors)
+{
+	const off_t start = (8 * (leg + 1) + sector) * 512;
+	struct stat status;
+
+	assert_int_equal(stat(device_path(test, leg), &status), 0);
+	faults[leg] = (struct fault){.inode = status.st_ino,
+				     .start = start,
+				     .end = start + sectors * 512,
+				     .errors_left = errors};
+}
+
+static void set_flush_fault(const struct port_test *test, unsigned leg)
+{
+	set_fault(test, leg, (off_t)(DEVICE_BYTES / 512) - 8 * (off_t)(leg + 1), 1, INT_MAX);
+}
+
+/* Three pieces, of which the last is short. */
+#define FIRST_SECTOR 16
+#define SECTORS	     5001
+
+static void copy(struct port_test *test, unsigned source, leg_mask_t targets, bool is_durable, int error)
+{
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .source = source, .targets = targets, .is_durable = is_durable,
+	      .offset_bytes = (uint64_t)FIRST_SECTOR * 512, .size_bytes = (uint64_t)SECTORS * 512);
+	expect(test, TABLE, EXTERNAL_IO_COPY, error);
+}
+
+static void expect_fault(leg_mask_t legs, uint64_t sector, bool is_dead)
+{
+	assert_int_equal(last.result.failed_legs, legs);
+	assert_int_equal(last.result.failed_sector, sector);
+	assert_int_equal(last.result.is_dead, is_dead);
+}
+
+/* No two sectors are equal, also with different seeds. */
+static const uint8_t *fill_leg(const struct port_test *test, unsigned leg, uint32_t seed)
+{
+	static uint32_t words[3 * MIB / sizeof(uint32_t)];
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		words[i] = (uint32_t)i + (seed << 24);
+	device_put(test, leg, (size_t)4096 * (leg + 1), words, sizeof(words));
+	return (const uint8_t *)words;
+}
+
+static void copy_writes_and_flushes_only_its_targets(void **state)
+{
+	const size_t start = (size_t)FIRST_SECTOR * 512;
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 3);
+	const uint8_t *source = fill_leg(test, 1, 1);
+
+	open_table(test, &target);
+	for (unsigned leg = 0; leg < 3; leg++)
+		set_fault(test, leg, 0, 0, 0);
+	copy(test, 1, 0, true, 0);
+	assert_int_equal(faults[1].requests, 3);
+	assert_int_equal(faults[0].requests, 0);
+	copy(test, 1, FIRST_LEG, false, 0);
+	assert_memory_equal(device_get(test, 0) + 4096 + start, source + start, (size_t)SECTORS * 512);
+	assert_int_equal(faults[0].flushes, 0);
+	copy(test, 1, FIRST_LEG, true, 0);
+	assert_int_equal(faults[0].flushes, 1);
+	assert_int_equal(faults[1].flushes + faults[2].flushes + faults[2].requests, 0);
+	close_table(test);
+}
+
+static void bad_sector_is_found_with_few_requests(void **state)
+{
+	static const off_t sectors[] = {0, 1, 2, 1023, 2047, 2048, 2049, 3333, SECTORS - 2, SECTORS - 1};
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 2);
+
+	open_table(test, &target);
+	for (unsigned leg = 0; leg < 2; leg++)
+		for (size_t i = 0; i < sizeof(sectors) / sizeof(sectors[0]); i++) {
+			set_fault(test, 1 - leg, 0, 0, 0);
+			set_fault(test, leg, FIRST_SECTOR + sectors[i], 1, INT_MAX);
+			copy(test, 0, leg_mask_of(1), false, -EIO);
+			expect_fault(leg_mask_of(leg), FIRST_SECTOR + sectors[i], false);
+			assert_in_range(faults[leg].requests, 1, 3 + 15);
+		}
+	close_table(test);
+}
+
+static void first_fault_of_the_lowest_leg_is_reported(void **state)
+{
+	const size_t start = (size_t)FIRST_SECTOR * 512;
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 3);
+	const uint8_t *source = fill_leg(test, 0, 1);
+
+	open_table(test, &target);
+	set_fault(test, 1, 1500, 3000, INT_MAX);
+	set_fault(test, 2, 100, 1, INT_MAX);
+	copy(test, 0, leg_mask_further(3), false, -EIO);
+	expect_fault(leg_mask_further(3), 1500, false);
+	/* The search has written up to the fault, and only the source's data. */
+	assert_memory_equal(device_get(test, 1) + 8192 + start, source + start, (size_t)1500 * 512 - start);
+	close_table(test);
+}
+
+static void dead_leg_gets_two_more_requests(void **state)
+{
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 2);
+
+	open_table(test, &target);
+	for (unsigned leg = 0; leg < 2; leg++) {
+		set_fault(test, 1 - leg, 0, 0, 0);
+		set_fault(test, leg, 0, FIRST_SECTOR + SECTORS, INT_MAX);
+		copy(test, 1, FIRST_LEG, false, -EIO);
+		expect_fault(leg_mask_of(leg), FIRST_SECTOR, true);
+		assert_in_range(faults[leg].requests, 1 + 2, 3 + 2);
+	}
+	close_table(test);
+}
+
+static void transient_error_fails_the_copy_at_its_request(void **state)
+{
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 2);
+
+	open_table(test, &target);
+	set_fault(test, 1, 3000, 1, 1);
+	copy(test, 0, leg_mask_of(1), false, -EIO);
+	expect_fault(leg_mask_of(1), FIRST_SECTOR + 2048, false);
+	copy(test, 0, leg_mask_of(1), false, 0);
+	assert_int_equal(last.result.failed_legs, 0);
+	close_table(test);
+}
+
+static void failed_flush_names_its_legs(void **state)
+{
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 3);
+
+	open_table(test, &target);
+	set_flush_fault(test, 0);
+	set_flush_fault(test, 2);
+	for (enum external_io kind = EXTERNAL_IO_FLUSH_WRITES; kind <= EXTERNAL_IO_FLUSH_COPIES; kind++) {
+		START(TABLE, .kind = kind);
+		expect(test, TABLE, kind, -EIO);
+		assert_int_equal(last.result.failed_legs, FIRST_LEG | leg_mask_of(2));
+	}
+	copy(test, 0, leg_mask_further(3), true, -EIO);
+	expect_fault(leg_mask_of(2), FIRST_SECTOR, false);
+	close_table(test);
+}
+
+/* --- samples --- */
+
+static bool differs(struct port_test *test, uint64_t length_bytes, int error)
+{
+	START(TABLE, .kind = EXTERNAL_IO_SAMPLE, .source = 2, .size_bytes = length_bytes);
+	expect(test, TABLE, EXTERNAL_IO_SAMPLE, error);
+	return last.result.differs;
+}
+
+static void legs_differ_only_if_no_sampled_data_is_equal(void **state)
+{
+	const size_t last_head_block = (size_t)63 * 4096;
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 3);
+	const uint8_t *source;
+	uint8_t ones[4096];
+
+	open_table(test, &target);
+	fill_leg(test, 0, 1);
+	assert_false(differs(test, 3 * MIB, 0));
+	source = fill_leg(test, 2, 2);
+	assert_true(differs(test, 3 * MIB, 0));
+	assert_true(differs(test, 4096 + 512, 0));
+
+	memset(ones, 0xff, sizeof(ones));
+	device_put(test, 0, 4096, ones, sizeof(ones));
+	device_put(test, 2, (size_t)3 * 4096, ones, sizeof(ones));
+	assert_true(differs(test, 3 * MIB, 0));
+	assert_false(differs(test, 4096, 0));
+
+	/* The last 16 KiB are equal, and then a block of the head. */
+	device_put(test, 0, 4096 + 3 * MIB - 16384, source + 3 * MIB - 16384, 16384);
+	assert_false(differs(test, 3 * MIB, 0));
+	assert_true(differs(test, 2 * MIB, 0));
+	device_put(test, 0, 4096 + last_head_block, source + last_head_block, 4096);
+	assert_false(differs(test, 2 * MIB, 0));
+
+	set_fault(test, 0, 16, 1, INT_MAX);
+	assert_false(differs(test, 2 * MIB, -EIO));
+	close_table(test);
+}
+
+/* --- what an open reveals --- */
+
+static void open_describes_the_legs_and_the_log_device(void **state)
+{
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 4);
+	const struct external_device *devices = last.devices;
+
+	target.legs[2].device = target.legs[0].device;
+	assert_int_equal(unlink(device_path(test, 3)), 0);
+	assert_int_equal(chmod(device_path(test, LOG_MINOR), 0400), 0);
+	open_table(test, &target);
+	assert_true(devices[0].disk != 0 && devices[0].disk == devices[2].disk);
+	assert_true(devices[1].disk != devices[0].disk && devices[4].disk != devices[0].disk);
+	assert_int_equal(devices[2].start_sector, 24);
+	assert_int_equal(devices[2].size_sectors, DEVICE_BYTES / 512);
+	assert_int_equal(devices[2].identity, 0);
+	assert_int_equal(devices[3].disk, 0);
+	assert_true(devices[4].is_read_only && !devices[0].is_read_only);
+	close_table(test);
+	start_inspect(TABLE, log_device, false);
+	port_test_run_calls(test, test->calls + 1);
+	assert_true(last.inspection.is_read_only);
+}
+
 /* --- other daemons and other tables --- */
 
 static void open_waits_for_a_killed_daemons_io(void **state)
@@ -349,6 +635,7 @@ static void inspection_reports_size_or_error(void **state)
 	assert_int_equal(last.inspection.error, 0);
 	assert_int_equal(last.inspection.size_bytes, DEVICE_BYTES);
 	assert_int_equal(last.inspection.block_bytes, 512);
+	assert_false(last.inspection.is_read_only);
 	assert_int_equal(truncate(device_path(test, LOG_MINOR), 1024), 0);
 	assert_string_equal(inspect(test, true), "");
 	assert_int_equal(last.inspection.size_bytes, 1024);
@@ -409,6 +696,18 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(copy_reaches_every_leg_at_its_offset, setup, teardown),
 	    cmocka_unit_test_setup_teardown(missing_devices_fail_only_their_operations, setup, teardown),
 	    cmocka_unit_test_setup_teardown(legs_are_opened_for_writing_only_to_copy, setup, teardown),
+	    cmocka_unit_test_setup_teardown(copy_writes_and_flushes_only_its_targets, setup, teardown_faults),
+	    cmocka_unit_test_setup_teardown(bad_sector_is_found_with_few_requests, setup, teardown_faults),
+	    cmocka_unit_test_setup_teardown(first_fault_of_the_lowest_leg_is_reported, setup,
+					    teardown_faults),
+	    cmocka_unit_test_setup_teardown(dead_leg_gets_two_more_requests, setup, teardown_faults),
+	    cmocka_unit_test_setup_teardown(transient_error_fails_the_copy_at_its_request, setup,
+					    teardown_faults),
+	    cmocka_unit_test_setup_teardown(failed_flush_names_its_legs, setup, teardown_faults),
+	    cmocka_unit_test_setup_teardown(legs_differ_only_if_no_sampled_data_is_equal, setup,
+					    teardown_faults),
+	    cmocka_unit_test_setup_teardown(open_describes_the_legs_and_the_log_device, setup,
+					    teardown_faults),
 	    cmocka_unit_test_setup_teardown(open_waits_for_a_killed_daemons_io, setup, teardown),
 	    cmocka_unit_test_setup_teardown(hung_device_delays_no_other_table, setup, teardown),
 	    cmocka_unit_test_setup_teardown(inspection_reports_size_or_error, setup, teardown),

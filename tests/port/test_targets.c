@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Listing and waking the targets of external tables. A script replaces the table helper. */
+/* Listing, examining and waking the targets of external tables. A script replaces the table helper. */
 #include "tests/port/port_test.h"
 
 #include <errno.h>
@@ -9,10 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "daemon/core/external/external.h"
+#include "daemon/port/dm/examiner.h"
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/dm/target_list.h"
 #include "daemon/port/dm/wake.h"
 #include "daemon/port/system/device.h"
+#include "daemon/port/system/leg_letters.h"
 
 #define POLLS_MAX 10000
 
@@ -56,6 +59,105 @@ static void listing_is_retried_until_it_succeeds(void **state)
 		assert_string_equal(event->targets.items->constructor, "8 clustered-core 8");
 	}
 	target_list_free(list);
+}
+
+/* --- the legs' letters --- */
+
+#define MEASURED(position, device, letter)                                                                   \
+	",mirror_device_" #position "=" device ",mirror_device_" #position "_status=" letter
+
+static const struct target_layout MIRROR = {.device = {253, 7},
+					    .legs = {{.device = {8, 1}}, {.device = {8, 2}}},
+					    .leg_count = 2};
+
+static void letters_are_taken_only_from_a_line_with_the_same_legs(void **state)
+{
+	static const struct {
+		const char *line, *letters;
+	} lines[] = {
+	    {"2 8:1 8:2 63/64 1 AD 3 clustered-disk 8:3 A", "AD"},
+	    {"2 8:1 8:2 0/64 1 RS userspace 1 COM_FAILURE", "RS"},
+	    {"target_name=mirror,nr_mirrors=2" MEASURED(0, "8:1", "D") MEASURED(1, "8:2", "A") ",keep_log=n;",
+	     "DA"},
+	    {"target_name=mirror,nr_mirrors=2" MEASURED(0, "8:1", "D") MEASURED(1, "8:21", "A"), ""},
+	    {"target_name=mirror,nr_mirrors=2" MEASURED(0, "8:1", "D") MEASURED(1, "8:2", ""), ""},
+	    {"2 8:2 8:1 64/64 1 AD", ""},
+	    {"3 8:1 8:2 8:3 64/64 1 AAA", ""},
+	    {"2 8:1 8:2 64/64 1 A", ""},
+	    {"", ""},
+	};
+	struct leg_letters letters;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		assert_int_equal(leg_letters_parse(lines[i].line, &MIRROR, &letters),
+				 lines[i].letters[0] != '\0' ? 0 : -ESTALE);
+		assert_string_equal(letters.text, lines[i].letters);
+	}
+}
+
+static void fake_devices_have_no_errors_and_measurement_can_be_disabled(void **state)
+{
+	struct port_test *test = *state;
+	struct leg_letters letters;
+
+	test->config.disks_dir = test->dir;
+	assert_int_equal(device_read_letters(&test->config, &MIRROR, &letters), 0);
+	assert_string_equal(letters.text, "AA");
+	test->config.no_measurement = true;
+	assert_int_equal(device_read_letters(&test->config, &MIRROR, &letters), -EOPNOTSUPP);
+}
+
+/* The token is the minor number. */
+static void examine(struct examiner *examiner, uint32_t minor)
+{
+	struct target_layout target = MIRROR;
+
+	target.device.minor = minor;
+	target.start_sector = 64;
+	examiner_perform(examiner,
+			 &(struct effect){.type = EFFECT_EXAMINE, .token = minor, .examine = &target});
+}
+
+static void expect_examined(struct port_test *test, uint64_t token, int error, const char *letters)
+{
+	const struct event *event = &test->events[test->event_count].event;
+
+	port_test_run(test, test->event_count + 1);
+	assert_int_equal(event->type, EVENT_EXAMINED);
+	assert_int_equal(event->token, token);
+	assert_int_equal(event->examined->error, error);
+	assert_string_equal(event->examined->letters.text, letters);
+}
+
+static void blocked_status_query_delays_no_other(void **state)
+{
+	struct port_test *test = *state;
+	struct examiner *examiner;
+
+	port_test_write(test, "blocked", "", 0);
+	set_helper(
+	    test,
+	    "case $* in\n"
+	    "'examine 253:1:64') n=6000; while [ -e blocked ] && [ $((n -= 1)) -gt 0 ]; do sleep 0.01; done\n"
+	    "echo 2 8:1 8:2 1/1 1 DA;;\n"
+	    "'examine 253:2:64') echo 2 8:1 8:2 1/1 1 AR;;\n"
+	    "'examine 253:3:64') echo error 6 gone;;\n"
+	    "esac");
+	examiner = examiner_new(&test->config);
+	examine(examiner, 1);
+	examine(examiner, 2);
+	expect_examined(test, 2, 0, "AR");
+	examine(examiner, 3);
+	expect_examined(test, 3, -ENXIO, "");
+	examine(examiner, 4);
+	expect_examined(test, 4, -EIO, "");
+	assert_int_equal(unlink(port_test_path(test, "blocked")), 0);
+	expect_examined(test, 1, 0, "DA");
+	examine(examiner, 2);
+	examiner_free(examiner);
+	port_test_run_for(test, 50);
+	assert_int_equal(test->event_count, 4);
 }
 
 /* --- waking --- */
@@ -191,9 +293,14 @@ static void block_device_is_resolved_and_read(void **state)
 int main(int argc, char *argv[])
 {
 	const struct CMUnitTest tests[] = {
-	    TEST(listing_is_retried_until_it_succeeds),	 TEST(requests_during_a_read_cause_one_more),
-	    TEST(request_that_a_helper_left_is_retried), TEST(blocked_read_holds_no_descriptor_and_no_exit),
+	    TEST(listing_is_retried_until_it_succeeds),
+	    TEST(requests_during_a_read_cause_one_more),
+	    TEST(request_that_a_helper_left_is_retried),
+	    TEST(blocked_read_holds_no_descriptor_and_no_exit),
 	    TEST(block_device_is_resolved_and_read),
+	    TEST(letters_are_taken_only_from_a_line_with_the_same_legs),
+	    TEST(fake_devices_have_no_errors_and_measurement_can_be_disabled),
+	    TEST(blocked_status_query_delays_no_other),
 	};
 
 	if (argc == 3 && strcmp(argv[0], HELPER_NAME) == 0)

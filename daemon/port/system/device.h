@@ -27,6 +27,7 @@ bool device_is_suspended(const struct port_config *config, struct device_id devi
 /* True if this device, or any device below it, is suspended: a read may then block until the resume. */
 bool device_stack_is_suspended(const struct port_config *config, struct device_id device);
 bool device_has_reads_in_flight(const struct port_config *config, struct device_id device);
+/* The kernel does not count a write that waits in a suspended device, or inside dm-crypt, dm-delay or dm-thin. */
 bool device_has_writes_in_flight(const struct port_config *config, struct device_id device);
 
 /* Replace `name` with the present name of a device-mapper device, if it has one. */
