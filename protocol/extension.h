@@ -19,6 +19,7 @@
 #define EXTENSION_SCOPE	      4 /* in slot headers; see slot.h */
 #define EXTENSION_ESTABLISHED 5 /* in table files; see table_file.h */
 #define EXTENSION_LOSS	      6 /* in slot headers; see slot.h */
+#define EXTENSION_LEGS	      7 /* in table files; see table_file.h */
 
 struct extension {
 	struct features features;

@@ -37,6 +37,8 @@ struct features {
 #define FEATURE_FULL_COUNT (UINT64_C(1) << 9)
 /* Compatible: the daemon changes the source without a trial, and also when a LATENCY record names a chosen leg. */
 #define FEATURE_CHOSEN_SOURCE (UINT64_C(1) << 10)
+/* Compatible, and only in the STATED record of external tables: the daemon applies RESIGN. */
+#define FEATURE_RESIGN (UINT64_C(1) << 11)
 /* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
 #define FEATURE_FENCING_SHIFT 24
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */

@@ -9,6 +9,7 @@ protocol_sources = files(
   'disk/heartbeat.c',
   'disk/lineage.c',
   'disk/log_device.c',
+  'disk/log_legs.c',
   'disk/merge.c',
   'disk/ranking.c',
   'disk/salvage.c',

@@ -162,6 +162,11 @@ static const struct {
     [XR_STANDING] = {"STANDING", TOPIC_STATE, NULL},
     [XR_RECALLED] = {"RECALLED", TOPIC_STATE, NULL},
     [XR_OFFERED] = {"OFFERED", TOPIC_STATE, "node"},
+    [XR_LEGS] = {"LEGS", TOPIC_STATE, NULL},
+    [XR_INCOMPLETE] = {"INCOMPLETE", TOPIC_STATE, NULL},
+    [XR_RESTORE] = {"RESTORE", TOPIC_ERRORS, "region"},
+    [XR_RESTORED] = {"RESTORED", TOPIC_ERRORS, "region"},
+    [XR_RESIGN] = {"RESIGN", TOPIC_ERRORS, NULL},
 };
 _Static_assert(sizeof(EXTERNAL_RECORDS) / sizeof(EXTERNAL_RECORDS[0]) == XR_TYPES_END, "a row for each type");
 

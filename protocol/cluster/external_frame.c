@@ -16,10 +16,13 @@ enum part {
 	REGIONS = 16,
 	EXTENSION = 32,
 	TENURE = 64,
-	MODES = 128
+	MODES = 128,
+	REPORT = 256,
+	INCOMPLETE = 512,
+	RESTORE = 1024
 };
 
-static const uint8_t parts[XR_TYPES_END] = {
+static const uint16_t parts[XR_TYPES_END] = {
     [XR_SUSPECTED] = VALUE,
     [XR_CLEARED] = VALUE,
     [XR_CONFIRM] = VALUE,
@@ -46,6 +49,11 @@ static const uint8_t parts[XR_TYPES_END] = {
     [XR_STANDING] = TABLE | VALUE | TENURE,
     [XR_RECALLED] = TABLE,
     [XR_OFFERED] = VALUE | MODES,
+    [XR_LEGS] = TABLE | REPORT,
+    [XR_INCOMPLETE] = TABLE | INCOMPLETE,
+    [XR_RESTORE] = TABLE | VALUE | RESTORE,
+    [XR_RESTORED] = TABLE | VALUE | RESTORE,
+    [XR_RESIGN] = TABLE,
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry)
@@ -92,6 +100,18 @@ static void write_parts(struct bytes_writer *writer, const struct external_recor
 	}
 	if (has & MODES)
 		bytes_write_u8(writer, record->modes);
+	if (has & REPORT) {
+		table_identities_write(writer, &record->report.identities);
+		bytes_write_u8(writer, (uint8_t)record->report.flags);
+	}
+	if (has & INCOMPLETE) {
+		bytes_write_u16(writer, record->incomplete.uncopied);
+		bytes_write_u16(writer, record->incomplete.outdated);
+	}
+	if (has & RESTORE) {
+		bytes_write_u16(writer, record->restore.source);
+		bytes_write_u16(writer, record->restore.targets);
+	}
 	if (has & REGIONS)
 		region_set_serialize(regions != NULL ? regions : &REGION_SET_EMPTY, writer);
 	if (has & EXTENSION)
@@ -108,6 +128,8 @@ static void write_wrapped(struct bytes_writer *writer, const struct external_rec
 	write_parts(&payload, record, NULL);
 	bytes_writer_init_borrowed(&records, records_bytes, sizeof(records_bytes));
 	extension_write_record(&records, (uint16_t)record->type, &payload);
+	if (record->type == XR_STATED)
+		extension.features.compatible |= FEATURE_RESIGN;
 	extension.records = records.bytes;
 	extension.records_bytes = (uint16_t)records.size;
 	bytes_write_u8(writer, XR_EXTENSION);
@@ -185,6 +207,18 @@ static void read_parts(struct bytes_reader *reader, unsigned type, struct extern
 	}
 	if (has & MODES)
 		ret_record->modes = bytes_read_u8(reader);
+	if (has & REPORT) {
+		table_identities_read(reader, &ret_record->report.identities);
+		ret_record->report.flags = bytes_read_u8(reader);
+	}
+	if (has & INCOMPLETE) {
+		ret_record->incomplete.uncopied = bytes_read_u16(reader);
+		ret_record->incomplete.outdated = bytes_read_u16(reader);
+	}
+	if (has & RESTORE) {
+		ret_record->restore.source = bytes_read_u16(reader);
+		ret_record->restore.targets = bytes_read_u16(reader);
+	}
 	if (has & REGIONS)
 		(void)region_set_deserialize(&ret_record->regions, reader, LOG_REGIONS_MAX);
 	if (has & EXTENSION)
@@ -208,10 +242,12 @@ int external_frame_next(struct bytes_reader *reader, struct external_record *ret
 
 int external_record_unwrap(struct external_record *record)
 {
+	const struct features features = record->extension.features;
 	struct bytes_reader payload = {.failed = false};
 
 	for (unsigned type = XR_EXTENSION + 1; type < XR_TYPES_END && record->type == XR_EXTENSION; type++)
 		if (extension_find(&record->extension, (uint16_t)type, &payload))
 			read_parts(&payload, type, record);
+	record->extension.features = features;
 	return payload.failed ? -EBADMSG : 0;
 }

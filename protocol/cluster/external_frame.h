@@ -9,6 +9,8 @@
  *   geometry  varints: length and region size in sectors, 1 for a disk log or else 0, number of legs
  *   numbers   one or three varints
  *   modes     one byte, a fencing_set_t
+ *   legs      le64 identities of nine legs and the log device, and one byte of enum member_flag
+ *   masks     two le16 masks of legs
  *   regions   a region set (common/region_set.h)
  *   extension feature flags and skippable records (extension.h)
  *
@@ -19,6 +21,7 @@
 #define PROTOCOL_EXTERNAL_FRAME_H
 
 #include "common/region_set.h"
+#include "protocol/disk/log_legs.h"
 #include "protocol/extension.h"
 #include "protocol/fencing.h"
 
@@ -53,11 +56,34 @@ enum external_record_type {
 	XR_RELEASE,
 	/* It has no effect unless it has an incompatible flag, or carries one of the following. */
 	XR_EXTENSION,
-	XR_STATED,   /* the sender has restated its tables, and sends COMPLETE when all others have */
-	XR_STANDING, /* follows MEMBER or JOIN; `value` is the ID of the table's marks */
-	XR_RECALLED, /* the table has sent as DUE all that earlier views have left to resync */
-	XR_OFFERED,  /* restated: the fencing modes that the absent node `value` may have */
+	XR_STATED,     /* the sender has restated its tables, and sends COMPLETE when all others have */
+	XR_STANDING,   /* follows MEMBER or JOIN; `value` is the ID of the table's marks */
+	XR_RECALLED,   /* the table has sent as DUE all that earlier views have left to resync */
+	XR_OFFERED,    /* restated: the fencing modes that the absent node `value` may have */
+	XR_LEGS,       /* follows MEMBER or JOIN, and replaces the table's last report */
+	XR_INCOMPLETE, /* these legs lack data (rule 20) */
+	XR_RESTORE, /* the table does no I/O until region `value` is copied; without targets, it no longer asks for that (rule 22) */
+	XR_RESTORED, /* the leader has made that copy; without targets, it has found them dead */
+	XR_RESIGN,   /* the leader cannot write the log device, and becomes the last member */
 	XR_TYPES_END
+};
+
+enum member_flag {
+	MEMBER_FAILS_OVER =
+	    1, /* its legs were complete once, so after an error its kernel reads another leg in any region */
+	MEMBER_STOPS_COPIES = 2, /* as the leader it copies nothing, and I/O should not wait for its reload */
+	MEMBER_WRITES_FIRST_ONLY = 4, /* its kernel may write marked regions to the first leg alone */
+};
+
+/* What a member reports about its legs. */
+struct leg_report {
+	struct table_identities identities;
+	uint64_t flags; /* enum member_flag */
+};
+
+/* The legs between which a region is restored, as masks. */
+struct restore_legs {
+	leg_mask_t source, targets;
 };
 
 /* All members of a log have the same geometry. */
@@ -77,10 +103,13 @@ struct external_record {
 	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
 	uint64_t
 	    established_at; /* STANDING: the last position of the log that this table has led; 0: not established */
-	uint64_t nonce;	     /* STANDING: makes the positions of this view unique */
-	fencing_set_t modes; /* OFFERED, and STATED for the sender */
+	uint64_t nonce;			   /* STANDING: makes the positions of this view unique */
+	fencing_set_t modes;		   /* OFFERED, and STATED for the sender */
+	struct leg_report report;	   /* LEGS */
+	struct incomplete_legs incomplete; /* INCOMPLETE */
+	struct restore_legs restore;	   /* RESTORE, RESTORED */
 	struct region_set regions;
-	struct extension extension;
+	struct extension extension; /* of a record that an EXTENSION has carried, only the feature flags */
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry);

@@ -14,7 +14,7 @@ enum log_header log_device_header(const uint8_t *bytes, uint64_t *ret_regions)
 		return LOG_HEADER_NONE;
 	if (version < 1 || version > LOG_DEVICE_VERSION)
 		return LOG_HEADER_UNKNOWN_VERSION;
-	*ret_regions = bytes_get_u64(bytes + 8);
+	*ret_regions = bytes_get_u64(bytes + LOG_DEVICE_COUNT_OFFSET);
 	return LOG_HEADER_VALID;
 }
 
@@ -83,7 +83,7 @@ void log_device_encode(uint64_t offset_bytes, size_t size_bytes, uint64_t region
 	if (offset_bytes == 0) {
 		bytes_put_u32(ret_bytes, LOG_DEVICE_MAGIC);
 		bytes_put_u32(ret_bytes + 4, LOG_DEVICE_VERSION);
-		bytes_put_u64(ret_bytes + 8, regions);
+		bytes_put_u64(ret_bytes + LOG_DEVICE_COUNT_OFFSET, regions);
 	}
 	if (base == limit)
 		return;

@@ -2,7 +2,7 @@
 /*
  * The log device of an external table. The format is that of the kernel's own `disk` log (drivers/md/dm-log.c):
  *
- *   byte    0  le32 magic 0x4D695272 ("MiRr"), le32 version, le64 number of regions, zeroes
+ *   byte    0  le32 magic 0x4D695272 ("MiRr"), le32 version, le64 number of regions; then log_legs.h, or zeroes
  *   byte 1024  one bit for each region (common/bitmap.h); 1 means clean
  *
  * Version 2 is written, and version 1 is read in the same way. LVM initialises the number of regions to 2^64 - 1,
@@ -15,6 +15,7 @@
 
 #define LOG_DEVICE_MAGIC	UINT32_C(0x4D695272)
 #define LOG_DEVICE_VERSION	2
+#define LOG_DEVICE_COUNT_OFFSET 8
 #define LOG_DEVICE_HEADER_BYTES 16
 #define LOG_DEVICE_BITS_OFFSET	UINT64_C(1024)
 

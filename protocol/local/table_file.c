@@ -4,11 +4,40 @@
 #include <stdatomic.h>
 #include <string.h>
 
+static void write_legs(struct bytes_writer *writer, const struct table_legs *legs)
+{
+	table_identities_write(writer, &legs->identities);
+	bytes_write_u16(writer, legs->incomplete.uncopied);
+	bytes_write_u16(writer, legs->incomplete.outdated);
+	bytes_write_u64(writer, legs->failed_sector);
+	bytes_write_u16(writer, legs->read_errors);
+	bytes_write_u16(writer, legs->write_errors);
+	bytes_write_u16(writer, legs->copy_errors);
+	bytes_write_u8(writer, (uint8_t)legs->flags);
+	bytes_write_u8(writer, (uint8_t)legs->refusal);
+}
+
+static bool read_legs(struct bytes_reader *reader, struct table_legs *ret_legs)
+{
+	unsigned refusal;
+
+	table_identities_read(reader, &ret_legs->identities);
+	ret_legs->incomplete.uncopied = bytes_read_u16(reader);
+	ret_legs->incomplete.outdated = bytes_read_u16(reader);
+	ret_legs->failed_sector = bytes_read_u64(reader);
+	ret_legs->read_errors = bytes_read_u16(reader);
+	ret_legs->write_errors = bytes_read_u16(reader);
+	ret_legs->copy_errors = bytes_read_u16(reader);
+	ret_legs->flags = bytes_read_u8(reader);
+	refusal = bytes_read_u8(reader);
+	ret_legs->refusal = refusal < REFUSALS_END ? (enum table_refusal)refusal : REFUSAL_NONE;
+	return !reader->failed;
+}
+
 /* The daemon can be killed at any store. A torn position is harmless, because it only matches no other. */
 void table_extension_store(const struct table_extension *content, uint8_t *bytes, size_t room_bytes)
 {
-	uint8_t position[sizeof(content->established_at)],
-	    record[TABLE_EXTENSION_BYTES - EXTENSION_MIN_BYTES];
+	uint8_t payload_bytes[TABLE_LEGS_BYTES], records[TABLE_EXTENSION_BYTES - EXTENSION_MIN_BYTES];
 	struct extension extension = EXTENSION_OWN;
 	struct bytes_writer payload, writer;
 
@@ -16,17 +45,22 @@ void table_extension_store(const struct table_extension *content, uint8_t *bytes
 		extension.features.incompatible |= FEATURE_LIFTED_HINT;
 	if (content->had_full_count)
 		extension.features.compatible |= FEATURE_FULL_COUNT;
-	if (room_bytes >= TABLE_EXTENSION_BYTES) {
-		bytes_writer_init_borrowed(&payload, position, sizeof(position));
+	bytes_writer_init_borrowed(&writer, records, sizeof(records));
+	if (room_bytes >= EXTENSION_MIN_BYTES + TABLE_ESTABLISHED_BYTES) {
+		bytes_writer_init_borrowed(&payload, payload_bytes, sizeof(payload_bytes));
 		bytes_write_u64(&payload, content->established_at);
-		bytes_writer_init_borrowed(&writer, record, sizeof(record));
 		extension_write_record(&writer, EXTENSION_ESTABLISHED, &payload);
-		extension.records = record;
-		extension.records_bytes = sizeof(record);
-		/* Before the length, which would revive a record that an older daemon has cut off. */
-		memcpy(bytes + EXTENSION_MIN_BYTES, record, sizeof(record));
-		atomic_signal_fence(memory_order_release);
 	}
+	if (room_bytes >= TABLE_EXTENSION_BYTES) {
+		bytes_writer_init_borrowed(&payload, payload_bytes, sizeof(payload_bytes));
+		write_legs(&payload, &content->legs);
+		extension_write_record(&writer, EXTENSION_LEGS, &payload);
+	}
+	extension.records = records;
+	extension.records_bytes = (uint16_t)writer.size;
+	/* Before the length, which would revive a record that an older daemon has cut off. */
+	memcpy(bytes + EXTENSION_MIN_BYTES, records, writer.size);
+	atomic_signal_fence(memory_order_release);
 	bytes_writer_init_borrowed(&writer, bytes, room_bytes);
 	extension_write(&writer, &extension);
 }
@@ -44,6 +78,9 @@ bool table_extension_load(struct bytes_reader *reader, struct table_extension *r
 	ret_content->established_at = extension_find(&extension, EXTENSION_ESTABLISHED, &payload)
 					  ? bytes_read_u64(&payload)
 					  : 0;
+	ret_content->legs = (struct table_legs){.refusal = REFUSAL_NONE};
+	if (extension_find(&extension, EXTENSION_LEGS, &payload) && !read_legs(&payload, &ret_content->legs))
+		return false;
 	extension.features.incompatible &= ~FEATURE_LIFTED_HINT;
 	return extension_is_supported(&extension);
 }

@@ -12,8 +12,10 @@
 
 #include <assert.h>
 
+#include "protocol/disk/log_legs.h"
 #include "protocol/extension.h"
 #include "protocol/kernel/mirror_target.h"
+#include "protocol/local/table_refusal.h"
 
 #define TABLE_FILE_MAGIC UINT32_C(0x31544c4d) /* "MLT1" */
 
@@ -49,16 +51,38 @@ struct table_file {
 
 static_assert(sizeof(struct table_file) == 832, "the layout of table files has changed");
 
+/* The values are part of the format. */
+enum table_leg_flag {
+	LEGS_SECTOR_IS_EXACT =
+	    1, /* `failed_sector` is the one that has failed, not only the start of its region */
+	LEGS_WRITES_FIRST_ONLY = 2, /* the kernel may write marked regions to the first leg alone */
+	LEGS_ERROR_WAS_ERASED = 4,  /* the first full count has erased a leg error in the kernel (rule 18) */
+	LEGS_ARE_GIVEN_UP = 8,	    /* fail-kept has ended the waits for a leg (rule 22) */
+};
+
+/* What is known of a table's legs. */
+struct table_legs {
+	struct table_identities identities;
+	struct incomplete_legs incomplete; /* as the log had them when the table was last a member */
+	leg_mask_t read_errors, write_errors, copy_errors;
+	uint64_t failed_sector; /* of the first failed copy, relative to the target */
+	unsigned flags;		/* enum table_leg_flag */
+	enum table_refusal refusal;
+};
+
 /* What the extension holds. */
 struct table_extension {
 	bool has_lifted_hint; /* FEATURE_LIFTED_HINT (rule 16) */
 	bool had_full_count;  /* FEATURE_FULL_COUNT (rule 16) */
 	uint64_t
 	    established_at; /* the last position of the log that the table has led; 0: it is not established (rule 14) */
+	struct table_legs legs;
 };
 
-/* The room for it in a new file. A file of release 0.4 has EXTENSION_MIN_BYTES, and so stores no such position. */
-#define TABLE_EXTENSION_BYTES (EXTENSION_MIN_BYTES + 12)
+/* The room for it in a new file. The file of an earlier release has less, and stores only the records that fit. */
+#define TABLE_ESTABLISHED_BYTES 12
+#define TABLE_LEGS_BYTES	104
+#define TABLE_EXTENSION_BYTES	(EXTENSION_MIN_BYTES + TABLE_ESTABLISHED_BYTES + TABLE_LEGS_BYTES)
 
 void table_extension_store(const struct table_extension *content, uint8_t *bytes, size_t room_bytes);
 

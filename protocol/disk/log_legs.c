@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/disk/log_legs.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#include "protocol/disk/log_device.h"
+
+#define RECORD_MAGIC	UINT64_C(0x315347454c444c4d) /* "MLDLEGS1" */
+#define CHECKSUM_OFFSET (LOG_LEGS_SECTOR_BYTES - 8)
+#define NO_POSITION	TARGET_LEGS_MAX
+
+/* --- the encoding --- */
+
+uint64_t log_legs_mirror(const char *uuid)
+{
+	return XXH3_64bits(uuid, strlen(uuid));
+}
+
+uint64_t log_legs_regions(const struct log_legs *record)
+{
+	return (record->length_sectors - 1) / record->region_sectors + 1;
+}
+
+void log_legs_encode(const struct log_legs *record, uint8_t sector[LOG_LEGS_SECTOR_BYTES])
+{
+	struct bytes_writer writer;
+
+	bytes_put_u64(sector + LOG_DEVICE_COUNT_OFFSET, log_legs_regions(record) + 1);
+	bytes_writer_init_borrowed(&writer, sector + LOG_DEVICE_HEADER_BYTES,
+				   CHECKSUM_OFFSET - LOG_DEVICE_HEADER_BYTES);
+	bytes_write_u64(&writer, RECORD_MAGIC);
+	bytes_write_u64(&writer, record->mirror);
+	bytes_write_u64(&writer, record->length_sectors);
+	bytes_write_u64(&writer, record->region_sectors);
+	bytes_write_u16(&writer, record->incomplete.uncopied);
+	bytes_write_u16(&writer, record->incomplete.outdated);
+	bytes_write_u16(&writer, (uint16_t)record->leg_count);
+	bytes_write_u16(&writer, (uint16_t)record->removed_count);
+	for (unsigned i = 0; i < record->leg_count; i++)
+		bytes_write_u64(&writer, record->legs[i]);
+	for (unsigned i = 0; i < record->removed_count; i++)
+		bytes_write_u64(&writer, record->removed[i]);
+	bytes_put_u64(sector + CHECKSUM_OFFSET, XXH3_64bits(sector, CHECKSUM_OFFSET));
+}
+
+bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regions,
+		     struct log_legs *ret_record)
+{
+	struct log_legs record = {.mirror = 0};
+	struct bytes_reader reader;
+
+	bytes_reader_init(&reader, sector + LOG_DEVICE_HEADER_BYTES,
+			  CHECKSUM_OFFSET - LOG_DEVICE_HEADER_BYTES);
+	/* The checksum covers the header, and so the seal. */
+	if (bytes_get_u64(sector + CHECKSUM_OFFSET) != XXH3_64bits(sector, CHECKSUM_OFFSET) ||
+	    bytes_read_u64(&reader) != RECORD_MAGIC)
+		return false;
+	record.mirror = bytes_read_u64(&reader);
+	record.length_sectors = bytes_read_u64(&reader);
+	record.region_sectors = bytes_read_u64(&reader);
+	record.incomplete.uncopied = bytes_read_u16(&reader);
+	record.incomplete.outdated = bytes_read_u16(&reader);
+	record.leg_count = bytes_read_u16(&reader);
+	record.removed_count = bytes_read_u16(&reader);
+	if (record.length_sectors == 0 || record.region_sectors == 0 || record.leg_count > TARGET_LEGS_MAX ||
+	    record.removed_count > LOG_LEGS_REMOVED_MAX)
+		return false;
+	for (unsigned i = 0; i < record.leg_count; i++)
+		record.legs[i] = bytes_read_u64(&reader);
+	for (unsigned i = 0; i < record.removed_count; i++)
+		record.removed[i] = bytes_read_u64(&reader);
+	/* Another program that has grown the mirror by exactly one region has stored the same count as the seal. */
+	if (bytes_get_u64(sector + LOG_DEVICE_COUNT_OFFSET) != log_legs_regions(&record) + 1 ||
+	    regions == log_legs_regions(&record) + 1)
+		return false;
+	*ret_record = record;
+	return true;
+}
+
+/* --- judging a table --- */
+
+/* How the legs of a table correspond to those of a record. The masks are of the table's positions, except for `taken`. */
+struct pairing {
+	leg_mask_t known;   /* listed with the same identity */
+	leg_mask_t removed; /* recorded as removed */
+	leg_mask_t
+	    unsure; /* may be a listed leg, because one of the two has no identity of the other's kind */
+	leg_mask_t taken; /* the record's positions that have a partner */
+	unsigned partners[TARGET_LEGS_MAX];
+};
+
+static unsigned find(const device_identity_t *identities, unsigned count, device_identity_t wanted)
+{
+	unsigned at = 0;
+
+	while (at < count && (wanted == 0 || identities[at] != wanted))
+		at++;
+	return at;
+}
+
+static bool is_unpaired(const struct pairing *pairing, unsigned leg)
+{
+	return ((pairing->known | pairing->removed | pairing->unsure) & leg_mask_of(leg)) == 0;
+}
+
+static void pair_if_unsure(const struct log_legs *record, const struct log_legs *table, unsigned leg,
+			   unsigned listed, struct pairing *pairing)
+{
+	if (!is_unpaired(pairing, leg) || listed >= record->leg_count ||
+	    (pairing->taken & leg_mask_of(listed)) != 0 ||
+	    identities_are_comparable(table->legs[leg], record->legs[listed]))
+		return;
+	pairing->unsure |= leg_mask_of(leg);
+	pairing->taken |= leg_mask_of(listed);
+	pairing->partners[leg] = listed;
+}
+
+static struct pairing pair(const struct log_legs *record, const struct log_legs *table)
+{
+	struct pairing pairing = {.known = 0};
+
+	for (unsigned leg = 0; leg < table->leg_count; leg++) {
+		unsigned listed = find(record->legs, record->leg_count, table->legs[leg]);
+
+		pairing.partners[leg] = listed < record->leg_count ? listed : NO_POSITION;
+		if (listed < record->leg_count) {
+			pairing.known |= leg_mask_of(leg);
+			pairing.taken |= leg_mask_of(listed);
+		} else if (find(record->removed, record->removed_count, table->legs[leg]) <
+			   record->removed_count) {
+			pairing.removed |= leg_mask_of(leg);
+		}
+	}
+	for (unsigned leg = 0; leg < table->leg_count; leg++)
+		pair_if_unsure(record, table, leg, leg, &pairing);
+	for (unsigned leg = 0; leg < table->leg_count; leg++)
+		for (unsigned listed = 0; listed < record->leg_count; listed++)
+			pair_if_unsure(record, table, leg, listed, &pairing);
+	return pairing;
+}
+
+/* Translate a mask of the record's positions to the table's. */
+static leg_mask_t translate(const struct pairing *pairing, unsigned leg_count, leg_mask_t listed)
+{
+	leg_mask_t legs = 0;
+
+	for (unsigned leg = 0; leg < leg_count; leg++)
+		if (pairing->partners[leg] != NO_POSITION &&
+		    (listed & leg_mask_of(pairing->partners[leg])) != 0)
+			legs |= leg_mask_of(leg);
+	return legs;
+}
+
+static void add_removed(struct log_legs *table, device_identity_t leg)
+{
+	if (leg != 0 && table->removed_count < LOG_LEGS_REMOVED_MAX &&
+	    find(table->legs, table->leg_count, leg) == table->leg_count)
+		table->removed[table->removed_count++] = leg;
+}
+
+/* A leg without an identity could be any that seems to be missing, so then no removal is inferred. */
+static void remember_legs(const struct log_legs *record, const struct pairing *pairing,
+			  struct log_legs *table)
+{
+	for (unsigned leg = 0; leg < table->leg_count; leg++)
+		if (table->legs[leg] == 0 && pairing->partners[leg] == leg &&
+		    table->leg_count == record->leg_count)
+			table->legs[leg] = record->legs[leg]; /* another node may see its identity */
+	for (unsigned listed = 0; pairing->unsure == 0 && listed < record->leg_count; listed++)
+		add_removed(table, record->legs[listed]);
+	for (unsigned i = 0; i < record->removed_count; i++)
+		add_removed(table, record->removed[i]);
+}
+
+struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trusts_unknown_legs,
+				       struct log_legs *table)
+{
+	const struct pairing pairing = pair(record, table);
+	const leg_mask_t further = leg_mask_further(table->leg_count);
+	leg_mask_t uncopied = translate(&pairing, table->leg_count, record->incomplete.uncopied);
+	leg_mask_t outdated = translate(&pairing, table->leg_count, record->incomplete.outdated);
+	leg_mask_t complete = (pairing.known | pairing.unsure) & further &
+			      (leg_mask_t) ~(uncopied | outdated);
+	leg_mask_t fresh = pairing.removed & further;
+	struct log_legs_verdict verdict = {.first = FIRST_LEG_ACCEPTED};
+
+	if ((pairing.known | pairing.removed) == 0 && record->mirror != table->mirror) {
+		table->incomplete = (struct incomplete_legs){.uncopied = further};
+		return (struct log_legs_verdict){.needs_full_copy = !trusts_unknown_legs};
+	}
+	if (!trusts_unknown_legs)
+		fresh |= further & (leg_mask_t) ~(pairing.known | pairing.unsure);
+	if (is_unpaired(&pairing, 0))
+		verdict.first = FIRST_LEG_UNKNOWN;
+	else if (((pairing.removed | (pairing.known & (uncopied | outdated))) & FIRST_LEG) != 0)
+		verdict.first = FIRST_LEG_OUTDATED;
+	if (complete != 0) {
+		verdict.complete = (unsigned)__builtin_ctz(complete);
+	} else if (verdict.first != FIRST_LEG_ACCEPTED) {
+		/* No listed leg is better, so the first one is the source from now on. */
+		fresh |= verdict.first == FIRST_LEG_UNKNOWN && trusts_unknown_legs ? 0 : further;
+		verdict.first = FIRST_LEG_ACCEPTED;
+	}
+	verdict.needs_full_copy = fresh != 0;
+	table->incomplete = (struct incomplete_legs){(uncopied & further) | fresh, outdated & further};
+	remember_legs(record, &pairing, table);
+	return verdict;
+}
