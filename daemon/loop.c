@@ -571,16 +571,6 @@ static int host_read_letters(void *context, const struct target_layout *target, 
 	return device_read_letters(&loop->config, target, ret_letters);
 }
 
-static int host_find_write_error(void *context, const struct target_layout *target)
-{
-	struct leg_letters letters;
-	int error = host_read_letters(context, target, &letters);
-
-	if (error == -EOPNOTSUPP || error == -ESTALE)
-		return 0;
-	return error != 0 ? error : strchr(letters.text, 'D') != NULL;
-}
-
 static int host_resolve_path(void *context, const char *path, struct device_id *ret_device)
 {
 	(void)context;
@@ -612,7 +602,6 @@ static struct external *external_create(struct loop *loop)
 					   .reads_in_flight = host_reads_in_flight,
 					   .writes_in_flight = host_writes_in_flight,
 					   .read_letters = host_read_letters,
-					   .find_write_error = host_find_write_error,
 					   .resolve_path = host_resolve_path};
 
 	return external_new(&config, &host);

@@ -100,8 +100,12 @@ static void send_frame(const uint8_t *bytes, size_t size_bytes)
 static void start_io(uint64_t table, const struct external_io_request *request)
 {
 	unsigned kind = 1u << request->kind;
-	const struct external_io_result result = {request->kind, lone.failing & kind ? -EIO : 0, 512,
-						  lone.log_device};
+	static const struct external_device unknown[TARGET_LEGS_MAX + 1];
+	const struct external_io_result result = {.kind = request->kind,
+						  .error = lone.failing & kind ? -EIO : 0,
+						  .block_bytes = 512,
+						  .bytes = lone.log_device,
+						  .devices = unknown};
 	const uint8_t *data = request->data;
 
 	lone.io[request->kind]++;
@@ -213,11 +217,14 @@ void hold(unsigned kinds)
 
 /* --- the daemon --- */
 
-static int find_write_error(void *context, const struct target_layout *target)
+static int read_letters(void *context, const struct target_layout *target, struct leg_letters *ret_letters)
 {
 	(void)context;
-	(void)target;
-	return lone.has_write_error;
+	*ret_letters = (struct leg_letters){""};
+	memset(ret_letters->text, 'A', target->leg_count);
+	if (lone.has_write_error)
+		ret_letters->text[1] = 'D';
+	return 0;
 }
 
 static void replace_core(void)
@@ -225,7 +232,7 @@ static void replace_core(void)
 	static const struct external_host host = {.perform = perform,
 						  .file_create = create_file,
 						  .reads_in_flight = has_reads,
-						  .find_write_error = find_write_error};
+						  .read_letters = read_letters};
 
 	external_free(lone.core);
 	port.queued = port.view_size = 0;
