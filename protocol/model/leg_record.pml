@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The record of legs (rule 20 of protocol/EXTERNAL): three disks, two regions and one log device. The owner loads any sequence of
+ * tables with two or three of the disks, in any order. An activation can end at any step, so also by a crash between the writes
+ * of the bitmap and the header. A foreign writer, such as the kernel's `disk` log, runs the mirror in between: it preserves the
+ * record, but stores the exact region count.
+ *
+ * Invariants:
+ *   1  No region is in sync while a listed leg lacks its data.
+ *   2  A table that lists a leg which the owner knows as complete is accepted only if its first leg lacks nothing.
+ *   3  A table whose first leg the owner knows as complete is not refused, even if that leg has migrated to a new identity.
+ *
+ * The owner knows a leg as complete if it was the source, or was listed when the status showed the full count. A table without a
+ * complete leg makes its first leg's content the mirror's data.
+ *
+ * The record cannot help in these cases, so the owner avoids them: a wrong table while the record is void, and a first leg that
+ * is an old member which a void record has forgotten (FORGOTTEN=1), or writes without any log (LINEAR=1). Not modelled: disks
+ * without an identity, `nosync`, LVM's exemption, and changes of size.
+ *
+ * rule NEW_IS_DUE   a further leg that is unknown or was removed makes all regions due
+ * rule FIRST_IS_DUE so does such a first leg, unless a sample has matched a complete leg
+ * rule REMEMBERS    the record keeps the removed legs
+ * rule REFUSES      a first leg that is incomplete or removed is refused beside a complete one
+ * rule SAMPLES      so is an unknown first leg that differs from the complete one
+ * rule MIGRATES     ... but no other unknown first leg
+ * rule BITS_FIRST   the dirty bits are stored before the record
+ * rule RECORD_FIRST the record is stored before any write
+ * rule SEALED       a record counts only while the header has the sealed count
+ * rule DOUBTS       without a record, further legs are complete only if all bits are clean
+ * rule COUNT_WAITS  the full count waits until the record calls the legs complete
+ * rule OUTDATES     before a write to one leg alone, the first leg or the further ones are recorded as incomplete
+ * rule KEEPS_ONE    ... and if that is a further leg, all the others are
+ */
+#ifndef FORGOTTEN
+#define FORGOTTEN 0
+#endif
+#ifndef LINEAR
+#define LINEAR 0
+#endif
+
+#define BIT(x)	     (1 << (x))
+#define ALL	     3 /* both regions */
+#define EACH(d)	     for (d : 0 .. 2)
+#define HAS(mask, d) ((mask) >> (d) & 1)
+/* The regions that all these disks have. */
+#define COMMON(legs) ((HAS(legs, 0) -> data[0] : ALL) & (HAS(legs, 1) -> data[1] : ALL) & (HAS(legs, 2) -> data[2] : ALL))
+
+byte data[3];		/* the regions in which a disk has the mirror's data */
+byte used = 1;		/* the disks that have been in a table. A sample cannot tell them from a complete leg */
+byte trusted = 1;	/* the disks that the owner knows as complete */
+byte forgotten;
+
+/* The log device. A disk in none of the three sets is unknown. */
+byte dirty = ALL, complete, incomplete, removed;
+bool is_sealed;
+
+/* The activation. */
+byte legs, first, to_dirty, to_complete;
+bool has_record, has_failed;
+
+hidden byte d, known, sound, listed;
+hidden int is_valid, is_unknown, is_refused;
+
+#define is_running (legs && (has_record || !RECORD_FIRST) && !to_dirty && !has_failed)
+
+inline stop() { legs = 0; first = 0; to_dirty = 0; to_complete = 0; has_record = false; has_failed = false }
+
+/* A write changes part of a region, so a leg that lacked the region still lacks it. */
+inline write(r, targets)
+{
+	dirty = dirty | BIT(r);
+	EACH(d) { data[d] = (HAS(targets, d) -> data[d] : data[d] & ~BIT(r)) }
+	trusted = trusted & (targets)
+}
+
+/* The owner avoids what the record cannot know. */
+#define may_load(f, set) (!legs && (is_sealed || HAS(trusted, f) && (COMMON(set) | dirty) == ALL) && \
+			  (!HAS(forgotten, f) || FORGOTTEN || data[f] == ALL))
+
+inline load(f, set, migrated)
+{
+	d_step {
+		may_load(f, set) && (!migrated || HAS(trusted, f)) ->
+		is_valid = is_sealed || !SEALED && complete;
+		known = (is_valid -> (complete | incomplete | removed) & ~(migrated << f) : 0);
+		listed = known & ~removed;
+		sound = known & complete & set;
+		is_unknown = !HAS(known, f);
+		is_refused = sound && !HAS(sound, f) && (is_unknown -> SAMPLES && !HAS(used, f) || !MIGRATES : REFUSES);
+		if
+		:: is_refused -> assert(!HAS(trusted, f))
+		:: else ->
+			assert(data[f] == ALL || !(trusted & set));
+			legs = set; first = f;
+			to_dirty = is_valid && (NEW_IS_DUE && set & ~BIT(f) & ~listed || FIRST_IS_DUE && !HAS(listed, f) && !sound);
+			to_complete = (is_valid -> sound | BIT(f) : (dirty && DOUBTS -> BIT(f) : set))
+		fi
+	}
+}
+
+#define EACH_TABLE(step, f, a, b) \
+	:: step(f, (BIT(f) | BIT(a))) :: step(f, (BIT(f) | BIT(b))) :: step(f, 7)
+#define EACH_ORDER(step) EACH_TABLE(step, 0, 1, 2) EACH_TABLE(step, 1, 0, 2) EACH_TABLE(step, 2, 0, 1)
+#define load_plain(f, set)    load(f, set, 0)
+#define load_migrated(f, set) load(f, set, 1)
+
+/* The foreign writer gets a right table, with `sync` if needed. It completes the resync, and writes both regions. */
+inline run_foreign(f, set)
+{
+	d_step {
+		!legs && HAS(trusted, f) -> is_sealed = false; dirty = 0; trusted = set;
+		EACH(d) { data[d] = HAS(set, d) * ALL }
+		used = used | set; forgotten = 0
+	}
+}
+
+inline resync(r)
+{
+	d_step {
+		is_running && has_record && HAS(dirty, r) -> dirty = dirty & ~BIT(r);
+		EACH(d) { data[d] = data[d] | HAS(legs, d) << r }
+		skip
+	}
+}
+
+/* A lenient table writes region 0 to the leg `kept` alone (lenient.pml). */
+inline write_alone(kept)
+{
+	d_step {
+		is_running && has_record && HAS(legs & complete, kept) ->
+		sound = (!OUTDATES -> complete : (kept == first || KEEPS_ONE -> BIT(kept) : complete & ~BIT(first)));
+		incomplete = legs & ~sound; complete = sound; has_failed = true;
+		trusted = BIT(kept); write(0, BIT(kept))
+	}
+}
+
+init
+{
+	data[0] = ALL;
+	do
+	EACH_ORDER(load_plain)
+	EACH_ORDER(load_migrated)
+	EACH_ORDER(run_foreign)
+	:: d_step { to_dirty -> dirty = ALL; to_dirty = 0 }
+	:: d_step { /* the header with the record */
+		legs && !has_record && (!to_dirty || !BITS_FIRST) ->
+		forgotten = (is_sealed -> forgotten : used) & ~legs; used = used | legs;
+		removed = (REMEMBERS && is_sealed -> (complete | incomplete | removed) & ~legs : 0);
+		complete = to_complete; incomplete = legs & ~complete; is_sealed = true; has_record = true; to_complete = 0;
+		EACH(d) { data[d] = (d == first -> data[d] : data[d] & data[first]) }
+		data[first] = ALL; trusted = trusted & complete | BIT(first)
+	}
+	:: d_step { is_running -> assert((COMMON(legs) | dirty) == ALL) }
+	:: d_step { is_running -> write(0, legs) }
+	:: d_step { is_running -> write(1, legs) }
+	:: resync(0)
+	:: resync(1)
+	:: write_alone(0)
+	:: write_alone(1)
+	:: write_alone(2)
+	:: d_step { is_running && has_record && !dirty -> complete = legs; incomplete = 0 }
+	:: d_step { is_running && has_record && !dirty && (!incomplete || !COUNT_WAITS) -> trusted = legs } /* the full count */
+	:: d_step { LINEAR && !legs && trusted & 1 -> data[1] = 0; data[2] = 0; trusted = 1 }
+	:: d_step { legs -> stop() }
+	od
+}
