@@ -495,15 +495,6 @@ static struct leg_event *append_leg_event(struct leg_events *events)
 	return &events->items[events->count++];
 }
 
-static void log_leg_event(const struct history *history, const struct leg_event *event)
-{
-	char name[DIAGNOSIS_NAME_BYTES], line[EXTERNAL_LINE_BYTES];
-
-	(void)snprintf(line, sizeof(line), "%s: %s", printable(event->error.name, name, sizeof(name)),
-		       event->text.text);
-	history->say_fn(event->error.leg.errors == LEG_ERROR_READ ? LOG_WARNING : LOG_ERR, line);
-}
-
 void history_update_leg_events(struct history *history, const struct external_status *status,
 			       const struct leg_namer *namer, uint64_t now_ns, uint64_t wall_s)
 {
@@ -512,16 +503,14 @@ void history_update_leg_events(struct history *history, const struct external_st
 	for (size_t i = 0; i < status->leg_event_count; i++) {
 		const struct external_leg_event *error = &status->leg_events[i];
 		uint64_t age_s = now_ns > error->at_ns ? (now_ns - error->at_ns) / CORE_NS_PER_S : 0;
-		struct leg_event *event;
 
 		if (events->count > 0 && error->serial <= events->items[events->count - 1].error.serial)
 			continue;
-		event = append_leg_event(events);
-		*event = (struct leg_event){.error = *error,
-					    .at_s = wall_s - age_s,
-					    .path = leg_path(namer, error->leg.device),
-					    .text = leg_error_text(namer, &error->leg, error->position)};
-		log_leg_event(history, event);
+		*append_leg_event(events) = (struct leg_event){.error = *error,
+							       .at_s = wall_s - age_s,
+							       .path = leg_path(namer, error->leg.device),
+							       .text = leg_error_text(namer, &error->leg,
+										      error->position)};
 	}
 }
 

@@ -41,7 +41,7 @@ struct leg_events {
 	size_t count;
 };
 
-/* Log and keep the events that are new in this status. They outlast their tables. */
+/* Keep the events that are new in this status; the core has logged them. They outlast their tables. */
 void history_update_leg_events(struct history *history, const struct external_status *status,
 			       const struct leg_namer *namer, uint64_t now_ns, uint64_t wall_s);
 const struct leg_events *history_leg_events(const struct history *history);

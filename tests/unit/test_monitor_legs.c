@@ -318,7 +318,7 @@ static void lost_leg_is_one_event_although_its_table_has_gone(void **state)
 	add_event(node, 1);
 	assert_contains(node_events(node), "\"event\":\"leg-error\",\"leg\":{\"at_s\":1766059198,");
 	assert_string_equal(node_events(node), "");
-	assert_string_equal(node->logged, "m: a write or flush to leg 1 (/dev/sdb) failed\n");
+	assert_contains(node_member(node, "/leg_events/0/text"), "a write or flush to leg 1 (");
 	assert_string_equal(node_member(node, "/leg_events/0/write_failed"), "true");
 	assert_contains(node_check(node, NULL), "OK");
 }

@@ -137,9 +137,9 @@ static dev_t external_leg_device(struct json_object *log, size_t leg)
 {
 	const char *text = json_object_get_string(json_object_array_get_idx(member(log, "leg_devices"), leg));
 	char *end = NULL;
-	unsigned long number = strtoul(text != NULL ? text : "", &end, 10);
+	unsigned number = (unsigned)strtoul(text != NULL ? text : "", &end, 10);
 
-	return *end == ':' ? makedev(number, strtoul(end + 1, NULL, 10)) : 0;
+	return *end == ':' ? makedev(number, (unsigned)strtoul(end + 1, NULL, 10)) : 0;
 }
 
 /* A pvmove may well move data within one disk. */
