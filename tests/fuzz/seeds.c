@@ -9,6 +9,7 @@
 #include "protocol/cluster/external_frame.h"
 #include "protocol/cluster/frame.h"
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/log_legs.h"
 #include "protocol/disk/transit.h"
 #include "protocol/fields.h"
 #include "protocol/local/route_plan.h"
@@ -99,6 +100,15 @@ static void write_source_move(void)
 	accept_encode(&accepted, bytes + 1);
 	FUZZ_CHECK(accept_decode(bytes + 1, &accepted) && accepted.next.proposal.moves_source);
 	write_seed("source-move", bytes, 1 + 3 * SECTOR_BYTES);
+}
+
+static void write_log_legs(void)
+{
+	const struct log_legs record = {0, 1000, 8, 3, 1, {9, 6, 13}, {4, 0}, {5}};
+	uint8_t sector[LOG_LEGS_SECTOR_BYTES] = {0};
+
+	log_legs_encode(&record, sector);
+	write_seed("record", sector, sizeof(sector));
 }
 
 static void write_transits(void)
@@ -330,6 +340,7 @@ int main(int argc, char **argv)
 	    {"region_set", write_region_sets},
 	    {"superblock", write_labels},
 	    {"table_plan", write_table_plans},
+	    {"log_legs", write_log_legs},
 	    {"transit", write_transits},
 	};
 

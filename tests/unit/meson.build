@@ -23,6 +23,7 @@ unit_tests = {
   'heartbeat': protocol_dep,
   'intent': core_dep,
   'log_device': protocol_dep,
+  'log_legs': protocol_dep,
   'merge': protocol_dep,
   'mirror_target': protocol_dep,
   'node_set': protocol_dep,

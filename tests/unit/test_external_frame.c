@@ -119,12 +119,57 @@ static void test_extension_is_skipped_unless_incompatible(void **state)
 	bytes_writer_fini(&again);
 }
 
+/* Each is the only record of an EXTENSION, so that release 0.7 skips it. */
+static void test_records_about_legs_have_fixed_bytes(void **state)
+{
+	static const struct {
+		enum external_record_type type;
+		uint8_t number, size_bytes, payload[81];
+	} rows[] = {
+	    {XR_LEGS, 29, 81, {[0] = 5, [8] = 6, [72] = 7, [80] = 4}},
+	    {XR_INCOMPLETE, 30, 4, {2, 0, 0, 1}},
+	    {XR_RESTORE, 31, 5, {3, 2, 0, 1, 0}},
+	    {XR_RESTORED, 32, 5, {3, 2, 0, 1, 0}},
+	    {XR_RESIGN, 33, 0, {0}},
+	};
+	const size_t start = 2 + EXTENSION_MIN_BYTES, table_bytes = 11;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct external_record record = {.type = rows[i].type,
+						 .uuid = "ab",
+						 .value = 3,
+						 .report = {{{5, 6}, 7}, MEMBER_WRITES_FIRST_ONLY},
+						 .incomplete = {2, 256},
+						 .restore = {2, 1}};
+		struct bytes_writer writer;
+		struct bytes_reader reader;
+
+		bytes_writer_init(&writer);
+		for (int round = 0; round < 2; round++) {
+			bytes_writer_clear(&writer);
+			external_frame_begin(&writer);
+			external_frame_put(&writer, &record, NULL);
+			assert_int_equal(writer.size, start + 4 + table_bytes + rows[i].size_bytes);
+			assert_int_equal(writer.bytes[1], XR_EXTENSION);
+			assert_int_equal(writer.bytes[start], rows[i].number);
+			assert_memory_equal(writer.bytes + start + 4 + table_bytes, rows[i].payload,
+					    rows[i].size_bytes);
+			assert_int_equal(external_frame_open(&reader, writer.bytes, writer.size), 0);
+			assert_int_equal(external_frame_next(&reader, &record), 1);
+			assert_int_equal(external_record_unwrap(&record), 0);
+		}
+		bytes_writer_fini(&writer);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_records_have_fixed_bytes),
 	    cmocka_unit_test(test_damaged_frames_are_refused),
 	    cmocka_unit_test(test_extension_is_skipped_unless_incompatible),
+	    cmocka_unit_test(test_records_about_legs_have_fixed_bytes),
 	};
 
 	return cmocka_run_group_tests_name("external_frame", tests, NULL, NULL);

@@ -225,7 +225,10 @@ static void after_a_lost_mark_only_handle_errors_fails_later_marks(void **state)
 		lone.targets->layout.handle_errors = handles;
 		ask(1, ULOG_RESUME);
 		lone.failing = IO(WRITE_LOG);
-		assert_int_equal(ask_about(1, ULOG_FLUSH, 3), -EIO);
+		/* After an error a kernel without handle_errors would write all the same, but report no failed write. */
+		assert_int_equal(ask_about(1, ULOG_FLUSH, 3), handles ? -EIO : 0);
+		assert_int_equal(lone.effects[EFFECT_DEBT], !handles);
+		assert_int_equal(table_status(1)->failures, EXTERNAL_FAILED_LOG_DEVICE);
 		lone.failing = 0;
 		assert_int_equal(ask_about(1, ULOG_FLUSH, 4), handles ? -EIO : 0);
 		assert_true(node_status()->logs->device_failed);
@@ -268,6 +271,10 @@ static void a_failed_copy_is_not_counted(void **state)
 	lone_begin(&on_access);
 	lone.failing = IO(COPY);
 	activate(1, UNSYNCED);
+	pass_ms(1900);
+	assert_int_equal(table_status(1)->failures, 0);
+	pass_ms(5000);
+	assert_int_equal(lone.io[EXTERNAL_IO_COPY], 3);
 	assert_int_equal(table_status(1)->failures, EXTERNAL_FAILED_LEG);
 	assert_int_equal(node_status()->logs->repaired_regions, 0);
 }

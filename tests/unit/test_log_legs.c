@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The record of legs on a log device, and the verdicts on a table that it leads to (rule 20 of protocol/EXTERNAL). */
+#include "tests/unit/unit.h"
+
+#include "protocol/disk/log_device.h"
+#include "protocol/disk/log_legs.h"
+
+#define REGIONS 20
+
+/* Each capital letter is a disk with a WWID, each small one an LVM volume, and `?` a device without an identity. */
+static device_identity_t identity_of(char letter)
+{
+	const char name[] = {letter, 0};
+
+	return device_identity(letter == '?'  ? IDENTITY_NONE
+			       : letter < 'a' ? IDENTITY_WWID
+					      : IDENTITY_VOLUME,
+			       name, 0);
+}
+
+static struct log_legs legs_of(const char *listed, const char *removed)
+{
+	struct log_legs legs = {.mirror = log_legs_mirror("log"),
+				.length_sectors = REGIONS * 8 - 3,
+				.region_sectors = 8};
+
+	for (; *listed != 0; listed++)
+		legs.legs[legs.leg_count++] = identity_of(*listed);
+	for (; *removed != 0; removed++)
+		legs.removed[legs.removed_count++] = identity_of(*removed);
+	return legs;
+}
+
+static void seal(const struct log_legs *record, uint8_t sector[LOG_LEGS_SECTOR_BYTES])
+{
+	log_device_encode(0, LOG_LEGS_SECTOR_BYTES, REGIONS, &REGION_SET_EMPTY, sector);
+	log_legs_encode(record, sector);
+}
+
+static void the_record_has_fixed_bytes(void **state)
+{
+	/* clang-format off */
+	static const uint8_t start[] = {
+		0x72, 0x52, 0x69, 0x4d, 2, 0, 0, 0, REGIONS + 1, 0, 0, 0, 0, 0, 0, 0,
+		'M', 'L', 'D', 'L', 'E', 'G', 'S', '1', 7, 0, 0, 0, 0, 0, 0, 0,
+		157, 0, 0, 0, 0, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0,
+		2, 0, 1, 0, 2, 0, 1, 0, 5, 0, 0, 0, 0, 0, 0, 0,
+		6, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0,
+	};
+	/* clang-format on */
+	const struct log_legs record = {7, 157, 8, 2, 1, {5, 6}, {2, 1}, {9}};
+	uint8_t sector[LOG_LEGS_SECTOR_BYTES], again[LOG_LEGS_SECTOR_BYTES];
+	struct log_legs read;
+
+	(void)state;
+	seal(&record, sector);
+	assert_memory_equal(sector, start, sizeof(start));
+	assert_int_equal(bytes_get_u64(sector + 504), UINT64_C(0xfd59529b2fcb92be));
+	assert_int_equal(device_identity(IDENTITY_WWID, "naa.6001405a", 2048), UINT64_C(0xcc0667dee7520051));
+	assert_true(log_legs_decode(sector, REGIONS, &read));
+	seal(&read, again);
+	assert_memory_equal(again, sector, sizeof(sector));
+}
+
+static void the_largest_record_fits(void **state)
+{
+	const struct log_legs record = legs_of("ABCDEFGHI", "JKLMNOPQRSTUVWXYZabcdefghijklmno");
+	uint8_t sector[LOG_LEGS_SECTOR_BYTES];
+	struct log_legs read, next = legs_of("AB", "");
+
+	(void)state;
+	seal(&record, sector);
+	assert_true(log_legs_decode(sector, REGIONS, &read));
+	assert_int_equal(read.removed[LOG_LEGS_REMOVED_MAX - 1], identity_of('o'));
+	(void)log_legs_judge(&read, false, &next);
+	assert_int_equal(next.removed_count, LOG_LEGS_REMOVED_MAX);
+	assert_int_equal(next.removed[0], identity_of('C'));
+}
+
+static void another_writer_voids_the_record(void **state)
+{
+	const struct log_legs record = legs_of("AB", "");
+	uint8_t sector[LOG_LEGS_SECTOR_BYTES];
+	struct log_legs read;
+
+	(void)state;
+	seal(&record, sector);
+	assert_true(log_legs_decode(sector, REGIONS + 2, &read));
+	/* It may have grown the mirror by one region, and so have stored the count that was there. */
+	assert_false(log_legs_decode(sector, REGIONS + 1, &read));
+	bytes_put_u64(sector + LOG_DEVICE_COUNT_OFFSET, REGIONS);
+	assert_false(log_legs_decode(sector, REGIONS, &read));
+	for (size_t at = 0; at < sizeof(sector); at++) {
+		seal(&record, sector);
+		sector[at] ^= 1;
+		assert_false(log_legs_decode(sector, REGIONS, &read));
+	}
+}
+
+static void tables_are_judged_by_the_record(void **state)
+{
+	enum { ACCEPTED = FIRST_LEG_ACCEPTED, OUTDATED = FIRST_LEG_OUTDATED, UNKNOWN = FIRST_LEG_UNKNOWN };
+	static const struct row {
+		const char *listed, *removed;
+		leg_mask_t incomplete;
+		const char *table;
+		bool is_trusted;
+		unsigned first;
+		bool needs_full_copy;
+		leg_mask_t uncopied;
+		const char *removed_next;
+	} rows[] = {
+	    {"AB", "", 0, "AB", false, ACCEPTED, false, 0, ""},
+	    {"AB", "", 0, "BA", false, ACCEPTED, false, 0, ""},
+	    {"AB", "", 2, "AB", false, ACCEPTED, false, 2, ""},
+	    /* A new leg, also where only the number of legs shows it. */
+	    {"AB", "", 0, "AC", false, ACCEPTED, true, 2, "B"},
+	    {"AB", "", 0, "ABC", false, ACCEPTED, true, 4, ""},
+	    {"??", "", 0, "???", false, ACCEPTED, true, 4, ""},
+	    {"AC", "B", 0, "AB", true, ACCEPTED, true, 2, "C"},
+	    /* LVM adds a complete leg, and drops any. */
+	    {"ab", "", 0, "abc", true, ACCEPTED, false, 0, ""},
+	    {"abc", "", 0, "bc", true, ACCEPTED, false, 0, "a"},
+	    /* A first leg that lacks data. */
+	    {"AB", "", 2, "BA", false, OUTDATED, false, 0, ""},
+	    {"AB", "", 1, "AB", true, OUTDATED, false, 0, ""},
+	    {"BC", "A", 0, "AB", false, OUTDATED, false, 0, "C"},
+	    {"AB", "", 1, "BA", false, ACCEPTED, false, 2, ""},
+	    {"ABC", "", 6, "BC", false, ACCEPTED, true, 2, "A"},
+	    /* A first leg that may have migrated. */
+	    {"AB", "", 0, "CB", false, UNKNOWN, false, 0, "A"},
+	    {"AB", "", 2, "CB", false, ACCEPTED, true, 2, "A"},
+	    {"AB", "", 0, "CD", false, ACCEPTED, true, 2, "AB"},
+	    /* Without an identity of the same kind there is no verdict, and no removal. */
+	    {"AB", "", 0, "??", false, ACCEPTED, false, 0, ""},
+	    {"??", "", 1, "??", false, ACCEPTED, false, 0, ""},
+	    {"A?", "", 0, "AC", false, ACCEPTED, false, 0, ""},
+	    {"AB", "", 0, "Ac", false, ACCEPTED, false, 0, ""},
+	    {"ABC", "", 0, "?B", false, ACCEPTED, false, 0, ""},
+	};
+
+	(void)state;
+	for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(*rows); row++) {
+		struct log_legs record = legs_of(row->listed, row->removed), table = legs_of(row->table, "");
+		const struct log_legs expected = legs_of("", row->removed_next);
+		struct log_legs_verdict verdict;
+
+		record.incomplete.uncopied = row->incomplete;
+		verdict = log_legs_judge(&record, row->is_trusted, &table);
+		if (verdict.first != row->first || verdict.needs_full_copy != row->needs_full_copy ||
+		    table.incomplete.uncopied != row->uncopied ||
+		    memcmp(table.removed, expected.removed, sizeof(table.removed)) != 0)
+			fail_msg("%s after %s: first leg %d, full copy %d, uncopied %#x, %u removed",
+				 row->table, row->listed, verdict.first, verdict.needs_full_copy,
+				 table.incomplete.uncopied, table.removed_count);
+		assert_true(verdict.first == FIRST_LEG_ACCEPTED || verdict.complete == 1);
+	}
+}
+
+static void the_record_of_another_mirror_vouches_for_no_leg(void **state)
+{
+	struct log_legs record = legs_of("??", "C"), table = legs_of("??", "");
+
+	(void)state;
+	record.mirror++;
+	assert_true(log_legs_judge(&record, false, &table).needs_full_copy);
+	assert_int_equal(table.removed_count, 0);
+	/* With a known leg, only the UUID has changed. */
+	record.legs[0] = table.legs[0] = identity_of('A');
+	assert_false(log_legs_judge(&record, false, &table).needs_full_copy);
+}
+
+static void a_leader_that_sees_no_identity_keeps_the_recorded_one(void **state)
+{
+	const struct log_legs record = legs_of("AB", "");
+	struct log_legs table = legs_of("A?", "");
+
+	(void)state;
+	(void)log_legs_judge(&record, false, &table);
+	assert_int_equal(table.legs[1], identity_of('B'));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(the_record_has_fixed_bytes),
+	    cmocka_unit_test(the_largest_record_fits),
+	    cmocka_unit_test(another_writer_voids_the_record),
+	    cmocka_unit_test(tables_are_judged_by_the_record),
+	    cmocka_unit_test(the_record_of_another_mirror_vouches_for_no_leg),
+	    cmocka_unit_test(a_leader_that_sees_no_identity_keeps_the_recorded_one),
+	};
+
+	return cmocka_run_group_tests_name("log_legs", tests, NULL, NULL);
+}
