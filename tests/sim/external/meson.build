@@ -2,7 +2,8 @@
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
   'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c',
-  'letters.c', 'lines.c', 'monitoring.c', 'older.c', 'owner.c', 'run.c', 'socket.c', 'status.c', 'storage.c', 'users.c', 'world.c',
+  'letters.c', 'lines.c', 'missed.c', 'mistakes.c', 'monitoring.c', 'older.c', 'owner.c', 'pvmove.c', 'refusals.c', 'repair.c', 'run.c',
+  'socket.c', 'source.c', 'status.c', 'storage.c', 'users.c', 'world.c',
   '../../../daemon/status/external_diagnosis.c',
   '../../../daemon/status/external_entries.c',
   '../../../daemon/status/external_failures.c',
@@ -14,7 +15,7 @@ external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shar
 simulate_external = executable('simulate-external', 'main.c', 'stories.c', 'strikes.c', dependencies: external_world_dep)
 # Divided between the suites as in ../meson.build.
 seed_runs = [['all faults', 1500, []], ['lasting faults', 200, ['--lasting']]]
-foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,user-flush,log', 'socket,files']
+foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,user-flush,log', 'sector,dead-leg', 'socket,files']
   seed_runs += [[faults, 200, ['--faults=' + faults]]]
 endforeach
 foreach run : seed_runs
