@@ -23,7 +23,7 @@ static const struct host {
 	const char *findings, *release;
 	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
 	const char *path_timeout;
-	bool panics, has_large_sectors, is_nvme, has_external, lacks_switch, spreads_reads, has_bfq;
+	bool panics, has_large_sectors, is_nvme, lacks_switch, spreads_reads, has_bfq;
 } HOSTS[] = {
     {"", .release = "6.8.0"},
     {"kernel-defect:hung-task ", "6.8.0", .panics = true},
@@ -31,9 +31,7 @@ static const struct host {
     {"", "6.12.0", .panics = true, .has_large_sectors = true},
     {"kernel-defect:misaligned-io ", .release = "6.18.1"},
     {"", .release = "7.3.0"},
-    {"kernel-defect:failed-flush ", "5.17.15", .has_external = true},
     {"", .release = "5.17.15"},
-    {"", "5.18.0", .has_external = true},
     {"", "6.1", .lacks_switch = true},
     {"", "6.1", .spreads_reads = true},
     {"kernel-module:module ", "6.1", .lacks_switch = true, .spreads_reads = true},
@@ -224,10 +222,8 @@ static void each_host_has_its_findings(void **state)
 		disk.traits.sector_bytes = host->has_large_sectors ? 4096 : 512;
 		disk.label.upkeep.settings.values[SETTING_SPREAD_READS] = host->spreads_reads;
 		assert_int_equal(setenv("ANSWER", host->multipathd != NULL ? host->multipathd : "", 1), 0);
-		setup.status = host->has_external ? json_tokener_parse("{\"logs\": [{}]}") : NULL;
 		check_kernel(&setup);
 		check_queueing(&setup);
-		json_object_put(setup.status);
 		assert_string_equal(findings, host->findings);
 	}
 }

@@ -110,11 +110,6 @@ void check_kernel(struct setup *setup)
 	if (has_large_sectors(&setup->found))
 		check_defect(DEFECT_LARGE_SECTORS, "large-sectors",
 			     "an application gets errors, or a healthy leg is failed");
-	if (array_count(member(setup->status, "logs")) > 0)
-		check_defect(DEFECT_FAILED_FLUSH, "failed-flush",
-			     "later writes then reach one leg only, and can be lost");
-	else
-		mention_defect(DEFECT_FAILED_FLUSH);
 	mention_defect(DEFECT_IGNORED_ERRORS);
 	mention_defect(DEFECT_OPEN_GROUP);
 }

@@ -27,9 +27,6 @@ static const struct {
     [DEFECT_LARGE_SECTORS] = {0, VERSION(6, 12),
 			      "on this kernel, direct I/O from a buffer that is not page-aligned may fail on "
 			      "a leg with sectors of more than 512 bytes" SEE_MANUAL},
-    [DEFECT_FAILED_FLUSH] =
-	{0, VERSION(5, 18),
-	 "on this kernel, a flush that fails on a leg of an external table may go unnoticed" SEE_MANUAL},
     [DEFECT_SPLIT_STATISTICS] =
 	{0, VERSION(5, 18),
 	 "on this kernel, routes for busy regions are rebuilt about once a minute" SEE_MANUAL},

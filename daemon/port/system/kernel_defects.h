@@ -9,7 +9,6 @@ enum kernel_defect {
 	DEFECT_OPEN_GROUP,
 	DEFECT_HUNG_TASK,
 	DEFECT_LARGE_SECTORS,	 /* matters only with sectors of more than 512 bytes */
-	DEFECT_FAILED_FLUSH,	 /* matters only for external tables */
 	DEFECT_SPLIT_STATISTICS, /* avoided at a cost */
 	DEFECT_TOO_OLD,
 };
