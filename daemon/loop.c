@@ -564,7 +564,8 @@ static bool host_writes_in_flight(void *context, struct device_id device)
 	return device_has_writes_in_flight(&loop->config, device);
 }
 
-static int host_read_letters(void *context, const struct target_layout *target, struct leg_letters *ret_letters)
+static int host_read_letters(void *context, const struct target_layout *target,
+			     struct leg_letters *ret_letters)
 {
 	const struct loop *loop = context;
 

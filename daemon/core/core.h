@@ -270,8 +270,8 @@ enum effect_type {
 	EFFECT_WAKE, /* make the kernel's worker run, by a read at `start_sector` that may block indefinitely. No answer */
 	EFFECT_REMEMBER_FENCING, /* keep the mode of another node for the next daemon */
 	EFFECT_FILE_REMOVE,	 /* unmap and delete the table file. No answer */
-	EFFECT_DEBT,	 /* store or erase a debt durably. The token is its key. One at a time for each */
-	EFFECT_INSPECT,	 /* examine a prospective log device without writing to it */
+	EFFECT_DEBT,	/* store or erase a debt durably. The token is its key. One at a time for each */
+	EFFECT_INSPECT, /* examine a prospective log device without writing to it */
 	/* Read the legs' letters with a status query from another process, which causes GET_SYNC_COUNT and STATUS_INFO for each
 	 * target of that device. One at a time for a device. */
 	EFFECT_EXAMINE,

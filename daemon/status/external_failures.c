@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/status/external_failures.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -66,9 +67,9 @@ static void advise_on_unreadable_source(struct diagnosis *diagnosis)
 		set_help(
 		    diagnosis,
 		    "do NOT drop leg 0, the only complete leg. Restore its paths, or rewrite the bad sector "
-		    "through the mirror (its content is lost); there its number is lower by the leg's OFFSET "
-		    "and higher by the table's START. Then, on each node: " RELOAD_COMMANDS MANUAL,
-		    name.text, name.text);
+		    "through the mirror (its content is lost), where it is sector %" PRIu64
+		    ". Then, on each node: " RELOAD_COMMANDS MANUAL,
+		    diagnosis->table->legs[0].mirror_sector, name.text, name.text);
 }
 
 static void advise_on_first_leg(struct diagnosis *diagnosis, const struct external_log_status *log)

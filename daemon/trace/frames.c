@@ -167,6 +167,7 @@ static const struct {
     [XR_RESTORE] = {"RESTORE", TOPIC_ERRORS, "region"},
     [XR_RESTORED] = {"RESTORED", TOPIC_ERRORS, "region"},
     [XR_RESIGN] = {"RESIGN", TOPIC_ERRORS, NULL},
+    [XR_UNREADABLE] = {"UNREADABLE", TOPIC_ERRORS, "region"},
 };
 _Static_assert(sizeof(EXTERNAL_RECORDS) / sizeof(EXTERNAL_RECORDS[0]) == XR_TYPES_END, "a row for each type");
 

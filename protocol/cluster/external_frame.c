@@ -54,6 +54,7 @@ static const uint16_t parts[XR_TYPES_END] = {
     [XR_RESTORE] = TABLE | VALUE | RESTORE,
     [XR_RESTORED] = TABLE | VALUE | RESTORE,
     [XR_RESIGN] = TABLE,
+    [XR_UNREADABLE] = TABLE | VALUE,
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry)

@@ -63,8 +63,9 @@ enum external_record_type {
 	XR_LEGS,       /* follows MEMBER or JOIN, and replaces the table's last report */
 	XR_INCOMPLETE, /* these legs lack data (rule 20) */
 	XR_RESTORE, /* the table does no I/O until region `value` is copied; without targets, it no longer asks for that (rule 22) */
-	XR_RESTORED, /* the leader has made that copy; without targets, it has found them dead */
-	XR_RESIGN,   /* the leader cannot write the log device, and becomes the last member */
+	XR_RESTORED,   /* the leader has made that copy; without targets, it has found them dead */
+	XR_RESIGN,     /* the leader cannot write the log device, and becomes the last member */
+	XR_UNREADABLE, /* the leader cannot read region `value` from the first leg */
 	XR_TYPES_END
 };
 
@@ -73,6 +74,7 @@ enum member_flag {
 	    1, /* its legs were complete once, so after an error its kernel reads another leg in any region */
 	MEMBER_STOPS_COPIES = 2, /* as the leader it copies nothing, and I/O should not wait for its reload */
 	MEMBER_WRITES_FIRST_ONLY = 4, /* its kernel may write marked regions to the first leg alone */
+	MEMBER_MEETS_BAD_SECTOR = 8,  /* as the leader it copies only the regions for which I/O waits */
 };
 
 /* What a member reports about its legs. */

@@ -14,10 +14,10 @@ enum table_refusal {
 	REFUSAL_LEG_IN_USE,  /* another mirror has a leg, as a leg or as its log */
 	REFUSAL_UUID_IN_USE, /* by a mirror with other legs */
 	/* With the following causes, the first leg may not have the mirror's data. */
-	REFUSAL_MISMATCH,	    /* it differs from the running tables, and fail-kept has ended its wait for them */
+	REFUSAL_MISMATCH, /* it differs from the running tables, and fail-kept has ended its wait for them */
 	REFUSAL_FIRST_LEG_OUTDATED, /* the log records that leg as incomplete or removed, and another leg as complete */
-	REFUSAL_FIRST_LEG_FOREIGN,  /* the log does not know that leg, and it does not have the data of a complete one */
-	REFUSAL_STALE_KERNEL,	    /* it was resumed without a reload, and what its kernel remembers no longer holds */
+	REFUSAL_FIRST_LEG_FOREIGN, /* the log does not know that leg, and it does not have the data of a complete one */
+	REFUSAL_STALE_KERNEL, /* it was resumed without a reload, and what its kernel remembers no longer holds */
 	REFUSALS_END
 };
 

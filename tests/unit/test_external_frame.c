@@ -131,6 +131,7 @@ static void test_records_about_legs_have_fixed_bytes(void **state)
 	    {XR_RESTORE, 31, 5, {3, 2, 0, 1, 0}},
 	    {XR_RESTORED, 32, 5, {3, 2, 0, 1, 0}},
 	    {XR_RESIGN, 33, 0, {0}},
+	    {XR_UNREADABLE, 34, 1, {3}},
 	};
 	const size_t start = 2 + EXTENSION_MIN_BYTES, table_bytes = 11;
 

@@ -56,10 +56,12 @@ static void unreadable_source_must_not_be_dropped(void **state)
 	struct monitored_node *node = *state;
 
 	fail_leg(begin_resync(node), 0, LEG_ERROR_COPY);
+	node->tables[0].legs[0].mirror_sector = 2056;
 	assert_contains(node_check(node, NULL),
 			"CRITICAL: m failed: a copy from leg 0 (/dev/sda) failed at sector 4104. Resync has "
 			"stopped, and the volume keeps running on its first leg. Next: do NOT drop leg 0");
 	assert_contains(node->printed, "rewrite the bad sector through the mirror");
+	assert_contains(node->printed, "where it is sector 2056");
 	assert_contains(node->printed, "dmsetup load m --table");
 	assert_string_equal(node_member(node, "/logs/0/leg_states/0/sector"), "4104");
 	node->tables[0].legs[1].is_incomplete = false;
