@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "common/types.h"
 
@@ -64,6 +65,11 @@ struct mirror_target {
 	bool inactive;	/* in the device's inactive table */
 	bool suspended; /* the device is suspended, or its resume has not returned yet */
 };
+
+static inline bool log_uuid_is_of_lvm(const char *uuid)
+{
+	return strncmp(uuid, "LVM-", 4) == 0;
+}
 
 static inline bool device_id_equal(struct device_id a, struct device_id b)
 {

@@ -14,7 +14,7 @@ const char *table_refusal_text(enum table_refusal refusal)
 	    [REFUSAL_MISMATCH] = "its legs, size or log differ from those of the running tables",
 	    [REFUSAL_FIRST_LEG_OUTDATED] = "its first leg lacks data that another of its legs has",
 	    [REFUSAL_FIRST_LEG_FOREIGN] =
-		"its first leg is new, and does not have the data of its other legs",
+		"its first leg is new, and is not known to have the data of its other legs",
 	    [REFUSAL_STALE_KERNEL] =
 		"it was resumed without a reload, and its kernel would use a leg that lacks data",
 	};
