@@ -74,7 +74,9 @@ enum member_flag {
 	    1, /* its legs were complete once, so after an error its kernel reads another leg in any region */
 	MEMBER_STOPS_COPIES = 2, /* as the leader it copies nothing, and I/O should not wait for its reload */
 	MEMBER_WRITES_FIRST_ONLY = 4, /* its kernel may write marked regions to the first leg alone */
-	MEMBER_MEETS_BAD_SECTOR = 8,  /* as the leader it copies only the regions for which I/O waits */
+	MEMBER_MISSES_WRITES =
+	    8, /* that also applies to regions that are in sync, because a write or flush has failed */
+	MEMBER_MEETS_BAD_SECTOR = 16, /* as the leader it copies only the regions for which I/O waits */
 };
 
 /* What a member reports about its legs. */

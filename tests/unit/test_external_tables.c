@@ -415,7 +415,7 @@ static void an_adopted_table_with_keep_log_copies_nothing(void **state)
 		list_target(OTHER_LOG, "512 clustered-unknown 8", 2);
 		lone_restart();
 		assert_int_equal(external_table_count(lone.core), 1);
-		assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), !keeps);
+		assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), 1);
 		assert_int_equal(lone.io[EXTERNAL_IO_COPY], !keeps);
 	}
 }
