@@ -89,4 +89,5 @@ def uml_test(name: str, build: str) -> list[str]:
             "cluster-tests/shortcut-hazards", "cluster-tests/buffered-writers",
             *map(str, [*modules, *scripts, *manuals]), *([PACKAGE] if "options.package" in text else []),
             *(["tests/rpm/build", "contrib/rpm"] if "tests/rpm" in text else []),
+            *(["tests/port/real_legs", f"{build}/tests/port/leg_operation"] if "tests/port/real_legs" in text else []),
             *(contracts(build) if "tests/contracts" in text else [])]

@@ -25,6 +25,7 @@ RELEASE_0_3 = "c47bc63d0c83e94e0a2c66e2c74acb4409e9621a"
 RELEASE_0_4 = "2fa4a31cc291fb8a7a28ed4d82190972fc739ac1"
 RELEASE_0_5 = "7f1e35999eced51e1a1e8c7712174381bbbd90f6"
 RELEASE_0_6 = "802b1273e0101d1b9128eb702928f718968bf735"
+RELEASE_0_7 = "016cd11d4361eb83882f230bc5e860e3f1a514ca"
 RELEASES_OF_FORMAT_1 = (RELEASE_0_2, RELEASE_0_3)
 # A node has both versions. BUILD, from where the harness runs all programs, becomes the node's own installation.
 NEW = "/run/versions"

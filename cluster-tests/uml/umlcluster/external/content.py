@@ -162,6 +162,15 @@ class Content:
         if wrong:
             raise CheckError(f"{what} has wrong data in regions {few({block // REGION_BLOCKS for block in wrong})}")
 
+    def check_blocks(self, first, end):
+        """Reads these blocks of the device on every node."""
+        for node in self._device.nodes:
+            node.run("dd", f"if={self._device.path}", "of=/run/share/image", f"bs={(end - first) * BLOCK_BYTES}", "count=1",
+                     f"skip={first * BLOCK_BYTES}", "iflag=direct,skip_bytes", "status=none")  # fmt: skip
+            with open(os.path.join(node.share, "image"), "rb") as file:
+                data = self._image[: first * BLOCK_BYTES] + file.read()
+            self.check(f"{self._device.name} on {node.name}", data.ljust(end * BLOCK_BYTES, b"?"))
+
     def check_device(self, length, padded=False):
         """Reads the device on every node."""
         limit = [f"count={length >> 20}"] if padded else []

@@ -21,9 +21,12 @@ def region_count(volume):
 
 
 def dirty_regions(volume, regions):
-    if (stored := region_count(volume)) not in (regions, ANY_REGION_COUNT):
+    """The daemon seals its record of the legs by counting one more region, which is dirty."""
+    if (stored := region_count(volume)) not in (regions, regions + 1, ANY_REGION_COUNT):
         raise CheckError(f"the header of {volume.name} has {stored} regions, the mirror has {regions}")
-    bits = int.from_bytes(volume.read((regions + 7) // 8, BITMAP_OFFSET), "little")
+    bits = int.from_bytes(volume.read(regions // 8 + 1, BITMAP_OFFSET), "little")
+    if stored == regions + 1 and bits >> regions & 1:
+        raise CheckError(f"the region of the seal is clean in {volume.name}, so a longer mirror would not copy it")
     return {region for region in range(regions) if not bits >> region & 1}
 
 

@@ -17,6 +17,14 @@ SLOW_LEG_MS = 200
 SLOW_REGIONS = 256
 # The daemon copies many regions with one request, so its resync lasts only in a larger mirror.
 PADDING_SECTORS = 2 << 20
+# How a table treats errors. The kernel of all but the first acknowledges a write that has missed a leg.
+KINDS = {
+    "handle_errors": {},
+    "keep_log": {"keep_log": True},
+    "plain": {"handle_errors": False},
+    "plain_core": {"log": "core", "handle_errors": False},
+    "pvmove": {"log": "core", "handle_errors": False},
+}
 
 
 class ExternalMirror(Device):
@@ -41,6 +49,12 @@ class ExternalMirror(Device):
         self.table = dataclasses.replace(self.table, **table)
         return self
 
+    @classmethod
+    def of_kind(cls, testbed, kind, **arguments):
+        """kind: a key of KINDS."""
+        mirror = cls(testbed, **KINDS[kind], **arguments)
+        return mirror.change(uuid=mirror.table.uuid + "-pvmove") if kind == "pvmove" else mirror
+
     @property
     def length(self):
         return (self.table.sectors - self._padding_sectors) * SECTOR_BYTES
@@ -60,6 +74,20 @@ class ExternalMirror(Device):
         """Replaces the table; all nodes suspend before any resumes."""
         self.change(log, **table)
         self.load()
+        self.suspend()
+        self.resume()
+
+    def remove_in_order(self):
+        """The last node is alone when its table goes, so no other one resyncs the regions that it has marked."""
+        for node in self.nodes:
+            self.remove([node])
+
+    def load_linear(self, leg):
+        self.dmsetup("load", table=f"0 {self.table.sectors} linear {leg.number} 0")
+
+    def make_linear(self, leg):
+        """Keeps one leg, as the end of a pvmove, its abort, and the repair of a mirror do."""
+        self.load_linear(leg)
         self.suspend()
         self.resume()
 
@@ -165,6 +193,13 @@ class ExternalMirror(Device):
         self.check_legs()
         if self.table.log:
             expect_equal("dirty regions after the removal", self.dirty_regions(), set())
+
+    def finish_on(self, leg):
+        """After make_linear(): removes the device, and checks the data."""
+        self.content.stop_load()
+        self.content.check_device(self.length)
+        self.remove()
+        self.content.check(leg.name, leg.read(self.length))
 
     def expect_resync_of(self, regions):
         """Activates the mirror with a second leg that differs everywhere; exactly these regions must be copied."""

@@ -25,6 +25,7 @@ class Table:
     sectors: int
     flags: str = ""  # sync, nosync, block_on_error, integrated_flush
     handle_errors: bool = True
+    keep_log: bool = False  # requires handle_errors
     offsets: tuple = ()  # of the legs, in sectors; 0 by default
     log_arguments: str = ""  # replaces the log type and all that follows it
     kernel_log: bool = False  # the kernel's own log instead of the daemon's
@@ -46,7 +47,7 @@ class Table:
 
     def line(self, start=0):
         legs = [f"{leg.number} {offset}" for leg, offset in itertools.zip_longest(self.legs, self.offsets, fillvalue=0)]
-        features = ["1 handle_errors"] if self.handle_errors else []
+        features = ["2 handle_errors keep_log"] if self.keep_log else ["1 handle_errors"] if self.handle_errors else []
         return " ".join([f"{start} {self.sectors} mirror", *self._log_words(), str(len(legs)), *legs, *features])
 
 

@@ -57,10 +57,10 @@ class Testbed:
     def scramble(self, volume):
         volume.write(self.chance.randbytes(volume.size_bytes))
 
-    def add_volumes(self, *names, size_bytes=VOLUME_BYTES):
-        """Creates volumes with random contents on all nodes."""
+    def add_volumes(self, *names, size_bytes=VOLUME_BYTES, uuid=None):
+        """Creates volumes with random contents on all nodes. uuid: for a single volume that is not a multipath map."""
         first = len(self._volumes)
-        volumes = [Volume(self.cluster, name, first + index, self.major, size_bytes) for index, name in enumerate(names)]
+        volumes = [Volume(self.cluster, name, first + index, self.major, size_bytes, uuid) for index, name in enumerate(names)]
         for volume in volumes:
             self.scramble(volume)
         self._volumes += volumes

@@ -13,8 +13,10 @@ FIRST_MINOR = 100
 class Volume:
     """The host reads and writes its contents directly. A node can slow it down, suspend it or make it fail."""
 
-    def __init__(self, cluster, name, index, major, size_bytes=VOLUME_BYTES):
+    def __init__(self, cluster, name, index, major, size_bytes=VOLUME_BYTES, uuid=None):
         self.name = name
+        # The daemon takes a disk's identity from the device-mapper UUID of its multipath map.
+        self.uuid = uuid or f"mpath-36001405{index:025x}"
         self.device = f"/dev/mapper/{name}"
         self.minor = FIRST_MINOR + index
         self.number = f"{major}:{self.minor}"
@@ -40,6 +42,10 @@ class Volume:
     def zero(self):
         self.write(bytes(self.size_bytes))
 
+    def sectors_written(self, nodes: list[Node]) -> int:
+        """By these nodes together, since each has mapped the volume."""
+        return sum(int(node.run("cat", f"/sys/dev/block/{self.number}/stat").split()[6]) for node in nodes)
+
     def _table(self, target, separator="\n"):
         sectors = self.size_bytes // SECTOR_BYTES
         table = f"0 {sectors} " + target.format(backing=f"{self._disk} {self._offset // SECTOR_BYTES}")
@@ -55,13 +61,15 @@ class Volume:
         self.restore(nodes)
 
     def concise(self):
-        """The device in the syntax of `dmsetup create --concise`. Its device-mapper UUID is its name."""
-        return f"{self.name},{self.name},{self.minor},," + self._table("linear {backing}", ",")
+        """The device in the syntax of `dmsetup create --concise`."""
+        return f"{self.name},{self.uuid},{self.minor},," + self._table("linear {backing}", ",")
+
+    def _load(self, nodes, table):
+        for node in nodes:
+            node.shell(f"echo '{table}' | dmsetup load {self.name}\ndmsetup resume --noflush --nolockfs {self.name}")
 
     def _replace(self, nodes, target):
-        for node in nodes:
-            node.shell(f"echo '{self._table(target)}' | dmsetup load {self.name}\n"
-                       f"dmsetup resume --noflush --nolockfs {self.name}")  # fmt: skip
+        self._load(nodes, self._table(target))
 
     def delay_writes(self, nodes, milliseconds):
         """Reads and cache flushes are not delayed."""
@@ -73,6 +81,16 @@ class Volume:
     def fail_writes(self, nodes: list[Node]) -> None:
         """Cache flushes fail too. After fail() they are dropped instead."""
         self._replace(nodes, "flakey {backing} 0 86400 1 error_writes")
+
+    def fail_sectors(self, nodes: list[Node], first: int, count: int) -> None:
+        """Reads and writes of these sectors fail."""
+        start, end = self._offset // SECTOR_BYTES, first + count
+        self._load(nodes, f"0 {first} linear {self._disk} {start}\n{first} {count} error\n"
+                          f"{end} {self.size_bytes // SECTOR_BYTES - end} linear {self._disk} {start + end}")  # fmt: skip
+
+    def write_protect(self, nodes: list[Node], is_protected: bool = True) -> None:
+        for node in nodes:
+            node.run("blockdev", "--setro" if is_protected else "--setrw", self.device)
 
     def restore(self, nodes):
         """Ends a delay, a failure or a suspension."""

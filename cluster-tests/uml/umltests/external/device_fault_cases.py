@@ -2,13 +2,14 @@
 """A leg or the log device fails, and the owner loads a new table."""
 
 from umlcluster.alerts import expect_alerts, expect_no_alerts
+from umlcluster.external.diagnosis import reason_wait
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.external.testbed import Testbed
 from umlcluster.lab import wait_until
 from umlcluster.outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
 
-from .suites import ALONE, DLM, FAULTS
+from .suites import ALONE, DLM, FAULTS, OLD_KERNEL_SHORT
 
 LOG_FAILED = r"I/O error|Userspace log server error"
 LEG_FAILED = r"I/O error|Mirror write failed|Write error during recovery"
@@ -108,6 +109,7 @@ def leg_fails_and_returns(testbed):
 
 @FAULTS.case()
 @ALONE.case()
+@OLD_KERNEL_SHORT.case()
 def flush_fails_on_first_leg(testbed: Testbed) -> None:
     """The kernel does not tell the log. It must still keep the error, and so hold a write that would reach only one leg."""
     mirror = ExternalMirror(testbed).start_synced()
@@ -124,7 +126,7 @@ def flush_fails_on_first_leg(testbed: Testbed) -> None:
     expect_blocked(flush)
     expect_equal("health of the legs, and which have the rewrite",
                  (mirror.status().leg_health, [rewrite.reached(leg) for leg in mirror.legs]), ("DA", [False, False]))  # fmt: skip
-    testbed.status_wait(node, r"flush\s+failed\s+on\s+a\s+leg")
+    reason_wait(mirror, node, "leg-failed", f"a write or flush to leg 0 ({mirror.legs[0].device}) failed")
     mirror.reload()
     flush.check(90)
     mirror.content.complete(rewrite)

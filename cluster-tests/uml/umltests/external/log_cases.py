@@ -23,7 +23,7 @@ def leave_crashed_log(mirror):
     mirror.content.complete(*writes)
     mirror.remove()
     expect_equal("dirty regions after the removal", mirror.dirty_regions(), set())
-    expect_equal("regions in the header", log_device.region_count(mirror.log), REGIONS)
+    expect_equal("regions in the header", log_device.region_count(mirror.log), REGIONS if mirror.table.kernel_log else REGIONS + 1)
     mirror.log.write(image)
 
 

@@ -59,15 +59,15 @@ def swap(mirror, log=None, **table):
 
 
 def swap_to_linear(mirror):
-    mirror.dmsetup("load", table=f"0 {SECTORS} linear {mirror.legs[0].number} 0")
+    mirror.load_linear(mirror.legs[0])
     commit(mirror, volumes_of(mirror.table))
 
 
 def new_log(mirror, fill):
     """Makes a new volume the mirror's disk log from the next change on. Returns the new UUID that LVM then uses."""
-    [mirror.log] = mirror.testbed.add_volumes("new-log")
+    [mirror.log] = mirror.testbed.add_volumes("new-log", uuid=mirror.testbed.new_uuid())
     log_device.initialize_like_lvm(mirror.log, fill)
-    return mirror.testbed.new_uuid()
+    return mirror.log.uuid
 
 
 def convert_from_linear(mirror, leg):

@@ -24,11 +24,12 @@ KERNEL_REFUSAL = r"log server failed to create log|Error creating mirror dirty l
 
 
 def expect_refusal(mirror, cause, volumes):
+    """On the last node."""
     testbed = mirror.testbed
-    daemon = testbed.daemons[testbed.node]
+    daemon = testbed.daemons[testbed.nodes[-1]]
     testbed.allow(KERNEL_REFUSAL)
     contents, logged = [volume.read() for volume in volumes], len(daemon.log())
-    expect_failure(mirror.start_dmsetup(testbed.node, "create", table=mirror.table.line()))
+    expect_failure(mirror.start_dmsetup(daemon.node, "create", table=mirror.table.line()))
     lines = daemon.log()[logged:].splitlines()
     expect(len([line for line in lines if re.search(cause, line)]) == 1, f"one of these lines matches {cause!r}: {lines}")
     expect_equal("changed volumes", [volume.name for volume, old in zip(volumes, contents) if volume.read() != old], [])

@@ -6,7 +6,7 @@ from umlcluster.external.expect import expect, expect_equal
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.guest import BUILD, SHARE
 from umlcluster.lab import wait_until
-from umlcluster.mixed import RELEASE_0_3, RELEASE_0_4
+from umlcluster.mixed import RELEASE_0_3, RELEASE_0_4, RELEASE_0_7
 from umlcluster.release import build_release
 
 from .restart_cases import restart_daemons
@@ -40,11 +40,11 @@ def log_left_dirty_by_release(testbed):
     expect_equal("dirty regions after the resync", mirror.dirty_regions(), set())
 
 
-@UPGRADE.case("0.3", "0.4")
+@UPGRADE.case("0.3", "0.4", "0.7")
 def daemons_go_back_and_forth(testbed, release):
     """Under load and during a resync, each daemon is replaced by the release, and then by this build again."""
     for node in testbed.nodes:
-        build_release({"0.3": RELEASE_0_3, "0.4": RELEASE_0_4}[release], node.share)
+        build_release({"0.3": RELEASE_0_3, "0.4": RELEASE_0_4, "0.7": RELEASE_0_7}[release], node.share)
     mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
     for directory in SHARE, BUILD:
         for node in testbed.nodes:

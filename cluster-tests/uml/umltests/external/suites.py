@@ -85,4 +85,16 @@ ON_ACCESS = Suite("external_on_access", "The cases of one node, with --copy-on-a
                   options=["--copy-on-access"])  # fmt: skip
 ON_ACCESS_CLUSTER = Suite("external_on_access_cluster", "The cases of three nodes with DLM, with --copy-on-access.",
                           repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm", options=["--copy-on-access"])  # fmt: skip
-UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of which run release 0.3 or 0.4.", node_count=3)
+UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of which run release 0.3, 0.4 or 0.7.", node_count=3)
+LEGS = Suite("external_legs", "External tables on one node: failed copies, missed writes, and wrong legs or log devices.")
+LEGS_CLUSTER = Suite("external_legs_cluster", "The same on two nodes, which may also disagree.", node_count=2)
+LEGS_SHORT = Suite("external_legs_short", "One case of each topic of external_legs_cluster.", node_count=2)
+OLD_KERNEL = Suite("external_old_kernel", "The cases of one node, with leg errors read as before Linux 5.18.",
+                   repeats=(SYNC, FAULTS, LEGS), options=["--no-measurement", f"--state-dir={STATE_DIR}"])  # fmt: skip
+OLD_KERNEL_SHORT = Suite("external_old_kernel_short", "A failed flush, with leg errors read as before Linux 5.18.",
+                         cluster_kind="none", options=["--no-measurement"])  # fmt: skip
+
+
+def legs_case(*variants):
+    """Adds a case for one node and for two."""
+    return lambda function: LEGS.case(*variants)(LEGS_CLUSTER.case(*variants)(function))
