@@ -142,7 +142,7 @@ def leg_hangs(testbed):
     outage = Outage(node)
     mirror.legs[1].suspend([node])
     outage.wait()
-    testbed.status_wait(node, r"leg 1 \(\d+:\d+\) has not answered for \d\d+ s")
+    testbed.status_wait(node, rf"leg 1 \({mirror.legs[1].device}\) has not answered for \d\d+ s")
     expect_check(node, CHECK_CRITICAL, "failed, I/O has waited for")
     expect_metrics(node, {f"log_failed{{{log}}}": 1, f'log_leg_wait_seconds{{{log},leg="0"}}': 0},
                    (f"log_oldest_wait_seconds{{{log}}}", f'log_leg_wait_seconds{{{log},leg="1"}}'))  # fmt: skip
