@@ -18,9 +18,9 @@ def table_built_by_libdevmapper(testbed, log):
     mirror = ExternalMirror(testbed, log)
     command_run("cc", "-std=gnu17", "-o", os.path.join(testbed.node.share, "tree-mirror"), SOURCE, "-ldevmapper")
     # libdevmapper finds devices by their device-mapper UUIDs, and gives a disk log the UUID of its device.
-    uuid = mirror.log.name if log == "disk" else mirror.table.uuid
+    uuid = mirror.log.uuid if log == "disk" else mirror.table.uuid
     testbed.node.run("/run/share/tree-mirror", mirror.name, str(mirror.table.sectors), str(REGION_SECTORS), log, uuid,
-                     *(leg.name for leg in mirror.legs))  # fmt: skip
+                     *(leg.uuid for leg in mirror.legs))  # fmt: skip
     expect_equal("table", mirror.dmsetup("table")[0].split(), mirror.change(uuid=uuid).table.line().split())
     mirror.start_load()
     mirror.finish()
