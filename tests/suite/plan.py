@@ -19,7 +19,7 @@ from step import Step, Test
 NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".split()
 QEMU_TESTS = ["path_and_leg_fail"]
 UML_TESTS = """external_sync external_legs_short site_lost three_legs metadata_sectors trace disks_that_do_not_fit lone_node
-    findings_and_restart external_old_kernel_short conversion""".split()
+    findings_and_restart external_old_kernel_short setup_of_external_tables conversion""".split()
 # The tests of --rest that need all processors. They run without sanitizers, and beside no other cluster.
 NETNS_REST_HEAVY = ["many_nodes"]
 # The tests of --rest that have one node and mostly wait, so that two can share a processor.

@@ -6,6 +6,7 @@ import json
 from umlcluster.checks import expect
 from umlcluster.daemon import Daemon
 from umlcluster.external.dlm import dlm_start
+from umlcluster.external.testbed import Testbed
 from umlcluster.guest import BUILD, MODULE_ROOT
 from umlcluster.lab import Lab, needs, test
 from umlcluster.mirror import Mirror
@@ -92,6 +93,29 @@ def setup_of_a_host(lab: Lab) -> None:
     node.shell("dmsetup message a 0 fail_if_no_path")
     check_shared_device(node)
     check_modules(node)
+
+
+@test
+def setup_of_external_tables(lab: Lab) -> None:
+    """check-setup reports legs on one disk and tables that ignore errors, but no pvmove."""
+    testbed = Testbed.boot(lab, cluster_kind="none")
+    node = testbed.node
+    node.make_etc_writable()
+    configure(node, "--cluster=none")
+    first, beside = (volume.number for volume in testbed.add_volumes("a", "b"))
+    node.shell(f"""modprobe -d {MODULE_ROOT} sd_mod; modprobe -d {MODULE_ROOT} scsi_debug dev_size_mb=16 delay=0
+        until [ -b /dev/sda ]; do sleep 0.2; done""")
+    for uuid, second, features, wanted in (
+        ("sound", "/dev/sda", "1 handle_errors", []),
+        ("one-disk", beside, "1 handle_errors", ["shared-device:m"]),
+        ("plain", "/dev/sda", "", ["external-table:m"]),
+        ("keeps", "/dev/sda", "2 handle_errors keep_log", ["external-table:m"]),
+        ("LVM-x-pvmove", beside, "", []),
+    ):
+        log = f"userspace 4 {uuid} clustered-core 32 nosync"
+        node.run("dmsetup", "create", "m", "--table", f"0 1024 mirror {log} 2 {first} 0 {second} 0 {features}")
+        expect_findings(node, *wanted)
+        node.run("dmsetup", "remove", "--retry", "m")
 
 
 def check_users_of_a_volume(node: Node) -> None:
