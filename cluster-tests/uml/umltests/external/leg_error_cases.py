@@ -9,7 +9,7 @@ from umlcluster.outage import CHECK_OK, CHECK_WARNING, expect_check, expect_metr
 
 from .device_fault_cases import LEG_FAILED
 from .leg_record_cases import OUTDATED, expect_refused_order
-from .suites import LEGS, LEGS_SHORT, OLD_KERNEL_SHORT, legs_case
+from .suites import LEGS, LEGS_SHORT, legs_case
 
 READ_FAILED = r"I/O error|Mirror read failed|Read failure on mirror device"
 
@@ -59,7 +59,6 @@ def pvmove_raises_no_alarm(testbed):
 
 
 @legs_case("plain", "keep_log")
-@OLD_KERNEL_SHORT.case("plain")
 def flush_fails_on_second_leg(testbed, kind):
     """The kernel acknowledges the flush, and then writes the first leg alone. No status query may erase the error."""
     mirror, node = ExternalMirror.of_kind(testbed, kind).start_synced(), testbed.nodes[-1]
