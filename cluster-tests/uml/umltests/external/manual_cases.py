@@ -53,7 +53,8 @@ class Reader:
 
     def expect_healthy(self):
         for node in self.testbed.nodes:
-            self.testbed.status_wait(node, r"\nm +good +\S+ MiB +100 % +\d+:\d+ +\d +\d \d \d +m-log\n$")
+            self.testbed.status_wait(node, r"\nm +good +\S+ MiB +100 % +\d+:\d+ +\d +\d \d \d +m-log\n"
+                                     rf"  legs: 0 {self.a.device}, 1 {self.b.device}\n$")  # fmt: skip
             self.check_wait(node, 0, "OK")
         length = self.sectors * SECTOR_BYTES
         expect(self.a.read(length) == self.b.read(length), "the legs are equal")
