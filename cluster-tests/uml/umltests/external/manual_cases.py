@@ -81,7 +81,7 @@ def procedures_of_the_manual(testbed):
     reader.check_wait(node, 2, f"a write or flush to leg 1 ({reader.b.device}) failed")
     reader.check_wait(testbed.node, 1, f"node {node.number} ({node.name}) has failed")
     (reader.b,) = testbed.add_volumes("new-leg")
-    reader.change_table(blocks("Replace or add a leg")[0])
+    reader.change_table()
     write.check(90)
     reader.expect_healthy()
 
