@@ -40,8 +40,13 @@ static const char *effect_of_lost_leg(const struct external_table_status *table)
 	if (table->handle_errors && !table->keep_log &&
 	    leg_find_error(table, LEG_ERROR_WRITE) < table->leg_count)
 		return "Writes wait until the table is replaced";
+	if ((table->legs[0].errors & LEG_ERROR_WRITE) != 0)
+		return "The regions that only this leg has are unreadable on this node until the table is "
+		       "replaced";
 	if (table->is_pvmove)
 		return "The move has stopped, and the volume keeps running on its first leg, the source";
+	if (table->keep_log)
+		return "Resync has stopped, and so does I/O when it meets a region that was not copied";
 	return "Resync has stopped, and the volume keeps running on its first leg";
 }
 
@@ -292,7 +297,33 @@ static const char *after_declaring_lost(const struct external_table_status *tabl
 		return "If LVM then switches to that disk, the writes that it has missed are lost";
 	if (table->is_pvmove)
 		return ABORT_HELP " then loses the writes that only the destination has";
+	if (find_complete_leg(table) == 0)
+		return "But no other leg is complete, so reboot this node instead if that leg may work again";
 	return "The table must then be replaced without that leg";
+}
+
+static bool needs_first_leg(const struct external_table_status *table)
+{
+	return !table->is_pvmove && !table->legs[0].is_incomplete &&
+	       (table->legs[0].errors & LEG_ERROR_WRITE) == 0 && find_complete_leg(table) == 0;
+}
+
+/* A table that has had no error waits because of another member's. */
+static void explain_wait_for_first_leg(struct diagnosis *diagnosis, const struct diagnosis_node *node)
+{
+	const struct external_table_status *table = diagnosis->table;
+	unsigned position = leg_find_error(table, LEG_ERROR_ANY);
+	const struct shell_word name = name_of(diagnosis);
+
+	set_text(diagnosis, "%s. I/O is stopped, because the kernel could use a leg that lacks data",
+		 position < table->leg_count
+		     ? leg_error_text(&node->namer, &table->legs[position], position).text
+		     : "a leg has failed on another node");
+	set_help(diagnosis,
+		 "do NOT drop leg 0, the only complete leg. Stop the programs that use the mirror, because a "
+		 "suspend can give them old data. Repair or replace the disk, then, on each "
+		 "node: " RELOAD_COMMANDS MANUAL,
+		 name.text, name.text);
 }
 
 void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node)
@@ -301,6 +332,10 @@ void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *
 	bool is_destination = waits_for_destination(table);
 	bool can_heal = !table->keep_log && !table->legs[0].is_incomplete;
 
+	if (needs_first_leg(table)) {
+		explain_wait_for_first_leg(diagnosis, node);
+		return;
+	}
 	set_text(diagnosis, "%s, because %s has missed a write%s",
 		 is_destination ? "the suspend of this pvmove waits" : "I/O is stopped",
 		 title_of(diagnosis, node, is_destination ? 1 : 0).text,

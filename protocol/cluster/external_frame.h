@@ -77,7 +77,7 @@ enum member_flag {
 	MEMBER_MISSES_WRITES =
 	    8, /* that also applies to regions that are in sync, because a write or flush has failed */
 	MEMBER_MEETS_BAD_SECTOR = 16, /* as the leader it copies only the regions for which I/O waits */
-	MEMBER_AVOIDS_FIRST_LEG = 32, /* its kernel reads nothing from the first leg, because a write there has failed */
+	MEMBER_AVOIDS_FIRST_LEG = 32, /* a write has failed there, so its kernel does not read it */
 };
 
 /* What a member reports about its legs. */

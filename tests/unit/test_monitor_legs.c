@@ -122,6 +122,23 @@ static void wait_for_a_leg_is_critical_at_once(void **state)
 	assert_string_equal(node_member(node, "/logs/0/reason"), "\"leg\"");
 	table->keep_log = true;
 	assert_lacks(node_check(node, NULL), "by itself");
+	(void)begin_resync(node);
+	assert_contains(node_check(node, NULL), "no other leg is complete, so reboot this node instead");
+}
+
+static void keep_log_waits_for_its_only_complete_leg(void **state)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = begin_resync(node);
+
+	table->keep_log = true;
+	fail_leg(table, 1, LEG_ERROR_COPY);
+	assert_lacks(node_check(node, NULL), "keeps running");
+	table->wait = EXTERNAL_WAIT_LEG;
+	assert_contains(node_check(node, NULL),
+			"a copy to leg 1 (/dev/sdb) failed at sector 4104. I/O is stopped");
+	assert_contains(node->printed, "do NOT drop leg 0");
+	assert_lacks(node->printed, "fail-kept");
 }
 
 static void outdated_first_leg_is_never_reloaded(void **state)
@@ -349,6 +366,7 @@ int main(void)
 	    WITH_NODE(failed_first_leg_is_dropped_only_for_a_complete_one),
 	    WITH_NODE(uncopied_table_refers_to_the_leader),
 	    WITH_NODE(wait_for_a_leg_is_critical_at_once),
+	    WITH_NODE(keep_log_waits_for_its_only_complete_leg),
 	    WITH_NODE(outdated_first_leg_is_never_reloaded),
 	    WITH_NODE(running_pvmove_is_no_alarm),
 	    WITH_NODE(failed_pvmove_is_aborted_and_never_reloaded),

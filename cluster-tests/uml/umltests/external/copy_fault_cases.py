@@ -77,6 +77,7 @@ def bad_sector_with_keep_log(testbed, position):
     expect(entry["leg_states"][1]["incomplete"], "the second leg is incomplete")
     write = mirror.content.start_write(BAD_REGION, testbed.nodes[-1])
     expect_blocked(write.command)
+    reason_wait(mirror, testbed.nodes[-1], "leg", "I/O is stopped, because the kernel could use a leg that lacks data")
     mirror.legs[position].restore(testbed.nodes)
     mirror.reload()
     mirror.content.complete(write)
