@@ -193,9 +193,9 @@ const struct command command_table[] = {
      .example = "--all 20M"},
     {"fail-kept", command_fail_kept, NAME_EXTERNAL, GROUP_EXTERNAL, .words = {OPTIONAL("UUID", TEXT)},
      .summary = "end a wait for quorum, for other tables or for a leg",
-     .details =
-	 "Without quorum, it fails the waiting writes. With a UUID or device name, it also refuses a\n"
-	 "table that waits with the reason mismatch, or declares the leg lost that stops a table's I/O.",
+     .details = "Without quorum, it fails the waiting writes. With a UUID or device name, it also\n"
+		"refuses a table that waits with the reason mismatch, or declares the leg lost\n"
+		"that stops a table's I/O.",
      .example = "vg-lv"},
     {.name = NULL},
 };
