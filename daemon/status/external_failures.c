@@ -340,7 +340,9 @@ void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *
 		 is_destination ? "the suspend of this pvmove waits" : "I/O is stopped",
 		 title_of(diagnosis, node, is_destination ? 1 : 0).text,
 		 can_heal ? ". It continues by itself when that leg works again" : "");
-	set_help(diagnosis, "%sdeclare that leg lost: mirrorlogctl fail-kept %s. %s" MANUAL,
+	set_help(diagnosis,
+		 "%sdetach that disk from all nodes, and declare that leg lost: mirrorlogctl fail-kept %s. "
+		 "%s" MANUAL,
 		 can_heal ? "restore the paths to that disk. If that is impossible, " : "",
 		 name_of(diagnosis).text, after_declaring_lost(table));
 }
