@@ -63,7 +63,7 @@ enum external_record_type {
 	XR_LEGS,       /* follows MEMBER or JOIN, and replaces the table's last report */
 	XR_INCOMPLETE, /* these legs lack data (rule 20) */
 	XR_RESTORE, /* the table does no I/O until region `value` is copied; without targets, it no longer asks for that (rule 22) */
-	XR_RESTORED,   /* the leader has made that copy; without targets, it has found them dead */
+	XR_RESTORED,   /* the leader has made that copy */
 	XR_RESIGN,     /* the leader cannot write the log device, and becomes the last member */
 	XR_UNREADABLE, /* the leader cannot read region `value` from the first leg */
 	XR_TYPES_END

@@ -11,11 +11,11 @@
  * The kernel's worker takes writes and failures in any order. A kernel that has the region as NOSYNC writes only its default leg,
  * without a request. The default leg is the first, but with keep_log any error there moves it. Storing the record of legs is one
  * step (leg_record.pml), and node 0 leads. Not modelled: a third leg, a second region, an unfinished resync, the data of reads,
- * write caches, crashes, `fail-kept`, and erased errors (erased_error.pml). So a suspend gives up the first leg here without
+ * write caches, crashes, and erased errors (erased_error.pml). So a suspend gives up the first leg here without
  * waiting for the other node's reads to end, which includes each order that the daemon allows.
  *
  * rule WITHHOLDS      SET_REGION_SYNC 0 is not answered while the first leg lacks the write
- * rule NOT_AT_SUSPEND ... even after PRESUSPEND, unless the first leg is dead or the table has keep_log
+ * rule NOT_AT_SUSPEND ... even after PRESUSPEND, unless the table has keep_log, or `fail-kept` declares a dead leg lost
  * rule FIRST_OUTDATED a reply without a restore first records the first leg as outdated
  * rule OUTDATES       any other reply first records the second leg as outdated
  * rule ALL_FAILED     ... also if no leg is 'A': the kernel fails only that write, and sends later ones to its default leg
@@ -47,7 +47,7 @@
 #define PROGRESS 0
 #endif
 #ifndef REVIVES
-#define REVIVES 0 /* a leg that was found dead may return */
+#define REVIVES 0 /* a leg that was declared lost may return */
 #endif
 
 #define BIT(x) (1 << (x))

@@ -106,7 +106,7 @@ def drop_first_leg(mirror, writes):
     mirror.change(legs=(second, first)).create().finish()
 
 
-@legs_case("plain", "keep_log")
+@legs_case("keep_log")
 @LEGS_SHORT.case("keep_log")
 def dead_first_leg_is_dropped_by_suspend(testbed, kind):
     mirror = start(testbed, kind)
