@@ -595,7 +595,7 @@ static struct external *external_create(struct loop *loop)
 	    .linger_ns = options->linger_ns,
 	    .linger_regions = options->linger_regions,
 	    .repair_rate_bytes = options->repair_rate_bytes,
-	    .copy_on_access = options->copy_on_access,
+	    .copy_on_access = !options->no_copy_on_access,
 	};
 	const struct external_host host = {.context = loop,
 					   .perform = host_perform,

@@ -9,7 +9,7 @@
 #define TIMEOUT_MIN_S		10
 
 /* How long the marks of an external table linger. */
-#define LINGER_DEFAULT_S 5
+#define LINGER_DEFAULT_S 60
 
 /* I/O that waits this long is an outage for the application. */
 #define IO_OUTAGE_S 10

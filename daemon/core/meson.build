@@ -137,6 +137,7 @@ core_sources = files(
   'external/leader.c',
   'external/wide_marks.c',
   'external/marks.c',
+  'external/guesses.c',
   'external/health.c',
   'external/access.c',
   'external/missed_writes.c',

@@ -14,7 +14,7 @@
 #define HANG_HELP "look for a device that hangs or is suspended: dmsetup info -c; dmesg"
 
 #define THROTTLE_HELP                                                                                        \
-	"for faster writes during the resync, restart mirrorlogd on each node with --copy-on-access"
+	"for faster writes during the resync, restart mirrorlogd here without --copy-on-access=off"
 
 const char *diagnosis_wait_name(enum external_wait wait)
 {

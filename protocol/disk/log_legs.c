@@ -35,7 +35,8 @@ void log_legs_encode(const struct log_legs *record, uint8_t sector[LOG_LEGS_SECT
 	bytes_write_u64(&writer, record->region_sectors);
 	bytes_write_u16(&writer, record->incomplete.uncopied);
 	bytes_write_u16(&writer, record->incomplete.outdated);
-	bytes_write_u16(&writer, (uint16_t)record->leg_count);
+	bytes_write_u8(&writer, (uint8_t)record->leg_count);
+	bytes_write_u8(&writer, record->is_all_in_sync);
 	bytes_write_u16(&writer, (uint16_t)record->removed_count);
 	for (unsigned i = 0; i < record->leg_count; i++)
 		bytes_write_u64(&writer, record->legs[i]);
@@ -61,7 +62,8 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 	record.region_sectors = bytes_read_u64(&reader);
 	record.incomplete.uncopied = bytes_read_u16(&reader);
 	record.incomplete.outdated = bytes_read_u16(&reader);
-	record.leg_count = bytes_read_u16(&reader);
+	record.leg_count = bytes_read_u8(&reader);
+	record.is_all_in_sync = bytes_read_u8(&reader) != 0;
 	record.removed_count = bytes_read_u16(&reader);
 	if (record.length_sectors == 0 || record.region_sectors == 0 || record.leg_count > TARGET_LEGS_MAX ||
 	    record.removed_count > LOG_LEGS_REMOVED_MAX)

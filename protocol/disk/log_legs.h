@@ -27,6 +27,8 @@ struct log_legs {
 	device_identity_t legs[TARGET_LEGS_MAX];
 	struct incomplete_legs incomplete;
 	device_identity_t removed[LOG_LEGS_REMOVED_MAX]; /* the latest first */
+	/* If so, each leg that is not outdated has the acknowledged writes of the dirty regions too. */
+	bool is_all_in_sync;
 };
 
 /* The hash by which a record names its log. */

@@ -58,6 +58,8 @@ enum table_leg_flag {
 	LEGS_WRITES_FIRST_ONLY = 2, /* the kernel may write marked regions to the first leg alone */
 	LEGS_ERROR_WAS_ERASED = 4,  /* the first full count has erased a leg error in the kernel (rule 18) */
 	LEGS_ARE_GIVEN_UP = 8,	    /* fail-kept has ended the waits for a leg (rule 22) */
+	LEGS_READ_IS_GUESSED =
+	    16, /* a write of the worker's present pass may have been taken for a read (rule 24) */
 };
 
 /* What is known of a table's legs. */

@@ -332,7 +332,8 @@ struct kernel_device {
 	luid_t live_luid, inactive_luid;
 	const char *live_uuid, *inactive_uuid; /* borrowed, NULL if none */
 	unsigned bios;			       /* submitted and not complete, kept ones too */
-	unsigned reads_in_flight; /* as in the I/O statistics: without those that a suspend keeps */
+	unsigned reads_in_flight,
+	    writes_in_flight; /* as in the I/O statistics: without those that a suspend keeps */
 	struct kernel_io_stats reads, writes; /* flushes and discards are writes */
 	bool log_failure;		      /* of the live table */
 	unsigned default_leg;

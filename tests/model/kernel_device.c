@@ -813,6 +813,7 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 	}
 	ret_device->bios = device->bios_mapped + device->bios_kept;
 	ret_device->reads_in_flight = device->reads.started - device->reads.completed;
+	ret_device->writes_in_flight = device->writes.started - device->writes.completed;
 	ret_device->reads = device->reads;
 	ret_device->writes = device->writes;
 	if (device->inactive) {

@@ -77,6 +77,13 @@ static bool has_reads(void *context, struct device_id device)
 	return lone.has_reads;
 }
 
+static bool has_writes(void *context, struct device_id device)
+{
+	(void)context;
+	(void)device;
+	return lone.has_writes;
+}
+
 static void send_frame(const uint8_t *bytes, size_t size_bytes)
 {
 	struct completion *completion = enqueue(FRAMES, EVENT_DELIVER, 0);
@@ -136,7 +143,10 @@ static void perform(void *context, const struct effect *effect)
 	(void)context;
 	lone.effects[effect->type]++;
 	switch (effect->type) {
-	case EFFECT_REPLY: take_reply(effect); break;
+	case EFFECT_REPLY:
+		lone.request_follows = effect->reply.request_follows;
+		take_reply(effect);
+		break;
 	case EFFECT_SEND: send_frame(effect->send.bytes, effect->send.size); break;
 	case EFFECT_TABLE_IO: start_io(effect->token, effect->table_io); break;
 	case EFFECT_FILE_REMOVE: remove_file(effect->token); break;
@@ -232,6 +242,7 @@ static void replace_core(void)
 	static const struct external_host host = {.perform = perform,
 						  .file_create = create_file,
 						  .reads_in_flight = has_reads,
+						  .writes_in_flight = has_writes,
 						  .read_letters = read_letters};
 
 	external_free(lone.core);

@@ -41,7 +41,7 @@ extern struct lone_core {
 	uint64_t now_ns;
 	/* Set by the test. */
 	unsigned failing; /* IO() */
-	bool has_no_space, has_reads;
+	bool has_no_space, has_reads, has_writes;
 	struct mirror_target targets[4];
 	size_t target_count;
 	bool has_write_error;
@@ -52,6 +52,7 @@ extern struct lone_core {
 	bool has_read_content; /* in the last inspection */
 	size_t largest_frame_bytes;
 	uint64_t second_number; /* of the last reply that had two */
+	bool request_follows;	/* the last reply */
 	region_t woken_region;
 	/* By the number of the request: WAITS, a negative errno, or the first number of the data. */
 	int64_t replies[256];

@@ -3,6 +3,7 @@
 #include "tests/unit/lone_core.h"
 
 #include "protocol/disk/log_device.h"
+#include "protocol/timeouts.h"
 
 #define UNCOPIED 9
 
@@ -62,6 +63,28 @@ static void without_lingering_a_region_is_dirty_from_mark_to_clear(void **state)
 	assert_int_equal(ask_about(1, ULOG_IS_CLEAN, 3), 1);
 }
 
+static bool expects_request_after(enum ulog_type type)
+{
+	(void)ask_about(1, type, 3);
+	return lone.request_follows;
+}
+
+static void only_a_writers_next_request_is_awaited(void **state)
+{
+	(void)state;
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	pass_ms(1000);
+	assert_false(expects_request_after(ULOG_IN_SYNC));
+	assert_true(expects_request_after(ULOG_MARK_REGION));
+	assert_true(expects_request_after(ULOG_CLEAR_REGION));
+	assert_false(expects_request_after(ULOG_FLUSH)); /* with integrated_flush */
+	assert_false(expects_request_after(ULOG_CLEAR_REGION));
+	assert_true(expects_request_after(ULOG_IN_SYNC));
+	pass_ms(100);
+	assert_false(expects_request_after(ULOG_IN_SYNC));
+}
+
 static void no_mark_is_withdrawn_once_the_daemon_cannot_flush_the_legs(void **state)
 {
 	(void)state;
@@ -71,9 +94,9 @@ static void no_mark_is_withdrawn_once_the_daemon_cannot_flush_the_legs(void **st
 	for (region_t region = 3; region <= 4; region++) {
 		ask_about(1, ULOG_FLUSH, region);
 		ask_about(1, ULOG_CLEAR_REGION, region);
-		pass_ms(3000);
+		pass_ms(LINGER_DEFAULT_S * 600);
 	}
-	pass_ms(10000);
+	pass_ms(LINGER_DEFAULT_S * 2000);
 	assert_int_equal(node_status()->logs->blocked_regions, 2);
 	assert_int_equal(lone.io[EXTERNAL_IO_FLUSH_WRITES], 1);
 }
@@ -193,6 +216,8 @@ static void sync_applies_only_to_the_first_resume(void **state)
 	(void)state;
 	lone_begin(&on_access);
 	activate(1, ON_DISK " sync");
+	ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED);
+	pass_ms(1000);
 	ask(1, ULOG_POSTSUSPEND);
 	assert_int_equal(ask(1, ULOG_RESUME), 0);
 	assert_int_equal(node_status()->logs->repaired_regions, REGIONS);
@@ -365,6 +390,7 @@ static void a_claim_waits_for_the_flush_of_an_earlier_view(void **state)
 	lone_begin(&on_access);
 	hold(IO(FLUSH_COPIES));
 	activate(1, UNSYNCED);
+	ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED);
 	view_is_restated(2);
 	assert_int_equal(node_status()->logs->claimed_regions, 0);
 	hold(0);
@@ -457,19 +483,18 @@ static void an_access_gives_up_after_two_minutes_with_quorum(void **state)
 	assert_int_equal(table_status(1)->failures, EXTERNAL_FAILED_UNCOPIED);
 }
 
-static void after_fail_kept_a_suspend_admits_a_write_when_the_reads_have_ended(void **state)
+static void after_fail_kept_a_suspend_ends_an_access_that_holds_up_reads(void **state)
 {
 	unsigned tables;
 
 	(void)state;
 	access_waits_without_quorum();
 	assert_int_equal(external_fail_kept(lone.core, lone.now_ns, NULL, &tables), 0);
-	lone.has_reads = true;
+	lone.has_reads = lone.has_writes = true;
 	ask(1, ULOG_PRESUSPEND);
-	pass_ms(5000);
+	pass_ms(999);
 	assert_int_equal(table_status(1)->waiting_requests, 1);
-	lone.has_reads = false;
-	pass_ms(1000);
+	pass_ms(1);
 	assert_int_equal(table_status(1)->waiting_requests, 0);
 }
 
@@ -491,6 +516,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_newest_copies_of_a_request_are_answered),
 	    cmocka_unit_test(without_lingering_a_region_is_dirty_from_mark_to_clear),
+	    cmocka_unit_test(only_a_writers_next_request_is_awaited),
 	    cmocka_unit_test(no_mark_is_withdrawn_once_the_daemon_cannot_flush_the_legs),
 	    cmocka_unit_test(a_distrusted_table_marks_everything_once),
 	    cmocka_unit_test(distrust_concerns_a_joining_table_but_not_a_quiet_one),
@@ -518,7 +544,7 @@ int main(void)
 	    cmocka_unit_test(pauses_double_from_25_to_800_ms),
 	    cmocka_unit_test(a_pause_needs_a_region_that_the_kernel_does_not_hold),
 	    cmocka_unit_test(an_access_gives_up_after_two_minutes_with_quorum),
-	    cmocka_unit_test(after_fail_kept_a_suspend_admits_a_write_when_the_reads_have_ended),
+	    cmocka_unit_test(after_fail_kept_a_suspend_ends_an_access_that_holds_up_reads),
 	    cmocka_unit_test(fail_kept_spares_a_read_that_waits_for_the_join),
 	};
 

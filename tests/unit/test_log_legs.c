@@ -44,18 +44,18 @@ static void the_record_has_fixed_bytes(void **state)
 		0x72, 0x52, 0x69, 0x4d, 2, 0, 0, 0, REGIONS + 1, 0, 0, 0, 0, 0, 0, 0,
 		'M', 'L', 'D', 'L', 'E', 'G', 'S', '1', 7, 0, 0, 0, 0, 0, 0, 0,
 		157, 0, 0, 0, 0, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0,
-		2, 0, 1, 0, 2, 0, 1, 0, 5, 0, 0, 0, 0, 0, 0, 0,
+		2, 0, 1, 0, 2, 1, 1, 0, 5, 0, 0, 0, 0, 0, 0, 0,
 		6, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0,
 	};
 	/* clang-format on */
-	const struct log_legs record = {7, 157, 8, 2, 1, {5, 6}, {2, 1}, {9}};
+	const struct log_legs record = {7, 157, 8, 2, 1, {5, 6}, {2, 1}, {9}, true};
 	uint8_t sector[LOG_LEGS_SECTOR_BYTES], again[LOG_LEGS_SECTOR_BYTES];
 	struct log_legs read;
 
 	(void)state;
 	seal(&record, sector);
 	assert_memory_equal(sector, start, sizeof(start));
-	assert_int_equal(bytes_get_u64(sector + 504), UINT64_C(0xfd59529b2fcb92be));
+	assert_int_equal(bytes_get_u64(sector + 504), UINT64_C(0x227c0bdc92149226));
 	assert_int_equal(device_identity(IDENTITY_WWID, "naa.6001405a", 2048), UINT64_C(0xcc0667dee7520051));
 	assert_true(log_legs_decode(sector, REGIONS, &read));
 	seal(&read, again);

@@ -167,10 +167,25 @@ static uint64_t linger_ns_of(const char *argument)
 	return options.linger_ns;
 }
 
+static void copy_on_access_is_the_default_and_can_be_switched_off(void **state)
+{
+	struct options options;
+
+	(void)state;
+	assert_int_equal(PARSE(&options, "-D"), OPTIONS_RUN);
+	assert_false(options.no_copy_on_access);
+	assert_int_equal(PARSE(&options, "--copy-on-access=off"), OPTIONS_RUN);
+	assert_true(options.no_copy_on_access);
+	assert_int_equal(PARSE(&options, "--copy-on-access=off", "--copy-on-access", "-f"), OPTIONS_RUN);
+	assert_false(options.no_copy_on_access);
+	assert_int_equal(PARSE(&options, "--copy-on-access=never"), OPTIONS_ERROR);
+	assert_non_null(strstr(options.error, "on or off"));
+}
+
 static void linger_takes_fractions_of_seconds(void **state)
 {
 	(void)state;
-	assert_int_equal(linger_ns_of("-D"), 5000000000);
+	assert_int_equal(linger_ns_of("-D"), 60000000000);
 	assert_int_equal(linger_ns_of("--linger=0"), 0);
 	assert_int_equal(linger_ns_of("--linger=0.25"), 250000000);
 	assert_int_equal(linger_ns_of("--linger=1.000000001"), 1000000001);
@@ -190,7 +205,7 @@ static void zero_linger_regions_disable_lingering(void **state)
 	assert_int_equal(options.linger_ns, 0);
 	assert_int_equal(options.linger_regions, 1);
 	assert_int_equal(PARSE(&options, "--linger-regions=0", "--linger-regions=2"), OPTIONS_RUN);
-	assert_int_equal(options.linger_ns, 5000000000);
+	assert_int_equal(options.linger_ns, 60000000000);
 }
 
 static void repair_rate_takes_suffixes(void **state)
@@ -253,6 +268,7 @@ int main(void)
 	    cmocka_unit_test(help_and_version),
 	    cmocka_unit_test(timeouts),
 	    cmocka_unit_test(limits_of_numbers),
+	    cmocka_unit_test(copy_on_access_is_the_default_and_can_be_switched_off),
 	    cmocka_unit_test(linger_takes_fractions_of_seconds),
 	    cmocka_unit_test(zero_linger_regions_disable_lingering),
 	    cmocka_unit_test(repair_rate_takes_suffixes),
