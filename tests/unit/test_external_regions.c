@@ -74,14 +74,13 @@ static void only_a_writers_next_request_is_awaited(void **state)
 	(void)state;
 	lone_begin(NULL);
 	activate(1, SYNCED);
-	pass_ms(1000);
 	assert_false(expects_request_after(ULOG_IN_SYNC));
 	assert_true(expects_request_after(ULOG_MARK_REGION));
 	assert_true(expects_request_after(ULOG_CLEAR_REGION));
 	assert_false(expects_request_after(ULOG_FLUSH)); /* with integrated_flush */
 	assert_false(expects_request_after(ULOG_CLEAR_REGION));
-	assert_true(expects_request_after(ULOG_IN_SYNC));
-	pass_ms(100);
+	for (unsigned i = 0; i < 3; i++)
+		assert_true(expects_request_after(ULOG_IN_SYNC));
 	assert_false(expects_request_after(ULOG_IN_SYNC));
 }
 
