@@ -43,6 +43,11 @@ static const char *effect_of_lost_leg(const struct external_table_status *table)
 	if ((table->legs[0].errors & LEG_ERROR_WRITE) != 0)
 		return "The regions that only this leg has are unreadable on this node until the table is "
 		       "replaced";
+	if (table->legs[0].errors != 0 && !table->keep_log)
+		return table->is_pvmove ? "The move has stopped, and the volume keeps running on its first "
+					  "leg, the source, as far as that leg works"
+					: "Resync has stopped, and the volume keeps running on its first "
+					  "leg, as far as that leg works";
 	if (table->is_pvmove)
 		return "The move has stopped, and the volume keeps running on its first leg, the source";
 	if (table->keep_log)

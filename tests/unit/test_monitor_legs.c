@@ -59,7 +59,8 @@ static void unreadable_source_must_not_be_dropped(void **state)
 	node->tables[0].legs[0].mirror_sector = 2056;
 	assert_contains(node_check(node, NULL),
 			"CRITICAL: m failed: a copy from leg 0 (/dev/sda) failed at sector 4104. Resync has "
-			"stopped, and the volume keeps running on its first leg. Next: do NOT drop leg 0");
+			"stopped, and the volume keeps running on its first leg, as far as that leg works. "
+			"Next: do NOT drop leg 0");
 	assert_contains(node->printed, "rewrite the bad sector through the mirror");
 	assert_contains(node->printed, "where it is sector 2056");
 	assert_contains(node->printed, "dmsetup load m --table");
