@@ -179,7 +179,9 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		break;
 	case EXTERNAL_WAIT_ACTIVATION: explain_mismatch(diagnosis, table); break;
 	case EXTERNAL_WAIT_FENCING:
-		explain_fencing(diagnosis, node, "Resumes, resync and writes to unmarked regions wait");
+		explain_fencing(
+		    diagnosis, node,
+		    "Resumes, resync and writes to unmarked regions wait, and so does the I/O behind them");
 		break;
 	case EXTERNAL_WAIT_CHECKPOINT:
 	case EXTERNAL_WAIT_EARLIER_IO:
@@ -474,7 +476,11 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 	} else if (summary.member && log->absent_node != NODE_NONE) {
 		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_FENCING);
 		diagnosis->node = log->absent_node;
-		explain_fencing(diagnosis, node, "Writes continue, but resync waits");
+		explain_fencing(diagnosis, node,
+				log->unsynced_regions == 0
+				    ? "Writes continue, but resync waits"
+				    : "Resync waits. So does a write to a region that is not copied yet, and "
+				      "it holds up the other I/O of its node");
 	} else if (find_table_with_error(log) != NULL) {
 		diagnosis->reason = "leg-error";
 		diagnosis->table = find_table_with_error(log);
