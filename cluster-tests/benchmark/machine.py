@@ -8,8 +8,10 @@ for the host, so everything runs from the initramfs and the disks are null_blk d
 import lzma
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
+from collections.abc import Iterator
 
 from umlcluster.cluster import programs_copy
 from umlcluster.sandbox import SetupError, command_run
@@ -65,13 +67,17 @@ def copy_modules(kernel: pathlib.Path, names: list[str], root: pathlib.Path) -> 
         (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
 
 
-def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: str) -> None:
+def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: str, other: list[str]) -> None:
     for name in DIRECTORIES:
         (root / name).mkdir(parents=True)
     programs = [_host_program(name) for name in HOST_PROGRAMS + (["perf"] if group == "profile" else [])]
     for program in [*programs, packages.program("mdadm"), packages.program("busybox")]:
         shutil.copy(program, root / "bin")
     programs_copy(build, root / "bin")
+    if other:
+        (root / "other/bin").mkdir(parents=True)
+        program = pathlib.Path(shutil.copy(other[0], root / "other/bin")).relative_to(root)
+        (root / "other-command").write_text(shlex.join(["exec", f"/{program}", *other[1:]]), encoding="utf-8")
     modules = MODULES + GROUP_MODULES.get(group, [])
     if group == "contracts":
         for name in "kernel", "disk_facts":
@@ -96,10 +102,11 @@ def initramfs_pack(root: pathlib.Path, initrd: pathlib.Path, *cpio: str) -> None
                        input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)
 
 
-def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str]) -> list[str]:
-    """Boots a machine, runs that group of guest/*.sh, and returns the lines of the console."""
+def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str],
+              other: list[str]) -> Iterator[str]:
+    """Boots a machine, runs that group of guest/*.sh, and yields the lines of the console, even if it then fails."""
     root, initrd = work_dir / group, work_dir / f"{group}.cpio"
-    _fill(root, packages, build, group)
+    _fill(root, packages, build, group, other)
     (root / "subjects").write_text(" ".join(subjects), encoding="ascii")
     initramfs_pack(root, initrd, str(root / "bin/busybox"), "cpio")
     shutil.rmtree(root)
@@ -113,6 +120,6 @@ def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, g
                           errors="replace", check=False)
     initrd.unlink()
     lines = done.stdout.splitlines()
+    yield from lines
     if "finished" not in lines:
         raise SetupError("\n".join([f"the group {group} did not finish (status {done.returncode}):", *lines[-30:]]))
-    return lines

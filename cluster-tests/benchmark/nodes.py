@@ -12,14 +12,17 @@ from collections.abc import Callable, Iterator
 from umlcluster.cluster import Cluster, on_each
 from umlcluster.external.dlm import GatedSwitch, dlm_start
 from umlcluster.fencing import PowerSwitch
+from umlcluster.guest import SHARE
 from umlcluster.lab import wait_until
-from umlcluster.load import WriterLoad
+from umlcluster.load import PROGRESS_SECONDS, WriterLoad
+from umlcluster.node import Command
 
 from . import paced_rebuild
 from .subjects import BareDisk, DenseManaged, External, Managed, MdCluster
 
 SUBJECTS = {"disk": BareDisk, "md": MdCluster, "mirrorlogd": Managed}
-OTHER_SUBJECTS = {"external_nodes": {"mirrorlogd": External}, "sparse_nodes": {"md": MdCluster, "mirrorlogd": DenseManaged},
+OTHER_SUBJECTS = {"sparse_nodes": {"md": MdCluster, "mirrorlogd": DenseManaged},
+                  **dict.fromkeys(("external_nodes", "absent_nodes", "light_nodes"), {"mirrorlogd": External, "other": External}),
                   **dict.fromkeys(paced_rebuild.GROUPS, paced_rebuild.SUBJECTS)}
 DISK_MIB, SPARSE_MIB = 256, 8192
 WARM_SECONDS, RATE_SECONDS = 4, 4
@@ -27,6 +30,7 @@ REBUILD_SECONDS = 10  # for which the rebuild of a large leg is timed
 POLL_SECONDS = 0.2
 ABSENT_SECONDS = 20  # for which a daemon is stopped, or fencing is withheld
 AFTERMATH_SECONDS = 2  # in which a pause still counts, after a fault has been handled
+LIGHT_RATE, LIGHT_MIB, LIGHT_SECONDS = 20, 256, 12  # of a light writer; it outlasts corosync's new ring
 
 
 class Run:
@@ -114,13 +118,16 @@ def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> I
         yield "restart_pause", run.pause(run.daemons_die)
 
 
-def _measure_external(run: Run, mdadm: pathlib.Path, switch: GatedSwitch) -> Iterator[tuple[str, float]]:
-    *writers, follower = run.cluster.nodes
+def _measure_external(run: Run, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
     run.subject.start(mdadm)
     yield "external_nodes_writes", run.write_rate()
     yield "external_nodes_longest", run.longest_write(run.cluster.nodes, since=0)
-    run.subject.skip_resync()
-    time.sleep(WARM_SECONDS)
+
+
+def _measure_absent(run: Run, mdadm: pathlib.Path, switch: GatedSwitch) -> Iterator[tuple[str, float]]:
+    *writers, follower = run.cluster.nodes
+    run.subject.start(mdadm, "nosync")
+    yield "external_nodes_in_sync", run.write_rate()
 
     begin = time.time()
     run.subject.daemons[follower].kill()
@@ -138,7 +145,25 @@ def _measure_external(run: Run, mdadm: pathlib.Path, switch: GatedSwitch) -> Ite
     yield "external_node_pause", run.pause(dies_unfenced)
 
 
-def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str]) -> Iterator[str]:
+def _measure_light(run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> Iterator[tuple[str, float]]:
+    """The survivors make the same writes twice, so the first pass has marked all regions of the second."""
+    def start_writers() -> list[Command]:
+        return [node.start(f"{SHARE}/paced", run.subject.device, *map(str, (LIGHT_RATE, LIGHT_MIB, LIGHT_SECONDS, node.number)))
+                for node in survivors]
+
+    survivors = run.cluster.nodes[:-1]
+    paced_rebuild.paced_build(survivors)
+    run.subject.start(mdadm, "nosync")
+    for writer in start_writers():
+        writer.check(PROGRESS_SECONDS)
+    writers = start_writers()
+    time.sleep(1)
+    run.node_dies(switch)
+    yield "external_light_pause", max(float(writer.check(PROGRESS_SECONDS).split()[2]) for writer in writers) / 1000
+
+
+def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str],
+              other: list[str]) -> Iterator[str]:
     """Yields lines like those of the guest's groups. Call it inside the sandbox."""
     kinds = OTHER_SUBJECTS.get(group, SUBJECTS)
     for name in (subject for subject in subjects if subject in kinds):
@@ -150,9 +175,12 @@ def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, 
             switch = GatedSwitch(cluster)
             dlm_start(cluster, cluster.nodes)
             run = Run(cluster, kinds[name](cluster))
+            if name == "other":
+                run.subject.other = other
             measurements = {"nodes": _measure(name, run, mdadm, switch), "sparse_nodes": _measure_sparse(run, mdadm),
                             **{paced: paced_rebuild.measure(paced, run.subject, mdadm) for paced in paced_rebuild.GROUPS},
-                            "external_nodes": _measure_external(run, mdadm, switch)}
+                            "external_nodes": _measure_external(run, mdadm), "absent_nodes": _measure_absent(run, mdadm, switch),
+                            "light_nodes": _measure_light(run, mdadm, switch)}
             for row, value in measurements[group]:
                 yield f"figure {row} {name} {value}"
         finally:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from umlcluster.cluster import on_each
 from umlcluster.guest import SHARE
 from umlcluster.lab import wait_until
-from umlcluster.node import Command
+from umlcluster.node import Command, Node
 from umlcluster.sandbox import SetupError, command_run
 
 from .machine import GUEST
@@ -32,6 +32,11 @@ class Setup:
 
 GROUPS = {"slow_nodes": Setup(delay_ms=10, writes_per_second=100, seconds=15),
           "fast_nodes": Setup(delay_ms=0, writes_per_second=200, seconds=8)}
+
+
+def paced_build(nodes: list[Node]) -> None:
+    for node in nodes:
+        command_run("cc", "-O2", "-DSTART_BYTES=0", "-o", f"{node.share}/paced", str(GUEST / "paced.c"))
 
 
 def rebuild_begin(subject: MdCluster | Managed) -> None:
@@ -61,8 +66,7 @@ def measure(group: str, subject: UnlimitedMdCluster | DenseManaged, mdadm: pathl
         numbers = setup.writes_per_second, subject.region_count * REGION_KIB // 1024, seconds
         return [node.start(f"{SHARE}/paced", subject.device, *map(str, numbers), str(next(seeds))) for node in nodes]
 
-    for node in nodes:
-        command_run("cc", "-O2", "-DSTART_BYTES=0", "-o", f"{node.share}/paced", str(GUEST / "paced.c"))
+    paced_build(nodes)
     subject.delay_ms = setup.delay_ms
     subject.start(mdadm)
     writers = start_writers(LIMIT_SECONDS)

@@ -9,28 +9,33 @@ from xml.sax.saxutils import escape
 
 from .rows import ROWS, Row
 
-SUBJECTS = {"disk": "bare disk", "md": "md-cluster", "mirrorlogd": "mirrorlogd"}
+SUBJECTS = {"disk": "bare disk", "md": "md-cluster", "mirrorlogd": "mirrorlogd", "other": "other"}
+FAILED = "failed"
 WIDTH, LABEL, ROW_HEIGHT, BAR = 860, 290, 22, 14  # of the plot, in pixels
 OCTAVES = 4  # the plot's axis goes from 1/16 to 16
 
-Figures = dict[str, dict[str, list[float]]]  # by row and subject, one for each run
+Figures = dict[str, dict[str, list[float | None]]]  # by row and subject, one for each run; None if the other daemon has failed
 
 
 @dataclasses.dataclass
 class Result:
     key: str
     row: Row
-    runs: dict[str, list[float]]
+    runs: dict[str, list[float | None]]
+
+    @property
+    def completed(self) -> dict[str, list[float]]:
+        return {subject: found for subject, runs in self.runs.items() if (found := [run for run in runs if run is not None])}
 
     @property
     def values(self) -> dict[str, float]:
-        return {subject: statistics.median(runs) for subject, runs in self.runs.items()}
+        return {subject: statistics.median(runs) for subject, runs in self.completed.items()}
 
     @property
     def ranges(self) -> dict[str, tuple[float, float]]:
         """Of each subject that has several runs, and of the ratios within a run."""
-        ratios = [own / md for own, md in zip(self.runs.get("mirrorlogd", []), self.runs.get("md", [])) if md]
-        return {name: (min(runs), max(runs)) for name, runs in {**self.runs, "ratio": ratios}.items() if len(runs) > 1}
+        ratios = [own / md for own, md in zip(self.completed.get("mirrorlogd", []), self.completed.get("md", [])) if md]
+        return {name: (min(runs), max(runs)) for name, runs in {**self.completed, "ratio": ratios}.items() if len(runs) > 1}
 
     @property
     def ratio(self) -> float | None:
@@ -63,18 +68,26 @@ def _number(value: float | None) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.2f}"
 
 
+def _cell(result: Result, subject: str) -> str:
+    runs = result.runs.get(subject, [])
+    if failures := runs.count(None):
+        return FAILED if failures == len(runs) else f"{FAILED} {failures}/{len(runs)}"
+    return _number(result.values.get(subject))
+
+
 def table(results: list[Result]) -> str:
     def line(title: str, unit: str, cells: list[str], ratio: str, remark: str) -> str:
         return f"{title:37} {unit:5} {''.join(f'{cell:>12}' for cell in cells)} {ratio:>6}  {remark}".rstrip()
 
-    lines = [line("", "unit", list(SUBJECTS.values()), "ratio", "target")]
+    subjects = [subject for subject in SUBJECTS if subject != "other" or any(subject in result.runs for result in results)]
+    lines = [line("", "unit", [SUBJECTS[subject] for subject in subjects], "ratio", "target")]
     for result in results:
         remark = result.target + (", MISSED" if result.missed else "")
-        cells = [_number(result.values.get(subject)) for subject in SUBJECTS]
+        cells = [_cell(result, subject) for subject in subjects]
         lines.append(line(result.row.title, result.row.unit, cells, _number(result.ratio), remark))
         for end, title in enumerate(("    lowest", "    highest") if result.ranges else ()):
             ends = {name: both[end] for name, both in result.ranges.items()}
-            lines.append(line(title, "", [_number(ends.get(subject)) for subject in SUBJECTS], _number(ends.get("ratio")), ""))
+            lines.append(line(title, "", [_number(ends.get(subject)) for subject in subjects], _number(ends.get("ratio")), ""))
     return "\n".join(lines)
 
 
@@ -88,8 +101,10 @@ def as_json(results: list[Result]) -> str:
 def from_json(text: str) -> Figures:
     """Raises ValueError unless as_json() could have written the text."""
     try:
-        figures = {key: {subject: [float(run) for run in row.get("runs", {}).get(subject) or [row[subject]]]
-                         for subject in SUBJECTS if subject in row} for key, row in json.loads(text).items()}
+        figures = {key: {subject: [None if run is None and subject == "other" else float(run)
+                                   for run in row.get("runs", {}).get(subject) or [row[subject]]]
+                         for subject in SUBJECTS if subject in row or row.get("runs", {}).get(subject)}
+                   for key, row in json.loads(text).items()}
     except (AttributeError, TypeError) as error:
         raise ValueError("not a result of this benchmark") from error
     if unknown := figures.keys() - ROWS.keys():

@@ -7,12 +7,16 @@ Each is a Mirror, which provides the disks, their faults and each node's slice o
 import abc
 import pathlib
 import shutil
+import signal
+import time
 
 from umlcluster.cluster import on_each
 from umlcluster.daemon import daemons_start
 from umlcluster.guest import MODULE_ROOT, SHARE
 from umlcluster.lab import wait_until
 from umlcluster.mirror import Mirror
+from umlcluster.node import Node
+from umlcluster.sandbox import SetupError
 
 REGION_KIB = 512  # mirrorlogd's default
 UNUSED_MIB = 16  # for the metadata of either mirror
@@ -122,25 +126,43 @@ class DenseManaged(Managed):
     daemon_options = ("--resync-zeroes=write",)
 
 
-class External(BareDisk):
-    """A table with a disk log, in its first resync. The first node leads."""
+class OtherDaemon:
+    """Another log daemon on one node. Its libraries are the host's."""
 
-    def start(self, _mdadm: pathlib.Path) -> None:
-        self.daemons = daemons_start(self.cluster, log_option="-f", fencing="dlm", options=["--copy-on-access"])
+    START_SECONDS = 2  # it has no common way to say that it is ready
+
+    def __init__(self, node: Node, command: list[str]):
+        self._node = node
+        self._argv = [f"{SHARE}/{pathlib.Path(shutil.copy(command[0], node.share)).name}", *command[1:]]
+
+    def start(self) -> None:
+        self._command = self._node.start(*self._argv)
+        time.sleep(self.START_SECONDS)
+        if (status := self._command.status()) is not None:
+            raise SetupError(f"{self._command}: has ended ({status}): {self._command.stderr()[-400:]}")
+
+    def kill(self) -> None:
+        self._command.signal(signal.SIGKILL)
+        self._command.wait(60)
+
+
+class External(BareDisk):
+    """A table with a disk log. The first node leads."""
+
+    other: list[str] = []  # the command that takes the place of mirrorlogd; set it before start()
+
+    def start(self, _mdadm: pathlib.Path, *flags: str) -> None:
+        if self.other:
+            self.daemons = {node: OtherDaemon(node, self.other) for node in self.cluster.nodes}
+            on_each(OtherDaemon.start, self.daemons.values())
+        else:
+            self.daemons = daemons_start(self.cluster, log_option="-f", fencing="dlm")
         on_each(self.disks_create, self.cluster.nodes)
         for node in self.cluster.nodes:
-            node.run("dmsetup", "create", self.name, "--table", self._table())
+            node.run("dmsetup", "create", self.name, "--table", self._table(*flags))
 
     def _table(self, *flags: str) -> str:
         first, second, log = map(self.disk_device, ("leg0", "leg1", "spare"))
         words = ["bench", "clustered-disk", log, str(2 * REGION_KIB), *flags]
         sectors = self.region_count * 2 * REGION_KIB
         return f"0 {sectors} mirror userspace {len(words)} {' '.join(words)} 2 {first} 0 {second} 0 1 handle_errors"
-
-    def skip_resync(self) -> None:
-        """The regions that are left hold only zeroes."""
-        on_each(lambda node: node.run("dmsetup", "suspend", self.name), self.cluster.nodes)
-        self.cluster.nodes[0].run("dd", "if=/dev/zero", f"of={self.disk_device('spare')}", "bs=4k", "count=1", "oflag=direct")
-        for node in self.cluster.nodes:
-            node.run("dmsetup", "load", self.name, "--table", self._table("nosync"))
-            node.run("dmsetup", "resume", self.name)

@@ -220,43 +220,6 @@ group_memory() {
 	figure memory mirrorlogd awk '/^VmHWM/ { print $2 / 1024 }' "/proc/$(cat /run/mirrorlogd.pid)/status"
 }
 
-# load_external [nosync]
-load_external() {
-	disk external-a 256
-	disk external-b 256
-	disk external-log 1
-	log=$(dmsetup info -c --noheadings -o major,minor external-log)
-	dmsetup create external --table "0 $((256 * 2097152)) mirror userspace $((4 + $#)) bench clustered-disk $log 4096 $* \
-		2 /dev/mapper/external-a 0 /dev/mapper/external-b 0 1 handle_errors"
-	ln -s mapper/external /dev/mirrorlogd-1
-}
-
-make_external() {
-	load_external nosync
-	await sh -c 'dmsetup status external | grep " \([0-9]*\)/\1 "'
-}
-
-group_external() {
-	make_disk 1 clean 256
-	make_md 1 clean 256
-	make_external
-	row external_read_1 read 4 1 $SPAN_MIB 20 200
-	row external_small_write_32 write 4 32 256 700 200
-	row external_small_write_1 write 4 1 256 20 200
-	row external_large_write_32 write 4 32 $SPAN_MIB 2000 300
-	row external_sequential_write seqwrite 256 4 $SPAN_MIB 50 300
-}
-
-group_first_resync() {
-	use_slow_disks
-	daemon_stop
-	daemon_start --copy-on-access
-	load_external
-	figure first_resync_longest mirrorlogd load longest /dev/mirrorlogd-1 write 4 32 $SPAN_MIB 0 1000
-	figure first_resync_write mirrorlogd load /dev/mirrorlogd-1 write 4 1 $SPAN_MIB 0 2000
-	figure first_resync_read mirrorlogd load /dev/mirrorlogd-1 read 4 1 $SPAN_MIB 0 2000
-}
-
 half_load() {
 	load "/dev/$subject-1" write 4 16 256 2000 3000
 }

@@ -43,6 +43,7 @@ static const struct mode MODES[] = {
     {.name = "mixed", .writes = true, .read_percent = 70},
     {.name = "log", .writes = true, .sequential = true, .syncs = true},
     {.name = "sparse", .writes = true, .pause_us = 500000},
+    {.name = "light", .writes = true, .pause_us = 50000},
 };
 
 struct load {
