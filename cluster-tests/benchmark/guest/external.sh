@@ -76,7 +76,7 @@ group_external() {
 group_integrated_flush() {
 	SUBJECTS=$MIRRORS
 	make_external "integrated_flush clustered-disk"
-	row integrated_write_32 write 4 32 256 300 200
+	row integrated_write_32 write 4 32 256 700 200
 	row integrated_write_1 write 4 1 256 20 200
 }
 
