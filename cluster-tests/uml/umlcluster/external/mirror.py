@@ -12,11 +12,13 @@ from .expect import expect, expect_equal
 from .table import REGION_SECTORS, Device, Table
 from .volume import SECTOR_BYTES
 
-# With this delay on a leg, the resync of SLOW_REGIONS lasts for about a minute unless the test restores the leg.
+# With this delay on a leg, the kernel's resync of SLOW_REGIONS lasts for about a minute unless the test restores the leg.
 SLOW_LEG_MS = 200
 SLOW_REGIONS = 256
-# The daemon copies many regions with one request, so its resync lasts only in a larger mirror.
-PADDING_SECTORS = 2 << 20
+# Once a write has waited, the daemon copies 8 MiB at a time. So a resync under load lasts only in a larger mirror.
+LONG_PADDING_MIB = 1024
+SHORT_PADDING_MIB = 128
+THROTTLE = "--copy-on-access=off"
 # How a table treats errors. The kernel of all but the first acknowledges a write that has missed a leg.
 KINDS = {
     "handle_errors": {},
@@ -105,18 +107,23 @@ class ExternalMirror(Device):
         self.start_synced().start_load()
         return self
 
+    def pad(self, mib: int) -> "ExternalMirror":
+        """Before create(). Appends regions that store nothing, and that neither the load nor the checks cover."""
+        self._padding_sectors = (mib << 20) // SECTOR_BYTES
+        self.change(sectors=self.table.sectors + self._padding_sectors)
+        for leg in self.legs:
+            leg.pad(self.nodes, self._padding_sectors, self.legs[0])
+        return self
+
     def slow_down(self):
-        """Before create(). The resync then lasts until speed_up()."""
-        if "--copy-on-access" in self.testbed.options:
-            self._padding_sectors = PADDING_SECTORS
-            self.change(sectors=self.table.sectors + PADDING_SECTORS)
-            for leg in self.legs:
-                leg.pad(self.nodes, PADDING_SECTORS, self.legs[0])
+        """Before create(). The kernel's resync then lasts until speed_up(). The daemon's also needs pad()."""
         self.table.legs[1].delay_writes(self.nodes, SLOW_LEG_MS)
         return self
 
-    def start_resyncing(self):
+    def start_resyncing(self, padding_mib=LONG_PADDING_MIB):
         """With load on all nodes during a slow resync."""
+        if padding_mib and THROTTLE not in self.testbed.options:
+            self.pad(padding_mib)
         self.slow_down().create().start_load()
         self.expect_resyncing()
         return self

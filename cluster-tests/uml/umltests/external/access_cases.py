@@ -7,7 +7,7 @@ from umlcluster.external.expect import expect, expect_equal
 from umlcluster.external.mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
 from umlcluster.lab import wait_until
 
-from .suites import FAULTS, ON_ACCESS, SYNC
+from .suites import FAULTS, SYNC, THROTTLED
 
 REWRITE = """
 for block in {blocks}; do
@@ -53,15 +53,15 @@ def table_without_state_writes_all_legs(testbed):
     mirror.finish()
 
 
-@FAULTS.case()
+@THROTTLED.case()
 def status_names_the_option(testbed):
     mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
-    testbed.status_wait(testbed.node, "--copy-on-access")
+    testbed.status_wait(testbed.node, "without --copy-on-access=off")
     mirror.speed_up()
     mirror.finish()
 
 
-@ON_ACCESS.case()
+@FAULTS.case()
 def new_leg_fails_under_a_waiting_write(testbed):
     """The suspend for the repair must end, and the write must be kept."""
     mirror, node = ExternalMirror(testbed), testbed.node

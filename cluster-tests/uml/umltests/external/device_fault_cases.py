@@ -115,8 +115,8 @@ def flush_fails_on_first_leg(testbed: Testbed) -> None:
     mirror = ExternalMirror(testbed).start_synced()
     node = testbed.node
     testbed.allow(LEG_FAILED)
-    mirror.content.write(24)
-    mirror.clean_wait()  # so that the daemon has nothing to flush
+    mirror.clean_wait()
+    mirror.content.write(24)  # its mark lingers, so the daemon has nothing to flush
     mirror.legs[0].fail_writes([node])
     flush = node.start("sync", mirror.path)
     wait_until("the leg shows as D", lambda: "_0_status=D" in mirror.dmsetup("measure")[0])

@@ -63,8 +63,8 @@ def flush_fails_on_second_leg(testbed, kind):
     """The kernel acknowledges the flush, and then writes the first leg alone. No status query may erase the error."""
     mirror, node = ExternalMirror.of_kind(testbed, kind).start_synced(), testbed.nodes[-1]
     testbed.allow(LEG_FAILED)
-    mirror.content.write(24, node)
-    mirror.clean_wait()  # so that the daemon has nothing to flush
+    mirror.clean_wait()
+    mirror.content.write(24, node)  # its mark lingers, so the daemon has nothing to flush
     mirror.legs[1].fail_writes([node])
     node.run("sync", mirror.path)
     mirror.legs[1].restore([node])

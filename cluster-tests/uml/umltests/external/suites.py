@@ -6,6 +6,7 @@ import time
 import traceback
 
 from umlcluster.checks import CheckError
+from umlcluster.external.mirror import THROTTLE
 from umlcluster.external.testbed import Testbed
 from umlcluster.lab import test
 from umlcluster.machines import STATE_DIR
@@ -81,10 +82,10 @@ DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons re
 QUORUM = Suite("external_quorum", "External tables on three nodes with --fencing=none: quorum, confirm-dead, reloads.",
                node_count=3)  # fmt: skip
 ASSUME = Suite("external_assume", "External tables on three nodes with --fencing=assume.", node_count=3, fencing="assume")
-ON_ACCESS = Suite("external_on_access", "The cases of one node, with --copy-on-access.", repeats=(SYNC, RELOAD, LVM),
-                  options=["--copy-on-access"])  # fmt: skip
-ON_ACCESS_CLUSTER = Suite("external_on_access_cluster", "The cases of three nodes with DLM, with --copy-on-access.",
-                          repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm", options=["--copy-on-access"])  # fmt: skip
+THROTTLED = Suite("external_throttled", "The cases of one node, with --copy-on-access=off.", repeats=(SYNC, RELOAD, LVM),
+                  options=[THROTTLE])  # fmt: skip
+THROTTLED_CLUSTER = Suite("external_throttled_cluster", "The cases of three nodes with DLM, with --copy-on-access=off.",
+                          repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm", options=[THROTTLE])  # fmt: skip
 UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of which run release 0.3, 0.4 or 0.7.", node_count=3)
 LEGS = Suite("external_legs", "External tables on one node: failed copies, missed writes, and wrong legs or log devices.")
 LEGS_CLUSTER = Suite("external_legs_cluster", "The same on two nodes, which may also disagree.", node_count=2)

@@ -2,7 +2,7 @@
 """The initial resync, the flags that control it, and what dmsetup reports."""
 
 from umlcluster.external.expect import expect, expect_equal, expect_failure
-from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.external.mirror import SHORT_PADDING_MIB, SLOW_REGIONS, ExternalMirror
 from umlcluster.external.table import REGION_SECTORS
 from umlcluster.lab import wait_until
 
@@ -88,7 +88,7 @@ def block_on_error_is_accepted(testbed, log):
 
 
 def resync_under_load_with(testbed, log, legs):
-    mirror = ExternalMirror(testbed, log, legs, SLOW_REGIONS).start_resyncing()
+    mirror = ExternalMirror(testbed, log, legs, SLOW_REGIONS).start_resyncing(SHORT_PADDING_MIB)
     mirror.speed_up()
     mirror.sync_wait()
     mirror.content.progress_wait()

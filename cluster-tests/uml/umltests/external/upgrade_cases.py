@@ -48,7 +48,7 @@ def upgrade_during_resync(testbed, variant):
     """The leader is upgraded first or last, while its kernel copies."""
     kind, place = variant.split()
     start_release(testbed, testbed.nodes)
-    mirror = ExternalMirror.of_kind(testbed, kind, regions=SLOW_REGIONS).start_resyncing()
+    mirror = ExternalMirror.of_kind(testbed, kind, regions=SLOW_REGIONS).start_resyncing(padding_mib=0)
     leader_wait(testbed, testbed.node)
     first, *others = testbed.nodes if place == "first" else reversed(testbed.nodes)
     mirror.expect_resyncing()
