@@ -6,10 +6,12 @@ A region has four blocks. The writers of nodes 1 to 3 own one each; the last one
 
 import itertools
 import os
+import shutil
 
-from .. import writer
+from .. import mixer, writer
 from ..checks import CheckError, few
 from ..load import WriterLoad
+from ..node import Command, Node
 from .table import REGION_BYTES
 from .volume import SECTOR_BYTES
 
@@ -18,6 +20,8 @@ REGION_BLOCKS = REGION_BYTES // BLOCK_BYTES
 THINK_MS = 100
 # For record files and data files. They stay clear of the runs of a managed mirror's writers, which count from 1.
 _serial_numbers = itertools.count(1000)
+# The blocks that one process reads ("r") and writes ("w") in turn.
+Job = list[tuple[str, int]]
 
 
 def block_of(data, block):
@@ -68,14 +72,15 @@ class StripeLoad(WriterLoad):
 class Write:
     """A single write that may still be waiting."""
 
-    def __init__(self, node, device, block, data):
+    def __init__(self, node, device, first_sector, block, data):
         self.block = block
         self.data = data
         name = f"block-{next(_serial_numbers)}"
         with open(os.path.join(node.share, name), "wb") as file:
             file.write(data)
-        self.command = node.start("dd", f"if=/run/share/{name}", f"of={device.path}", f"bs={BLOCK_BYTES}", f"seek={block}",
-                                  "oflag=direct", "conv=notrunc,nocreat", "status=none")  # fmt: skip
+        self.command = node.start("dd", f"if=/run/share/{name}", f"of={device.path}", f"bs={BLOCK_BYTES}",
+                                  f"seek={first_sector * SECTOR_BYTES + block * BLOCK_BYTES}", "oflag=direct,seek_bytes",
+                                  "conv=notrunc,nocreat", "status=none")  # fmt: skip
 
     def reached(self, leg):
         return leg.read(BLOCK_BYTES, self.block * BLOCK_BYTES) == self.data
@@ -88,6 +93,7 @@ class Content:
         self._testbed = testbed
         self._device = device
         self._image = bytearray(initial)
+        self.first_sector = 0  # of the device; start_load() needs 0
         self._load = None
         self._writing = []
         self._interrupted = set()  # numbers of the nodes that died while they were writing
@@ -99,7 +105,7 @@ class Content:
 
     def start_write(self, region, node=None, block=REGION_BLOCKS - 1):
         data = self._testbed.chance.randbytes(BLOCK_BYTES)
-        return Write(node or self._device.nodes[0], self._device, region * REGION_BLOCKS + block, data)
+        return Write(node or self._device.nodes[0], self._device, self.first_sector, region * REGION_BLOCKS + block, data)
 
     def complete(self, *writes):
         """Waits for the writes, which must succeed."""
@@ -113,6 +119,26 @@ class Content:
 
     def write(self, region, node=None, block=REGION_BLOCKS - 1):
         self.complete(self.start_write(region, node, block))
+
+    # --- lists of reads and writes ------------------------------------------------------------------------------
+
+    def _start_jobs(self, node: Node, jobs: list[Job]) -> Command:
+        shutil.copy(mixer.__file__, node.share)
+        with open(os.path.join(node.share, "expected"), "wb") as file:
+            file.write(self._image)
+        words = [",".join(f"{kind}{block}" for kind, block in job) for job in jobs]
+        first_block = self.first_sector * SECTOR_BYTES // BLOCK_BYTES
+        return node.start("/run/share/mixer.py", self._device.path, str(first_block), "/run/share/expected", *words)
+
+    def run_jobs(self, jobs: dict[Node, list[Job]]) -> None:
+        """All at once. No job may use a block that another one writes. Every read must return the right data."""
+        before = bytes(self._image)
+        for node, command in [(node, self._start_jobs(node, own)) for node, own in jobs.items()]:
+            command.check(120)
+            with open(os.path.join(node.share, "expected"), "rb") as file:
+                after = file.read()
+            for block in differing_blocks(after, before):
+                self._apply(block, block_of(after, block))
 
     # --- continuous load ----------------------------------------------------------------------------------------
 
@@ -166,14 +192,15 @@ class Content:
         """Reads these blocks of the device on every node."""
         for node in self._device.nodes:
             node.run("dd", f"if={self._device.path}", "of=/run/share/image", f"bs={(end - first) * BLOCK_BYTES}", "count=1",
-                     f"skip={first * BLOCK_BYTES}", "iflag=direct,skip_bytes", "status=none")  # fmt: skip
+                     f"skip={self.first_sector * SECTOR_BYTES + first * BLOCK_BYTES}", "iflag=direct,skip_bytes",
+                     "status=none")  # fmt: skip
             with open(os.path.join(node.share, "image"), "rb") as file:
                 data = self._image[: first * BLOCK_BYTES] + file.read()
             self.check(f"{self._device.name} on {node.name}", data.ljust(end * BLOCK_BYTES, b"?"))
 
     def check_device(self, length, padded=False):
         """Reads the device on every node."""
-        limit = [f"count={length >> 20}"] if padded else []
+        limit = [f"skip={self.first_sector * SECTOR_BYTES >> 20}", f"count={length >> 20}"] if padded else []
         for node in self._device.nodes:
             node.run("dd", f"if={self._device.path}", "of=/run/share/image", "bs=1M", "iflag=direct", "status=none", *limit)
             with open(os.path.join(node.share, "image"), "rb") as file:

@@ -107,17 +107,20 @@ class ExternalMirror(Device):
         self.start_synced().start_load()
         return self
 
-    def pad(self, mib: int) -> "ExternalMirror":
-        """Before create(). Appends regions that store nothing, and that neither the load nor the checks cover."""
+    def pad(self, mib: int, in_front: bool = False) -> "ExternalMirror":
+        """Before create(). Adds regions that store nothing, and that neither the writes nor the checks cover.
+
+        A resync begins with the lowest regions, so padding in front keeps it away from the data."""
         self._padding_sectors = (mib << 20) // SECTOR_BYTES
         self.change(sectors=self.table.sectors + self._padding_sectors)
         for leg in self.legs:
-            leg.pad(self.nodes, self._padding_sectors, self.legs[0])
+            leg.pad(self.nodes, self._padding_sectors, self.legs[0], in_front)
+        self.content.first_sector = self._padding_sectors if in_front else 0
         return self
 
-    def slow_down(self):
+    def slow_down(self, milliseconds=SLOW_LEG_MS):
         """Before create(). The kernel's resync then lasts until speed_up(). The daemon's also needs pad()."""
-        self.table.legs[1].delay_writes(self.nodes, SLOW_LEG_MS)
+        self.table.legs[1].delay_writes(self.nodes, milliseconds)
         return self
 
     def start_resyncing(self, padding_mib=LONG_PADDING_MIB):

@@ -108,18 +108,20 @@ class Testbed:
         for node in nodes:
             self.daemons[node].ready_wait()
 
-    def reboot(self, node):
-        """Brings a dead node back, with the volumes of this case."""
-        node.boot()
-        node.boot_wait()
-        self.cluster.heal(node)
+    def reboot(self, *nodes):
+        """Brings dead nodes back, with the volumes of this case."""
+        for node in nodes:
+            node.boot()
+        for node in nodes:
+            node.boot_wait()
+            self.cluster.heal(node)
         if self.cluster.corosync:
-            self.cluster.corosync_start(node)
+            self.cluster.corosync_start(*nodes)
             self.cluster.quorum_wait(self.alive)
         if self.switch:
-            dlm_start(self.cluster, [node])
-        self.map_volumes(node)
-        self.start_daemons(node)
+            dlm_start(self.cluster, nodes)
+        on_each(self.map_volumes, nodes)
+        self.start_daemons(*nodes)
 
     # --- the end of a case ----------------------------------------------------------------------------------------
 

@@ -24,6 +24,7 @@ class Volume:
         self._path = cluster.disk_path(DISK)
         self._disk = cluster.disk_number(DISK)
         self._padding_sectors = 0
+        self._is_padded_in_front = False
         self._zeroes = ""
         self._offset = index * VOLUME_BYTES
         assert self._offset + size_bytes <= cluster.disk_bytes(DISK), "too many volumes in one case"
@@ -48,16 +49,18 @@ class Volume:
 
     def _table(self, target, separator="\n"):
         sectors = self.size_bytes // SECTOR_BYTES
-        table = f"0 {sectors} " + target.format(backing=f"{self._disk} {self._offset // SECTOR_BYTES}")
-        if self._padding_sectors:
-            padding = target.format(backing=self._zeroes) if target.startswith("delay") else "zero"
-            table += f"{separator}{sectors} {self._padding_sectors} {padding}"
-        return table
+        data = f"{sectors} " + target.format(backing=f"{self._disk} {self._offset // SECTOR_BYTES}")
+        if not self._padding_sectors:
+            return f"0 {data}"
+        padding = f"{self._padding_sectors} " + ("zero" if target.startswith("linear") else target.format(backing=self._zeroes))
+        if self._is_padded_in_front:
+            return f"0 {padding}{separator}{self._padding_sectors} {data}"
+        return f"0 {data}{separator}{sectors} {padding}"
 
-    def pad(self, nodes, sectors, first):
-        """Appends sectors that store nothing. A delay of these is backed by the padding of the volume `first`."""
-        self._padding_sectors = sectors
-        self._zeroes = f"{first.number} {first.size_bytes // SECTOR_BYTES}"
+    def pad(self, nodes, sectors, first, in_front):
+        """Adds sectors that store nothing. A delay of these is backed by the padding of the volume `first`."""
+        self._padding_sectors, self._is_padded_in_front = sectors, in_front
+        self._zeroes = f"{first.number} {0 if in_front else first.size_bytes // SECTOR_BYTES}"
         self.restore(nodes)
 
     def concise(self):

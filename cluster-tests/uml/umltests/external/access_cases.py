@@ -3,8 +3,9 @@
 
 from umlcluster.daemon import RUN_DIR
 from umlcluster.external.content import REGION_BLOCKS
+from umlcluster.external.diagnosis import reason_wait
 from umlcluster.external.expect import expect, expect_equal
-from umlcluster.external.mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.external.mirror import SHORT_PADDING_MIB, SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
 from umlcluster.lab import wait_until
 
 from .suites import FAULTS, SYNC, THROTTLED
@@ -61,17 +62,24 @@ def status_names_the_option(testbed):
     mirror.finish()
 
 
-@FAULTS.case()
-def new_leg_fails_under_a_waiting_write(testbed):
-    """The suspend for the repair must end, and the write must be kept."""
-    mirror, node = ExternalMirror(testbed), testbed.node
-    testbed.allow("I/O error")
-    mirror.legs[1].fail([node])
-    write = mirror.create().content.start_write(20)
-    wait_until("the write waits for its copy", lambda: testbed.log_status(node)["waiting_requests"] > 0)
-    mirror.suspend()
+@FAULTS.case("before", "during")
+def new_leg_fails_under_a_waiting_write(testbed, moment):
+    """The leg fails before or during the wait for the copy. The write continues on the first leg, and the repair keeps it."""
+    mirror, node = ExternalMirror(testbed, regions=SLOW_REGIONS), testbed.node
+    testbed.allow("I/O error|Write error during recovery")
+    if moment == "before":
+        mirror.legs[1].fail([node])
+        write = mirror.create().content.start_write(200)
+    else:
+        mirror.pad(SHORT_PADDING_MIB, in_front=True).slow_down().create().content.write(1)
+        mirror.legs[1].suspend([node])
+        write = mirror.content.start_write(200)
+        wait_until("the write waits for its copy", lambda: testbed.log_status(node)["waiting_requests"] > 0)
+        mirror.legs[1].fail([node])
     mirror.content.complete(write)
     expect(write.reached(mirror.legs[0]), "the first leg has the write")
+    reason_wait(mirror, node, "leg-failed", mirror.legs[1].name)
+    mirror.suspend()
     mirror.speed_up()
     mirror.reload()
     mirror.finish()

@@ -20,6 +20,7 @@ class Suite:
         self._name = name
         self._arguments = arguments
         self._cases = []
+        self._repeated_cases = []
 
         def run(lab):
             self._run(lab)
@@ -27,20 +28,24 @@ class Suite:
         run.__name__, run.__doc__ = name, description
         test(run)
 
-    def case(self, *variants):
-        """Adds function(testbed) as a case, or function(testbed, variant) for each variant."""
+    def case(self, *variants, is_repeated=True):
+        """Adds function(testbed) as a case, or function(testbed, variant) for each variant.
+
+        is_repeated: also by the suites that repeat this one with other options."""
 
         def add(function):
             for arguments in [(variant,) for variant in variants] or [()]:
                 name = ":".join([function.__name__, *(str(argument).replace(" ", ",") for argument in arguments)])
                 self._cases.append((name, function, arguments))
+                if is_repeated:
+                    self._repeated_cases.append(self._cases[-1])
             return function
 
         return add
 
     def _run(self, lab):
         """A case that fails may leave anything behind, so the next one gets a new testbed."""
-        known = [case for suite in (self, *self._repeats) for case in suite._cases]
+        known = self._cases + [case for suite in self._repeats for case in suite._repeated_cases]
         cases = [case for case in known if not lab.options.case or {case[0], case[1].__name__} & set(lab.options.case)]
         if not cases:
             raise CheckError("it has no such case")
@@ -82,6 +87,8 @@ DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons re
 QUORUM = Suite("external_quorum", "External tables on three nodes with --fencing=none: quorum, confirm-dead, reloads.",
                node_count=3)  # fmt: skip
 ASSUME = Suite("external_assume", "External tables on three nodes with --fencing=assume.", node_count=3, fencing="assume")
+USABLE = Suite("external_usable", "External tables on one node: reads and writes during a resync.")
+USABLE_CLUSTER = Suite("external_usable_cluster", "The same on three nodes, which may also be absent or crash.", node_count=3)
 THROTTLED = Suite("external_throttled", "The cases of one node, with --copy-on-access=off.", repeats=(SYNC, RELOAD, LVM),
                   options=[THROTTLE])  # fmt: skip
 THROTTLED_CLUSTER = Suite("external_throttled_cluster", "The cases of three nodes with DLM, with --copy-on-access=off.",
