@@ -5,9 +5,10 @@ from umlcluster.daemon import RUN_DIR
 from umlcluster.external.content import REGION_BLOCKS
 from umlcluster.external.diagnosis import reason_wait
 from umlcluster.external.expect import expect, expect_equal
-from umlcluster.external.mirror import SHORT_PADDING_MIB, SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.external.mirror import LONG_PADDING_MIB, SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
 from umlcluster.lab import wait_until
 
+from .device_fault_cases import LEG_FAILED
 from .suites import FAULTS, SYNC, THROTTLED
 
 REWRITE = """
@@ -62,24 +63,38 @@ def status_names_the_option(testbed):
     mirror.finish()
 
 
-@FAULTS.case("before", "during")
-def new_leg_fails_under_a_waiting_write(testbed, moment):
-    """The leg fails before or during the wait for the copy. The write continues on the first leg, and the repair keeps it."""
+@FAULTS.case()
+def new_leg_fails_in_a_copy_by_the_kernel(testbed):
+    """That kernel knows the error, and holds the write. The suspend for the repair must end, and the write must be kept."""
+    mirror, node = ExternalMirror(testbed), testbed.node
+    testbed.allow(LEG_FAILED)
+    mirror.legs[1].fail([node])
+    reason_wait(mirror.create(), node, "leg-failed", "a copy to leg 1")
+    write = mirror.content.start_write(20)
+    reason_wait(mirror, node, "leg-failed", "Writes wait until the table is replaced")
+    mirror.suspend()
+    expect(write.reached(mirror.legs[0]), "the first leg has the write")
+    mirror.speed_up()
+    mirror.reload()
+    mirror.content.complete(write)
+    mirror.finish()
+
+
+@FAULTS.case()
+def new_leg_fails_under_a_waiting_write(testbed):
+    """The daemon's copy fails. The write continues on the first leg, and the repair keeps it."""
     mirror, node = ExternalMirror(testbed, regions=SLOW_REGIONS), testbed.node
-    testbed.allow("I/O error|Write error during recovery")
-    if moment == "before":
-        mirror.legs[1].fail([node])
-        write = mirror.create().content.start_write(200)
-    else:
-        mirror.pad(SHORT_PADDING_MIB, in_front=True).slow_down().create().content.write(1)
-        mirror.legs[1].suspend([node])
-        write = mirror.content.start_write(200)
-        wait_until("the write waits for its copy", lambda: testbed.log_status(node)["waiting_requests"] > 0)
-        mirror.legs[1].fail([node])
+    testbed.allow(LEG_FAILED)
+    mirror.pad(LONG_PADDING_MIB, in_front=True).slow_down().create().content.write(1)
+    mirror.legs[1].suspend([node])
+    write = mirror.content.start_write(20)
+    wait_until("the write waits for its copy", lambda: testbed.log_status(node)["waiting_requests"] > 0)
+    mirror.legs[1].fail([node])
     mirror.content.complete(write)
     expect(write.reached(mirror.legs[0]), "the first leg has the write")
-    reason_wait(mirror, node, "leg-failed", mirror.legs[1].name)
+    reason_wait(mirror, node, "leg-failed", "a copy to leg 1")
     mirror.suspend()
     mirror.speed_up()
     mirror.reload()
+    mirror.content.write(21)  # so that the daemon copies the padding, which is faster
     mirror.finish()
