@@ -3,7 +3,7 @@
 
 from umlcluster.cluster import DISK_NAMES, on_each
 from umlcluster.external.expect import expect_equal
-from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.mirror import SHORT_PADDING_MIB, ExternalMirror
 from umlcluster.external.testbed import Testbed
 from umlcluster.lab import test
 from umlcluster.mirror import SECTOR_BYTES
@@ -82,7 +82,7 @@ def external_table(lab):
     testbed.switch = cluster.switch
     first, second = cluster.nodes
     mirror = ExternalMirror(testbed, regions=256)
-    mirror.start_resyncing()
+    mirror.start_resyncing(SHORT_PADDING_MIB)
 
     testbed.allow(PATH_FAILED)
     first.paths_fail(["spare"], [0])
