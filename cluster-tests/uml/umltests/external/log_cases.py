@@ -5,9 +5,10 @@ from umlcluster.external import log_device
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
 from umlcluster.external.mirror import ExternalMirror
 from umlcluster.external.testbed import Testbed
+from umlcluster.lab import wait_until
 from umlcluster.trace import expect_trace, quiet_wait
 
-from .suites import ALONE, SYNC
+from .suites import ALONE, SYNC, THROTTLED, THROTTLED_CLUSTER
 
 REGIONS = 128
 WRITTEN = (5, 77)
@@ -52,6 +53,20 @@ def write_waits_for_log_device(testbed, log):
     expect(not any(map(write.reached, mirror.legs)), "no leg is written before the mark")
     mirror.log.restore(testbed.nodes)
     mirror.content.complete(write)
+    mirror.finish()
+
+
+@THROTTLED.case()
+@THROTTLED_CLUSTER.case()
+def mark_expires(testbed: Testbed) -> None:
+    """After the --linger time of these suites, which is far below the default."""
+    mirror = ExternalMirror(testbed).start_synced()
+    mirror.clean_wait()
+    writes = mirror.start_torn_writes(testbed.nodes[-1], 5)
+    expect_equal("dirty regions during the write", mirror.dirty_regions(), {5})
+    mirror.speed_up()
+    mirror.content.complete(*writes)
+    wait_until("the mark expires", lambda: not mirror.dirty_regions(), 45)
     mirror.finish()
 
 

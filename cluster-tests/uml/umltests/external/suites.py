@@ -89,10 +89,12 @@ QUORUM = Suite("external_quorum", "External tables on three nodes with --fencing
 ASSUME = Suite("external_assume", "External tables on three nodes with --fencing=assume.", node_count=3, fencing="assume")
 USABLE = Suite("external_usable", "External tables on one node: reads and writes during a resync.")
 USABLE_CLUSTER = Suite("external_usable_cluster", "The same on three nodes, which may also be absent or crash.", node_count=3)
-THROTTLED = Suite("external_throttled", "The cases of one node, with --copy-on-access=off.", repeats=(SYNC, RELOAD, LVM),
-                  options=[THROTTLE])  # fmt: skip
-THROTTLED_CLUSTER = Suite("external_throttled_cluster", "The cases of three nodes with DLM, with --copy-on-access=off.",
-                          repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm", options=[THROTTLE])  # fmt: skip
+# Few cases last for the default linger time, so marks expire mainly in these two.
+THROTTLED = Suite("external_throttled", "The cases of one node, with --copy-on-access=off and --linger=1.",
+                  repeats=(SYNC, RELOAD, LVM), options=[THROTTLE, "--linger=1"])  # fmt: skip
+THROTTLED_CLUSTER = Suite("external_throttled_cluster", "The same for the cases of three nodes with DLM.",
+                          repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm",
+                          options=[THROTTLE, "--linger=1"])  # fmt: skip
 UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of which run release 0.3, 0.4 or 0.7.", node_count=3)
 LEGS = Suite("external_legs", "External tables on one node: failed copies, missed writes, and wrong legs or log devices.")
 LEGS_CLUSTER = Suite("external_legs_cluster", "The same on two nodes, which may also disagree.", node_count=2)
