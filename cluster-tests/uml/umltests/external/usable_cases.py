@@ -63,13 +63,12 @@ def writes_overtake_the_resync(testbed: Testbed, log: str) -> None:
     end(mirror)
 
 
-@USABLE.case("scattered", "sequential")
-@USABLE_CLUSTER.case("scattered")
-def reads_cause_no_copy(testbed: Testbed, order: str) -> None:
+@USABLE.case()
+@USABLE_CLUSTER.case()
+def reads_cause_no_copy(testbed: Testbed) -> None:
+    """Each is for another region, because a second read in a row would wait for the copy (rule 24)."""
     mirror = start_used(testbed)
-    blocks = list(range(REGION_BLOCKS, 17 * REGION_BLOCKS))
-    if order == "scattered":
-        blocks = [region * REGION_BLOCKS for region in testbed.chance.sample(range(1, SLOW_REGIONS), 100)]
+    blocks = [region * REGION_BLOCKS for region in testbed.chance.sample(range(1, SLOW_REGIONS), 100)]
     mirror.content.run_jobs({node: [[("r", block) for block in blocks]] for node in testbed.nodes})
     expect_copies(mirror, set())
     end(mirror)
@@ -135,13 +134,13 @@ def node_is_absent_during_resync(testbed: Testbed) -> None:
     mirror, (leader, node, absent) = start_used(testbed), testbed.nodes
     testbed.allow(REQUEST_REPEATED)
     testbed.daemons[absent].kill()
-    reason_wait(mirror, node, "fencing", f"node {absent.number} is absent", f"confirm-dead {absent.number}")
+    reason_wait(mirror, node, "fencing", f"node {absent.number} is absent", "holds up the other I/O")
     for region in WRITTEN_FIRST, UNCOPIED:
         start_read(mirror, region, node).check(90)
     mirror.content.write(WRITTEN_FIRST, node)
     write = mirror.content.start_write(UNCOPIED, node)
     wait_until("the write is reported", lambda: entry_of(mirror, node)["state"] == "failed", poll_seconds=0.2)
-    expect_equal("reason", entry_of(mirror, node)["reason"], "fencing")
+    reason_wait(mirror, node, "fencing", "so does the I/O behind them", f"confirm-dead {absent.number}")
     read = start_read(mirror, WRITTEN_FIRST, node)
     expect_blocked(write.command, read)
     start_read(mirror, UNCOPIED, leader).check(90)
