@@ -33,6 +33,10 @@ class Daemon:
         """For its next start."""
         self._options.append(option)
 
+    def remove_option(self, option):
+        """For its next start."""
+        self._options.remove(option)
+
     def start(self):
         argv = [f"{self.directory}/{self.program}", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
         # What a sanitizer finds ends up in the log; leaks at the end of a killed process say nothing.

@@ -3,7 +3,7 @@
 
 from umlcluster.daemon import RUN_DIR
 from umlcluster.external.expect import expect, expect_equal
-from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.external.mirror import LONG_PADDING_MIB, SLOW_REGIONS, THROTTLE, ExternalMirror
 from umlcluster.guest import BUILD, SHARE
 from umlcluster.lab import wait_until
 from umlcluster.mixed import RELEASE_0_3, RELEASE_0_4, RELEASE_0_7
@@ -42,10 +42,19 @@ def log_left_dirty_by_release(testbed):
 
 @UPGRADE.case("0.3", "0.4", "0.7")
 def daemons_go_back_and_forth(testbed, release):
-    """Under load and during a resync, each daemon is replaced by the release, and then by this build again."""
+    """Under load and during a resync, each daemon is replaced by the release, and then by this build again.
+
+    Releases before 0.5 cannot take over a table that copies on access."""
     for node in testbed.nodes:
         build_release({"0.3": RELEASE_0_3, "0.4": RELEASE_0_4, "0.7": RELEASE_0_7}[release], node.share)
-    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
+    is_throttled = release != "0.7"
+    if is_throttled:
+        for node, daemon in testbed.daemons.items():
+            daemon.stop()
+            daemon.add_option(THROTTLE)
+            testbed.start_daemons(node)
+            daemon.remove_option(THROTTLE)
+    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing(0 if is_throttled else LONG_PADDING_MIB)
     for directory in SHARE, BUILD:
         for node in testbed.nodes:
             testbed.daemons[node].directory = directory
