@@ -125,7 +125,8 @@ TEST(a_rebuilt_leg_is_not_good_before_the_check)
 	labels_wait(cluster, 1);
 	copies_wait(cluster, false);
 	pass_ms(cluster, 500);
-	assert_int_equal(assert_says(cluster, 1, "leg 1 is rebuilt", "On each node").state, MIRROR_COPYING);
+	assert_int_equal(assert_says(cluster, 1, "leg 1 is rebuilt", "").state, MIRROR_COPYING);
+	assert_string_equal(status_on(cluster, 1).trouble.help, ""); /* advice would count as a warning */
 }
 
 TEST(a_resync_says_what_it_waits_for)

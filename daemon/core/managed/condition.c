@@ -229,10 +229,10 @@ static const struct {
     [CONDITION_UNREPORTED_SLOT] = {MIRROR_COPYING, REASON_COPYING,
 				   "it is not known yet whether node {node} has left regions to resync", ""},
     [CONDITION_REBUILT] = {MIRROR_COPYING, REASON_LEG_CHANGE,
-			   "leg {number} is rebuilt, and is about to become good", STATUS_EVERYWHERE},
+			   "leg {number} is rebuilt, and is about to become good", ""},
     [CONDITION_REPLACED] = {MIRROR_COPYING, REASON_LEG_CHANGE,
 			    "leg {number} is in sync and replaces leg {count}, which is about to be removed",
-			    STATUS_EVERYWHERE},
+			    ""},
     [CONDITION_REPLACED_BUT_NEEDED] =
 	{MIRROR_COPYING, REASON_LEG_CHANGE,
 	 "leg {count} is not removed, because it has a block that is flawed on all other legs",

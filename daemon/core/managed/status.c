@@ -80,6 +80,9 @@ static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, ui
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
+	const struct leg_change *proposal = &context->superblock.proposal;
+	/* The removal of a leg, as at the end of a move, is no fault of its disk. */
+	leg_set_t failing = leg_change_failing(proposal) & ~(proposal->removes ? leg_bit(proposal->leg) : 0);
 	bool is_closed = context_has_superblock(context) && context->superblock.legs[leg].state != LEG_OUT &&
 			 disk->handle == 0;
 
@@ -91,10 +94,8 @@ static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, ui
 		return LEG_FAULT_ERRORS;
 	if (is_closed && disk->fit.misfit == MISFIT_NONE)
 		return LEG_FAULT_MISSING;
-	return leg_set_has(leg_change_failing(&context->superblock.proposal), leg) &&
-		       context->superblock.legs[leg].state != LEG_OUT
-		   ? LEG_FAULT_FAILING
-		   : LEG_FAULT_NONE;
+	return leg_set_has(failing, leg) && context->superblock.legs[leg].state != LEG_OUT ? LEG_FAULT_FAILING
+											   : LEG_FAULT_NONE;
 }
 
 static void fill_io(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
@@ -224,6 +225,8 @@ static enum mirror_state state_of(const struct mirror *mirror, uint64_t now_ns,
 		return state_of_inactive(mirror, now_ns);
 	if (devices_error(mirror_devices(mirror)) != 0 || devices_damage(mirror_devices(mirror)) != NULL)
 		return MIRROR_FAILED;
+	if (diagnosis_awaits_device(mirror))
+		return MIRROR_JOINING;
 	if (superblock_failed(&context->superblock) != 0)
 		return MIRROR_DEGRADED;
 	for (unsigned number = 0; number < status->leg_count; number++)

@@ -78,10 +78,17 @@ static bool explain_damage(const struct mirror *mirror, struct status_mirror *st
 									    : ADVICE_DEFAULT));
 }
 
-/* The mirror is active before the table helper has ended, which includes the wait for udev. */
+bool diagnosis_awaits_device(const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+
+	return !context_devices_exist(context) ||
+	       (context->role == ROLE_WRITER && !top_is_expected(&mirror_devices(mirror)->top));
+}
+
 static bool explain_creation(const struct mirror *mirror, struct status_mirror *status)
 {
-	return !context_devices_exist(mirror_context(mirror)) &&
+	return diagnosis_awaits_device(mirror) &&
 	       explain(mirror, status, CONDITION(CONDITION_PHASE, .detail = "creating the devices"));
 }
 
@@ -113,9 +120,9 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_hanging_disk(mirror, now_ns, status) || explain_leg_change(mirror, status) ||
 	    explain_misfit(mirror, status) || explain_rejected_leg(mirror, status) ||
 	    explain_disk(mirror, status) || explain_errors(mirror, status) || explain_stall(mirror, status) ||
-	    (is_rebuilding && explain_unreadable(mirror, status)) || explain_out(mirror, status) ||
-	    explain_unreadable(mirror, status) || explain_stopped_node(mirror, status) ||
-	    explain_creation(mirror, status) || explain_small_disk(mirror, status))
+	    explain_creation(mirror, status) || (is_rebuilding && explain_unreadable(mirror, status)) ||
+	    explain_out(mirror, status) || explain_unreadable(mirror, status) ||
+	    explain_stopped_node(mirror, status) || explain_small_disk(mirror, status))
 		return;
 	(void)(explain_copying(mirror, status) || explain_building(mirror, status));
 	explain_replacement(mirror, status);

@@ -10,4 +10,7 @@
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);
 void diagnose_node(const struct host *host, struct core_status *status);
 
+/* A mirror is active, and a node is its writer, before the table helper has created the device and udev has seen it. */
+bool diagnosis_awaits_device(const struct mirror *mirror);
+
 #endif

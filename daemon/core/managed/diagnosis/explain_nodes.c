@@ -84,6 +84,17 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 		       liveness_explain(context, CONDITION(CONDITION_UNREACHABLE_NODE, .node = node)));
 }
 
+/* A healthy node may need seconds to drain its writes for a planned change. Advice would count as a warning. */
+static bool is_routine(const struct context *context)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	if (proposal->moves_source)
+		return context->host->now_ns < source_change_deadline_ns(context);
+	return (!leg_change_is_failure(proposal) || (proposal->removes && proposal->others == 0)) &&
+	       context->host->now_ns < change_proposal_ns(context) + DISK_SILENT_NS;
+}
+
 bool explain_leg_change(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -94,10 +105,9 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	if (!proposal->wanted ||
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
-	/* A healthy node may need seconds to drain for a move, which ends by itself. Advice would count as a warning. */
-	late = proposal->moves_source && context->host->now_ns < source_change_deadline_ns(context)
-		   ? NODE_NONE
-		   : rules_late_node(context);
+	if (is_routine(context))
+		return explain(mirror, status, CONDITION(CONDITION_LEG_CHANGE));
+	late = rules_late_node(context);
 	if (late == NODE_NONE && recording_is_awaited(context))
 		return explain(mirror, status, CONDITION(CONDITION_UNRECORDED));
 	if (late != NODE_NONE && node_set_has(progress_hung_nodes(context, ALL_LEGS), late))
