@@ -35,6 +35,18 @@ struct last_name last_name_of(const struct uuid *id, struct disk_name disk)
 	return name;
 }
 
+struct disk_name last_name_split(struct last_name *name)
+{
+	char *separator = strstr(name->text, ", WWID ");
+
+	if (strncmp(name->text, "WWID ", strlen("WWID ")) == 0)
+		return (struct disk_name){"", name->text + strlen("WWID ")};
+	if (separator == NULL)
+		return (struct disk_name){name->text, ""};
+	*separator = '\0';
+	return (struct disk_name){name->text, separator + strlen(", WWID ")};
+}
+
 /* Erasing "the copy" destroys the leg if both devices are paths, so only different WWIDs justify that advice. */
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES])

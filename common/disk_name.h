@@ -25,6 +25,9 @@ struct last_name {
 /* "/dev/sda, WWID naa.6001405...", without the path if both do not fit. */
 struct last_name last_name_of(const struct uuid *id, struct disk_name disk);
 
+/* The reverse. It cuts the text of `name`, into which the result points. A part that the text lacks is empty. */
+struct disk_name last_name_split(struct last_name *name);
+
 /* The explanation and next step for two devices that show the same superblock. Returns `ret_text`. */
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES]);

@@ -89,6 +89,7 @@ command_sources = files(
   'input/option_table.c',
   'journal.c',
   'mirrorlogctl.c',
+  'monitor/absence.c',
   'monitor/observe.c',
   'offline/create.c',
   'offline/destroy.c',

@@ -55,6 +55,52 @@ TEST_WITH(third_leg_has_a_site_and_metrics, node_set_up, node_tear_down)
 	assert_null(strstr(node_member(node, "/mirrors/0"), "leg3_nodes"));
 }
 
+TEST_WITH(metrics_tell_a_rebuild_and_a_leg_without_a_disk_from_a_failure, node_set_up, node_tear_down)
+{
+	struct monitored_node *node = with_legs(state, 3);
+
+	mirror.legs[2].state = LEG_BUILDING;
+	assert_contains(node_metrics(node), "mirrorlogd_legs_in_sync{mirror=\"data\"} 2\n");
+	assert_contains(node->printed, "mirrorlogd_leg_failed{mirror=\"data\",leg=\"2\"} 0\n");
+	assert_contains(node->printed, "mirrorlogd_health{mirror=\"data\"} 0\n");
+	mirror.legs[2].fault = LEG_FAULT_ERRORS;
+	assert_contains(node_metrics(node), "mirrorlogd_leg_failed{mirror=\"data\",leg=\"2\"} 1\n");
+	assert_contains(node->printed, "mirrorlogd_health{mirror=\"data\"} 1\n");
+	mirror.leg_count = 2;
+	mirror.legs[1].state = LEG_OUT;
+	assert_contains(node_metrics(node), "mirrorlogd_legs_in_sync{mirror=\"data\"} 1\n");
+	assert_contains(node->printed, "mirrorlogd_leg_failed{mirror=\"data\",leg=\"1\"} 0\n");
+	mirror.legs[1].disk.bytes[0] = 1;
+	assert_contains(node_metrics(node), "mirrorlogd_leg_failed{mirror=\"data\",leg=\"1\"} 1\n");
+}
+
+TEST_WITH(metrics_agree_with_check, node_set_up, node_tear_down)
+{
+	struct monitored_node *node = with_legs(state, 2);
+
+	assert_contains(node_metrics(node), "mirrorlogd_usable{mirror=\"data\"} 1\n");
+	assert_contains(node->printed, "\nmirrorlogd_node_health 0\n");
+	mirror.state = MIRROR_JOINING;
+	node->managed.records_are_unwritable = true;
+	assert_contains(node_metrics(node), "mirrorlogd_usable{mirror=\"data\"} 0\n");
+	assert_contains(node->printed, "\nmirrorlogd_node_health 1\n");
+}
+
+TEST_WITH(metrics_name_a_disk_also_when_it_is_gone, node_set_up, node_tear_down)
+{
+	struct monitored_node *node = with_legs(state, 4);
+
+	mirror.legs[0] = (struct status_leg){.path = "/dev/a", .wwid = "naa.a"};
+	mirror.legs[1] = (struct status_leg){.index = 1, .last_name = "/dev/b, WWID naa.b"};
+	mirror.legs[2] = (struct status_leg){.index = 2, .last_name = "/dev/c"};
+	mirror.legs[3] = (struct status_leg){.index = 3, .last_name = "WWID naa.d"};
+	assert_contains(node_metrics(node),
+			"mirrorlogd_leg_info{mirror=\"data\",leg=\"0\",device=\"/dev/a\",wwid=\"naa.a\"} 1\n"
+			"mirrorlogd_leg_info{mirror=\"data\",leg=\"1\",device=\"/dev/b\",wwid=\"naa.b\"} 1\n"
+			"mirrorlogd_leg_info{mirror=\"data\",leg=\"2\",device=\"/dev/c\",wwid=\"\"} 1\n"
+			"mirrorlogd_leg_info{mirror=\"data\",leg=\"3\",device=\"\",wwid=\"naa.d\"} 1\n");
+}
+
 TEST_WITH(slow_leg_is_named_and_stays_up, node_set_up, node_tear_down)
 {
 	struct monitored_node *node = with_legs(state, 2);

@@ -283,11 +283,11 @@ static void check_is_one_line(void **state)
 	assert_check("{" NODE ", 'mirrors': [{'name': 'm', 'state': 'copying', " LEGS_GOOD "}]}", HEALTH_OK,
 		     "OK: active mirrors: 1\n");
 	assert_check("{" NODE ", 'mirrors': [" GOOD ", " DEGRADED "]}", HEALTH_WARNING,
-		     "WARNING: mail degraded: leg 1 is out. Next: do this\n");
-	assert_check("{" NODE ", 'mirrors': [" DEGRADED
-		     ", {'name': 'm', 'state': 'failed', 'text': 'no disk'}]}",
-		     HEALTH_CRITICAL,
-		     "CRITICAL: mail degraded: leg 1 is out. Next: do this; m failed: no disk\n");
+		     "WARNING: mail degraded, no redundancy: leg 1 is out. Next: do this\n");
+	assert_check(
+	    "{" NODE ", 'mirrors': [" DEGRADED ", {'name': 'm', 'state': 'failed', 'text': 'no disk'}]}",
+	    HEALTH_CRITICAL,
+	    "CRITICAL: mail degraded, no redundancy: leg 1 is out. Next: do this; m failed: no disk\n");
 	assert_check("{" NODE
 		     ", 'mirrors': [{'name': 'm', 'state': 'failed', 'oldest_wait_ms': 10000, " LEGS_GOOD
 		     "}]}",
@@ -301,9 +301,20 @@ static void check_misses_a_mirror_that_it_is_told_of(void **state)
 	assert_check_of("other", "{" NODE ", 'mirrors': [" GOOD "]}", HEALTH_CRITICAL,
 			"CRITICAL: other is not active on this node. Next: pcs status, or without Pacemaker: "
 			"mirrorlogctl activate other\n");
-	/* Nobody knows yet what is active. */
 	assert_check_of("data", "{'starting': true, 'text': 'waiting for corosync', 'mirrors': []}",
-			HEALTH_WARNING, "WARNING: waiting for corosync\n");
+			HEALTH_CRITICAL,
+			"CRITICAL: data is not active on this node, because mirrorlogd is starting; waiting "
+			"for corosync\n");
+	assert_check_of("data", "{" NODE ", 'refused': [{'name': 'data', 'text': 'no disk'}]}",
+			HEALTH_CRITICAL,
+			"CRITICAL: data is not active on this node. Its activation was refused: no disk\n");
+	assert_check_of(
+	    "t", "{" NODE ", 'logs': [{'name': 't', 'state': 'joining'}]}", HEALTH_CRITICAL,
+	    "CRITICAL: the external table t is not resumed on this node. Next: dmsetup info -c\n");
+	/* Without a name, an activation is routine, although no disk is open yet. */
+	assert_check("{" NODE
+		     ", 'mirrors': [{'name': 'm', 'state': 'joining', 'legs': [{'fault': 'missing'}]}]}",
+		     HEALTH_OK, "OK: active mirrors: 0, joining: 1\n");
 }
 
 static void check_looks_at_the_cluster(void **state)
@@ -312,6 +323,8 @@ static void check_looks_at_the_cluster(void **state)
 	assert_check("{'connected': true, 'quorate': false, 'text': 'few nodes'}", HEALTH_WARNING,
 		     "WARNING: few nodes\n");
 	assert_check("{'text': 'waiting for corosync'}", HEALTH_WARNING, "WARNING: waiting for corosync\n");
+	assert_check_of("data", "{" NODE ", 'records_unwritable': true, 'mirrors': [" GOOD "]}",
+			HEALTH_WARNING, "WARNING: " RECORDS_TEXT ". Next: " RECORDS_ADVICE "\n");
 }
 
 static void metrics_are_prometheus_text(void **state)
@@ -397,9 +410,13 @@ static void metrics_without_a_daemon(void **state)
 	FILE *out = print_begin();
 
 	(void)state;
-	metrics_print(out, NULL);
-	assert_string_equal(print_end(out), "# HELP mirrorlogd_up The daemon answers.\n"
-					    "# TYPE mirrorlogd_up gauge\nmirrorlogd_up 0\n");
+	metrics_absence_print(out, true);
+	assert_string_equal(
+	    print_end(out),
+	    "# HELP mirrorlogd_up The daemon answers.\n"
+	    "# TYPE mirrorlogd_up gauge\nmirrorlogd_up 0\n"
+	    "# HELP mirrorlogd_stopped The daemon was stopped on purpose, and no mirror needs it.\n"
+	    "# TYPE mirrorlogd_stopped gauge\nmirrorlogd_stopped 1\n");
 }
 
 /* --- events --- */

@@ -74,6 +74,21 @@ leg_set_t legs_missing(const struct legs *legs)
 	return numbers;
 }
 
+leg_set_t legs_failed(const struct legs *legs)
+{
+	leg_set_t numbers = 0;
+
+	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++)
+		if (*leg->fault != '\0' || (leg->state == LEG_OUT && !uuid_is_zero(&leg->disk)))
+			numbers |= leg_bit(leg->number);
+	return numbers;
+}
+
+leg_set_t legs_in_sync(const struct legs *legs)
+{
+	return legs_in_state(legs, LEG_GOOD) & ~legs_failed(legs);
+}
+
 const struct leg *legs_replacement_of(const struct legs *legs, unsigned number)
 {
 	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++)

@@ -40,6 +40,10 @@ struct legs legs_decode(struct json_object *mirror);
 
 leg_set_t legs_in_state(const struct legs *legs, enum leg_state state);
 leg_set_t legs_missing(const struct legs *legs); /* on this node, and not out */
+leg_set_t legs_in_sync(const struct legs *legs); /* good, and without a fault on this node */
+
+/* The legs that have a fault, or are out although they have a disk. A rebuild is no failure. */
+leg_set_t legs_failed(const struct legs *legs);
 
 /* The leg, in whatever state, that was added to replace this one; NULL if there is none. */
 const struct leg *legs_replacement_of(const struct legs *legs, unsigned number);

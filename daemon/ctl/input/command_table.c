@@ -46,7 +46,7 @@ const struct command command_table[] = {
      .options = {JSON, {"--terse", "one line for each managed mirror, for scripts"}}, .example = "data"},
     {"check", command_check, NAME_WATCHED, GROUP_DAILY, .is_query = true, .words = {OPTIONAL("NAME", TEXT)},
      .summary = "one line and an exit status for monitoring",
-     .details = "With NAME, that mirror must be active here.\n" CHECK_STATUSES, .example = "data",
+     .details = "With NAME, that mirror must be usable.\n" CHECK_STATUSES, .example = "data",
      .is_check = true},
     {"check-setup", command_check_setup, NAME_NONE, GROUP_DAILY, .is_query = true,
      .summary = "judge whether the cluster would survive a failure", .details = CHECK_STATUSES,

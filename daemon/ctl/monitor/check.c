@@ -17,20 +17,39 @@ const char *health_word(enum health health)
 	return words[health];
 }
 
-static bool all_legs_good(struct json_object *mirror)
+/* --- a mirror of either kind --- */
+
+static bool has_state(struct json_object *mirror, const char *state)
+{
+	return strcmp(member_text(mirror, "state"), state) == 0;
+}
+
+/* An external table has no "legs". Only its owner knows whether an incomplete leg is a move or a repair. */
+static bool is_managed(struct json_object *mirror)
+{
+	return member(mirror, "legs") != NULL;
+}
+
+/* While a mirror is activated or deactivated, its legs may be unknown, and their disks closed. */
+static bool has_known_legs(struct json_object *mirror)
+{
+	return is_managed(mirror) && !has_state(mirror, "joining");
+}
+
+/* A leg that is built beside two legs in sync, as in a planned move, costs no redundancy. */
+static bool legs_are_well(struct json_object *mirror)
 {
 	const struct legs legs = legs_decode(mirror);
 
-	return leg_set_count(legs_in_state(&legs, LEG_GOOD)) == legs.count;
+	return leg_set_count(legs_in_sync(&legs)) >= LEGS_MIN && legs_failed(&legs) == 0;
 }
 
 enum health check_mirror_health(struct json_object *mirror)
 {
-	if (strcmp(member_text(mirror, "state"), "failed") == 0 ||
-	    member_number(mirror, "lost_writes_s") != 0)
+	if (has_state(mirror, "failed") || member_number(mirror, "lost_writes_s") != 0)
 		return HEALTH_CRITICAL;
-	/* Copying what a dead node left is everyday business. A leg that is not good is not, nor what needs help. */
-	if (!all_legs_good(mirror) || *member_text(mirror, "help") != '\0' ||
+	/* A routine resync, such as that of a dead node's regions, has no advice, and is no warning. */
+	if ((has_known_legs(mirror) && !legs_are_well(mirror)) || *member_text(mirror, "help") != '\0' ||
 	    member_number(mirror, "unusable_spares") > 0)
 		return HEALTH_WARNING;
 	if (member_number(mirror, "unreadable_regions") > 0)
@@ -44,7 +63,21 @@ static void remark_print(FILE *out, const char *text)
 		fprintf(out, "; %s", text);
 }
 
-/* "data degraded: leg 1 is out. Next: ...". External logs have the same members, but no "legs". */
+/* A mirror that has failed gets no count, because its outage matters more. */
+static void redundancy_print(FILE *out, struct json_object *mirror)
+{
+	const struct legs legs = legs_decode(mirror);
+	unsigned in_sync = leg_set_count(legs_in_sync(&legs));
+
+	if (!has_known_legs(mirror) || in_sync == legs.count || has_state(mirror, "failed"))
+		return;
+	if (in_sync < LEGS_MIN)
+		fputs(", no redundancy", out);
+	else
+		fprintf(out, ", still redundant with %u of %u legs", in_sync, legs.count);
+}
+
+/* "data degraded, no redundancy: leg 1 is out. Next: ..." */
 void check_mirror_print(FILE *out, struct json_object *mirror)
 {
 	const char *text = member_text(mirror, "text"), *help = member_text(mirror, "help");
@@ -54,6 +87,7 @@ void check_mirror_print(FILE *out, struct json_object *mirror)
 	char advice[REPAIR_ADVICE_BYTES];
 
 	fprintf(out, "%s %s", log_title(mirror), member_text(mirror, "state"));
+	redundancy_print(out, mirror);
 	if (wait_ms >= IO_OUTAGE_S * UINT64_C(1000))
 		fprintf(out, ", I/O has waited for %" PRIu64 " s", wait_ms / 1000);
 	if (member_flag(mirror, "io_errors"))
@@ -81,6 +115,110 @@ void check_mirror_print(FILE *out, struct json_object *mirror)
 			member_text(mirror, "spare_help"));
 }
 
+bool check_is_usable(struct json_object *mirror)
+{
+	if (has_state(mirror, "failed") || has_state(mirror, "joining") || has_state(mirror, "suspended"))
+		return false;
+	return !is_standby(mirror) || array_count(member(mirror, "writers")) > 0;
+}
+
+/* --- the node --- */
+
+enum health check_node_health(struct json_object *status)
+{
+	return *member_text(status, "text") != '\0' || member_flag(status, "records_unwritable")
+		   ? HEALTH_WARNING
+		   : HEALTH_OK;
+}
+
+/* A daemon that is starting always says in its text what it waits for. */
+void check_node_print(FILE *out, struct json_object *status)
+{
+	const char *text = member_text(status, "text"), *help = member_text(status, "help");
+
+	fputs(text, out);
+	if (*help != '\0')
+		fprintf(out, ". Next: %s", help);
+	if (member_flag(status, "records_unwritable"))
+		fprintf(out, "%s" RECORDS_TEXT ". Next: " RECORDS_ADVICE, *text != '\0' ? "; " : "");
+}
+
+/* --- the mirror that the command names --- */
+
+/* Refused tables can share a UUID with a running one, so the entry that is usable comes first. */
+static struct json_object *find_named(struct json_object *status, const char *name)
+{
+	struct json_object *logs = member(status, "logs"), *found = status_mirror(status, name);
+
+	if (found != NULL)
+		return found;
+	for (size_t i = 0; i < array_count(logs); i++) {
+		struct json_object *log = json_object_array_get_idx(logs, i);
+
+		if (log_is_called(log, name) && (found == NULL || check_is_usable(log)))
+			found = log;
+	}
+	return found;
+}
+
+static void inactive_print(FILE *out, struct json_object *status, const char *name)
+{
+	struct json_object *refused = member(status, "refused");
+
+	fprintf(out, "%s is not active on this node", name);
+	if (member_flag(status, "starting")) {
+		fputs(", because mirrorlogd is starting", out);
+		return;
+	}
+	for (size_t i = 0; i < array_count(refused); i++) {
+		struct json_object *refusal = json_object_array_get_idx(refused, i);
+
+		if (strcmp(member_text(refusal, "name"), name) != 0 &&
+		    strcmp(member_text(refusal, "uuid"), name) != 0)
+			continue;
+		fprintf(out, ". Its activation was refused: %s", member_text(refusal, "text"));
+		return;
+	}
+	fprintf(out, ". Next: pcs status, or without Pacemaker: mirrorlogctl activate %s",
+		shell_word(name, "NAME").text);
+}
+
+/* Says why a mirror that has not failed is not usable. */
+static void unusable_print(FILE *out, struct json_object *mirror)
+{
+	const char *name = log_title(mirror), *text = member_text(mirror, "text");
+
+	if (!is_managed(mirror))
+		fprintf(out, "the external table %s is not resumed on this node. Next: dmsetup info -c",
+			name);
+	else if (has_state(mirror, "joining"))
+		fprintf(out, "%s is being activated or deactivated on this node%s%s", name,
+			*text != '\0' ? ": " : "", text);
+	else
+		fprintf(
+		    out,
+		    "%s has no writer, so no node has its device. Next: pcs status, or without Pacemaker: "
+		    "mirrorlogctl promote %s",
+		    name, name);
+}
+
+/* Begins the line, and returns true, if `name` is not usable. A mirror that has failed is left to the common report. */
+static bool named_print(FILE *out, struct json_object *status, const char *name)
+{
+	struct json_object *mirror = find_named(status, name);
+
+	if (mirror != NULL && (check_is_usable(mirror) || has_state(mirror, "failed")))
+		return false;
+	fprintf(out, "%s: ", health_word(HEALTH_CRITICAL));
+	if (mirror == NULL)
+		inactive_print(out, status, name);
+	else
+		unusable_print(out, mirror);
+	return true;
+}
+
+/* --- the line --- */
+
 static enum health worst_of(struct json_object *mirrors, enum health worst)
 {
 	for (size_t i = 0; i < array_count(mirrors); i++) {
@@ -102,64 +240,48 @@ static void unhealthy_print(FILE *out, struct json_object *mirrors, const char *
 	}
 }
 
-/* Print the whole line, and return true, if `name` is neither an active mirror nor a resumed external table. */
-static bool missing_print(FILE *out, struct json_object *status, const char *name)
+static void counts_print(FILE *out, struct json_object *status)
 {
-	struct json_object *logs = member(status, "logs"), *suspended = NULL;
+	struct json_object *mirrors = member(status, "mirrors");
+	size_t logs = array_count(member(status, "logs")), joining = 0, standbys = 0;
 
-	if (status_mirror(status, name) != NULL || member_flag(status, "starting"))
-		return false;
-	for (size_t i = 0; i < array_count(logs); i++) {
-		struct json_object *log = json_object_array_get_idx(logs, i);
+	for (size_t i = 0; i < array_count(mirrors); i++) {
+		struct json_object *mirror = json_object_array_get_idx(mirrors, i);
 
-		if (!log_is_called(log, name))
-			continue;
-		if (strcmp(member_text(log, "state"), "suspended") != 0)
-			return false;
-		suspended = log;
+		if (has_state(mirror, "joining"))
+			joining++;
+		else
+			standbys += is_standby(mirror);
 	}
-	if (suspended != NULL)
-		fprintf(
-		    out,
-		    "CRITICAL: the external table %s is not resumed on this node. Next: dmsetup info -c\n",
-		    log_title(suspended));
-	else
-		fprintf(out,
-			"CRITICAL: %s is not active on this node. Next: pcs status, or without Pacemaker: "
-			"mirrorlogctl activate %s\n",
-			name, shell_word(name, "NAME").text);
-	return true;
-}
-
-static void counts_print(FILE *out, struct json_object *mirrors)
-{
-	size_t standbys = 0;
-
-	for (size_t i = 0; i < array_count(mirrors); i++)
-		standbys += is_standby(json_object_array_get_idx(mirrors, i));
-	fprintf(out, ": active mirrors: %zu", array_count(mirrors));
+	fprintf(out, ": active mirrors: %zu", array_count(mirrors) - joining);
 	if (standbys > 0)
 		fprintf(out, " (%zu as a standby)", standbys);
+	if (joining > 0)
+		fprintf(out, ", joining: %zu", joining);
+	if (logs > 0)
+		fprintf(out, ", external logs: %zu", logs);
 }
 
 enum health check_print(FILE *out, struct json_object *status, const char *name)
 {
 	struct json_object *mirrors = member(status, "mirrors"), *logs = member(status, "logs");
-	const char *trouble = member_text(status, "text"); /* of the node */
-	enum health worst = worst_of(logs, worst_of(mirrors, *trouble == '\0' ? HEALTH_OK : HEALTH_WARNING));
+	enum health worst = worst_of(logs, worst_of(mirrors, check_node_health(status)));
 	const char *separator = ": ";
 
-	if (name != NULL && missing_print(out, status, name))
-		return HEALTH_CRITICAL;
-	fputs(health_word(worst), out);
+	if (name != NULL && named_print(out, status, name)) {
+		worst = HEALTH_CRITICAL;
+		separator = "; ";
+	} else {
+		fputs(health_word(worst), out);
+	}
 	unhealthy_print(out, mirrors, &separator);
 	unhealthy_print(out, logs, &separator);
-	if (*trouble != '\0')
-		fprintf(out, "%s%s", separator, trouble);
-	else if (worst == HEALTH_OK)
-		counts_print(out, mirrors);
-	if (worst == HEALTH_OK && array_count(logs) > 0)
-		fprintf(out, ", external logs: %zu", array_count(logs));
+	if (check_node_health(status) != HEALTH_OK) {
+		fputs(separator, out);
+		check_node_print(out, status);
+	}
+	if (worst == HEALTH_OK)
+		counts_print(out, status);
 	fputc('\n', out);
 	return worst;
 }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common/disk_name.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/monitor/watch.h"
@@ -21,7 +22,13 @@ enum conversion {
 	IS_COMPLETE,
 	IS_VERIFYING,
 	IS_WRITER,
+	IS_USABLE,
+	NODE_HEALTH,
+	MIRROR_HEALTH,
+	LEGS_IN_SYNC,
+	LEG_NAMES, /* like ONE, with the labels "device" and "wwid" */
 	LEG_IS_UP,
+	LEG_HAS_FAILED,
 	LEG_IS_SLOW,
 	LEG_IS_INCOMPLETE,
 	LEG_READ_FAILED,
@@ -45,8 +52,14 @@ static const struct metric metrics[] = {
     {NODE, "ready", "gauge", "/connected", FLAG, NULL, "The daemon is connected to the cluster."},
     {NODE, "quorate", "gauge", "/quorate", FLAG, NULL, "This node has quorum."},
     {NODE, "copy_paused", "gauge", "/copy_paused", FLAG, NULL, "An administrator has paused resync."},
+    {NODE, "node_health", "gauge", "", NODE_HEALTH, NULL,
+     "What `mirrorlogctl check` says of the node itself: 0 OK, 1 WARNING."},
 
     {MANAGED, "size_bytes", "gauge", "/size_bytes", NUMBER, NULL, "Size of the mirror."},
+    {MANAGED, "health", "gauge", "", MIRROR_HEALTH, NULL,
+     "What `mirrorlogctl check` says of the mirror: 0 OK, 1 WARNING, 2 CRITICAL."},
+    {MANAGED, "usable", "gauge", "", IS_USABLE, NULL,
+     "The mirror's device exists and works on this node or, for a standby, exists on a writer."},
     {MANAGED, "writer", "gauge", "/role", IS_WRITER, NULL,
      "This node can write to the mirror; 0 on a standby."},
     {MANAGED, "out_of_sync_bytes", "gauge", "/dirty_regions", REGION_BYTES, NULL,
@@ -55,7 +68,13 @@ static const struct metric metrics[] = {
      "How much a crash of this node would add to that."},
     {MANAGED, "routed_bytes", "gauge", "/own_routed_regions", REGION_BYTES, NULL,
      "How much this node can write to without the daemon."},
+    {MANAGED, "legs_in_sync", "gauge", "", LEGS_IN_SYNC, NULL,
+     "Legs that are good, and whose disks work. Redundancy needs two."},
+    {MANAGED, "leg_info", "gauge", "/legs", LEG_NAMES, "leg",
+     "The leg's disk, as this node has last seen it."},
     {MANAGED, "leg_up", "gauge", "/legs", LEG_IS_UP, "leg", "The leg is good, and its disk works."},
+    {MANAGED, "leg_failed", "gauge", "/legs", LEG_HAS_FAILED, "leg",
+     "The leg's disk is out, or has a fault on this node. 0 during a rebuild, and without a disk."},
     {MANAGED, "leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
      "How long the leg's disk has not answered this node."},
     {MANAGED, "leg_slow", "gauge", "/legs", LEG_IS_SLOW, "leg",
@@ -152,13 +171,20 @@ static const struct metric metrics[] = {
     {EXTERNAL, "log_waiting_requests", "gauge", "/waiting_requests", NUMBER, NULL,
      "Requests of this node's kernel that wait."},
     {EXTERNAL, "log_info", "gauge", "/name", ONE, "name", "The name of the log's device on this node."},
+    {EXTERNAL, "log_health", "gauge", "", MIRROR_HEALTH, NULL,
+     "What `mirrorlogctl check` says of the table: 0 OK, 1 WARNING, 2 CRITICAL."},
+    {EXTERNAL, "log_usable", "gauge", "", IS_USABLE, NULL, "The table is resumed, and works."},
     {EXTERNAL, "log_failed", "gauge", "/state", IS_FAILED, NULL,
      "This node's table has failed, or its I/O has waited for 10 seconds."},
+    {EXTERNAL, "log_device_info", "gauge", "/device", ONE, "device",
+     "The number of the log device; empty for a core log."},
     {EXTERNAL, "log_device_dead", "gauge", "/health", IS_DEAD, NULL, "The log device has failed."},
     {EXTERNAL, "log_oldest_wait_seconds", "gauge", "/oldest_wait_ms", MILLISECONDS, NULL,
      "How long this node's oldest request or I/O has waited."},
     {EXTERNAL, "log_waiting", "gauge", "/waiting_requests", NUMBER, "reason",
      "Requests of this node's kernel that wait, and why."},
+    {EXTERNAL, "log_leg_info", "gauge", "/leg_states", LEG_NAMES, "leg",
+     "The leg's device, as this node has last seen it."},
     {EXTERNAL, "log_leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
      "How long the leg has not answered this node."},
     {EXTERNAL, "log_leg_incomplete", "gauge", "/leg_states", LEG_IS_INCOMPLETE, "leg",
@@ -177,12 +203,17 @@ static bool is_word(struct json_object *value, const char *word)
 	return value != NULL && strcmp(json_object_get_string(value), word) == 0;
 }
 
-static bool leg_is_up(struct json_object *mirror, size_t number)
+static leg_set_t select_legs(struct json_object *mirror, leg_set_t (*select_fn)(const struct legs *legs))
 {
 	const struct legs legs = legs_decode(mirror);
 
-	return number < legs.count && legs.items[number].state == LEG_GOOD &&
-	       *legs.items[number].fault == '\0';
+	return select_fn(&legs);
+}
+
+/* Until a superblock is read, the status has no regions, and two legs that stand for nothing. */
+static unsigned count_legs_in_sync(struct json_object *mirror)
+{
+	return member_number(mirror, "regions") == 0 ? 0 : leg_set_count(select_legs(mirror, legs_in_sync));
 }
 
 static bool leg_is_slow(struct json_object *mirror, size_t number)
@@ -202,14 +233,21 @@ static uint64_t convert(enum conversion conversion, struct json_object *object, 
 	case NUMBER: return json_object_is_type(value, json_type_array) ? array_count(value) : number;
 	case FLAG:
 	case MILLISECONDS: break;
-	case ONE: return 1;
+	case ONE:
+	case LEG_NAMES: return 1;
 	case REGION_BYTES: return number * member_number(object, "region_bytes");
 	case IS_FAILED: return is_word(value, "failed");
 	case IS_DEAD: return is_word(value, "D");
 	case IS_COMPLETE: return is_word(value, "complete") || is_word(value, "repaired");
 	case IS_VERIFYING: return number != 0 || member(object, "verifying_node") != NULL;
 	case IS_WRITER: return !is_standby(object);
-	case LEG_IS_UP: return leg_is_up(object, leg);
+	case IS_USABLE: return check_is_usable(object);
+	case NODE_HEALTH: return check_node_health(object);
+	case MIRROR_HEALTH: return check_mirror_health(object);
+	case LEGS_IN_SYNC: return count_legs_in_sync(object);
+	case LEG_IS_UP: return leg < LEGS && leg_set_has(select_legs(object, legs_in_sync), (unsigned)leg);
+	case LEG_HAS_FAILED:
+		return leg < LEGS && leg_set_has(select_legs(object, legs_failed), (unsigned)leg);
 	case LEG_IS_SLOW: return leg_is_slow(object, leg);
 	case LEG_IS_INCOMPLETE: return member_flag(value, "incomplete");
 	case LEG_READ_FAILED: return member_flag(value, "read_failed");
@@ -236,9 +274,26 @@ static void print_label(FILE *out, char separator, const char *name, const char 
 	fputc('"', out);
 }
 
-/* `label_text` is the value of the metric's own label, if it has one. `path` is that of an external leg, or empty. */
+/* A name can change, so the series of a managed leg have none, and the rules look it up in leg_info. */
+static void print_disk_labels(FILE *out, const struct metric *metric, struct json_object *leg)
+{
+	struct disk_name disk = {member_text(leg, metric->scope == MANAGED ? "device" : "path"),
+				 member_text(leg, "wwid")};
+	struct last_name last;
+
+	if (member(leg, "last_seen_as") != NULL) {
+		(void)snprintf(last.text, sizeof(last.text), "%s", member_text(leg, "last_seen_as"));
+		disk = last_name_split(&last);
+	}
+	if (metric->conversion == LEG_NAMES || member(leg, "path") != NULL)
+		print_label(out, ',', "device", disk.path);
+	if (metric->conversion == LEG_NAMES)
+		print_label(out, ',', "wwid", disk.wwid);
+}
+
+/* `label_text` is the value of the metric's own label, if it has one. `leg` is the array's element, or NULL. */
 static void print_sample(FILE *out, const struct metric *metric, struct json_object *object,
-			 const char *label_text, const char *path, uint64_t number)
+			 const char *label_text, struct json_object *leg, uint64_t number)
 {
 	fprintf(out, "mirrorlogd_%s", metric->name);
 	if (metric->scope == MANAGED)
@@ -250,8 +305,7 @@ static void print_sample(FILE *out, const struct metric *metric, struct json_obj
 		print_label(out, ',', "refused", member_text(object, "name"));
 	if (metric->label != NULL)
 		print_label(out, metric->scope == NODE ? '{' : ',', metric->label, label_text);
-	if (*path != '\0')
-		print_label(out, ',', "device", path);
+	print_disk_labels(out, metric, leg);
 	if (metric->scope != NODE || metric->label != NULL)
 		fputc('}', out);
 	if (metric->conversion == MILLISECONDS)
@@ -273,16 +327,16 @@ static void print_samples(FILE *out, const struct metric *metric, struct json_ob
 	char leg[24];
 
 	if (metric->label == NULL) {
-		print_sample(out, metric, object, "", "", convert(metric->conversion, object, value, 0));
+		print_sample(out, metric, object, "", NULL, convert(metric->conversion, object, value, 0));
 	} else if (strcmp(metric->label, "leg") != 0) {
-		print_sample(out, metric, object, member_text(object, metric->label), "",
+		print_sample(out, metric, object, member_text(object, metric->label), NULL,
 			     convert(metric->conversion, object, value, 0));
 	} else {
 		for (size_t i = 0; i < array_count(value); i++) {
 			struct json_object *item = json_object_array_get_idx(value, i);
 
 			(void)snprintf(leg, sizeof(leg), "%zu", i);
-			print_sample(out, metric, object, leg, member_text(item, "path"),
+			print_sample(out, metric, object, leg, item,
 				     convert(metric->conversion, object, item, i));
 		}
 	}
@@ -300,10 +354,22 @@ static void print_metric(FILE *out, const struct metric *metric, struct json_obj
 			print_samples(out, metric, json_object_array_get_idx(objects, i));
 }
 
-void metrics_print(FILE *out, struct json_object *status)
+static void print_presence(FILE *out, bool is_up, bool is_stopped)
 {
 	print_head(out, "up", "gauge", "The daemon answers.");
-	fprintf(out, "mirrorlogd_up %d\n", status != NULL);
-	for (size_t i = 0; status != NULL && i < sizeof(metrics) / sizeof(metrics[0]); i++)
+	fprintf(out, "mirrorlogd_up %d\n", is_up);
+	print_head(out, "stopped", "gauge", "The daemon was stopped on purpose, and no mirror needs it.");
+	fprintf(out, "mirrorlogd_stopped %d\n", is_stopped);
+}
+
+void metrics_print(FILE *out, struct json_object *status)
+{
+	print_presence(out, true, false);
+	for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++)
 		print_metric(out, &metrics[i], status);
+}
+
+void metrics_absence_print(FILE *out, bool is_stopped)
+{
+	print_presence(out, false, is_stopped);
 }

@@ -12,12 +12,25 @@
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/nodes.h"
+#include "daemon/ctl/monitor/absence.h"
 #include "daemon/ctl/monitor/site.h"
 #include "daemon/ctl/monitor/status_text.h"
 #include "daemon/ctl/monitor/watch.h"
 #include "daemon/port/system/recorder.h"
 
 #define SITE_PATIENCE_S 3
+
+#define STOPPED_TEXT   "mirrorlogd is stopped and no mirror is active, as on a node in standby"
+#define STOPPED_ADVICE "pcs status, or without Pacemaker: systemctl start mirrorlogd"
+
+/* For a request that has failed. Returns true if the daemon was stopped on purpose. */
+static bool complain_of_absence(const struct answer *answer)
+{
+	const char *trouble = daemon_trouble(answer);
+
+	(void)complain("%s", trouble != NULL ? trouble : STOPPED_TEXT ". Next: " STOPPED_ADVICE);
+	return trouble == NULL;
+}
 
 static void json_print(FILE *out, struct json_object *status)
 {
@@ -64,7 +77,7 @@ static enum exit_status status_with(const struct arguments *arguments,
 	const char *name = arguments->words[0];
 
 	if (answer.status != STATUS_GOOD)
-		(void)complain("%s", answer.error);
+		(void)complain_of_absence(&answer);
 	else if (name == NULL || keep_only(answer.object, name) || member_flag(answer.object, "starting"))
 		print_fn(stdout, answer.object);
 	else
@@ -90,24 +103,44 @@ enum exit_status command_metrics(const struct arguments *arguments)
 {
 	struct answer answer = daemon_status(arguments->run_dir);
 
-	if (answer.status != STATUS_GOOD)
-		(void)complain("%s", answer.error);
-	metrics_print(stdout, answer.object);
+	if (answer.status == STATUS_GOOD)
+		metrics_print(stdout, answer.object);
+	else
+		metrics_absence_print(stdout, complain_of_absence(&answer));
 	json_object_put(answer.object);
 	return answer.status;
+}
+
+/* A named mirror is not usable in planned standby, so that is not OK. But it is no emergency either. */
+static enum health absence_print(const struct answer *answer, const char *name)
+{
+	const char *trouble = daemon_trouble(answer);
+
+	if (trouble != NULL) {
+		enum health health = answer->status == STATUS_NO_DAEMON ? HEALTH_CRITICAL : HEALTH_UNKNOWN;
+
+		printf("%s: %s\n", health_word(health), trouble);
+		return health;
+	}
+	if (name == NULL) {
+		printf("OK: " STOPPED_TEXT "\n");
+		return HEALTH_OK;
+	}
+	printf("WARNING: %s is not active on this node: " STOPPED_TEXT ". Next: " STOPPED_ADVICE "\n", name);
+	return HEALTH_WARNING;
 }
 
 /* A monitoring system shows the line on stdout, whatever it says. */
 enum exit_status command_check(const struct arguments *arguments)
 {
 	struct answer answer = daemon_status(arguments->run_dir);
-	enum health health = HEALTH_UNKNOWN;
+	enum health health;
 
 	nodes_name_in_texts(answer.object);
 	if (answer.status == STATUS_GOOD)
 		health = check_print(stdout, answer.object, arguments->words[0]);
 	else
-		printf("UNKNOWN: %s\n", answer.error);
+		health = absence_print(&answer, arguments->words[0]);
 	json_object_put(answer.object);
 	return (enum exit_status)health;
 }

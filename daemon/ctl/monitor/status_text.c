@@ -195,8 +195,8 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 	node_id_print(out, status);
 	fencing_print(out, status, &names);
 	if (member_flag(status, "records_unwritable")) {
-		fprintf(out, "this node cannot store its records, which a start without a disk needs\n");
-		next_print(out, "make /var/lib/mirrorlogd writable");
+		fprintf(out, RECORDS_TEXT "\n");
+		next_print(out, RECORDS_ADVICE);
 	}
 	status_refusals_print(out, status, NULL, now);
 	if (member_flag(status, "tracing"))

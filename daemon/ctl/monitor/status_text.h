@@ -17,6 +17,9 @@ void status_terse_print(FILE *out, struct json_object *status, time_t now);
 #define LOST_WRITES_TEXT   "writes may have been lost with a disk's cache, or by failed fencing"
 #define LOST_WRITES_ADVICE "check the data, then: mirrorlogctl accept-loss %s"
 
+#define RECORDS_TEXT   "this node cannot store its records, which a start without a disk needs"
+#define RECORDS_ADVICE "make /var/lib/mirrorlogd writable"
+
 #define REPAIR_ADVICE_BYTES 512
 
 /* The commands that end the differences which a verify has found. */

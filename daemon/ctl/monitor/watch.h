@@ -16,11 +16,21 @@ const char *health_word(enum health health);
 enum health check_mirror_health(struct json_object *mirror);
 void check_mirror_print(FILE *out, struct json_object *mirror);
 
-/* Print one line for monitoring. With a `name`, that mirror or external table has to be active; NULL: any may be, or none. */
+/* The same for the node itself, from the whole status. A node that is OK prints nothing. */
+enum health check_node_health(struct json_object *status);
+void check_node_print(FILE *out, struct json_object *status);
+
+/* The mirror or external table passes I/O through its device on this node or, for a standby, on a writer. */
+bool check_is_usable(struct json_object *mirror);
+
+/* Print one line for monitoring. With a `name`, that mirror or external table has to be usable; NULL: any may be, or none. */
 enum health check_print(FILE *out, struct json_object *status, const char *name);
 
-/* Print the text format of Prometheus. `status` is NULL when no daemon answers. */
+/* Print the text format of Prometheus. */
 void metrics_print(FILE *out, struct json_object *status);
+
+/* The same when no daemon answers. `is_stopped` means that this is on purpose; see absence.h. */
+void metrics_absence_print(FILE *out, bool is_stopped);
 
 /* What was printed so far; begins as zeroes. The caller ends it with json_object_put(seen). */
 struct events {

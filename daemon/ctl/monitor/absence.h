@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Tells a daemon that was stopped on purpose, as on a Pacemaker node in standby, from one that is missing. */
+#ifndef DAEMON_CTL_ABSENCE_H
+#define DAEMON_CTL_ABSENCE_H
+
+#include "daemon/ctl/client/connection.h"
+
+/*
+ * `answer` is that of a request that has failed. Returns NULL if no daemon runs and nothing needs one: no mirror of
+ * either kind has a device here, the service has not failed, and the daemon has not given up after its aborts.
+ * Otherwise returns the problem with its advice, which may point into `answer`.
+ *
+ * It may run systemctl, and then changes PATH and LC_ALL of this process, as queries_begin() does.
+ */
+const char *daemon_trouble(const struct answer *answer);
+
+#endif
