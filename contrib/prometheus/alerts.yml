@@ -5,19 +5,31 @@
 # The rules for verify compare the nodes that differ only in the label `instance`. If two clusters have mirrors of the same
 # name, give the targets of each cluster a label of their own.
 #
-# A mirror that is not active has no metrics. To require one on every node, add a rule such as
-#   mirrorlogd_up == 1 unless ignoring (mirror) mirrorlogd_size_bytes{mirror="data"}
+# A mirror that is not active has no metrics. To require one on every node that is not in standby, add a rule such as
+#   mirrorlogd_up == 1 unless ignoring (mirror) mirrorlogd_usable{mirror="data"} == 1
+#
+# The summaries look up the names of disks. As labels, they would restart an alert whenever a disk gets another name.
 groups:
   - name: mirrorlogd-nodes
     rules:
       - alert: MirrorlogDaemonDown
-        expr: mirrorlogd_up == 0
+        expr: mirrorlogd_up == 0 unless mirrorlogd_stopped == 1
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: "mirrorlogd on {{ $labels.instance }} does not answer"
-          description: "Writes wait while no daemon runs. Next: systemctl status mirrorlogd; mirrorlogctl dump"
+          summary: "mirrorlogd on {{ $labels.instance }} has failed, does not answer, or is missing under an active mirror"
+          description: "Writes wait while no daemon runs. Next: mirrorlogctl check; mirrorlogctl dump"
+
+      # Planned standby looks the same as a node whose cluster has never started.
+      - alert: MirrorlogDaemonStopped
+        expr: mirrorlogd_stopped == 1
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "mirrorlogd on {{ $labels.instance }} has been stopped for 2 hours"
+          description: "No mirror is active there. Unless the node is meant to be in standby, look for the cause. Next: pcs status"
 
       # The textfile collector serves an old file forever, which would hide every fault.
       - alert: MirrorlogMetricsStale
@@ -56,6 +68,18 @@ groups:
           summary: "Another program on {{ $labels.instance }} listens to the kernel's log requests, or has made some fail"
           description: "Failed requests stall writes and force a full resync. Next: mirrorlogctl status"
 
+      # Any warning of `mirrorlogctl check` about the node that no rule above covers, such as unwritable records.
+      - alert: MirrorlogNodeProblem
+        expr: |
+          mirrorlogd_node_health > 0
+            unless on (instance) ALERTS{alertname=~"Mirrorlog(NotConnected|NoQuorum|OtherListener)"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "mirrorlogd on {{ $labels.instance }} reports a problem of the node"
+          description: "The status names it. Next: mirrorlogctl status"
+
   - name: mirrorlogd-managed-mirrors
     rules:
       - alert: MirrorlogMirrorFailed
@@ -86,14 +110,55 @@ groups:
           summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} waits for fencing"
           description: "Resync and leg changes wait. Next: mirrorlogctl status {{ $labels.mirror }}; dlm_tool status"
 
-      - alert: MirrorlogLegDown
-        expr: mirrorlogd_leg_up == 0
+      - alert: MirrorlogRedundancyLost
+        expr: mirrorlogd_legs_in_sync < 2 and ignoring (leg) mirrorlogd_leg_failed == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Mirror {{ $labels.mirror }} on {{ $labels.instance }} has lost its redundancy
+            {{- range query (printf "mirrorlogd_leg_info{instance=%q,mirror=%q} and ignoring (device, wwid) mirrorlogd_leg_failed == 1"
+            $labels.instance $labels.mirror) | sortByLabel "leg" }};
+            leg {{ .Labels.leg }} ({{ .Labels.device }}{{ with .Labels.wwid }}, WWID {{ . }}{{ end }}) is down{{ end }}
+          description: "Another disk failure would lose the data. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      - alert: MirrorlogNotRedundant
+        expr: mirrorlogd_legs_in_sync == 1 unless ignoring (leg) mirrorlogd_leg_failed == 1
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Leg {{ $labels.leg }} of mirror {{ $labels.mirror }} is down on {{ $labels.instance }}"
-          description: "It has failed or is being rebuilt, so there is no redundancy. Next: mirrorlogctl status {{ $labels.mirror }}"
+          summary: >-
+            Mirror {{ $labels.mirror }} on {{ $labels.instance }} has only one leg in sync
+            {{- range query (printf "mirrorlogd_leg_info{instance=%q,mirror=%q} and ignoring (device, wwid) mirrorlogd_leg_up == 1"
+            $labels.instance $labels.mirror) }}
+            ({{ .Labels.device }}{{ with .Labels.wwid }}, WWID {{ . }}{{ end }}){{ end }}
+          description: "Another leg is being built, or the mirror has only one disk. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      # A leg that is being built is not up, but has not failed. Nodes with release 0.7 have only the first metric.
+      - alert: MirrorlogLegDown
+        expr: mirrorlogd_leg_up == 0 unless mirrorlogd_leg_failed == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Leg {{ $labels.leg }}
+            {{- range query (printf "mirrorlogd_leg_info{instance=%q,mirror=%q,leg=%q}" $labels.instance $labels.mirror $labels.leg) }}
+            ({{ .Labels.device }}{{ with .Labels.wwid }}, WWID {{ . }}{{ end }}){{ end }}
+            of mirror {{ $labels.mirror }} is down on {{ $labels.instance }}
+          description: "Its disk is out, missing, or does not work. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      # The series exists while the mirror has this reason, even if no request waits.
+      - alert: MirrorlogLegChangeStalled
+        expr: mirrorlogd_waiting{reason="leg-change"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A leg change of mirror {{ $labels.mirror }} does not complete on {{ $labels.instance }}"
+          description: "A node may be unable to vote for it. Next, on each node: mirrorlogctl status {{ $labels.mirror }}"
 
       - alert: MirrorlogSpareUnusable
         expr: mirrorlogd_unusable_spares > 0
@@ -110,7 +175,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Leg {{ $labels.leg }} of mirror {{ $labels.mirror }} is slow or hangs on {{ $labels.instance }}"
+          summary: >-
+            Leg {{ $labels.leg }}
+            {{- range query (printf "mirrorlogd_leg_info{instance=%q,mirror=%q,leg=%q}" $labels.instance $labels.mirror $labels.leg) }}
+            ({{ .Labels.device }}{{ with .Labels.wwid }}, WWID {{ . }}{{ end }}){{ end }}
+            of mirror {{ $labels.mirror }} is slow or hangs on {{ $labels.instance }}
           description: "Every write waits for it. Check the paths to its disk. Next: mirrorlogctl status {{ $labels.mirror }}"
 
       # While a leg is out, the amount only grows.
@@ -152,6 +221,18 @@ groups:
         annotations:
           summary: "The legs of mirror {{ $labels.mirror }} differ in {{ $value }} regions"
           description: "Discarded blocks may differ, or a disk may be worn. Next, on {{ $labels.instance }}: mirrorlogctl status {{ $labels.mirror }}"
+
+      # Any warning of `mirrorlogctl check` about the mirror that no other rule covers, such as a disk that is too small.
+      - alert: MirrorlogMirrorProblem
+        expr: |
+          mirrorlogd_health > 0
+            unless on (instance, mirror) ALERTS{alertname=~"Mirrorlog.+", alertname!~".+(MirrorProblem|NeverVerified|VerifyOverdue)"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} needs an administrator on {{ $labels.instance }}"
+          description: "The status names the problem. Next: mirrorlogctl status {{ $labels.mirror }}"
 
   - name: mirrorlogd-verify
     rules:
@@ -215,7 +296,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The log device of external table {{ $labels.uuid }} has failed on {{ $labels.instance }}"
+          summary: >-
+            The log device
+            {{- range query (printf "mirrorlogd_log_device_info{instance=%q,uuid=%q,refused=''}" $labels.instance $labels.uuid) }}
+            ({{ .Labels.device }}){{ end }}
+            of external table {{ $labels.uuid }} has failed on {{ $labels.instance }}
           description: "Replace it as mirrorlog-external(7) describes. Next: mirrorlogctl status"
 
       - alert: MirrorlogTablesAwaitNode
@@ -233,7 +318,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Leg {{ $labels.leg }} of external table {{ $labels.uuid }} is slow or hangs on {{ $labels.instance }}"
+          summary: >-
+            Leg {{ $labels.leg }}
+            {{- range query (printf "mirrorlogd_log_leg_info{instance=%q,uuid=%q,leg=%q,refused=''}" $labels.instance $labels.uuid $labels.leg) }}
+            ({{ .Labels.device }}{{ with .Labels.wwid }}, WWID {{ . }}{{ end }}){{ end }}
+            of external table {{ $labels.uuid }} is slow or hangs on {{ $labels.instance }}
           description: "Every write waits for it. Check the paths to its disk. Next: mirrorlogctl status"
 
       - alert: MirrorlogTableLegError
@@ -242,7 +331,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "I/O on leg {{ $labels.leg }} ({{ $labels.device }}) of external table {{ $labels.uuid }} has failed on {{ $labels.instance }}"
+          summary: >-
+            I/O on leg {{ $labels.leg }}
+            {{- range query (printf "mirrorlogd_log_leg_info{instance=%q,uuid=%q,leg=%q,refused=''}" $labels.instance $labels.uuid $labels.leg) }}
+            ({{ .Labels.device }}{{ with .Labels.wwid }}, WWID {{ . }}{{ end }}){{ end }}
+            of external table {{ $labels.uuid }} has failed on {{ $labels.instance }}
           description: "Do not drop the leg before you know that another is complete. Next: mirrorlogctl status"
 
       # The count of a pvmove starts again with each segment.
@@ -257,3 +350,15 @@ groups:
         annotations:
           summary: "The resync of external table {{ $labels.uuid }} is paused or makes no progress on {{ $labels.instance }}"
           description: "{{ $value }} regions remain. Next: mirrorlogctl status"
+
+      # Any warning of `mirrorlogctl check` about the table that no other rule covers, such as a failed table on another node.
+      - alert: MirrorlogTableProblem
+        expr: |
+          mirrorlogd_log_health > 0
+            unless on (instance, uuid) ALERTS{alertname=~"Mirrorlog.+", alertname!="MirrorlogTableProblem"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "External table {{ $labels.uuid }} needs an administrator on {{ $labels.instance }}"
+          description: "The status names the problem. Next: mirrorlogctl status"

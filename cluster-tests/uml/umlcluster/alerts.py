@@ -9,7 +9,7 @@ from .load import PROGRESS_SECONDS
 from .node import Node
 from .outage import CTL
 
-FAULT_MINUTES = 10  # longer than the `for` time of every rule but those for resync and verify
+FAULT_MINUTES = 10  # longer than the `for` time of every rule but those for resync, verify and other lasting problems
 LONG_MINUTES = 180  # longer than those too, except NeverVerified
 SETTLE_SECONDS = 20
 POLL_SECONDS = 0.5

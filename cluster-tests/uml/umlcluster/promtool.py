@@ -42,6 +42,14 @@ def pending_minutes(alert: str) -> int:
     return int(count) * MINUTES[unit]
 
 
+def test_rules(test: Mapping[str, object], step: str) -> str:
+    """Runs one of promtool's unit tests against the rules, and returns its complaints."""
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".yml") as file:
+        json.dump({"rule_files": [str(RULES)], "evaluation_interval": step, "tests": [{"interval": step, **test}]}, file)
+        file.flush()
+        return run("test", "rules", file.name)
+
+
 def compare_alerts(series: Mapping[str, str], alerts: Collection[str], minutes: int, step_minutes: int = 1) -> str:
     """Returns how the alerts that fire after that time differ from these; empty if they do not.
 
@@ -52,13 +60,9 @@ def compare_alerts(series: Mapping[str, str], alerts: Collection[str], minutes: 
         labels = f'alertname="{PREFIX}{name}"' + (f',leg="{leg}"' if leg else "")
         expected.append({"labels": f"{{{labels}}}", "value": 1})
     test = {
-        "interval": step,
         "input_series": [{"series": name, "values": f"{value}x{steps}"} for name, value in series.items()],
         # alert_rule_test would need a copy of every annotation.
         "promql_expr_test": [{"expr": 'count by (alertname, leg) (ALERTS{alertstate="firing"})',
                               "eval_time": f"{steps * step_minutes}m", "exp_samples": expected}],
     }  # fmt: skip
-    with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".yml") as file:
-        json.dump({"rule_files": [str(RULES)], "evaluation_interval": step, "tests": [test]}, file)
-        file.flush()
-        return run("test", "rules", file.name)
+    return test_rules(test, step)

@@ -86,7 +86,7 @@ def site_lost(busy):
 
     def before_fencing() -> None:
         expect_outage(outage, survivor, leg, f"node {victim.number}")
-        expect_alerts(survivor, "MirrorFailed", "AwaitsFencing", f"LegDown:{leg}")
+        expect_alerts(survivor, "MirrorFailed", "AwaitsFencing", "RedundancyLost", f"LegDown:{leg}")
 
     site_fails(busy, victim, source, before_fencing)
     outage.wait_for_end()
@@ -102,7 +102,7 @@ def leg_fails_everywhere(busy):
     leg = busy.mirror.leg_disks().index(disk)
     expect_no_alerts(busy.nodes[0])
     disk_fails(busy, busy.nodes, disk)
-    expect_alerts(busy.nodes[0], f"LegDown:{leg}", minutes=LONG_MINUTES)
+    expect_alerts(busy.nodes[0], "RedundancyLost", f"LegDown:{leg}", minutes=LONG_MINUTES)
     disk_returns(busy, busy.nodes, disk)
 
 
@@ -134,7 +134,7 @@ def leg_hangs(busy):
     expect_outage(outage, victim, leg, f"leg {leg} (", "has not answered for")
     expect_metrics(victim, {}, (f'leg_wait_seconds{{mirror="data",leg="{leg}"}}',))
     busy.mirror.status_wait(busy.daemons[victim], "the node is stranded", lambda status: status["stranded_s"] > 0)
-    expect_alerts(victim, "MirrorFailed", "NodeStranded", f"LegDown:{leg}", f"LegSlow:{leg}")
+    expect_alerts(victim, "MirrorFailed", "NodeStranded", "RedundancyLost", f"LegDown:{leg}", f"LegSlow:{leg}")
     disk_fails(busy, [victim], disk)
     outage.wait_for_end()
     disk_returns(busy, [victim], disk)
@@ -297,7 +297,7 @@ def commands_online(busy):
     time.sleep(1)
     if status("data")["dirty_regions"] < paused["dirty_regions"]:
         raise checks.CheckError("copying goes on though it is paused")
-    expect_alerts(busy.nodes[1], "ResyncPaused", f"LegDown:{mirror.leg_disks().index(disk)}")
+    expect_alerts(busy.nodes[1], "ResyncPaused", "NotRedundant")
     mirror.tell(first, "copy", "rate", "1M")
     mirror.tell(first, "copy", "resume")
     before, begin = status("data")["dirty_regions"], time.monotonic()
