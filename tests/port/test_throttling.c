@@ -156,6 +156,23 @@ TEST(a_hanging_disk_is_changed_only_when_it_answers)
 	assert_latency("sda", "2000");
 }
 
+TEST(the_working_state_of_each_driver_is_no_hang)
+{
+	static const char *const STATES[][2] = {{"blocked", "running"},
+						{"connecting", "live"},
+						{"Initialised", "Connected"}};
+
+	for (size_t i = 0; i < sizeof(STATES) / sizeof(STATES[0]); i++) {
+		put("sda", "device/state", STATES[i][0]);
+		assert_false(mirror_is_active());
+		assert_latency("sda", "2000");
+		put("sda", "device/state", STATES[i][1]);
+		assert_true(mirror_is_active());
+		assert_latency("sda", "0");
+		assert_true(throttling_apply(&throttling));
+	}
+}
+
 /* The requests that such a map holds do not count as in flight. */
 TEST(a_map_is_changed_only_when_it_has_a_path)
 {

@@ -108,13 +108,16 @@ static bool is_idle(const char *queue, uint64_t *ret_completed)
 	return fields[8] == 0;
 }
 
-/* Some kernels do not count the requests that wait for a SCSI or NVMe transport as in flight. */
+/*
+ * Some kernels do not count the requests that wait for a disk's transport as in flight. A working disk has the
+ * state "running" with SCSI, "live" with NVMe, and "Connected" with Xen.
+ */
 static bool is_blocked(const char *queue)
 {
 	char state[32];
 
 	return disk_queue_read(queue, "device/state", state, sizeof(state)) &&
-	       strcmp(state, "running") != 0 && strcmp(state, "live") != 0;
+	       strcmp(state, "running") != 0 && strcmp(state, "live") != 0 && strcmp(state, "Connected") != 0;
 }
 
 /* A change waits for all requests of the disk, and meanwhile blocks new ones and the readers of its other settings. */
