@@ -95,6 +95,7 @@ if build_daemon
   endforeach
   test('setup_host', executable('test_setup_host', 'test_setup_host.c', '../../daemon/ctl/setup/kernel.c',
     '../../daemon/ctl/client/members.c', '../../daemon/ctl/setup/lvm.c', '../../daemon/ctl/setup/cib.c', '../../daemon/ctl/setup/xml.c',
+    '../../daemon/ctl/setup/lvm_settings.c',
     '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, xml_dep, json_dep, cmocka_dep,
     qb_dep.partial_dependency(compile_args: true)], link_args: '-Wl,--wrap=glob64'), suite: 'unit', protocol: 'exitcode')
   # runner_lib comes first, because ctl_lib also has a main().

@@ -118,6 +118,43 @@ def setup_of_external_tables(lab: Lab) -> None:
         node.run("dmsetup", "remove", "--retry", "m")
 
 
+def check_lvm_setting(node: Node, setting: str, activates: bool) -> None:
+    node.shell(f"echo '{setting}' >/etc/lvm/lvmlocal.conf")
+    state = node.shell("""lvm pvscan --cache --activate ay /dev/mapper/data >&2
+        dmsetup ls; dmsetup remove my--vg-files >&2 || true; rm -rf /run/lvm/*_online""", seconds=LIMIT_SECONDS)
+    expect(f"LVM activates the volume with {setting}", "my--vg-files" in state, activates)
+    expect_findings(node, *["autoactivation:my-vg"] if activates else [])
+
+
+@test
+@needs("lvm2-lockd")
+def setup_of_lvm(lab: Lab) -> None:
+    """For each form of LVM's settings, check-setup reports autoactivation exactly if LVM does activate the volume."""
+    cluster = lab.cluster(1, leg_mib=16)
+    mirror, (node,) = Mirror(cluster), cluster.nodes
+    node.make_etc_writable()
+    node.shell("""printf '%s\\n' MIRRORLOGD_OPTIONS=--fencing=none MIRRORLOGD_ACCEPT=fencing-mode >/etc/default/mirrorlogd""")
+    daemon = Daemon(node, fencing="none")
+    daemon.start()
+    daemon.ready_wait()
+    mirror.create(node, "--assume-clean")
+    mirror.activate(node)
+    node.shell(LVM_CONF + "vgcreate -s 1M my-vg /dev/mapper/data; lvcreate -an -Zn -l 1 -n files --addtag ha --addtag db my-vg")
+    for setting, activates in (
+        ('activation { auto_activation_volume_list = [ "root" ] }', False),
+        ('activation { auto_activation_volume_list = [ "my-vg/files" ] }', True),
+        ("activation { auto_activation_volume_list = [] }", False),
+        ('activation { volume_list = [ "@node1" ] }', False),
+        ('activation { volume_list = "@ha" } report { list_item_separator = ";" }', True),
+        ('activation { volume_list = [ "@*" ] }', False),
+        ('activation { volume_list = [ "@*" ] } tags { ha {} } log { prefix = "lvm: " command_names = 1 }', True),
+        ("tags { hosttags = 1 }", False),
+        ('global { event_activation = "Off" }', False),
+        ('global { event_activation = "on" }', True),
+    ):
+        check_lvm_setting(node, setting, activates)
+
+
 def check_users_of_a_volume(node: Node) -> None:
     node.shell("""lvchange --activate y my-vg/files; mkswap /dev/mapper/my--vg-files; swapon /dev/mapper/my--vg-files
         mkdir -p /dev/disk/by-label; ln -s /dev/mapper/my--vg-files /dev/disk/by-label/files

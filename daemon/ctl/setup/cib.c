@@ -2,11 +2,13 @@
 #include "daemon/ctl/setup/cib.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "common/duration.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/report.h"
+
+#define COUNT_DIGITS_MAX 12 /* so that a time in hours cannot overflow */
 
 xmlNode *cib_section(xmlNode *cib, const char *name)
 {
@@ -57,11 +59,58 @@ const char *cib_property(xmlNode *cib, const char *name)
 	return property_value(cib, cib_property_name(cib, name));
 }
 
+static uint64_t unknown_time(const char *text, uint64_t fallback_s)
+{
+	report_unchecked("pacemaker", "the time %s has an unknown form", text);
+	return fallback_s;
+}
+
+/* Reads the digits at `*at`, and skips a fraction. Returns false if there are none, or too many. */
+static bool read_count(const char **at, uint64_t *ret_count)
+{
+	size_t digits = strspn(*at, "0123456789");
+
+	if (digits == 0 || digits > COUNT_DIGITS_MAX)
+		return false;
+	*ret_count = strtoull(*at, NULL, 10);
+	*at += strspn(*at, "0123456789.");
+	return true;
+}
+
+/* Pacemaker recognizes a unit by its first letters, in any case. */
 uint64_t cib_seconds(const char *text, uint64_t fallback_s)
 {
-	if (*text != '\0' && !duration_parse_seconds(text, UINT32_MAX, &fallback_s))
-		report_unchecked("pacemaker", "the time %s has an unknown form", text);
-	return fallback_s;
+	static const struct {
+		const char *pattern;
+		uint64_t factor, divisor;
+	} UNITS[] = {{"", 1, 1},	  {"s*", 1, 1},	 {"ms*", 1, 1000},
+		     {"us*", 1, 1000000}, {"m*", 60, 1}, {"h*", 3600, 1}};
+	const char *at = text + strspn(text, " ");
+	uint64_t count;
+
+	if (*text == '\0')
+		return fallback_s;
+	if (!read_count(&at, &count))
+		return unknown_time(text, fallback_s);
+	for (size_t i = 0; i < sizeof(UNITS) / sizeof(UNITS[0]); i++)
+		if (fnmatch(UNITS[i].pattern, at + strspn(at, " "), FNM_CASEFOLD) == 0)
+			return count * UNITS[i].factor / UNITS[i].divisor;
+	return unknown_time(text, fallback_s);
+}
+
+uint64_t cib_interval_seconds(const char *text, uint64_t fallback_s)
+{
+	const char *at = after_prefix(text, "PT");
+	uint64_t sum_s = 0, count;
+
+	if (at == NULL)
+		return cib_seconds(text, fallback_s);
+	for (; *at != '\0'; at++) {
+		if (!read_count(&at, &count) || strspn(at, "HMS") == 0)
+			return unknown_time(text, fallback_s);
+		sum_s += count * (*at == 'H' ? 3600 : *at == 'M' ? 60 : 1);
+	}
+	return sum_s;
 }
 
 xmlNode *cib_template(xmlNode *cib, xmlNode *resource)
@@ -105,7 +154,8 @@ static const char *own_timeout(xmlNode *resource, const char *name)
 {
 	FOR_ELEMENTS (operation, resource, "op")
 		if (xml_has(operation, "name", name))
-			return xml_get(operation, "timeout");
+			return either(xml_get(operation, "timeout"),
+				      pair_value(operation, "meta_attributes", "timeout"));
 	return "";
 }
 

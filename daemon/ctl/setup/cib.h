@@ -14,8 +14,14 @@ xmlNode *cib_section(xmlNode *cib, const char *name);
 const char *cib_property_name(xmlNode *cib, const char *name);
 const char *cib_property(xmlNode *cib, const char *name);
 
-/* An empty text gives the fallback, and so does an unknown form, which is listed as not checked. */
+/*
+ * Reads a timeout as Pacemaker does, and rounds it down. An empty text gives the fallback, and so does an
+ * unknown form, which is listed as not checked.
+ */
 uint64_t cib_seconds(const char *text, uint64_t fallback_s);
+
+/* Like cib_seconds(), for the settings that Pacemaker also accepts in the form of ISO 8601, as in PT1M30S. */
+uint64_t cib_interval_seconds(const char *text, uint64_t fallback_s);
 
 xmlNode *cib_template(xmlNode *cib, xmlNode *resource); /* NULL: none */
 

@@ -4,12 +4,12 @@
 
 #include <fnmatch.h>
 #include <inttypes.h>
-#include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "daemon/ctl/setup/advice.h"
+#include "daemon/ctl/setup/fence_levels.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/scheduler.h"
 
@@ -56,27 +56,12 @@ static bool is_passive(struct setup *setup, xmlNode *device)
 		       FNM_EXTMATCH) == 0;
 }
 
-static bool level_applies(xmlNode *level, const char *node)
-{
-	regex_t pattern;
-	bool matches;
-
-	if (xml_has(level, "target-pattern", "") ||
-	    regcomp(&pattern, xml_get(level, "target-pattern"), REG_EXTENDED | REG_NOSUB) != 0)
-		return strcasecmp(xml_get(level, "target"), node) == 0;
-	matches = regexec(&pattern, node, 0, NULL, 0) == 0;
-	regfree(&pattern);
-	return matches;
-}
-
 unsigned long fence_last_level(struct setup *setup, const char *node, xmlNode *device)
 {
 	unsigned long last = 0;
 
-	FOR_ELEMENTS (level, setup->cib, "fencing-level")
-		if (level_applies(level, node) &&
-		    (device == NULL ||
-		     entry_of(xml_get(level, "devices"), xml_get(device, "id"), ",") != NULL))
+	FOR_FENCE_LEVELS (level, setup->cib, node)
+		if (device == NULL || entry_of(xml_get(level, "devices"), xml_get(device, "id"), ",") != NULL)
 			last = MAX(last, strtoul(xml_get(level, "index"), NULL, 10));
 	return last;
 }
@@ -145,8 +130,8 @@ static bool can_be_fenced(const struct target *target, bool has_levels)
 {
 	xmlNode *cib = target->setup->cib;
 
-	FOR_ELEMENTS (level, cib, "fencing-level")
-		if (level_applies(level, target->name) && level_works(target, xml_get(level, "devices")))
+	FOR_FENCE_LEVELS (level, cib, target->name)
+		if (level_works(target, xml_get(level, "devices")))
 			return true;
 	if (has_levels)
 		return false;
@@ -181,6 +166,11 @@ static void check_peer(struct setup *setup, const char *name)
 			    ? "give it a level whose devices all exist and can fence it"
 			    : "create or enable a fence device, and name that node in its pcmk_host_map",
 			advise("pcs stonith config", "crm configure show")));
+	else if (fence_levels_are_ambiguous(setup->cib, name))
+		report_unchecked(
+		    "unfenced-node",
+		    "the fencing levels of several targets match %s, and Pacemaker uses those of only one",
+		    name);
 	xml_free(target.answer);
 	query_free(&devices);
 }
@@ -233,8 +223,8 @@ static uint64_t delay_of_device(struct setup *setup, xmlNode *device, const char
 {
 	const char *base = cib_parameter(setup->cib, device, "pcmk_delay_base");
 	const char *own = strchr(base, ':') != NULL ? entry_of(base, node, "; \t") : base;
-	uint64_t base_s = cib_seconds(own != NULL ? own : "", 0);
-	uint64_t limit_s = cib_seconds(cib_parameter(setup->cib, device, "pcmk_delay_max"), base_s);
+	uint64_t base_s = cib_interval_seconds(own != NULL ? own : "", 0);
+	uint64_t limit_s = cib_interval_seconds(cib_parameter(setup->cib, device, "pcmk_delay_max"), base_s);
 
 	if (limit_s > base_s)
 		return RANDOM_DELAY;

@@ -8,6 +8,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/setup/cib.h"
+#include "daemon/ctl/setup/lvm_settings.h"
 #include "daemon/ctl/setup/place.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
@@ -25,56 +26,9 @@ struct walk {
 	char mirror[NAME_BYTES];
 	unsigned depth;
 	bool is_hidden; /* the current device, by LVM's filter or devices file */
-	bool has_settings, has_events, has_system_id;
-	struct json_object *allowed, *automatic; /* the two lists of lvm.conf; NULL: not set */
+	bool has_settings;
+	struct lvm_settings settings;
 };
-
-/* LVM prints KEY=["a","b"]. */
-static struct json_object *read_list(const char *key)
-{
-	struct query setting = QUERY("lvm", "config", key);
-	const char *value = strchr(setting.output, '[');
-	struct json_object *list = setting.status == 0 && value != NULL ? json_tokener_parse(value) : NULL;
-
-	query_free(&setting);
-	return list;
-}
-
-static void read_settings(struct walk *walk)
-{
-	struct query events = QUERY("lvm", "config", "--typeconfig", "full", "global/event_activation"),
-		     own = QUERY("lvm", "systemid");
-	const char *id = strchr(own.output, ':');
-
-	walk->allowed = read_list("activation/volume_list");
-	walk->automatic = read_list("activation/auto_activation_volume_list");
-	walk->has_events = strstr(events.output, "=0") == NULL;
-	walk->has_system_id = id == NULL || id[1 + strspn(id + 1, " ")] != '\0';
-	walk->has_settings = true;
-	query_free(&events);
-	query_free(&own);
-}
-
-/* "@*" stands for the tags of the host. Any tag is assumed to be one. */
-static bool list_admits(struct json_object *list, struct json_object *volume)
-{
-	const char *group = member_text(volume, "vg_name");
-	const char *path = report_format("%s/%s", group, member_text(volume, "lv_name"));
-	const char *tags = report_format(",%s,%s,", member_text(volume, "vg_tags"),
-					 member_text(volume, "lv_tags"));
-
-	for (size_t i = 0; i < array_count(list); i++) {
-		const char *item = json_object_get_string(json_object_array_get_idx(list, i));
-
-		if (item == NULL)
-			continue;
-		if (strcmp(item, group) == 0 || strcmp(item, path) == 0 ||
-		    (strcmp(item, "@*") == 0 && tags[strspn(tags, ",")] != '\0') ||
-		    (item[0] == '@' && strstr(tags, report_format(",%s,", item + 1)) != NULL))
-			return true;
-	}
-	return list == NULL;
-}
 
 static bool is_set(struct json_object *volume, const char *field)
 {
@@ -84,11 +38,10 @@ static bool is_set(struct json_object *volume, const char *field)
 /* A shared volume group needs its locks first. */
 static bool activates_itself(struct walk *walk, struct json_object *volume)
 {
-	if (walk->is_hidden || !walk->has_events || is_set(volume, "vg_shared") ||
-	    !is_set(volume, "vg_autoactivation") || !is_set(volume, "lv_autoactivation") ||
-	    is_set(volume, "lv_skip_activation"))
+	if (walk->is_hidden || is_set(volume, "vg_shared") || !is_set(volume, "vg_autoactivation") ||
+	    !is_set(volume, "lv_autoactivation") || is_set(volume, "lv_skip_activation"))
 		return false;
-	return list_admits(walk->allowed, volume) && list_admits(walk->automatic, volume);
+	return lvm_settings_autoactivate(&walk->settings, volume);
 }
 
 /* A guest's volume group is hidden on purpose. It has no resource, and would activate by itself. */
@@ -134,7 +87,7 @@ static void check_volume(struct walk *walk, const char *path, struct json_object
 		report_unusable(walk, group, "its filter or devices file excludes the mirror",
 				report_format("admit it in lvm.conf, or: lvmdevices --adddev %s",
 					      shell_word(path, "DEVICE").text));
-	else if (!walk->is_hidden && has_owner && !walk->has_system_id)
+	else if (!walk->is_hidden && has_owner && !walk->settings.has_system_id)
 		report_unusable(walk, group, "this node has no system ID",
 				"echo 'global { system_id_source = \"uname\" }' >>/etc/lvm/lvmlocal.conf");
 	if (!activates_itself(walk, volume))
@@ -171,7 +124,7 @@ static void check_device(struct walk *walk, const char *path)
 {
 	struct query listing = QUERY("lvm", "lvs", "--readonly", "--nolocking", "--foreign", "--shared",
 				     "--devices", path, "--binary", "--reportformat", "json", "--options",
-				     FIELDS);
+				     FIELDS, LVM_PLAIN_OUTPUT);
 	struct json_object *answer = json_tokener_parse(listing.output), *reports = member(answer, "report");
 	struct json_object *volumes = array_count(reports) > 0
 					  ? member(json_object_array_get_idx(reports, 0), "lv")
@@ -179,8 +132,10 @@ static void check_device(struct walk *walk, const char *path)
 
 	if (listing.status != 0 || volumes == NULL)
 		report_unchecked(CODE, "%s: %s", path, listing.why);
-	if (array_count(volumes) > 0 && !walk->has_settings)
-		read_settings(walk);
+	if (array_count(volumes) > 0 && !walk->has_settings) {
+		walk->settings = lvm_settings_read();
+		walk->has_settings = true;
+	}
 	walk->is_hidden = array_count(volumes) > 0 && is_hidden(walk, path);
 	for (size_t i = 0; i < array_count(volumes); i++)
 		check_volume(walk, path, json_object_array_get_idx(volumes, i));
@@ -252,7 +207,6 @@ void check_lvm(struct setup *setup)
 		if (!mirror->is_mapped)
 			report_unchecked(CODE, "%s is not active, so its volume groups are unknown",
 					 mirror->word);
-	json_object_put(walk.allowed);
-	json_object_put(walk.automatic);
+	lvm_settings_free(&walk.settings);
 	udev_unref(walk.udev);
 }

@@ -55,7 +55,6 @@ static void note_unknown_forms(struct setup *setup)
 	    "crm_config/*[@score or rule or @id-ref or nvpair/@id-ref]",
 	    "resources//*[instance_attributes[@score or rule or @id-ref or nvpair/@id-ref]]",
 	    "resources/bundle",
-	    "fencing-topology/*[@target-attribute]",
 	};
 
 	for (size_t i = 0; i < sizeof(FORMS) / sizeof(FORMS[0]); i++) {

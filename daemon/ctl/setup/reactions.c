@@ -10,9 +10,11 @@
 #define FAILED_PROBE  "--op-inject=%s_monitor_0@%s=1"
 #define NOT_INSTALLED "--op-inject=%s_start_0@%s=5"
 
-#define IGNORED_STOP                                                                                         \
-	"operations/op[@name = 'stop'][@on-fail = 'ignore' or .//nvpair[@name = 'on-fail' and @value = "     \
-	"'ignore']]"
+/* In a pair, unlike in an attribute, Pacemaker accepts any case, and "nothing" for "ignore". */
+#define IGNORING_PAIR                                                                                        \
+	"nvpair[@name = 'on-fail'][translate(@value, 'EGHINORT', 'eghinort') = 'ignore' or "                 \
+	"translate(@value, 'EGHINORT', 'eghinort') = 'nothing']"
+#define IGNORED_STOP "operations/op[@name = 'stop'][@on-fail = 'ignore' or .//" IGNORING_PAIR "]"
 
 static bool has_action(struct json_object *plan, xmlNode *resource, const char *verb, const char *node)
 {
@@ -136,6 +138,13 @@ static void report_early_start(xmlNode *resource, const char *when, const char *
 		   "it can run on two nodes at once, which corrupts data", help);
 }
 
+/* Whatever stonith-action says, the scheduler uses one of these two names. */
+static bool follows_fencing(struct json_object *plan, const char *node, const char *action)
+{
+	return plan_orders(plan, report_format("stonith 'reboot' %s", node), action) ||
+	       plan_orders(plan, report_format("stonith 'off' %s", node), action);
+}
+
 void check_failover(struct setup *setup, xmlNode *resource)
 {
 	const char *node = cib_clone_of(resource) == NULL && setup->node_count > 1
@@ -146,7 +155,6 @@ void check_failover(struct setup *setup, xmlNode *resource)
 				       : NULL;
 	const char *next = plan != NULL ? plan_node(setup, plan, resource, "start", node) : NULL,
 		   *id = xml_get(resource, "id");
-	const char *action = cib_property(setup->cib, "stonith-action");
 
 	if (plan == NULL)
 		return;
@@ -160,15 +168,12 @@ void check_failover(struct setup *setup, xmlNode *resource)
 		/* A rule may test an attribute that a node lacks while it is off. */
 		if (xml_select(setup->cib, "constraints/rsc_location/rule") != NULL)
 			report_mark_passing();
-	} else if (next != NULL &&
-		   !plan_orders(plan,
-				report_format("stonith '%s' %s", *action != '\0' ? action : "reboot", node),
-				plan_action(resource, "start", next))) {
+	} else if (next != NULL && !follows_fencing(plan, node, plan_action(resource, "start", next))) {
 		report_early_start(resource, "that was lost", advise_meta(id, "requires", "fencing"));
 	}
 	if (xml_select(resource, IGNORED_STOP) != NULL ||
 	    xml_select(cib_template(setup->cib, resource), IGNORED_STOP) != NULL ||
-	    xml_select(setup->cib, "op_defaults//nvpair[@name = 'on-fail' and @value = 'ignore']") != NULL)
+	    xml_select(setup->cib, "op_defaults//" IGNORING_PAIR) != NULL)
 		report_early_start(resource, "on which its stop has failed",
 				   "remove on-fail=ignore from its stop operation, and from the defaults");
 }

@@ -48,7 +48,7 @@ static void check_timeouts(struct setup *setup)
 	uint64_t wait_s = cib_seconds(*given == '-' ? "" : given, 2 * watchdog_s);
 
 	setup->watchdog_wait_s = wait_s;
-	if (cib_seconds(cib_property(setup->cib, request), REQUEST_DEFAULT_S) <= wait_s)
+	if (cib_interval_seconds(cib_property(setup->cib, request), REQUEST_DEFAULT_S) <= wait_s)
 		report_add(CODE, HEALTH_CRITICAL, "stonith-timeout",
 			   report_format("%s is not above the %" PRIu64
 					 " s that Pacemaker waits for the watchdog",
