@@ -293,8 +293,8 @@ TEST(both_nodes_advise_to_replace_a_discarded_disk)
 
 	pass_ms(cluster, 31000);
 	assert_activation_refused(cluster, 1,
-				  "`replace --wipe`, or erased if it is no longer a leg (SPLIT BRAIN in "
-				  "mirrorlog(7)). Next, on node 2: mirrorlogctl status");
+				  "`replace --wipe`, or erased if it is no longer a leg (\"Split brain\" in "
+				  "mirrorlog-rescue(7)). Next, on node 2: mirrorlogctl status");
 	assert_advice(cluster, 2, "mirrorlogctl replace data 0 /dev/sda --wipe");
 	replace_leg_0_from_node_2(cluster);
 	activate(cluster, 1);

@@ -95,7 +95,7 @@ writes_use_the_stripe() {
 	dmsetup status scsi:direct | grep striped && dmsetup deps -o devname scsi:route | grep direct
 }
 
-# Follows "Writes may have been lost" in mirrorlog(7).
+# Follows "Writes may have been lost" in mirrorlog-rescue(7).
 only_leg_fails_a_discard() {
 	scsi_mirror_create /dev/sda /dev/sdb
 	mirrorlogctl fail scsi 1

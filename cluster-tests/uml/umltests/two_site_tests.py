@@ -196,6 +196,6 @@ def site_is_given_up(sites):
     sites.crm_mon_wait("split brain")
     sites.step("the site is back with its discarded disk")
     sites.load.progress_wait([two])
-    two.shell(recipe.line("SPLIT BRAIN", "mirrorlogctl replace"))
+    two.shell(recipe.line("Split brain", "mirrorlogctl replace"))
     sites.running_wait(sites.nodes)
     sites.load.progress_wait(sites.nodes)

@@ -206,8 +206,8 @@ static const struct {
 	{MIRROR_GOOD, REASON_DISK,
 	 "{leg} cannot read block {count} of the mirror ({block_bytes} bytes each), and no other leg in sync "
 	 "has it. Resync continues with the other blocks",
-	 "a disk that was in sync earlier may still have it; see \"Resync does not complete\" in "
-	 "mirrorlog(7). Otherwise restore the file that is there, or write zeroes: dd if=/dev/zero "
+	 "a disk that was in sync earlier may still have it; see \"No leg can read a block\" in "
+	 "mirrorlog-rescue(7). Otherwise restore the file that is there, or write zeroes: dd if=/dev/zero "
 	 "of=/dev/mapper/{mirror} bs={block_bytes} count=1 seek={count} oflag=direct"},
 
     [CONDITION_LEG_OUT] = {MIRROR_DEGRADED, REASON_LEG_OUT, "{leg} is out{detail}",

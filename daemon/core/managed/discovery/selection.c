@@ -49,7 +49,7 @@ static const char *split_brain_advice(const struct context *context, const struc
 		return effect_text(
 		    effects,
 		    "Node %u uses one of them, and the other must be rebuilt with `replace --wipe`, or "
-		    "erased if it is no longer a leg (SPLIT BRAIN in mirrorlog(7)). "
+		    "erased if it is no longer a leg (\"Split brain\" in mirrorlog-rescue(7)). "
 		    "Next, on node %u: mirrorlogctl status",
 		    user, user);
 	if (context->inherited || context_is_in_use(context))
