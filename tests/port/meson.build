@@ -47,7 +47,7 @@ test('health_events', executable('test_port_health_events', 'test_health_events.
   link_args: '-Wl,--wrap=open64,--wrap=ioctl,--wrap=qb_loop_poll_add,--wrap=qb_loop_timer_add'),
   suite: 'unit', protocol: 'exitcode')
 test('state_files', executable('test_port_state_files', 'test_state_files.c', '../../daemon/state/state_files.c',
-  dependencies: port_test_dep, link_args: '-Wl,--wrap=opendir'), suite: ['unit', 'leaks'], protocol: 'exitcode')
+  dependencies: port_test_dep, link_args: '-Wl,--wrap=opendir,--wrap=crew_stop'), suite: ['unit', 'leaks'], protocol: 'exitcode')
 test('kept_identity', executable('test_port_kept_identity', 'test_kept_identity.c', '../../daemon/identity/kept_identity.c',
   dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
 test('node_id', executable('test_port_node_id', 'test_node_id.c', '../../daemon/identity/node_id.c',

@@ -15,6 +15,7 @@
 
 #include "common/duration.h"
 #include "daemon/port/cluster/fencing_files.h"
+#include "daemon/port/disk/crew.h"
 #include "daemon/port/system/state_file.h"
 #include "daemon/state/state_files.h"
 #include "tests/port/port_test.h"
@@ -32,6 +33,27 @@ DIR *__wrap_opendir(const char *path)
 	pthread_mutex_lock(&directory_hangs);
 	pthread_mutex_unlock(&directory_hangs);
 	return __real_opendir(path);
+}
+
+static unsigned timeout_factor = 1;
+
+bool __real_crew_stop(struct crew *crew, unsigned timeout_s);
+bool __wrap_crew_stop(struct crew *crew, unsigned timeout_s);
+
+bool __wrap_crew_stop(struct crew *crew, unsigned timeout_s)
+{
+	return __real_crew_stop(crew, timeout_factor * timeout_s);
+}
+
+/*
+ * state_files_close() waits a second for its threads. It then leaves its memory to them, because the daemon
+ * is about to exit. On a busy machine LeakSanitizer would report that memory, so the tests wait longer.
+ */
+static void close_patiently(struct state_files *files)
+{
+	timeout_factor = PORT_TEST_TIMEOUT_NS / NS_PER_S;
+	state_files_close(files);
+	timeout_factor = 1;
 }
 
 static struct node_record full_record(void)
@@ -94,7 +116,7 @@ TEST_WITH(the_next_boot_finds_what_was_stored, port_test_setup, port_test_teardo
 	assert_int_equal(fencing_recall_nodes(test->dir, stored->nodes), 1);
 	assert_int_equal(stored->nodes[0].modes, 2);
 	free(stored);
-	state_files_close(files);
+	close_patiently(files);
 }
 
 TEST_WITH(a_write_that_hangs_or_fails_leaves_the_loop_alone, port_test_setup, port_test_teardown)
@@ -111,7 +133,7 @@ TEST_WITH(a_write_that_hangs_or_fails_leaves_the_loop_alone, port_test_setup, po
 	port_test_run(test, 1);
 	assert_int_equal(test->events[0].event.store_error, -ESPIPE);
 	close(fd);
-	state_files_close(files);
+	close_patiently(files);
 }
 
 TEST_WITH(closing_carries_out_the_queued_writes, port_test_setup, port_test_teardown)
@@ -122,13 +144,9 @@ TEST_WITH(closing_carries_out_the_queued_writes, port_test_setup, port_test_tear
 
 	state_files_perform(files, &(struct effect){.type = EFFECT_REMEMBER_FENCING,
 						    .fence = {.node = 3, .modes = 2}});
-	state_files_close(files);
-	/* On a slow disk, the thread outlasts the call. */
-	for (unsigned polls = 0; fencing_recall_nodes(test->dir, nodes) == 0 || nodes[0].modes != 2;
-	     polls++) {
-		assert_true(polls < 1000);
-		usleep(10000);
-	}
+	close_patiently(files);
+	assert_int_equal(fencing_recall_nodes(test->dir, nodes), 1);
+	assert_int_equal(nodes[0].modes, 2);
 	assert_int_equal(nodes[0].node, 3);
 }
 
@@ -186,7 +204,7 @@ TEST_WITH(a_debt_is_found_until_it_is_erased, port_test_setup, port_test_teardow
 	assert_int_equal(stored->debts[0], UINT64_MAX);
 	free(stored->debts);
 	free(stored);
-	state_files_close(files);
+	close_patiently(files);
 }
 
 TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, port_test_teardown)
@@ -209,5 +227,5 @@ TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, 
 	assert_int_equal(test->events[0].event.type, EVENT_DEBT_FOUND);
 	assert_int_equal(test->events[0].event.token, 5);
 	assert_int_equal(test->events[1].event.type, EVENT_DEBT);
-	state_files_close(files);
+	close_patiently(files);
 }
