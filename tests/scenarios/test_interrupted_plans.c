@@ -110,3 +110,67 @@ TEST(leg_without_its_disk_is_not_resumed_for_a_promotion)
 	await_legs(cluster, "go");
 	writes_byte(cluster, 2, 5, 0xab);
 }
+
+/* The helper of node 1 fails. Returns the pause before the next helper, which gets stuck. */
+static unsigned pause_after_failure_ms(struct small_cluster *cluster)
+{
+	uint64_t plans = work_of(cluster).effects[EFFECT_TABLES];
+	unsigned pause_ms = 0;
+
+	stuck_helper_ends(cluster, 1, -EIO);
+	helper_gets_stuck(cluster);
+	for (; work_of(cluster).effects[EFFECT_TABLES] == plans; pause_ms += 10) {
+		assert_in_range(pause_ms, 0, 5000);
+		pass_ms(cluster, 10);
+	}
+	return pause_ms;
+}
+
+/* Until the reload, the kernel fails all writes to the regions that have had an error (hazard K7). */
+TEST(failed_reload_for_an_outage_is_repeated_at_once)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+
+	helper_gets_stuck(cluster);
+	health_is(cluster, 1, "DD");
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	stuck_helper_ends(cluster, 1, -EIO);
+	assert_int_equal(table_of(cluster, 1), table);
+	pass_ms(cluster, 100);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	writes(cluster, 1, 5);
+}
+
+TEST(outage_after_another_failed_reload_does_not_wait_for_its_pause)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+
+	helper_gets_stuck(cluster);
+	health_is(cluster, 1, "RR");
+	pass_ms(cluster, 1000);
+	assert_true(last_plan_of(cluster, 1).replace);
+	assert_false(last_plan_of(cluster, 1).fail_held);
+	stuck_helper_ends(cluster, 1, -EIO);
+	health_is(cluster, 1, "DD");
+	assert_int_equal(table_of(cluster, 1), table);
+	pass_ms(cluster, 100);
+	assert_int_not_equal(table_of(cluster, 1), table);
+}
+
+TEST(pause_after_failed_plans_doubles_and_is_short_again_after_a_success)
+{
+	static const unsigned PAUSES_MS[] = {20, 40, 80, 160, 320, 640, 1000, 1000};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	for (unsigned outage = 0; outage < 2; outage++) {
+		helper_gets_stuck(cluster);
+		health_is(cluster, 1, "DD");
+		for (size_t i = 0; i < sizeof(PAUSES_MS) / sizeof(PAUSES_MS[0]); i++)
+			assert_int_equal(pause_after_failure_ms(cluster), PAUSES_MS[i]);
+		stuck_helper_ends(cluster, 1, -EIO);
+		pass_ms(cluster, 2000);
+		writes(cluster, 1, 5);
+	}
+}

@@ -505,8 +505,12 @@ bool devices_advance(struct devices *devices)
 		plan = top_restack_begin(&devices->top);
 		return apply(devices, &plan);
 	}
-	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
+	if (context_devices_are_known(context) && !plan.replace &&
+	    plans_are_equal(&plan, &devices->applied)) {
+		/* A single success does not reset the pause, because the plan after it may keep failing. */
+		devices->pause_ns = 0;
 		return may_route(devices) && shortcut_advance(devices->shortcut, &devices->applied);
+	}
 	if (is_backing_off(devices))
 		return false;
 	plan.fail_held = plan.replace && devices->fail_queued;
@@ -535,9 +539,8 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (strcmp(text, devices->error_text) != 0)
 		log_mirror(context, LOG_ERR, "%s", text);
 	(void)snprintf(devices->error_text, sizeof(devices->error_text), "%s", text);
-	devices->pause_ns = devices->rejected == 0
-				? RETRY_LATER_NS
-				: backoff_double(devices->pause_ns, POLL_DISK_NS, RETRY_LATER_NS);
+	/* The first pause is short, because I/O may wait or fail until the next attempt (hazard K7). */
+	devices->pause_ns = backoff_double(devices->pause_ns, POLL_DISK_NS, RETRY_LATER_NS);
 	devices->retry_ns = context->host->now_ns + devices->pause_ns;
 	move_process(devices, PROCESS_BACKING_OFF);
 	if (devices->plan.remove)

@@ -31,7 +31,7 @@ struct devices {
 	unsigned failures; /* of plans, in a row */
 	uint64_t begun_ns, retry_ns, reloaded_ns;
 	leg_set_t rejected; /* the legs whose disk the kernel must no longer use */
-	uint64_t pause_ns;  /* before the last retry; 0 if a disk was rejected since */
+	uint64_t pause_ns;  /* before the last retry; 0 once the devices are current or a disk is rejected */
 	int error;
 	char error_text[256];
 	struct device_damage damage;
