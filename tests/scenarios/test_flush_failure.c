@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Cache flushes that fail or are slow: whatever the disk may have lost is resynced. */
+#include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
 /* The kernel tells nobody; fsync waits. */
@@ -511,4 +512,41 @@ TEST(a_reservation_conflict_costs_no_full_copy)
 		assert_false(dirty_on_disk(cluster, 0, 2, 0));
 		cluster_free(cluster);
 	}
+}
+
+/*
+ * A restarted daemon follows no superblock before it has loaded its slot. So that of node 2 learns only from
+ * its second search that leg 0, whose cache it suspects, has become the only leg in sync.
+ */
+TEST(a_suspect_disk_is_trusted_once_a_search_shows_it_as_the_only_leg)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+	const struct control_request failure = change_of(cluster, 1, LEG_OUT);
+
+	tables_of_node_wait(cluster, 3);
+	command_begins(cluster, 1, &failure);
+	pass_ms(cluster, 100);
+	assert_failure_proposed(cluster, leg_bit(1));
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, newest_label(cluster).generation);
+	node_kill_daemon(cluster, 2);
+	headers_wait(cluster, 2);
+	node_start(cluster, 2, false);
+	tables_wait(cluster, false);
+	await_legs(cluster, "go");
+	health_is(cluster, 2, "FA");
+	health_is(cluster, 2, "AA");
+	assert_contains(warnings_of(cluster, 2), "a cache flush failed");
+	assert_int_not_equal(status_on(cluster, 2).generation, newest_label(cluster).generation);
+	pass_ms(cluster, 6000);
+	assert_int_equal(status_on(cluster, 2).generation, newest_label(cluster).generation);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 15000);
+	deactivate(cluster, 1);
+	deactivate(cluster, 3);
+	writes_byte(cluster, 2, 5, 0xcd);
+	clears(cluster, 2, 5);
+	succeeds(cluster, 2, change_of(cluster, 1, LEG_BUILDING));
+	await_legs(cluster, "gg");
+	assert_byte_on(cluster, FIRST_LEGS, 5, 0xcd);
 }

@@ -777,6 +777,42 @@ TEST(the_long_watch_after_a_crash_on_slow_disks_is_no_failure)
 	assert_in_range(seconds, 11, 40);
 }
 
+/* After its watch, node 1 writes heartbeats without the slow pace that made the watch long. */
+TEST(the_wait_for_the_long_watch_of_another_node_is_no_failure)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	reads_after_writes_take_time(cluster);
+	for (unsigned leg = 0; leg < 2; leg++)
+		leg_takes_ms(cluster, leg, NODE_NONE, 4000);
+	pass_ms(cluster, 40000);
+	node_kill_daemon(cluster, 1);
+	for (unsigned leg = 0; leg < 2; leg++)
+		leg_takes_ms(cluster, leg, NODE_NONE, 0);
+	/* Node 2 recovers the slot of node 1, so that its next activation has no watch of its own. */
+	node_is_dead(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 30000);
+	/* Node 3 dies unfenced, so node 2 keeps reading the heartbeats while it waits. */
+	activate(cluster, 3);
+	deactivate(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 1, true);
+	writes_of_node_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	command_begins(cluster, 2, &ACTIVATION);
+	for (unsigned seconds = 0; seconds < 20; seconds++) {
+		assert_int_not_equal(status_on(cluster, 2).state, MIRROR_FAILED);
+		pass_ms(cluster, 1000);
+	}
+	for (unsigned leg = 0; leg < 2; leg++)
+		assert_int_equal(heartbeats_on_disk(cluster, leg).nodes[0].newest.pace_s, 0);
+	assert_contains(status_on(cluster, 2).trouble.text, "waiting for node 1 to confirm");
+	writes_wait(cluster, false);
+	node_is_dead(cluster, 3);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+}
+
 /* The ballot for the failure must adopt a change of the settings that was accepted before, and is then repeated. */
 TEST(waiting_settings_do_not_keep_overtaking_a_failure)
 {
