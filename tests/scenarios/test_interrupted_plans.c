@@ -159,6 +159,25 @@ TEST(outage_after_another_failed_reload_does_not_wait_for_its_pause)
 	assert_int_not_equal(table_of(cluster, 1), table);
 }
 
+/* The second reload repeats the held writes, and they fail again. NAME could not drain them (hazard S4). */
+TEST(top_device_is_not_reloaded_before_the_status_of_the_new_table_is_known)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+
+	restack_is_stuck(cluster, true);
+	helper_gets_stuck(cluster);
+	health_is(cluster, 1, "DD");
+	(void)pause_after_failure_ms(cluster);
+	assert_true(last_plan_of(cluster, 1).replace);
+	assert_false(last_plan_of(cluster, 1).fail_held);
+	stuck_helper_ends(cluster, 1, 0);
+	assert_int_equal(last_plan_of(cluster, 1).restack_s, 0);
+	pass_ms(cluster, 100);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	assert_int_not_equal(last_plan_of(cluster, 1).restack_s, 0);
+}
+
 TEST(pause_after_failed_plans_doubles_and_is_short_again_after_a_success)
 {
 	static const unsigned PAUSES_MS[] = {20, 40, 80, 160, 320, 640, 1000, 1000};

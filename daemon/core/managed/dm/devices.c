@@ -443,6 +443,12 @@ static bool holds_failed_writes(const struct devices *devices)
 	return false;
 }
 
+/* A reload repeats the failed writes, so only a later status shows whether the new table holds them too (hazard S4). */
+static bool top_can_drain(const struct devices *devices)
+{
+	return devices_health_is_known(devices, devices->plan_ticket) && !holds_failed_writes(devices);
+}
+
 static bool may_route(const struct devices *devices)
 {
 	return !suspends_a_leg(&devices->applied) && devices->context->devices.now == DEVICES_LIVE &&
@@ -500,8 +506,7 @@ bool devices_advance(struct devices *devices)
 		postpone_reload(devices, &plan);
 	if (!plan.remove)
 		plan.preferred = plan.replace ? devices->preferred : devices->applied.preferred;
-	if (top_is_stale(&devices->top) && !holds_failed_writes(devices) &&
-	    top_may_restack(&devices->top, &plan)) {
+	if (top_is_stale(&devices->top) && top_can_drain(devices) && top_may_restack(&devices->top, &plan)) {
 		plan = top_restack_begin(&devices->top);
 		return apply(devices, &plan);
 	}
@@ -594,7 +599,7 @@ static void plan_succeeded(struct devices *devices, const struct route_result *r
 		reconnect_table_ended(devices->reconnect, plan->remove);
 	}
 	if (!plan->remove)
-		(void)devices_request_health(devices);
+		devices->plan_ticket = devices_request_health(devices);
 	INVARIANT(IMPLIES(plan->replace || plan->remove,
 			  shortcut_regions(devices->shortcut) == 0 &&
 			      region_set_is_empty(&table_holder(tables_inherited(devices->tables))

@@ -38,6 +38,7 @@ struct devices {
 
 	struct mirror_health health;
 	uint64_t health_requests, health_replies, removal_ticket;
+	uint64_t plan_ticket; /* of the first status after the last plan that succeeded */
 	uint64_t errors_ns;
 };
 
