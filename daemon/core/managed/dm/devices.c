@@ -443,7 +443,7 @@ static bool holds_failed_writes(const struct devices *devices)
 	return false;
 }
 
-/* A reload repeats the failed writes, so only a later status shows whether the new table holds them too (hazard S4). */
+/* A reload repeats the failed writes. Only a later status shows whether they failed again (hazard S4). */
 static bool top_can_drain(const struct devices *devices)
 {
 	return devices_health_is_known(devices, devices->plan_ticket) && !holds_failed_writes(devices);
