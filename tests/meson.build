@@ -36,7 +36,7 @@ if build_tests
     suite: ['unit', 'slow', 'source'], timeout: 120)
   test('forks', find_program('forks'), suite: ['unit', 'source'])
   test('architectures', find_program('cli/architectures'), suite: ['unit', 'source'], timeout: 120)
-  foreach name : ['fence-agent', 'fence-pacemaker']
+  foreach name : ['degraded-result', 'fence-agent', 'fence-pacemaker']
     test(name, find_program('cli' / name), suite: ['unit', 'slow', 'source'], timeout: 300)
   endforeach
   test('keep-key', find_program('cli/keep-key'), suite: ['unit', 'source'])

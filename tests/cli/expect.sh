@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
-# Assertions for the tests of the fence programs. A test ends with `finish`.
+# Assertions for the tests of the fence programs and of degraded results. A test ends with `finish`.
 failed=0
 
 fail() {
