@@ -103,10 +103,15 @@ static void add_legs(struct json_object *object, const struct external_table_sta
 
 	for (const struct external_leg_status *leg = table->legs; leg < table->legs + table->leg_count;
 	     leg++) {
+		const char *wwid = namer->wwid_fn != NULL ? namer->wwid_fn(namer->context, leg->device)
+							  : NULL;
+		struct json_object *state = object_append(states);
+
 		(void)snprintf(device, sizeof(device), "%u:%u", leg->device.major, leg->device.minor);
 		json_object_array_add(devices, json_object_new_string(device));
 		json_object_array_add(waits, json_object_new_uint64(leg->wait_ns / NS_PER_MS));
-		add_leg(object_append(states), leg, leg_path(namer, leg->device).text);
+		add_leg(state, leg, leg_path(namer, leg->device).text);
+		text_add(state, "wwid", wwid != NULL ? wwid : "");
 	}
 }
 

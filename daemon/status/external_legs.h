@@ -9,9 +9,10 @@
 #define LEG_PATH_BYTES (TARGET_NAME_BYTES + 16)
 #define LEG_TEXT_BYTES (LEG_PATH_BYTES + 144)
 
-/* Finds the path of a device, such as /dev/sdb. `path_fn` returns a borrowed text, or NULL if the path is unknown. */
+/* Finds the path of a device, such as /dev/sdb, and its WWID. Each function returns a borrowed text, or NULL if it is unknown. */
 struct leg_namer {
 	const char *(*path_fn)(void *context, struct device_id device); /* NULL: no path is known */
+	const char *(*wwid_fn)(void *context, struct device_id device); /* NULL: no WWID is known */
 	void *context;
 };
 

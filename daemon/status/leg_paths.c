@@ -15,7 +15,8 @@
 #define KEY_BYTES 24
 
 struct leg_paths {
-	struct json_object *known; /* the path for each "MAJOR:MINOR"; null if it was not found */
+	struct json_object
+	    *known; /* for each "MAJOR:MINOR", an object with "path" and "wwid"; null if it was not found */
 };
 
 struct leg_paths *leg_paths_new(void)
@@ -56,18 +57,33 @@ static struct json_object *read_path(struct device_id device)
 	return json_object_new_string(path);
 }
 
+/* Returns a new object, or NULL if the device does not exist. */
+static struct json_object *read_names(struct device_id device)
+{
+	struct json_object *path = read_path(device), *names;
+	char wwid[WWID_BYTES];
+
+	if (path == NULL)
+		return NULL;
+	sysfs_wwid(makedev(device.major, device.minor), wwid);
+	names = json_object_new_object();
+	json_object_object_add(names, "path", path);
+	json_object_object_add(names, "wwid", json_object_new_string(wwid));
+	return names;
+}
+
 static void keep_legs(struct json_object *kept, struct json_object *known,
 		      const struct external_table_status *table)
 {
 	for (unsigned leg = 0; leg < table->leg_count; leg++) {
-		struct json_object *path;
+		struct json_object *names;
 		char key[KEY_BYTES];
 
 		make_key(table->legs[leg].device, key);
 		json_object_object_add(kept, key,
-				       json_object_object_get_ex(known, key, &path)
-					   ? json_object_get(path)
-					   : read_path(table->legs[leg].device));
+				       json_object_object_get_ex(known, key, &names)
+					   ? json_object_get(names)
+					   : read_names(table->legs[leg].device));
 	}
 }
 
@@ -82,19 +98,41 @@ void leg_paths_follow(struct leg_paths *paths, const struct external_status *sta
 	paths->known = kept;
 }
 
-static const char *find_path(void *context, struct device_id device)
+/* Returns NULL if the device was never found. */
+static struct json_object *known_names(const struct leg_paths *paths, struct device_id device)
 {
-	const struct leg_paths *paths = context;
-	struct json_object *path = read_path(device);
 	char key[KEY_BYTES];
 
 	make_key(device, key);
+	return json_object_object_get(paths->known, key);
+}
+
+/* A device can be renamed, so its path is read each time. */
+static const char *find_path(void *context, struct device_id device)
+{
+	const struct leg_paths *paths = context;
+	struct json_object *names = known_names(paths, device);
+	struct json_object *path = names != NULL ? read_path(device) : NULL;
+	char key[KEY_BYTES];
+
 	if (path != NULL)
-		json_object_object_add(paths->known, key, path);
-	return json_object_get_string(json_object_object_get(paths->known, key));
+		json_object_object_add(names, "path", path);
+	if (names == NULL) {
+		make_key(device, key);
+		names = read_names(device);
+		json_object_object_add(paths->known, key, names);
+	}
+	return json_object_get_string(json_object_object_get(names, "path"));
+}
+
+/* The WWID is read only once, because a multipath map that has lost its paths no longer shows it. */
+static const char *find_wwid(void *context, struct device_id device)
+{
+	(void)find_path(context, device);
+	return json_object_get_string(json_object_object_get(known_names(context, device), "wwid"));
 }
 
 struct leg_namer leg_paths_namer(struct leg_paths *paths)
 {
-	return (struct leg_namer){find_path, paths};
+	return (struct leg_namer){.path_fn = find_path, .wwid_fn = find_wwid, .context = paths};
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds the paths of the legs of external tables in sysfs. It remembers them, because a disk that is lost vanishes from there. */
+/* Finds the paths and WWIDs of the legs of external tables in sysfs. It remembers them, because a disk that is lost vanishes from there. */
 #ifndef DAEMON_STATUS_LEG_PATHS_H
 #define DAEMON_STATUS_LEG_PATHS_H
 

@@ -29,6 +29,12 @@ static const char *find_path(void *context, struct device_id device)
 	return device.minor == 0 ? "/dev/sda" : "/dev/sdb";
 }
 
+static const char *find_wwid(void *context, struct device_id device)
+{
+	(void)context;
+	return device.major == 8 && device.minor == 16 ? "naa.b" : NULL;
+}
+
 int node_set_up(void **state)
 {
 	struct monitored_node *node = &the_node;
@@ -86,7 +92,7 @@ struct json_object *node_look(struct monitored_node *node)
 	const struct monitor_input input = {.external = &node->external,
 					    .node = node->managed.node,
 					    .fencing = node->fencing,
-					    .namer = {.path_fn = find_path},
+					    .namer = {.path_fn = find_path, .wwid_fn = find_wwid},
 					    .boot = 0xb007,
 					    .now_ns = (100 + node->seconds) * CORE_NS_PER_S,
 					    .wall_s = NOON + node->seconds};

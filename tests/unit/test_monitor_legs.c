@@ -50,6 +50,9 @@ TEST(read_error_is_a_warning_that_names_the_leg)
 	assert_contains(node->printed,
 			"_log_leg_read_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 0\n");
 	assert_contains(node->printed, "_log_failed{uuid=\"m-log\"} 0\n");
+	assert_contains(node->printed, "_log_health{uuid=\"m-log\"} 1\n");
+	assert_contains(node->printed,
+			"_log_leg_info{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\",wwid=\"naa.b\"} 1\n");
 	(void)begin_resync(node);
 	assert_contains(node_check(node, NULL), "Do NOT drop it");
 }

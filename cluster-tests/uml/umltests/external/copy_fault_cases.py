@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A copy meets a bad sector. It never counts as done, and the volume keeps running on its first leg."""
 
+from umlcluster.alerts import expect_alerts
 from umlcluster.external.content import BLOCK_BYTES, REGION_BLOCKS
 from umlcluster.external.diagnosis import leg_errors, reason_wait
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
@@ -9,7 +10,7 @@ from umlcluster.external.table import REGION_SECTORS
 from umlcluster.external.volume import SECTOR_BYTES
 from umlcluster.outage import CHECK_CRITICAL, expect_check
 
-from .suites import LEGS_SHORT, legs_case
+from .suites import LEGS, LEGS_SHORT, legs_case
 
 COPY_FAILED = r"I/O error|Write error during recovery"
 BLOCK_SECTORS = BLOCK_BYTES // SECTOR_BYTES
@@ -44,6 +45,7 @@ def copy_past_bad_sector(testbed, kind, position):
     testbed.allow(COPY_FAILED)
     mirror.legs[position].fail_sectors(testbed.nodes, BAD_SECTOR, BLOCK_SECTORS)
     entry = expect_stopped_copy(mirror.create(), position, kind == "handle_errors" and position == 1)
+    expect_alerts(mirror.nodes[0], "TableFailed", f"TableLegError:{position}")
     expect_usable(mirror)
     if kind == "pvmove":
         expect("pvmove --abort" in entry["help"], f"the advice is to abort: {entry['help']}")
@@ -81,6 +83,24 @@ def bad_sector_with_keep_log(testbed, position):
     mirror.legs[position].restore(testbed.nodes)
     mirror.reload()
     mirror.content.complete(write)
+    mirror.finish()
+
+
+@LEGS.case()
+def repair_after_restart_fails(testbed):
+    """A new daemon copies the regions that were marked, and only it sees that the second leg has died meanwhile."""
+    mirror, node = ExternalMirror(testbed).start_synced(), testbed.node
+    testbed.allow(COPY_FAILED)
+    mirror.content.write(BAD_REGION, node)
+    testbed.daemons[node].kill()
+    mirror.legs[1].fail(testbed.nodes)
+    testbed.start_daemons(node)
+    entry = reason_wait(mirror, node, "leg-failed", "a copy to leg 1", mirror.legs[1].name)
+    expect_equal("errors of the legs", leg_errors(entry), [[], ["copy"]])
+    expect_check(node, CHECK_CRITICAL, mirror.legs[1].name)
+    expect_alerts(node, "TableFailed", "TableLegError:1")
+    mirror.legs[1].restore(testbed.nodes)
+    mirror.reload()
     mirror.finish()
 
 
