@@ -95,7 +95,8 @@ static bool explain_creation(const struct mirror *mirror, struct status_mirror *
 static bool explain_stall(const struct mirror *mirror, struct status_mirror *status)
 {
 	if (status->oldest_wait_ns < IO_OUTAGE_NS)
-		return false;
+		return io_health_stays_suspended(mirror_io_health(mirror)) &&
+		       explain(mirror, status, CONDITION(CONDITION_SUSPENDED));
 	if (status->blocked_by != NODE_NONE)
 		return explain(mirror, status,
 			       CONDITION(CONDITION_LOCKED_REGION, .node = status->blocked_by));

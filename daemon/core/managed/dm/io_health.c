@@ -24,6 +24,10 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	struct io_counters counters = sample->mirror;
 	uint64_t worked_ns;
 
+	if (!counters.suspended)
+		health->suspended_ns = 0;
+	else if (health->suspended_ns == 0)
+		health->suspended_ns = now_ns;
 	/* Held writes leave the statistics before the kernel reports the device as suspended. */
 	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
 	io_wait_limit(&health->mirror, top_drained_ns(&health->devices->top));
@@ -64,6 +68,12 @@ void io_health_plan_ends(struct io_health *health, int error)
 bool io_health_is_suspended(const struct io_health *health)
 {
 	return health->mirror.blocked;
+}
+
+bool io_health_stays_suspended(const struct io_health *health)
+{
+	return health->suspended_ns != 0 &&
+	       age_ns(health->suspended_ns, health->mirror.sampled_ns) >= IO_OUTAGE_NS;
 }
 
 /* --- errors --- */

@@ -12,6 +12,8 @@ struct io_health {
 	struct io_wait mirror, legs[LEGS];
 	struct io_flow flow;
 	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
+	uint64_t
+	    suspended_ns; /* of the first sample since which the mirror's device is suspended; 0: it is not */
 };
 
 /* Returns true if the legs have been working on a backlog of writes since the last sample. */
@@ -23,6 +25,9 @@ void io_health_plan_ends(struct io_health *health, int error);
 
 /* The last sample showed the mirror's device as suspended. */
 bool io_health_is_suspended(const struct io_health *health);
+
+/* The samples have shown that for 10 seconds. No I/O waits if the device is not open, but nobody could use it. */
+bool io_health_stays_suspended(const struct io_health *health);
 
 /* True if applications got errors in the last 10 seconds, or if no leg that has the data works. */
 bool io_health_is_failing(const struct io_health *health, uint64_t now_ns);
