@@ -31,6 +31,8 @@ static struct json_object *leg_json(const struct status_mirror *mirror, unsigned
 	text_add(object, "wwid", leg->wwid);
 	if (*leg->last_name != '\0')
 		text_add(object, "last_seen_as", leg->last_name);
+	if (*leg->returned_path != '\0')
+		text_add(object, "returned_as", leg->returned_path);
 	text_add(object, "number", leg->major == 0 && leg->minor == 0 ? "" : number);
 	uuid_add(object, "disk", &leg->disk);
 	text_add(object, "state", leg_state_name(leg->state));

@@ -165,6 +165,24 @@ TEST(a_failed_leg_does_not_hide_that_the_device_is_missing)
 	assert_check(cluster, 1, HEALTH_CRITICAL, "deactivated on this node: creating the devices");
 }
 
+TEST(a_device_that_stays_suspended_is_critical_even_if_it_is_not_open)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	const struct uuid mirror = newest_label(cluster).mirror;
+	struct io_sample sample = {.mirror.suspended = true};
+
+	for (unsigned seconds = 0; seconds <= IO_OUTAGE_S; seconds++) {
+		assert_check(cluster, 1, HEALTH_OK, "");
+		pass_ms(cluster, 1000);
+		core_take_sample(core_of(cluster, 1), cluster_now_ns(cluster), &mirror, &sample);
+	}
+	assert_check(cluster, 1, HEALTH_CRITICAL, "data failed: the mirror's device is suspended");
+	pass_ms(cluster, 1000);
+	sample.mirror.suspended = false;
+	core_take_sample(core_of(cluster, 1), cluster_now_ns(cluster), &mirror, &sample);
+	assert_check(cluster, 1, HEALTH_OK, "");
+}
+
 TEST(a_standby_is_ok_while_some_node_is_the_writer)
 {
 	const struct cluster_shape shape = {.nodes = 2,
@@ -187,4 +205,89 @@ TEST(a_standby_is_ok_while_some_node_is_the_writer)
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	assert_check(cluster, 1, HEALTH_OK, "active mirrors: 1\n");
 	assert_check(cluster, 2, HEALTH_OK, "(1 as a standby)");
+}
+
+/* --- a failed disk that is back --- */
+
+#define SEARCH_MS (POLL_IDLE_NS / NS_PER_MS + 1000)
+
+static bool is_reported_back(struct small_cluster *cluster, node_id_t node)
+{
+	pass_ms(cluster, SEARCH_MS);
+	assert_check(cluster, node, HEALTH_WARNING, "leg 1");
+	assert_int_equal(strstr(line, "is readable") != NULL,
+			 *status_on(cluster, node).legs[1].returned_path != '\0');
+	return strstr(line, "is readable") != NULL;
+}
+
+static struct small_cluster *cluster_without_leg_1(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	only_these_disks_work(cluster, leg_bit(0));
+	await_legs(cluster, "go");
+	return cluster;
+}
+
+TEST(each_node_says_whether_it_can_read_the_failed_disk)
+{
+	struct small_cluster *cluster = cluster_without_leg_1();
+
+	assert_false(is_reported_back(cluster, 1));
+	leg_fails(cluster, 1, NODE_NONE, false);
+	leg_fails(cluster, 1, 2, true);
+	assert_false(is_reported_back(cluster, 2));
+	assert_check(
+	    cluster, 1, HEALTH_WARNING,
+	    "The disk of leg 1 is readable again on this node, as /dev/sdb. Next: mirrorlogctl re-add");
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_false(is_reported_back(cluster, 1));
+}
+
+TEST(a_disk_that_an_administrator_has_failed_is_reported_by_the_first_search)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	assert_true(is_reported_back(cluster, 1));
+	assert_check(cluster, 1, HEALTH_WARNING, "is readable on this node");
+}
+
+TEST(a_disk_that_fails_again_after_its_re_add_is_not_reported_back)
+{
+	struct small_cluster *cluster = cluster_without_leg_1();
+
+	leg_fails(cluster, 1, NODE_NONE, false);
+	assert_true(is_reported_back(cluster, 1));
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	await_legs(cluster, "gg");
+	only_these_disks_work(cluster, leg_bit(0));
+	await_legs(cluster, "go");
+	assert_string_equal(status_on(cluster, 1).legs[1].returned_path, "");
+}
+
+TEST(a_disk_that_re_add_would_refuse_is_not_reported_back)
+{
+	struct small_cluster *cluster = cluster_without_leg_1();
+
+	leg_fails(cluster, 1, NODE_NONE, false);
+	disk_changes(cluster, 1, NODE_NONE, (struct disk_change){.read_only = true});
+	assert_false(is_reported_back(cluster, 1));
+	disk_changes(cluster, 1, NODE_NONE, (struct disk_change){});
+	assert_true(is_reported_back(cluster, 1));
+	snapshot_take(cluster, 1);
+	snapshot_appears(cluster, 1);
+	assert_false(is_reported_back(cluster, 1));
+}
+
+TEST(a_disk_that_was_rolled_back_is_not_reported_back)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	snapshot_take(cluster, 1);
+	pass_ms(cluster, 5000);
+	snapshot_restore(cluster, 1);
+	await_legs(cluster, "go");
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		assert_false(is_reported_back(cluster, node));
 }

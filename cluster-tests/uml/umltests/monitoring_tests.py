@@ -15,6 +15,7 @@ from umlcluster.outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, expe
 from .cache_tests import expect_flushes
 
 FAILED = 'failed{mirror="data"}'
+RETURNED = 'leg_returned{mirror="data",leg="1"}'
 REMOVE_ALL = "dmsetup remove data data:route data:read data:flush data:logged data-leg0 data-leg1"
 CHANGES = {
     "dmsetup remove data": "data was removed",
@@ -143,3 +144,51 @@ def findings_and_restart(lab):
     copied = mirror.good_wait(daemon)["copied_bytes"]
     expect_equal(f"a short resync: {copied} bytes", copied <= 4 * region_bytes, True)
     mirror.deactivate(node)
+
+
+@test
+def severity_follows_redundancy(lab):
+    """A move, a lost disk, its return, a missing daemon and standby, as `check`, the status and the alerts report them."""
+    node, daemon, mirror = lone_mirror(lab)
+
+    def check_data(status, phrase):
+        command = node.start(CTL, "check", "data")
+        expect_equal(f"the status of {command}", command.wait(PROGRESS_SECONDS), status)
+        expect_equal(f"{phrase!r} in {command.stdout()!r}", phrase in command.stdout(), True)
+
+    mirror.tell(node, "copy", "rate", "1M")
+    mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"))
+    expect_equal("the legs", [leg["state"] for leg in daemon.mirror_status("data")["legs"]], ["good", "good", "building"])
+    expect_alerts(node)
+    mirror.tell(node, "copy", "rate", "0")
+    while_moving = f"until {CTL} wait data --timeout 0; do {CTL} check data || exit; done"
+    node.start("sh", "-c", while_moving).check(PROGRESS_SECONDS)
+
+    mirror.disk_break(node, "spare")
+    mirror.status_wait(daemon, "the leg is out", lambda status: status["state"] == "degraded")
+    check_data(CHECK_WARNING, "data degraded, no redundancy")
+    expect_alerts(node, "RedundancyLost", "LegDown:1")
+    disk = mirror.disk_device("spare")
+    expect_metrics(node, {f'leg_info{{mirror="data",leg="1",device="{disk}",wwid=""}}': 1, RETURNED: 0})
+    mirror.disk_mend(node, "spare")
+    mirror.status_wait(daemon, "the disk is back", lambda status: status["legs"][1].get("returned_as") == disk)
+    check_data(CHECK_WARNING, f"readable again on this node, as {disk}")
+    expect_metrics(node, {RETURNED: 1})
+    mirror.tell(node, "re-add", "data", "1")
+    mirror.good_wait(daemon)
+    check_data(CHECK_OK, "OK")
+
+    daemon.stop()
+    expect_check(node, CHECK_CRITICAL, "a mirror is active")
+    expect_alerts(node, "DaemonDown")
+    daemon.start()
+    daemon.ready_wait()
+    mirror.activate(node)
+    mirror.deactivate(node)
+    check_data(CHECK_CRITICAL, "data is not active")
+    daemon.stop()
+    expect_check(node, CHECK_OK, "is stopped")
+    check_data(CHECK_WARNING, "is stopped")
+    expect_alerts(node)
+    daemon.start()
+    daemon.ready_wait()

@@ -100,7 +100,8 @@ struct status_leg {
 	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	char last_name[sizeof(((struct last_name *)0)->text)]; /* only without a path; empty: not known */
-	uint32_t major, minor;				       /* 0:0: this daemon has it not open */
+	char returned_path[128]; /* it is out, and `re-add` would find its disk there; otherwise empty */
+	uint32_t major, minor;	 /* 0:0: this daemon has it not open */
 	struct uuid disk;
 	enum leg_state state;
 	uint64_t since_s; /* 0: since the mirror was made */

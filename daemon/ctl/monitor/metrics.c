@@ -29,6 +29,7 @@ enum conversion {
 	LEG_NAMES, /* like ONE, with the labels "device" and "wwid" */
 	LEG_IS_UP,
 	LEG_HAS_FAILED,
+	LEG_HAS_RETURNED,
 	LEG_IS_SLOW,
 	LEG_IS_INCOMPLETE,
 	LEG_READ_FAILED,
@@ -75,6 +76,8 @@ static const struct metric metrics[] = {
     {MANAGED, "leg_up", "gauge", "/legs", LEG_IS_UP, "leg", "The leg is good, and its disk works."},
     {MANAGED, "leg_failed", "gauge", "/legs", LEG_HAS_FAILED, "leg",
      "The leg's disk is out, or has a fault on this node. 0 during a rebuild, and without a disk."},
+    {MANAGED, "leg_returned", "gauge", "/legs", LEG_HAS_RETURNED, "leg",
+     "The leg is out, but this node can read its disk, so it may be re-added."},
     {MANAGED, "leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
      "How long the leg's disk has not answered this node."},
     {MANAGED, "leg_slow", "gauge", "/legs", LEG_IS_SLOW, "leg",
@@ -248,6 +251,7 @@ static uint64_t convert(enum conversion conversion, struct json_object *object, 
 	case LEG_IS_UP: return leg < LEGS && leg_set_has(select_legs(object, legs_in_sync), (unsigned)leg);
 	case LEG_HAS_FAILED:
 		return leg < LEGS && leg_set_has(select_legs(object, legs_failed), (unsigned)leg);
+	case LEG_HAS_RETURNED: return member(value, "returned_as") != NULL;
 	case LEG_IS_SLOW: return leg_is_slow(object, leg);
 	case LEG_IS_INCOMPLETE: return member_flag(value, "incomplete");
 	case LEG_READ_FAILED: return member_flag(value, "read_failed");

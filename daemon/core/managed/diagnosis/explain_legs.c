@@ -48,11 +48,18 @@ static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
 	return superblock_source_saw_failure(&of_source, leg);
 }
 
+/* The disk has failed the heartbeat check on some node. */
+static bool was_rejected(const struct mirror *mirror, unsigned leg)
+{
+	const struct hearsay *heard = outage_hearsay(mirror_upkeep(mirror)->outage, leg);
+
+	return disk_health_rejection(&disks_get(mirror_context(mirror), leg)->health) != DISK_INTACT ||
+	       (*heard->text != '\0' && heard->is_rejected);
+}
+
 static enum advice advice_for_failed_leg(const struct mirror *mirror, unsigned leg)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_disk *disk = disks_get(context, leg);
-	const struct hearsay *heard = outage_hearsay(mirror_upkeep(mirror)->outage, leg);
 
 	if (!context->host->quorate)
 		return ADVICE_REBUILD_NEEDS_QUORUM;
@@ -64,8 +71,7 @@ static enum advice advice_for_failed_leg(const struct mirror *mirror, unsigned l
 		return ADVICE_AWAIT_REMOVAL;
 	if (*mirror_diverged_disk(mirror, leg) != '\0')
 		return ADVICE_RESCUE;
-	if (disk_health_rejection(&disk->health) != DISK_INTACT ||
-	    (*heard->text != '\0' && heard->is_rejected))
+	if (was_rejected(mirror, leg))
 		return ADVICE_REBUILD_REJECTED;
 	if (!may_be_re_added(&context->superblock, leg))
 		return ADVICE_REPLACE;
@@ -99,6 +105,10 @@ void explain_each_leg_out(const struct mirror *mirror, struct status_mirror *sta
 		why_out(mirror, leg->index, why);
 		explain_append(leg->out_text, "%s is out%s",
 			       condition_leg_name(mirror_context(mirror), leg->index, name), why);
+		if (!was_rejected(mirror, leg->index) &&
+		    may_be_re_added(&mirror_context(mirror)->superblock, leg->index))
+			(void)snprintf(leg->returned_path, sizeof(leg->returned_path), "%s",
+				       mirror_returned_disk(mirror, leg->index));
 	}
 }
 
@@ -126,6 +136,12 @@ bool explain_out(const struct mirror *mirror, struct status_mirror *status)
 		explain_append(status->trouble.text, "%s%s", separator, leg->path);
 		separator = " and ";
 	}
+	for (const struct status_leg *leg = out; leg < end; leg++)
+		if (*leg->returned_path != '\0')
+			explain_append(status->trouble.text, ". The disk of leg %u is %s on this node, as %s",
+				       (unsigned)(leg - status->legs),
+				       leg->failed_by_error ? "readable again" : "readable",
+				       leg->returned_path);
 	return true;
 }
 

@@ -5,38 +5,43 @@
 #include <string.h>
 
 #include "common/invariant.h"
+#include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "protocol/disk/selection.h"
 #include "daemon/core/timers.h"
 
-/* Only a disk that this daemon saw leave cannot have been used alone. */
-static bool is_unknown(const struct failed_disk *failed, const struct context *context)
+static leg_set_t sought_legs(const struct context *context)
 {
-	for (unsigned leg = 0; leg < LEGS && !failed->has_seen_all_legs; leg++)
-		if (context->superblock.legs[leg].state == LEG_OUT &&
-		    !uuid_is_zero(&context->superblock.legs[leg].disk))
-			return true;
-	return false;
+	leg_set_t legs = superblock_failed(&context->superblock);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg) && uuid_is_zero(&context->superblock.legs[leg].disk))
+			legs &= ~leg_bit(leg);
+	return legs;
 }
 
 void failed_disk_advance(struct failed_disk *failed, const struct context *context)
 {
+	leg_set_t sought;
 	struct effect *effect;
 
-	if (!context_is_active(context)) {
-		failed->has_seen_all_legs = false;
+	if (!context_is_active(context))
 		return;
-	}
-	failed->has_seen_all_legs |= superblock_failed(&context->superblock) == 0;
-	if (!is_unknown(failed, context)) {
-		memset(failed->diverged, 0, sizeof(failed->diverged));
+	sought = sought_legs(context);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!leg_set_has(sought, leg))
+			failed->diverged[leg][0] = failed->returned[leg][0] = '\0';
+	if (sought == 0) {
+		/* A disk that has just failed is not searched for at once. */
+		if (failed->next_ns != NEVER_NS)
+			failed->next_ns = context->host->now_ns + POLL_IDLE_NS;
 		return;
 	}
 	/* A search cannot open a disk that the table helper is just claiming. */
 	if (!context_devices_exist(context) || !context_is_due(context, failed->next_ns))
 		return;
 	INVARIANT(context_is_active(context) && superblock_failed(&context->superblock) != 0);
-	INVARIANT(!failed->has_seen_all_legs && failed->next_ns <= context->host->now_ns);
+	INVARIANT(failed->next_ns <= context->host->now_ns);
 	failed->next_ns = NEVER_NS;
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_FAILED_DISK));
 	effect->find.mirror = context->id;
@@ -47,20 +52,37 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 		       const struct found_disk *disks, size_t count)
 {
 	struct superblock own = context->superblock, superblock;
+	leg_set_t unseen = sought_legs(context);
 
 	own.self = own.source;
 	failed->next_ns = context->host->now_ns + POLL_IDLE_NS;
 	memset(failed->diverged, 0, sizeof(failed->diverged));
-	for (size_t i = 0; i < count; i++)
-		if (superblock_decode(disks[i].label, &superblock) == SUPERBLOCK_GOOD &&
-		    superblock.self != own.source &&
-		    uuid_equal(&superblock.legs[superblock.self].disk, &own.legs[superblock.self].disk) &&
-		    superblocks_diverge(&superblock, &own))
-			(void)snprintf(failed->diverged[superblock.self], sizeof(*failed->diverged), "%s",
-				       disks[i].path);
+	memset(failed->returned, 0, sizeof(failed->returned));
+	for (size_t i = 0; i < count; i++) {
+		const struct found_disk *disk = &disks[i];
+		unsigned leg;
+
+		if (superblock_decode(disk->label, &superblock) != SUPERBLOCK_GOOD)
+			continue;
+		leg = superblock.self;
+		if (leg == own.source || !uuid_equal(&superblock.legs[leg].disk, &own.legs[leg].disk))
+			continue;
+		failed->returned[leg][0] = '\0'; /* `re-add` refuses a disk that is visible twice */
+		if (superblocks_diverge(&superblock, &own))
+			(void)snprintf(failed->diverged[leg], sizeof(*failed->diverged), "%s", disk->path);
+		else if (leg_set_has(unseen, leg) &&
+			 fitting_check(context, &own.legs[leg].disk, &disk->traits).misfit == MISFIT_NONE)
+			(void)snprintf(failed->returned[leg], sizeof(*failed->returned), "%s", disk->path);
+		unseen &= ~leg_bit(leg);
+	}
 }
 
 const char *failed_disk_diverged(const struct failed_disk *failed, unsigned leg)
 {
 	return failed->diverged[leg];
+}
+
+const char *failed_disk_returned(const struct failed_disk *failed, unsigned leg)
+{
+	return failed->returned[leg];
 }

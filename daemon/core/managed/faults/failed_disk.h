@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Looks for the disk of a failed leg that this daemon has not seen fail, as after `activate --degraded`. That disk may have been
- * modified independently, and then needs `replace` instead of `re-add`. The result affects only the status.
+ * Looks for the disks of failed legs now and then. Such a disk may be back, and ready for `re-add`. Or it may have been modified
+ * independently, as before `activate --degraded`, and then needs `replace`. The result affects only the status.
  */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_FAILED_DISK_H
 #define DAEMON_CORE_MANAGED_FAULTS_FAILED_DISK_H
@@ -9,9 +9,8 @@
 #include "daemon/core/managed/metadata/context.h"
 
 struct failed_disk {
-	bool has_seen_all_legs; /* in use, since the mirror has become active */
-	uint64_t next_ns;	/* of the next search; NEVER_NS while one runs */
-	char diverged[LEGS][128];
+	uint64_t next_ns; /* of the next search; NEVER_NS while one runs */
+	char diverged[LEGS][128], returned[LEGS][128];
 };
 
 void failed_disk_advance(struct failed_disk *failed, const struct context *context);
@@ -22,5 +21,8 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 
 /* The path of the disk, if the last search has found it in split brain; otherwise empty. */
 const char *failed_disk_diverged(const struct failed_disk *failed, unsigned leg);
+
+/* The path of the disk, if the last search has found it exactly once, fit for use and not in split brain; otherwise empty. */
+const char *failed_disk_returned(const struct failed_disk *failed, unsigned leg);
 
 #endif

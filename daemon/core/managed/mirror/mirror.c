@@ -778,6 +778,11 @@ const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg)
 	return failed_disk_diverged(&mirror->failed_disk, leg);
 }
 
+const char *mirror_returned_disk(const struct mirror *mirror, unsigned leg)
+{
+	return failed_disk_returned(&mirror->failed_disk, leg);
+}
+
 bool mirror_is_standby(const struct mirror *mirror)
 {
 	return role_is_standby(&mirror->role);

@@ -98,6 +98,9 @@ const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror);
 /* The path of the failed leg's disk if that was modified independently; otherwise empty. */
 const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg);
 
+/* The path at which this node can read the disk of that failed leg; otherwise empty. */
+const char *mirror_returned_disk(const struct mirror *mirror, unsigned leg);
+
 bool mirror_is_standby(const struct mirror *mirror);
 
 /* The mirror is active, and waits for a disk that a leg change needs (halt.h). */
