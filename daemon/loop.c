@@ -45,6 +45,7 @@
 #include "daemon/port/system/table_files.h"
 #include "daemon/state/state_files.h"
 #include "daemon/status/collector.h"
+#include "daemon/status/incident_rules.h"
 #include "daemon/status/node_options.h"
 #include "daemon/status/listener_watch.h"
 #include "daemon/trace/trace.h"
@@ -306,6 +307,14 @@ static void tick_trace(struct loop *loop)
 	core_status_free(status);
 }
 
+static void store_incidents(struct loop *loop)
+{
+	struct incidents *incidents = collector_incidents(loop->collector);
+
+	if (incidents_take_change(incidents))
+		state_files_store_incidents(loop->state_files, incidents_json(incidents));
+}
+
 static void look(void *context)
 {
 	struct loop *loop = context;
@@ -316,6 +325,7 @@ static void look(void *context)
 	acknowledge_failed_requests(loop);
 	source = status_source(loop);
 	collector_poll(loop->collector, &source);
+	store_incidents(loop);
 	if (loop->trace != NULL)
 		tick_trace(loop);
 	stop_if_due(loop);
@@ -585,6 +595,14 @@ static int host_resolve_path(void *context, const char *path, struct device_id *
 	return device_resolve(path, ret_device);
 }
 
+static void host_table_refused(void *context, const char *uuid, const char *cause)
+{
+	const struct loop *loop = context;
+
+	incidents_note_refused_table(collector_incidents(loop->collector), uuid, cause,
+				     clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S);
+}
+
 /* --- start --- */
 
 static void on_refused(void *context)
@@ -606,6 +624,7 @@ static struct external *external_create(struct loop *loop)
 	};
 	const struct external_host host = {.context = loop,
 					   .perform = host_perform,
+					   .table_refused = host_table_refused,
 					   .file_create = host_file_create,
 					   .reads_in_flight = host_reads_in_flight,
 					   .writes_in_flight = host_writes_in_flight,
@@ -658,6 +677,8 @@ static void recall_state(struct loop *loop)
 				  loop->options->state_dir, state->records[i].name);
 	for (size_t i = 0; i < state->node_count; i++)
 		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
+	incidents_restore(collector_incidents(loop->collector), state->incidents);
+	json_object_put(state->incidents);
 	loop->external.debts = state->debts;
 	loop->external.debt_count = state->debt_count;
 	free(state);
@@ -918,6 +939,7 @@ void loop_close(struct loop *loop)
 	queueing_free(loop->queueing);
 	tables_free(loop->tables);
 	launcher_free(loop->config.launcher);
+	store_incidents(loop);
 	state_files_close(loop->state_files);
 	disks_close(loop->disks);
 	if (loop->timer_fd >= 0) {

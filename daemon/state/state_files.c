@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +33,8 @@ struct file_write {
 	uint8_t bytes[SECTOR_BYTES + sizeof(struct last_names)];
 	size_t size;
 	int error;
-	struct stored_state *found; /* only for a late load, which writes nothing */
+	struct stored_state *found;    /* only for a late load, which writes nothing */
+	struct json_object *incidents; /* if it is not NULL, it is written instead of `bytes` */
 };
 
 struct state_files {
@@ -68,6 +70,7 @@ static void discard(struct job *job)
 	if (request->found != NULL)
 		free(request->found->debts);
 	free(request->found);
+	json_object_put(request->incidents);
 	free(request);
 }
 
@@ -140,11 +143,15 @@ static void load_directory(const char *path, struct stored_state *state)
 static void load_run(struct job *job)
 {
 	struct load *load = (struct load *)job;
+	char path[PATH_MAX];
 
 	load_directory(load->dir, load->state);
 	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
+	(void)snprintf(path, sizeof(path), "%s/" INCIDENTS_FILE, load->dir);
+	load->state->incidents = json_object_from_file(path);
 	if (!atomic_exchange(&load->is_released, true))
 		return;
+	json_object_put(load->state->incidents);
 	free(load->state->debts);
 	free(load->state);
 	free(load);
@@ -217,6 +224,16 @@ static void erase_run(struct job *job)
 	request->error = state_file_erase(request->files->dir, request->name);
 }
 
+static void incidents_run(struct job *job)
+{
+	struct file_write *request = (struct file_write *)job;
+	size_t size;
+	const char *text = json_object_to_json_string_length(request->incidents,
+							     JSON_C_TO_STRING_NOSLASHESCAPE, &size);
+
+	request->error = state_file_replace(request->files->dir, request->name, text, size);
+}
+
 static void write_finish(struct job *job)
 {
 	struct file_write *request = (struct file_write *)job;
@@ -231,7 +248,7 @@ static void write_finish(struct job *job)
 		event_sink_post(&files->sink, &(struct event){.type = request->answer,
 							      .token = request->token,
 							      .store_error = request->error});
-	free(request);
+	discard(job);
 }
 
 void state_files_perform(struct state_files *files, const struct effect *effect)
@@ -260,6 +277,24 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 		(void)snprintf(request->name, sizeof(request->name), FENCING_NODE_FILE, effect->fence.node);
 		request->bytes[request->size++] = effect->fence.modes;
 	}
+	enqueue(files, request);
+}
+
+void state_files_store_incidents(struct state_files *files, struct json_object *incidents)
+{
+	struct file_write *request;
+
+	/* A write that has not begun takes the newer record, so that a hanging disk does not let copies pile up. */
+	STAILQ_FOREACH (request, &files->writes, entry)
+		if (request->incidents != NULL && request != STAILQ_FIRST(&files->writes)) {
+			json_object_put(request->incidents);
+			request->incidents = incidents;
+			return;
+		}
+	request = port_alloc(sizeof(*request));
+	*request = (struct file_write){.job = {.run_fn = incidents_run, .finish_fn = write_finish},
+				       .name = INCIDENTS_FILE,
+				       .incidents = incidents};
 	enqueue(files, request);
 }
 

@@ -49,6 +49,11 @@ void collector_free(struct collector *collector)
 	free(collector);
 }
 
+struct incidents *collector_incidents(const struct collector *collector)
+{
+	return history_incidents(collector->history);
+}
+
 /* What the core cannot know: why the daemon is not serving yet, a changed node ID, and fencing. */
 static void explain_ports(const struct status_source *source, struct core_status *status)
 {
@@ -170,6 +175,16 @@ static void add_departures(struct json_object *object, const struct collector *c
 	add_set(object, "stopped_nodes", left.ended & ~collector->missed & ~collector->members);
 }
 
+static void add_incidents(struct json_object *object, const struct incidents *incidents,
+			  const struct core_status *status)
+{
+	struct json_object *mirrors = json_object_object_get(object, "mirrors");
+
+	json_object_object_add(object, "incidents", incidents_json(incidents));
+	for (size_t i = 0; i < status->mirror_count; i++)
+		incidents_add_last(incidents, status->mirrors[i].name, json_object_array_get_idx(mirrors, i));
+}
+
 struct json_object *collector_json(struct collector *collector, const struct status_source *source,
 				   const struct core_status *status, uint64_t clients_dropped)
 {
@@ -180,6 +195,9 @@ struct json_object *collector_json(struct collector *collector, const struct sta
 		text_add(object, "pending_fencing", FENCING_NAMES[source->wanted_fencing]);
 	add_node_list(object, source->cluster);
 	update_external(collector, source, object);
+	/* Until the daemon serves, it may not have read the stored incidents. */
+	if (source->serving)
+		add_incidents(object, collector_incidents(collector), status);
 	add_departures(object, collector, source->cluster);
 	flag_add(object, "tracing", source->is_tracing);
 	listener_watch_add_json(source->listeners, object);

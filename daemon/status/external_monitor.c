@@ -5,6 +5,7 @@
 
 #include "daemon/status/external_entries.h"
 #include "daemon/status/external_json.h"
+#include "daemon/status/incident_rules.h"
 
 static void summarize(const struct diagnosis *diagnosis, char ret_summary[MONITOR_SUMMARY_BYTES])
 {
@@ -31,6 +32,8 @@ static void update_entry(void *context, const struct external_log_status *entry)
 	diagnose(&update->node, entry, &diagnosis);
 	history_update_external(update->history, entry, &diagnosis, update->input->now_ns,
 				update->input->wall_s);
+	incidents_follow_external(history_incidents(update->history), update->node.external, entry,
+				  &diagnosis, update->input->wall_s);
 	if (diagnosis.help[0] != '\0')
 		summarize(&diagnosis, update->summary);
 	if (update->status != NULL)

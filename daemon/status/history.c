@@ -11,6 +11,7 @@
 #include "common/duration.h"
 #include "common/memory.h"
 #include "daemon/status/external_entries.h"
+#include "daemon/status/incident_rules.h"
 #include "daemon/status/problem.h"
 #include "protocol/fields.h"
 #include "daemon/core/timers.h"
@@ -54,14 +55,14 @@ struct record {
 	bool resync_logged;
 	leg_set_t good, out; /* by index, at the previous update */
 	unsigned legs_at_loss;
-	struct status_event last_loss, last_refusal; /* these outlast their problems */
-	uint64_t longest_wait_ns;		     /* I/O waits; 0: none does */
+	uint64_t longest_wait_ns; /* I/O waits; 0: none does */
 };
 
 struct history {
 	history_say_fn *say_fn;
 	LIST_HEAD(, record) records;
 	struct leg_events leg_events;
+	struct incidents *incidents;
 	uint64_t now_ns, wall_s; /* of the current update */
 };
 
@@ -70,6 +71,7 @@ struct history *history_new(history_say_fn *say_fn)
 	struct history *history = memory_new(sizeof(*history));
 
 	history->say_fn = say_fn;
+	history->incidents = incidents_new();
 	LIST_INIT(&history->records);
 	return history;
 }
@@ -82,7 +84,13 @@ void history_free(struct history *history)
 		next = LIST_NEXT(record, entry);
 		free(record);
 	}
+	incidents_free(history->incidents);
 	free(history);
+}
+
+struct incidents *history_incidents(const struct history *history)
+{
+	return history->incidents;
 }
 
 /* Find or add a record, and keep it from being pruned. */
@@ -300,12 +308,6 @@ static void follow_trouble(const struct history *history, struct record *record,
 	trouble->since_s = follow_problem(history, record, managed_problem(trouble), treatment);
 }
 
-static void note_event(struct status_event *event, uint64_t at_s, const char *text)
-{
-	event->at_s = at_s;
-	(void)snprintf(event->text, sizeof(event->text), "%s", text);
-}
-
 static void log_lost_leg(const struct history *history, struct record *record,
 			 const struct status_mirror *mirror, unsigned number)
 {
@@ -323,9 +325,14 @@ static void log_lost_leg(const struct history *history, struct record *record,
 			       number, leg->path);
 		problem.text = text;
 	}
-	/* A new daemon finds several losses at once. */
-	if (!is_by_design && (record->good != 0 || leg->since_s > record->last_loss.at_s))
-		note_event(&record->last_loss, leg->since_s, problem.text);
+	if (!is_by_design)
+		incidents_begin(history->incidents,
+				&(struct incident_report){.kind = INCIDENT_LOSS,
+							  .subject = {.name = mirror->name, .uuid = ""},
+							  .leg = leg->index,
+							  .since_s = leg->since_s,
+							  .text = problem.text},
+				history->wall_s);
 	if (mirror->trouble.reason == REASON_LEG_OUT && legs_that_are(mirror, LEG_OUT) == leg_bit(leg->index))
 		problem = managed_problem(&mirror->trouble);
 	begin_loss(history, record, is_by_design ? LOG_NOTICE : LOG_ERR, problem);
@@ -412,12 +419,6 @@ void history_update_managed(struct history *history, struct core_status *status,
 	history->now_ns = now_ns;
 	history->wall_s = wall_s;
 	follow_node(history, status);
-	for (size_t i = 0; i < status->refusal_count; i++) {
-		const struct status_refusal *refusal = &status->refusals[i];
-
-		note_event(&touch(history, false, refusal->name, refusal->name)->last_refusal, refusal->at_s,
-			   refusal->text);
-	}
 	for (size_t i = 0; i < status->mirror_count; i++) {
 		struct status_mirror *mirror = &status->mirrors[i];
 		struct record *record = touch(history, false, mirror->name, mirror->name);
@@ -426,9 +427,8 @@ void history_update_managed(struct history *history, struct core_status *status,
 		follow_legs(history, record, mirror);
 		follow_wait(history, record, mirror);
 		follow_resync(history, record, mirror);
-		mirror->last_loss = record->last_loss;
-		mirror->last_refusal = record->last_refusal;
 	}
+	incidents_follow_managed(history->incidents, status, wall_s);
 	prune(history, false);
 }
 
@@ -511,6 +511,8 @@ void history_update_leg_events(struct history *history, const struct external_st
 							       .path = leg_path(namer, error->leg.device),
 							       .text = leg_error_text(namer, &error->leg,
 										      error->position)};
+		incidents_note_leg_error(history->incidents, error,
+					 events->items[events->count - 1].text.text, wall_s - age_s);
 	}
 }
 

@@ -11,6 +11,7 @@
 
 #include "daemon/core/managed/status.h"
 #include "daemon/status/external_diagnosis.h"
+#include "daemon/status/incidents.h"
 
 struct history;
 
@@ -21,7 +22,10 @@ typedef void history_say_fn(int priority, const char *line);
 struct history *history_new(history_say_fn *say_fn);
 void history_free(struct history *history); /* NULL is allowed */
 
-/* Record the node and all its managed mirrors, and fill in their `since_s`, `copy_bytes_per_s` and last events. */
+/* The record of incidents, which belongs to the history and follows its updates. */
+struct incidents *history_incidents(const struct history *history);
+
+/* Record the node and all its managed mirrors, and fill in their `since_s` and `copy_bytes_per_s`. */
 void history_update_managed(struct history *history, struct core_status *status, uint64_t now_ns,
 			    uint64_t wall_s);
 

@@ -141,18 +141,6 @@ static struct json_object *forecast_json(const struct status_forecast *forecast)
 	return object;
 }
 
-static void event_add(struct json_object *object, const char *key, const struct status_event *event)
-{
-	struct json_object *item;
-
-	if (event->at_s == 0)
-		return;
-	item = json_object_new_object();
-	number_add(item, "at_s", event->at_s);
-	text_add(item, "text", event->text);
-	json_object_object_add(object, key, item);
-}
-
 static struct json_object *mirror_json(const struct status_mirror *mirror)
 {
 	struct json_object *object = json_object_new_object(), *legs = json_object_new_array();
@@ -194,8 +182,6 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "write_backlog_ms", mirror->backlog_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);
 	number_add(object, "lost_writes_s", mirror->lost_writes_s);
-	event_add(object, "last_loss", &mirror->last_loss);
-	event_add(object, "last_refusal", &mirror->last_refusal);
 	number_add(object, "mailed", mirror->mailed);
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_counters_add(object, mirror);

@@ -207,6 +207,26 @@ TEST_WITH(a_debt_is_found_until_it_is_erased, port_test_setup, port_test_teardow
 	close_patiently(files);
 }
 
+TEST_WITH(the_last_record_of_incidents_replaces_all_others, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct state_files *files = NULL;
+	struct stored_state *stored;
+
+	assert_int_equal(state_file_write(test->dir, INCIDENTS_FILE ".new", "left by a crash", 15), 0);
+	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
+	state_files_store_incidents(files, json_tokener_parse("[\"the first\"]"));
+	state_files_store_incidents(files, json_tokener_parse("[\"the second\"]"));
+	state_files_store_incidents(files, json_tokener_parse("[3]"));
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
+	port_test_run(test, 1);
+	stored = state_files_load(files, false);
+	assert_string_equal(json_object_to_json_string(stored->incidents), "[ 3 ]");
+	json_object_put(stored->incidents);
+	free(stored);
+	close_patiently(files);
+}
+
 TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, port_test_teardown)
 {
 	static char dir[PATH_MAX]; /* the first reader may outlive the test */

@@ -138,11 +138,6 @@ struct status_forecast {
 	char text[STATUS_TEXT_BYTES], help[STATUS_TEXT_BYTES];
 };
 
-struct status_event {
-	uint64_t at_s; /* 0: it has not happened */
-	char text[STATUS_TEXT_BYTES];
-};
-
 struct status_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;
@@ -168,7 +163,6 @@ struct status_mirror {
 	struct status_forecast safe_start;			    /* only while it is active */
 	char healing_failures[HEAL_METHODS_END][STATUS_TEXT_BYTES]; /* on any node; empty: none */
 	uint64_t mailed;					    /* see outage.h */
-	struct status_event last_loss, last_refusal;		    /* the core does not know these */
 	node_id_t blocked_by;	      /* whose resync a request waits for; NODE_NONE: none */
 	uint32_t waiting_requests;    /* of this node's kernel */
 	uint64_t oldest_wait_ns;      /* of such a request, or of I/O on the mirror or its legs; 0: none */

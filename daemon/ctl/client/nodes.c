@@ -99,7 +99,7 @@ static void name_in_text(const struct node_names *names, const regex_t *mention,
 
 void nodes_name_in_texts(struct json_object *status)
 {
-	static const char *const LISTS[] = {"mirrors", "logs", "refused", NULL};
+	static const char *const LISTS[] = {"mirrors", "logs", "refused", "incidents", NULL};
 	const struct node_names names = nodes_decode(status);
 	regex_t mention;
 

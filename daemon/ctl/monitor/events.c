@@ -76,14 +76,15 @@ static void look(FILE *out, struct json_object *seen, const char *name, const ch
 	json_object_object_add(seen, name, now);
 }
 
-/* The status without its mirrors, logs and leg events, which have lines of their own. */
+/* The status without its mirrors, logs and leg events, which have lines of their own, and without past incidents. */
 static struct json_object *node_of(struct json_object *status)
 {
 	struct json_object *node = json_object_new_object();
 
 	json_object_object_foreach(status, key, value)
 	{
-		if (strcmp(key, "mirrors") != 0 && strcmp(key, "logs") != 0 && strcmp(key, "leg_events") != 0)
+		if (strcmp(key, "mirrors") != 0 && strcmp(key, "logs") != 0 &&
+		    strcmp(key, "leg_events") != 0 && strcmp(key, "incidents") != 0)
 			json_object_object_add(node, key, json_object_get(value));
 	}
 	return node;

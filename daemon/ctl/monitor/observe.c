@@ -67,6 +67,7 @@ static bool keep_only(struct json_object *status, const char *name)
 			(void)json_object_array_del_idx(mirrors, i, 1);
 	keep_only_called(logs, name);
 	keep_only_called(member(status, "leg_events"), name);
+	keep_only_called(member(status, "incidents"), name);
 	return array_count(mirrors) + array_count(logs) > 0;
 }
 

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -46,6 +48,25 @@ int state_file_write(const char *dir, const char *name, const void *bytes, size_
 		close(fd);
 	if (dir_fd >= 0)
 		close(dir_fd);
+	return error;
+}
+
+int state_file_replace(const char *dir, const char *name, const void *bytes, size_t size)
+{
+	char temporary[NAME_MAX];
+	int dir_fd, error;
+
+	(void)snprintf(temporary, sizeof(temporary), "%s.new", name);
+	error = state_file_erase(dir, temporary);
+	if (error == 0)
+		error = state_file_write(dir, temporary, bytes, size);
+	if (error != 0)
+		return error;
+	dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (dir_fd < 0)
+		return -errno;
+	error = renameat(dir_fd, temporary, dir_fd, name) == 0 ? sync_directory(dir_fd, ".") : -errno;
+	close(dir_fd);
 	return error;
 }
 

@@ -33,6 +33,12 @@ def reason_wait(mirror, node, reason, *phrases):
     return entry
 
 
+def open_incidents(mirror, node):
+    """The kinds of those incidents of the mirror's log that have not ended on this node."""
+    incidents = mirror.testbed.daemons[node].status()["incidents"]
+    return {incident["kind"] for incident in incidents if incident["uuid"] == mirror.table.uuid and not incident["ended_s"]}
+
+
 def leg_errors(entry):
     """For each leg, the kinds of I/O that have failed there."""
     return [[kind for kind in ("read", "write", "copy") if leg[f"{kind}_failed"]] for leg in entry["leg_states"]]

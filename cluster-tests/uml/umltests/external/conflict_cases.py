@@ -3,7 +3,7 @@
 
 import dataclasses
 
-from umlcluster.external.diagnosis import entry_of, reason_wait, remove_refused
+from umlcluster.external.diagnosis import entry_of, open_incidents, reason_wait, remove_refused
 from umlcluster.external.expect import expect, expect_equal
 from umlcluster.external.mirror import ExternalMirror
 from umlcluster.external.table import REGION_SECTORS
@@ -115,6 +115,7 @@ def write_protected_log(testbed, moment):
         reload_and_write(mirror, other)
     if moment == "resume":
         remove_refused(mirror, node, "its log device is write-protected")
+    expect_equal("incidents", open_incidents(mirror, node), {"refusal"})
     mirror.log.write_protect([node], False)
     mirror.create([node]).finish()
 

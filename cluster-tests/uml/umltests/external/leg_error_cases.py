@@ -2,7 +2,7 @@
 """Errors of reads and flushes, which the kernel does not report to the log, and what monitoring shows of each leg."""
 
 from umlcluster.alerts import expect_alerts, expect_no_alerts
-from umlcluster.external.diagnosis import entry_of, leg_errors, reason_wait
+from umlcluster.external.diagnosis import entry_of, leg_errors, open_incidents, reason_wait
 from umlcluster.external.expect import expect, expect_equal
 from umlcluster.external.mirror import ExternalMirror
 from umlcluster.outage import CHECK_OK, CHECK_WARNING, expect_check, expect_metrics
@@ -25,11 +25,13 @@ def first_leg_dies_under_reads(testbed):
     entry = reason_wait(mirror, node, "leg-error", "a read from leg 0", mirror.legs[0].name)
     expect_equal("errors of the legs", leg_errors(entry), [["read"], []])
     expect_check(node, CHECK_WARNING, mirror.legs[0].name)
+    expect_equal("incidents", open_incidents(mirror, node), {"read-error"})
     expect_alerts(node, "TableLegError:0")
     mirror.legs[0].restore([node])
     mirror.reload()
     mirror.sync_wait()
     expect_equal("errors after the reload", leg_errors(entry_of(mirror, node)), [[], []])
+    expect_equal("incidents after the reload", open_incidents(mirror, node), set())
     mirror.finish()
 
 
@@ -45,6 +47,7 @@ def lost_leg_outlasts_its_table(testbed):
     mirror.content.complete(write)
     events = [event for event in testbed.daemons[node].status()["leg_events"] if event["uuid"] == mirror.table.uuid]
     expect_equal("events", [(event["name"], event["leg"], event["write_failed"]) for event in events], [(mirror.name, 1, True)])
+    expect("loss" in open_incidents(mirror, node), "the loss is still open")
     mirror.finish_on(mirror.legs[0])
 
 
