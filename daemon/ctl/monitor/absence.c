@@ -8,6 +8,8 @@
 #include "daemon/port/system/dm_status.h"
 #include "daemon/port/system/sysfs.h"
 
+#define STATUS_NOT_QUORATE 2 /* of corosync-quorumtool -s */
+
 static bool has_userspace_log(const char *table)
 {
 	return after_prefix(table, "userspace ") != NULL;
@@ -55,4 +57,16 @@ const char *daemon_trouble(const struct answer *answer)
 		return "mirrorlogd.service has failed, so no mirror can be activated. Next: journalctl -u "
 		       "mirrorlogd";
 	return NULL;
+}
+
+bool node_lacks_quorum(void)
+{
+	struct query query;
+	bool is_inquorate;
+
+	queries_begin();
+	query = QUERY("corosync-quorumtool", "-s");
+	is_inquorate = query.status == STATUS_NOT_QUORATE;
+	query_free(&query);
+	return is_inquorate;
 }

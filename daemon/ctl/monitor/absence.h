@@ -14,4 +14,14 @@
  */
 const char *daemon_trouble(const struct answer *answer);
 
+#define NO_QUORUM_TEXT                                                                                       \
+	"this node has no quorum, so no mirror can start on it. Next: start the other nodes. If they stay "  \
+	"down, see the runbook in mirrorlog(7)"
+
+/*
+ * Returns true if corosync runs without quorum. Pacemaker starts no daemon then, so only corosync can tell such a
+ * node from one in standby. This function changes the environment too.
+ */
+bool node_lacks_quorum(void);
+
 #endif

@@ -28,6 +28,8 @@ static bool complain_of_absence(const struct answer *answer)
 {
 	const char *trouble = daemon_trouble(answer);
 
+	if (trouble == NULL && node_lacks_quorum())
+		trouble = NO_QUORUM_TEXT;
 	(void)complain("%s", trouble != NULL ? trouble : STOPPED_TEXT ". Next: " STOPPED_ADVICE);
 	return trouble == NULL;
 }
@@ -121,6 +123,12 @@ static enum health absence_print(const struct answer *answer, const char *name)
 		enum health health = answer->status == STATUS_NO_DAEMON ? HEALTH_CRITICAL : HEALTH_UNKNOWN;
 
 		printf("%s: %s\n", health_word(health), trouble);
+		return health;
+	}
+	if (node_lacks_quorum()) {
+		enum health health = name == NULL ? HEALTH_WARNING : HEALTH_CRITICAL;
+
+		printf("%s: " NO_QUORUM_TEXT "\n", health_word(health));
 		return health;
 	}
 	if (name == NULL) {
