@@ -99,8 +99,9 @@ static void print_body(FILE *out, const char *body)
 
 static int run_with_input(const char *const argv[], FILE *input)
 {
-	return fflush(input) != 0 || fseek(input, 0, SEEK_SET) != 0 ? -errno
-								    : program_run(argv, fileno(input), -1);
+	return fflush(input) != 0 || fseek(input, 0, SEEK_SET) != 0
+		   ? -errno
+		   : program_run(argv, fileno(input), -1, NULL);
 }
 
 static int send_mail(FILE *input, const char *addresses, const char *subject, const char *body)

@@ -9,9 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define POLL_MS 20
+#define POLL_MS	     20
+#define MEANWHILE_MS 20000
 
-int program_run(const char *const argv[], int input, int output)
+int program_run(const char *const argv[], int input, int output, void (*meanwhile_fn)(void))
 {
 	char *const *words;
 	posix_spawn_file_actions_t actions;
@@ -28,19 +29,14 @@ int program_run(const char *const argv[], int input, int output)
 	(void)posix_spawn_file_actions_destroy(&actions);
 	if (error != 0)
 		return -error;
-	for (int waited_ms = 0; waited_ms < PROGRAM_LIMIT_S * 1000; waited_ms += POLL_MS) {
+	for (int waited_ms = POLL_MS; waited_ms < PROGRAM_LIMIT_S * 1000; waited_ms += POLL_MS) {
 		if (waitpid(process, &status, WNOHANG) == process)
 			return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 		(void)poll(NULL, 0, POLL_MS);
+		if (meanwhile_fn != NULL && waited_ms % MEANWHILE_MS == 0)
+			meanwhile_fn();
 	}
 	/* It is not awaited, because it may hang in I/O to the mirror. */
 	(void)kill(process, SIGKILL);
 	return -ETIME;
-}
-
-bool systemd_answers(const char *question, const char *unit, bool answer)
-{
-	const char *const argv[] = {"systemctl", "--quiet", question, unit, NULL};
-
-	return access("/run/systemd/system", F_OK) == 0 && (program_run(argv, -1, -1) == 0) == answer;
 }

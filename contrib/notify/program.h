@@ -5,10 +5,10 @@
 
 #define PROGRAM_LIMIT_S 120
 
-/* `input` and `output` are descriptors, or -1 to inherit ours. Returns the exit status, 128 plus a signal, or a negative errno. */
-int program_run(const char *const argv[], int input, int output);
-
-/* Whether systemd runs, and `systemctl QUESTION UNIT` gives this answer. */
-bool systemd_answers(const char *question, const char *unit, bool answer);
+/*
+ * `input` and `output` are descriptors, or -1 to inherit ours. Unless `meanwhile_fn` is NULL, it is called every
+ * 20 seconds while the program runs. Returns the exit status, 128 plus a signal, or a negative errno.
+ */
+int program_run(const char *const argv[], int input, int output, void (*meanwhile_fn)(void));
 
 #endif

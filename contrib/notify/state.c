@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "daemon/ctl/client/members.h"
+#include "daemon/port/system/state_file.h"
 
 #define RUN_DIR	    "/run/mirrorlog-notify"
 #define DURABLE_DIR "/var/lib/mirrorlog-notify"
@@ -36,7 +37,7 @@ static struct json_object *load(const char *directory, const char *topic)
 
 	(void)snprintf(path, sizeof(path), "%s/%s", directory, topic);
 	state = json_object_from_file(path);
-	if (json_object_is_type(member(state, "problems"), json_type_object))
+	if (json_object_is_type(member(state, "told"), json_type_object))
 		return state;
 	json_object_put(state);
 	return NULL;
@@ -48,20 +49,17 @@ struct json_object *state_load(const char *topic)
 
 	if (state == NULL)
 		state = load(DURABLE_DIR, topic);
-	return state != NULL ? state : json_tokener_parse("{\"problems\": {}}");
+	return state != NULL ? state : json_tokener_parse("{\"told\": {}}");
 }
 
 static bool save(const char *directory, const char *topic, struct json_object *state)
 {
-	char path[PATH_BYTES], temporary[PATH_BYTES];
+	const char *text = json_object_to_json_string(state);
+	int error = state_file_replace(directory, topic, text, strlen(text));
 
-	(void)snprintf(path, sizeof(path), "%s/%s", directory, topic);
-	(void)snprintf(temporary, sizeof(temporary), "%s/%s.new", directory, topic);
-	if ((mkdir(directory, 0700) == 0 || errno == EEXIST) && json_object_to_file(temporary, state) == 0 &&
-	    rename(temporary, path) == 0)
-		return true;
-	syslog(LOG_WARNING, "cannot write %s: %s", path, strerror(errno));
-	return false;
+	if (error != 0)
+		syslog(LOG_WARNING, "cannot write %s/%s: %s", directory, topic, strerror(-error));
+	return error == 0;
 }
 
 void state_save(const char *topic, struct json_object *state, bool is_durable)

@@ -8,7 +8,7 @@
 /* Waits for another run to end. The lock lasts as long as the process. Logs a failure. */
 bool state_lock(void);
 
-/* The result has the object "problems". A missing or damaged file counts as empty. */
+/* The result has the object "told". A missing or damaged file counts as empty. */
 struct json_object *state_load(const char *topic);
 
 /* The state is kept in /run, so that a full disk does not repeat messages. A durable one also survives a reboot, and so does

@@ -4,30 +4,23 @@
 #include <unistd.h>
 
 #include "contrib/notify/delivery.h"
+#include "contrib/notify/incidents.h"
 #include "contrib/notify/problems.h"
 #include "contrib/notify/program.h"
 #include "contrib/notify/state.h"
-#include "daemon/ctl/client/connection.h"
+#include "contrib/notify/survey.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/nodes.h"
 #include "tests/fuzz/files.h"
 #include "tests/fuzz/output.h"
 
 #define HEADER_LINES  6
 #define MAIL_LINE_MAX 998 /* RFC 5322 */
 
-typeof(daemon_status) __wrap_daemon_status;
 typeof(json_object_from_file) __wrap_json_object_from_file;
 int __wrap_stat64(const char *path, struct stat *ret_status);
 void __wrap_syslog(int priority, ...);
 void __wrap___syslog_chk(int priority, ...) __attribute__((alias("__wrap_syslog")));
-
-struct answer __wrap_daemon_status(const char *run_dir)
-{
-	struct json_object *status = json_tokener_parse(files_text("status"));
-
-	(void)run_dir;
-	return (struct answer){.status = status != NULL ? STATUS_GOOD : STATUS_FAILED, .object = status};
-}
 
 struct json_object *__wrap_json_object_from_file(const char *path)
 {
@@ -43,12 +36,6 @@ int __wrap_stat64(const char *path, struct stat *ret_status)
 void __wrap_syslog(int priority, ...)
 {
 	(void)priority;
-}
-
-bool systemd_answers(const char *question, const char *unit, bool answer)
-{
-	(void)question, (void)unit, (void)answer;
-	return false;
 }
 
 /* No text becomes an option of the mailer, or a header. */
@@ -68,57 +55,65 @@ static void check_mail(const char *const addresses[], int input)
 	(void)fclose(mail);
 }
 
-int program_run(const char *const argv[], int input, int output)
+int program_run(const char *const argv[], int input, int output, void (*meanwhile_fn)(void))
 {
-	if (output >= 0)
-		(void)dprintf(output, "%s", files_text(argv[1]));
-	else if (strcmp(argv[1], "-i") == 0)
+	(void)output, (void)meanwhile_fn;
+	if (strcmp(argv[1], "-i") == 0)
 		check_mail(argv + 2, input);
 	return 0;
 }
 
-/* Returns true if there was news. */
-static bool report(const struct channel *channel, struct json_object *problems)
+/* Composes and sends one message, and notes what it has told. Returns true if there was news. */
+static bool report(const struct channel *channel, struct json_object *state, struct json_object *survey,
+		   struct json_object *status, bool is_patient)
 {
-	struct digest digest;
+	struct message message = message_new(member(state, "told"), is_patient);
+	bool has_news;
 	const char *body;
 
+	FUZZ_CHECK(!problems_report(&message, state, survey) || is_patient);
+	incidents_report(&message, status, channel);
 	output_begin();
-	digest = problems_print(stdout, problems);
+	message_print(stdout, &message);
 	body = output_end();
-	if (digest.has_news)
-		FUZZ_CHECK(channel_send(channel, digest.health, digest.headline, body) ==
+	has_news = message.stage < STAGE_LASTING;
+	FUZZ_CHECK(output_is_printable(message.headline));
+	if (has_news)
+		FUZZ_CHECK(channel_send(channel, message.health, message.headline, body) ==
 			   (channel->obstacle == NULL));
-	problems_mark_reported(problems);
-	return digest.has_news;
+	json_object_object_add(state, "told", json_object_get(message.next_told));
+	message_free(&message);
+	return has_news;
 }
 
-/* Whatever the state was, a survey is confirmed by the second run, and is no news in the third. Frees the survey. */
-static void check_survey(const struct channel *channel, struct json_object *survey)
+/* Whatever the state was, a survey that has been reported is no news in the next run. Frees the survey. */
+static void check_survey(const struct channel *channel, struct json_object *survey,
+			 struct json_object *status)
 {
-	struct json_object *state = state_load("state"), *problems = member(state, "problems");
-	struct json_object_iter each;
+	struct json_object *state = state_load("state");
 
-	json_object_object_foreachC(survey, each)
-	{
-		FUZZ_CHECK(output_is_printable(member_text(each.val, "text")));
-	}
-	(void)problems_update(state, survey, true);
-	FUZZ_CHECK(!problems_update(state, survey, true));
-	(void)report(channel, problems);
-	FUZZ_CHECK(!problems_update(state, survey, false) && !report(channel, problems));
+	(void)report(channel, state, survey, status, true);
+	(void)report(channel, state, survey, status, false);
+	FUZZ_CHECK(!report(channel, state, survey, NULL, false));
 	json_object_put(state);
 	json_object_put(survey);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	struct json_object *status, *setup;
 	struct channel channel;
 
 	files_load(data, size);
+	status = json_tokener_parse(files_text("status"));
+	setup = json_tokener_parse(files_text("check-setup"));
 	channel = channel_open();
-	check_survey(&channel, survey_health("", &(bool){false}));
-	check_survey(&channel, survey_setup(""));
+	nodes_name_in_texts(status);
+	check_survey(&channel, survey_health(&(struct answer){.status = STATUS_GOOD, .object = status}),
+		     status);
+	check_survey(&channel, survey_setup(setup), NULL);
 	channel_close(&channel);
+	json_object_put(status);
+	json_object_put(setup);
 	return 0;
 }

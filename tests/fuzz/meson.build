@@ -47,11 +47,11 @@ if build_daemon
     'defaults_file': [],
     'fence_output': [],
     'kernel_text': ['ioctl'],
-    'notify': ['daemon_status', 'json_object_from_file', 'stat64', 'syslog', '__syslog_chk'],
+    'notify': ['json_object_from_file', 'stat64', 'syslog', '__syslog_chk'],
   }
   program_sources = [setup_sources, watch_sources, say_sources]
   foreach directory, names : {
-    'contrib/notify': ['delivery', 'problems', 'state', 'survey'],
+    'contrib/notify': ['delivery', 'incidents', 'message', 'problems', 'state', 'survey'],
     'daemon': ['ctl/journal', 'identity/kept_identity', 'state/state_files', 'tables/in_flight'],
     'daemon/ctl/input': ['command_line', 'command_table', 'help', 'option_table'],
     'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],

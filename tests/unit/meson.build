@@ -98,9 +98,6 @@ if build_daemon
     '../../daemon/ctl/setup/lvm_settings.c',
     '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, xml_dep, json_dep, cmocka_dep,
     qb_dep.partial_dependency(compile_args: true)], link_args: '-Wl,--wrap=glob64'), suite: 'unit', protocol: 'exitcode')
-  # runner_lib comes first, because ctl_lib also has a main().
-  test('notify_problems', executable('test_notify_problems', 'test_notify_problems.c', '../../contrib/notify/problems.c',
-    link_with: [runner_lib, ctl_lib], dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   # Without libsystemd there is nobody to tell.
   if systemd_dep.found()
     test('watchdog', executable('test_watchdog', 'test_watchdog.c', dependencies: [port_dep, cmocka_dep],

@@ -59,7 +59,7 @@ def pacemaker_mail(lab: Lab) -> None:
     managed.allowed = DISK_BROKEN
     on_each(lambda node: mirror.disk_break(node, "leg1"), nodes)
     wait_until("all nodes are degraded", lambda: managed.crm_mon().count("leg-out") == len(nodes), CHANGE_SECONDS)
-    failure, end = "WARNING: data degraded, no redundancy: .*leg 1", "OK: data is redundant again"
+    failure, end = "WARNING: data became degraded .*leg 1", "OK: data is redundant again"
     expect_mail(nodes, failure)
     mirror.tell(nodes[0], "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
     managed.good_wait()

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "contrib/notify/incidents.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "common/duration.h"
+#include "contrib/notify/survey.h"
+#include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/external.h"
+#include "daemon/ctl/client/members.h"
+#include "protocol/node_record.h"
+
+/* A mark has the time of the loss, then this bit, and then a hash of the address. So later marks are greater. */
+#define MARK_ENDED (UINT64_C(1) << 16)
+
+/* The other nodes leave a loss to the first active node for this long, or two could mail it at the same moment. */
+#define PRECEDENCE_S 30
+
+/* How much of an incident the receiver knows. The member "incidents" of the message's `told` has it by ID. */
+enum progress { TOLD_NOTHING, TOLD_BEGINNING, TOLD_END };
+
+static bool has_kind(struct json_object *incident, const char *kind)
+{
+	return strcmp(member_text(incident, "kind"), kind) == 0;
+}
+
+static bool is_external(struct json_object *incident)
+{
+	return *member_text(incident, "uuid") != '\0';
+}
+
+static enum progress progress_of(struct json_object *incident)
+{
+	return member_number(incident, "ended_s") != 0 ? TOLD_END : TOLD_BEGINNING;
+}
+
+/* The entry of the status that shows the incident's subject now; NULL if there is none. */
+static struct json_object *find_subject(struct json_object *status, struct json_object *incident)
+{
+	bool is_refusal = has_kind(incident, "refusal");
+	const char *key = is_external(incident) ? "uuid" : "name";
+	struct json_object *list = member(status, is_external(incident) ? "logs"
+						  : is_refusal		? "refused"
+									: "mirrors");
+
+	for (size_t i = 0; i < array_count(list); i++) {
+		struct json_object *entry = json_object_array_get_idx(list, i);
+
+		if (strcmp(member_text(entry, key), member_text(incident, key)) == 0 &&
+		    (!is_external(incident) || member_flag(entry, "refused") == is_refusal))
+			return entry;
+	}
+	return NULL;
+}
+
+/* A managed mirror that has lost a leg can have further problems, and those have advice of their own. */
+bool incidents_explain(struct json_object *status, struct json_object *mirror)
+{
+	struct json_object *incidents = member(status, "incidents");
+	bool has_other_problem = *member_text(mirror, "help") != '\0' &&
+				 strcmp(member_text(mirror, "reason"), "leg-out") != 0;
+
+	for (size_t i = 0; i < array_count(incidents); i++) {
+		struct json_object *incident = json_object_array_get_idx(incidents, i);
+
+		if (progress_of(incident) != TOLD_END && find_subject(status, incident) == mirror &&
+		    (is_external(incident) || has_kind(incident, "outage") || !has_other_problem))
+			return true;
+	}
+	return false;
+}
+
+/* --- losses that another node may mail --- */
+
+/* Returns 0 unless this is the loss of a managed leg, and the receiver is neither a hook nor a local mailbox. */
+static uint64_t mark_of(struct json_object *incident, const struct channel *channel)
+{
+	if (!has_kind(incident, "loss") || is_external(incident) || *channel->hook != '\0' ||
+	    strchr(channel->address, '@') == NULL || strstr(channel->address, "@localhost") != NULL)
+		return 0;
+	return member_number(incident, "began_s") * 2 * MARK_ENDED +
+	       (node_record_hash_name(channel->address) >> 16);
+}
+
+/* A mirror has only the mark of its latest loss. That mark also stands for the losses before it in the record. */
+static enum progress progress_elsewhere(struct json_object *status, size_t index,
+					const struct channel *channel)
+{
+	struct json_object *incidents = member(status, "incidents");
+	struct json_object *incident = json_object_array_get_idx(incidents, index);
+	struct json_object *mirror = find_subject(status, incident);
+	uint64_t mailed = member_number(mirror, "mailed"), ended_s = member_number(incident, "ended_s");
+
+	for (size_t i = index; mailed != 0 && i < array_count(incidents); i++) {
+		struct json_object *marked = json_object_array_get_idx(incidents, i);
+
+		if (mark_of(marked, channel) == (mailed & ~MARK_ENDED) &&
+		    find_subject(status, marked) == mirror)
+			return (mailed & MARK_ENDED) != 0 || ended_s != member_number(marked, "ended_s")
+				   ? TOLD_END
+				   : TOLD_BEGINNING;
+	}
+	return TOLD_NOTHING;
+}
+
+static bool is_left_to_first_node(struct json_object *status, struct json_object *incident)
+{
+	struct json_object *nodes = member(find_subject(status, incident), "active_nodes");
+	uint64_t changed_s = member_number(incident,
+					   progress_of(incident) == TOLD_END ? "ended_s" : "began_s");
+
+	return array_count(nodes) > 0 && (uint64_t)time(NULL) - changed_s < PRECEDENCE_S &&
+	       !json_object_equal(json_object_array_get_idx(nodes, 0), member(status, "node"));
+}
+
+void incidents_mark_sent(struct json_object *all_told, struct json_object *status,
+			 const struct channel *channel, const char *run_dir)
+{
+	struct json_object *incidents = member(status, "incidents");
+
+	for (size_t i = 0; i < array_count(incidents); i++) {
+		struct json_object *incident = json_object_array_get_idx(incidents, i);
+		uint64_t told = member_number(member(all_told, "incidents"), member_text(incident, "id"));
+		struct control_request request = {.type = CONTROL_MAILED, .mark = mark_of(incident, channel)};
+
+		if (request.mark == 0 || told == TOLD_NOTHING)
+			continue;
+		request.mark |= told == TOLD_END ? MARK_ENDED : 0;
+		(void)snprintf(request.name, sizeof(request.name), "%s", member_text(incident, "name"));
+		if (request.mark > member_number(find_subject(status, incident), "mailed"))
+			json_object_put(daemon_ask(run_dir, &request).object);
+	}
+}
+
+/* --- the paragraphs --- */
+
+/* An incident whose subject is absent or well gets no reminder, because this node has nothing to repair. */
+static void add_open(struct message *message, struct json_object *incident, struct json_object *subject,
+		     enum stage stage, const char *text)
+{
+	enum health least = has_kind(incident, "outage") || has_kind(incident, "refusal") ? HEALTH_CRITICAL
+											  : HEALTH_WARNING;
+	enum health health = subject != NULL ? HEALTH_CRITICAL : HEALTH_OK;
+	char line[TEXT_BYTES];
+	const char *now = "";
+
+	if (member(subject, "state") != NULL) {
+		health = check_mirror_health(subject);
+		now = survey_line(check_mirror_print, subject, line);
+	} else if (!has_kind(incident, "refusal")) {
+		now = is_external(incident)
+			  ? "its table has been replaced or removed, so the volume may have "
+			    "only one copy. Next: dmsetup table"
+			  : "the mirror is not active on this node";
+	}
+	if (stage == STAGE_NEW || health != HEALTH_OK)
+		message_add(message, stage, health > least ? health : least, text, now);
+}
+
+static void add_incident(struct message *message, struct json_object *status, struct json_object *incident,
+			 enum progress told)
+{
+	char when[DATE_TEXT_BYTES] = "", text[TEXT_BYTES], now[TEXT_BYTES];
+	const char *began = "had a read error", *ended = "is well again";
+
+	if (has_kind(incident, "outage"))
+		began = "had an outage", ended = "serves I/O again";
+	else if (has_kind(incident, "refusal"))
+		began = "could not be activated", ended = "is no longer refused";
+	else if (has_kind(incident, "loss"))
+		began = "became degraded", ended = "is redundant again";
+	date_text(member_number(incident, "began_s"), when);
+	(void)snprintf(text, sizeof(text), "%s %s at %s: %s", log_title(incident), began, when,
+		       member_text(incident, "text"));
+	(void)snprintf(now, sizeof(now), "%s %s", log_title(incident), ended);
+	if (progress_of(incident) == TOLD_BEGINNING)
+		add_open(message, incident, find_subject(status, incident),
+			 told == TOLD_NOTHING ? STAGE_NEW : STAGE_LASTING, text);
+	else if (told != TOLD_END)
+		message_add(message, told == TOLD_NOTHING ? STAGE_PASSED : STAGE_ENDED,
+			    told == TOLD_NOTHING ? HEALTH_WARNING : HEALTH_OK, text, now);
+}
+
+void incidents_report(struct message *message, struct json_object *status, const struct channel *channel)
+{
+	struct json_object *incidents = member(status, "incidents"), *next_told;
+
+	if (incidents == NULL)
+		return;
+	next_told = json_object_new_object();
+	json_object_object_add(message->next_told, "incidents", next_told);
+	for (size_t i = 0; i < array_count(incidents); i++) {
+		struct json_object *incident = json_object_array_get_idx(incidents, i);
+		const char *id = member_text(incident, "id");
+		uint64_t told = member_number(member(message->told, "incidents"), id);
+		bool is_shared = mark_of(incident, channel) != 0;
+
+		if (is_shared && progress_elsewhere(status, i, channel) > told) {
+			told = progress_elsewhere(status, i, channel);
+			message->was_sent_elsewhere = true;
+		}
+		if (!is_shared || !message->is_patient || !is_left_to_first_node(status, incident)) {
+			add_incident(message, status, incident, (enum progress)told);
+			told = told > progress_of(incident) ? told : progress_of(incident);
+		}
+		json_object_object_add(next_told, id, json_object_new_uint64(told));
+	}
+}
