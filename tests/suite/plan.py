@@ -42,7 +42,7 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
     leg_hangs leg_is_replaced commands_online last_leg_fails daemons_killed
     endurance release_pacemaker release_upgrade stored_mirrors_cluster package rpm_package
     fio_on_gfs2 fio_on_ocfs2 postgres_failover
-    days_out_of_step days_gfs2 days_xfs
+    days_mail days_out_of_step days_gfs2 days_xfs
     lvmlockd_recipe sbd_does_not_reset failover_from_former_recipe failover_three_nodes
     failover_move failover_killed_daemon failover_hand_mount failover_partition failover_site_lost
     failover_while_degraded failover_power_cut failover_leg_hangs""".split()

@@ -17,7 +17,7 @@ def day_run(lab: Lab, file_system: str, steps: str | None, node_count: int = 2) 
 @test
 @needs(mail.PACKAGE)
 def days_gfs2(lab: Lab) -> None:
-    """Random faults and maintenance under GFS2. The service returns, no data is lost, and exactly the losses are mailed."""
+    """Random faults and maintenance under GFS2. The service returns, no data is lost, and exactly the incidents are mailed."""
     day_run(lab, recipe.GFS2, None)
 
 
@@ -33,3 +33,11 @@ def days_xfs(lab: Lab) -> None:
 def days_out_of_step(lab: Lab) -> None:
     """With batch-limit=1 and a dead disk, the mirror starts by itself, although the last node boots after a failed start."""
     day_run(lab, recipe.GFS2, "property batch-limit 1; cut 200 3 1 2 leg0", node_count=3)
+
+
+@test
+@needs(mail.PACKAGE)
+def days_mail(lab: Lab) -> None:
+    """Each kind of incident is mailed once and in time, and planned work is not mailed."""
+    day_run(lab, recipe.XFS, "hang leg1; await; die leg1; await; return leg1; overwrite leg0; move leg1; standby 1; online 1; "
+            "reboot 2; reinstall 1; cut 0 1 2 leg0; await; return leg0; alone 1; hang leg1 fail")

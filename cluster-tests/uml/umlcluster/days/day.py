@@ -18,10 +18,12 @@ from ..node import Node
 from ..pacemaker import CHANGE_SECONDS
 from ..recipe import GFS2
 from .installation import DISKS, Installation, flushed_lines
-from .mailbox import SOON_SECONDS, Mailbox, Trouble
+from .mailbox import NODE, SOON_SECONDS, WINDOWS, Kind, Mailbox, Trouble
 
 RETURN_SECONDS = 480  # two failed starts, and Pacemaker's pauses after them
 ADVICE_MAX = 3
+HANG_SECONDS = 20  # an outage, but too short for --hang-timeout and for Pacemaker to act
+MOVE_RATE = "3M"  # a move then lasts longer than any delay of the notifier but that for quorum
 TRACED = re.compile(r"debug .* mirrorlogd\[\d+\]: data: (request|write slot|delivered)")
 
 
@@ -85,22 +87,17 @@ class Day:
     def _check(self) -> None:
         for name in self.hosts.mirrors:
             reader = self._service_wait(name)
-            self.mailbox.end(name, is_loss=False)
+            self.mailbox.end(name, Kind.START)
             flushed = {line for node in self.hosts.nodes for line in flushed_lines(node, name)}
             expect(f"flushed lines that {name} has lost", flushed - set(reader.shell(f"cat /srv/{name}/node*").split()), set())
         self.mailbox.check(self.mailbox.collect(self.hosts.alive))
 
-    def _mail_wait(self, only_ended: bool) -> None:
-        """A daemon takes a loss that has ended with it."""
+    def _mail_wait(self, seconds: float = SOON_SECONDS) -> None:
         def is_mailed() -> bool:
             time.sleep(3)
-            return not due(self.mailbox.collect(self.hosts.alive))
+            return not self.mailbox.unreported(self.mailbox.collect(self.hosts.alive))
 
-        def due(letters: Any) -> list[Trouble]:
-            return [trouble for trouble in self.mailbox.unreported(letters) if trouble.end or not only_ended]
-
-        if due(self.mailbox.collect([])):
-            self._wait("each loss of redundancy is mailed", is_mailed, SOON_SECONDS)
+        self._wait("each loss of redundancy and each outage is mailed", is_mailed, seconds)
 
     def _redundancy_wait(self, name: str) -> None:
         self._wait(f"{name} is in sync", lambda: all(self._mirror(node, name).get("state") == "good" for node in self.online))
@@ -109,6 +106,7 @@ class Day:
 
     def do_standby(self, number: str) -> None:
         self.standby.add(node := self._node(number))
+        self.mailbox.departures.append(time.time())
         self.hosts.attribute(node, "standby", "on")
         self._wait(f"{node.name} has stopped its daemon", lambda: not self._status(node))
         self.online[0].run("crm_resource", "--wait", seconds=CHANGE_SECONDS)
@@ -122,6 +120,7 @@ class Day:
         self._wait(f"{node.name} is among the {key}", lambda: node.number in self._status(self.online[0]).get(key, []), 60)
 
     def do_shutdown(self, number: str) -> None:
+        self.mailbox.departures.append(time.time())
         (node := self._node(number)).run("systemctl", "start", "shutdown.target", seconds=RETURN_SECONDS)
         node.shell("while systemctl list-jobs | grep -q stop; do sleep 1; done", seconds=RETURN_SECONDS)
         self.mailbox.collect([node])
@@ -141,9 +140,11 @@ class Day:
 
     def do_crash(self, number: str, *disks: str) -> None:
         self.off.add(node := self._node(number))
-        begin = time.time()
+        self.mailbox.departures.append(begin := time.time())
         node.kill()
         self._lose(disks)
+        # The failure of a leg waits for the node's fencing, and the writes of the other nodes wait with it.
+        self.mailbox.troubles += [Trouble(mirror_of(disk), Kind.OUTAGE, is_certain=False) for disk in disks]
         self.hosts.fenced_wait(node, begin)
         self._expect_departure(node, "lost_nodes")
         self.mailbox.restarts.append(time.time())
@@ -152,11 +153,10 @@ class Day:
         """The nodes boot in the given order, and the last one that late. Disks that are named stay dead."""
         *early, last = (word for word in words if word.isdigit())
         disks = [word for word in words if not word.isdigit()]
-        self.off.update(self.hosts.nodes)
-        self.hosts.cluster.power_cut()
+        self._cut_power()
         self._lose(disks)
         # Until all daemons run, an activation fails for good reason.
-        self.mailbox.troubles += [Trouble(mirror_of(disk), is_loss=False) for disk in disks]
+        self.mailbox.troubles += [Trouble(mirror_of(disk), Kind.START, is_certain=False) for disk in disks]
         on_each(self.do_boot, [*early, last] if seconds == "0" else early)
         if seconds != "0":
             time.sleep(int(seconds))
@@ -165,9 +165,55 @@ class Day:
             self._service_wait(name)
             self.mailbox.restarts.append(time.time())
 
+    def _cut_power(self) -> None:
+        self.off.update(self.hosts.nodes)
+        self.mailbox.departures.append(time.time())
+        self.hosts.cluster.power_cut()
+
+    def do_alone(self, number: str) -> None:
+        """After a power cut only this node boots. The others follow when it has mailed that it has no quorum."""
+        self._cut_power()
+        self.mailbox.troubles.append(Trouble(NODE, Kind.QUORUM, self._node(number).name))
+        self.do_boot(number)
+        self._mail_wait(WINDOWS[Kind.QUORUM][1])
+        on_each(self.do_boot, [str(node.number) for node in self.off])
+
+    def do_hang(self, disk: str, end: str = "resume") -> None:
+        """The disk hangs on a node that writes. Then it resumes, the node crashes, or the leg is failed by command."""
+        name = mirror_of(disk)
+        self._redundancy_wait(name)
+        node = self._service_wait(name)
+        self.hosts.mirror.disk_hang(node, disk)
+        self.mailbox.troubles.append(Trouble(name, Kind.OUTAGE, node.name))
+        time.sleep(HANG_SECONDS / 4)  # for a flush that had passed the disk
+        flushed = flushed_lines(node, name)
+        time.sleep(HANG_SECONDS * 3 / 4)
+        expect("the lines that were flushed during the hang", flushed_lines(node, name), flushed)
+        if end == "resume":
+            self.hosts.mirror.disk_mend(node, disk)
+        elif end == "crash":
+            self.do_crash(str(node.number))
+        else:
+            self.mailbox.troubles.append(Trouble(name, Kind.LOSS))
+            self.mailbox.departures.append(begin := time.time())
+            self.off.add(node)
+            node.start("mirrorlogctl", "fail", name, self.hosts.mirror.disk_device(disk), "--force")
+            self.hosts.fenced_wait(node, begin)
+            self.hosts.disk_set(disk, is_dead=True)
+            self.mailbox.restarts.append(time.time())
+
+    def do_move(self, disk: str) -> None:
+        """A leg of `data` moves to another disk and back. That is planned, so any mail about it has no cause."""
+        for old, new, rate in (disk, "spare", MOVE_RATE), ("spare", disk, "0"):
+            self.online[0].run("mirrorlogctl", "copy", "rate", rate)
+            self.hosts.mirror.tell(self.online[0], "replace", "data", *map(self.hosts.mirror.disk_device, (old, new)), "--wipe")
+            for node in self.online:
+                node.run("mirrorlogctl", "check", "data")
+            self.online[0].run("mirrorlogctl", "wait", "data", seconds=RETURN_SECONDS)
+
     def _lose(self, disks: Iterable[str]) -> None:
         for disk in disks:
-            self.mailbox.troubles.append(Trouble(mirror_of(disk), is_loss=True))
+            self.mailbox.troubles.append(Trouble(mirror_of(disk), Kind.LOSS))
             self.hosts.disk_set(disk, is_dead=True)
 
     def do_die(self, disk: str) -> None:
@@ -180,7 +226,7 @@ class Day:
         self._wait(f"{name} is degraded", lambda: self._mirror(node, name).get("reason") == "leg-out")
         said = self._mirror(node, name)["help"]
         self.hosts.disk_set(disk, is_dead=False)
-        self.mailbox.end(name, is_loss=True)
+        self.mailbox.end(name, Kind.LOSS)
         for _ in range(ADVICE_MAX):
             words = [self.hosts.mirror.disk_device(disk) if word == "NEWDISK" else word
                      for word in alternatives(f"Next: {said}")[0][0]]
@@ -199,6 +245,19 @@ class Day:
         os.truncate(self.hosts.cluster.disk_path(disk), 0)
         os.truncate(self.hosts.cluster.disk_path(disk), size)
         self.do_return(disk)
+
+    def do_overwrite(self, disk: str) -> None:
+        """Another host overwrites the disk's metadata. It is rebuilt as soon as one node has mailed that."""
+        self._redundancy_wait(mirror_of(disk))
+        self.mailbox.troubles.append(Trouble(mirror_of(disk), Kind.LOSS))
+        path = self.hosts.cluster.disk_path(disk)
+        with open(path, "r+b") as file:
+            file.write(bytes(metadata.label_read(path).data_offset_bytes))
+        self._mail_wait()
+        self.do_return(disk)
+
+    def do_await(self) -> None:
+        self._mail_wait()
 
     def do_kill(self, number: str) -> None:
         self._node(number).run("systemctl", "kill", "--signal=KILL", "mirrorlogd")
@@ -235,7 +294,6 @@ class Day:
         verb, *words = step.split()
         begin = time.monotonic()
         self.steps.append(step)
-        self._mail_wait(only_ended=True)
         getattr(self, f"do_{verb}")(*words)
         self._check()
         print(f"  {time.monotonic() - begin:4.0f} s: {step}", flush=True)
@@ -245,7 +303,7 @@ class Day:
             self._step(f"boot {node.number}")
         for disk in sorted(self.hosts.dead_disks):
             self._step(f"return {disk}")
-        self._mail_wait(only_ended=False)
+        self._mail_wait()
         self.hosts.property("stop-all-resources", "true")
         self._wait("all has stopped", lambda: not any(self._status(node).get("mirrors") for node in self.hosts.alive))
         self.mailbox.check(self.mailbox.collect(self.hosts.alive))
@@ -270,4 +328,5 @@ class Day:
             for letter in self.mailbox.collect([]):
                 text = f"\n{letter.text}" if self.hosts.lab.options.verbose else ""
                 print(f"  mail at {time.strftime('%T', time.localtime(letter.when))}: {letter.subject}{text}", flush=True)
+            print("".join(f"  {line}\n" for line in self.mailbox.summary(self.mailbox.collect([]))), end="", flush=True)
         self.hosts.lab.note(f"{len(self.steps)} steps")

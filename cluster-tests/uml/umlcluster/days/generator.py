@@ -23,12 +23,14 @@ def candidates(day: Day, chance: random.Random) -> list[str]:
     if room > 0:
         steps += [f"kill {node}", f"reinstall {node}", f"cut {boots}"]
     if room > 0 and whole:
-        steps += 2 * [f"die {chance.choice(whole)}"]
+        steps += 2 * [f"die {chance.choice(whole)}"] + [f"hang {chance.choice(whole)}"]
     if room > 0 and len(day.online) == len(hosts.nodes):
         steps += [f"{verb} {node}" for verb in ("standby", "reboot", "shutdown", "crash")]
         steps += ["second"] if len(hosts.mirrors) == 1 else []
     if room > 1 and whole:
         steps += [f"cut {boots} {chance.choice(whole)}", f"crash {node} {chance.choice(whole)}"]
+    if room > 1 and whole and len(day.online) == len(hosts.nodes):
+        steps += [f"hang {chance.choice(whole)} crash"]
     return steps
 
 

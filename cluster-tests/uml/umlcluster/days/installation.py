@@ -27,7 +27,13 @@ for pair in A:leg0 B:leg1 D:spare E:spare2; do ln -s ../../mapper/disk-${pair#*:
 modprobe gfs2
 mount -n -t tmpfs none /srv
 printf '[Service]\\nNice=-15\\n' | install -D -m 644 /dev/fd/0 /run/systemd/system/pacemaker.service.d/nice.conf
+# The nodes have a common address, so that only one mails a loss. A script in front of the mailer keeps the mail on the node.
+printf '#!/bin/sh\\nexec /run/dma -i root\\n' >/run/sendmail
+chmod +x /run/sendmail
+cp -p "$(realpath /usr/sbin/sendmail)" /run/dma
+mount -n --bind /run/sendmail /usr/sbin/sendmail
 if $first; then
+	echo MIRRORLOGD_MAILTO=ops@example.org >>/etc/default/mirrorlogd
 	install -D -t /etc/corosync /run/share/corosync.conf
 	install -o hacluster -g haclient -m 600 /run/share/first-cib.xml /var/lib/pacemaker/cib/cib.xml
 	install -d -g mail -m 2775 /var/spool/dma /var/mail
