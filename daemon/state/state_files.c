@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +28,8 @@ struct file_write {
 	struct job job; /* first */
 	STAILQ_ENTRY(file_write) entry;
 	struct state_files *files;
+	void (*work_fn)(struct job *job); /* runs when all requests with a lower `turn` have run */
+	uint64_t turn;
 	uint64_t token; /* 0: it gets no answer */
 	enum event_type answer;
 	char name[UUID_TEXT_BYTES];
@@ -44,13 +47,34 @@ struct state_files {
 	struct crew *crew;
 	STAILQ_HEAD(, file_write) writes; /* the first one is running */
 	int last_error;
+	uint64_t next_turn;
+	pthread_mutex_t mutex; /* for `current_turn` */
+	pthread_cond_t turn_has_changed;
+	uint64_t current_turn;
 };
 
 /* --- the queue --- */
 
+/* The crew runs its jobs in any order, and state_files_close() gives it all remaining requests at once. */
+static void run_in_turn(struct job *job)
+{
+	const struct file_write *request = (struct file_write *)job;
+	struct state_files *files = request->files;
+
+	pthread_mutex_lock(&files->mutex);
+	while (files->current_turn != request->turn)
+		pthread_cond_wait(&files->turn_has_changed, &files->mutex);
+	request->work_fn(job);
+	files->current_turn++;
+	pthread_cond_broadcast(&files->turn_has_changed);
+	pthread_mutex_unlock(&files->mutex);
+}
+
 static void enqueue(struct state_files *files, struct file_write *request)
 {
 	request->files = files;
+	request->job.run_fn = run_in_turn;
+	request->turn = files->next_turn++;
 	STAILQ_INSERT_TAIL(&files->writes, request, entry);
 	if (request == STAILQ_FIRST(&files->writes))
 		crew_submit(files->crew, &request->job);
@@ -180,7 +204,8 @@ static void load_debts_late(struct state_files *files)
 {
 	struct file_write *request = port_alloc(sizeof(*request));
 
-	request->job = (struct job){.run_fn = late_load_run, .finish_fn = late_load_finish};
+	request->work_fn = late_load_run;
+	request->job.finish_fn = late_load_finish;
 	request->found = port_alloc(sizeof(*request->found));
 	enqueue(files, request);
 }
@@ -255,7 +280,8 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 {
 	struct file_write *request = port_alloc(sizeof(*request));
 
-	request->job = (struct job){.run_fn = write_run, .finish_fn = write_finish};
+	request->work_fn = write_run;
+	request->job.finish_fn = write_finish;
 	if (effect->type == EFFECT_STORE) {
 		request->token = effect->token;
 		request->answer = EVENT_STORED;
@@ -272,7 +298,7 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 			request->size = (size_t)snprintf((char *)request->bytes, SECTOR_BYTES, "%s\n",
 							 effect->debt);
 		else
-			request->job.run_fn = erase_run;
+			request->work_fn = erase_run;
 	} else {
 		(void)snprintf(request->name, sizeof(request->name), FENCING_NODE_FILE, effect->fence.node);
 		request->bytes[request->size++] = effect->fence.modes;
@@ -292,7 +318,8 @@ void state_files_store_incidents(struct state_files *files, struct json_object *
 			return;
 		}
 	request = port_alloc(sizeof(*request));
-	*request = (struct file_write){.job = {.run_fn = incidents_run, .finish_fn = write_finish},
+	*request = (struct file_write){.job.finish_fn = write_finish,
+				       .work_fn = incidents_run,
 				       .name = INCIDENTS_FILE,
 				       .incidents = incidents};
 	enqueue(files, request);
@@ -307,6 +334,8 @@ int state_files_open(const struct port_config *config, const char *dir, struct s
 
 	files->sink = config->sink;
 	files->dir = dir;
+	files->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+	files->turn_has_changed = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
 	STAILQ_INIT(&files->writes);
 	if (error == 0)
 		error = crew_start(files->hub, THREAD_NAME, 1, &files->crew);

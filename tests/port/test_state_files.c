@@ -184,6 +184,24 @@ TEST(dates_match_the_c_library)
 	assert_string_equal(text, expected);
 }
 
+TEST_WITH(closing_keeps_the_order_of_the_queued_writes, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct state_files *files = NULL;
+	char path[PATH_MAX];
+
+	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
+	for (uint64_t key = 1; key <= 9; key++) {
+		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = "a"});
+		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = NULL});
+	}
+	close_patiently(files);
+	for (unsigned key = 1; key <= 9; key++) {
+		(void)snprintf(path, sizeof(path), "%s/resync.%016u", test->dir, key);
+		assert_int_equal(access(path, F_OK), -1);
+	}
+}
+
 TEST_WITH(a_debt_is_found_until_it_is_erased, port_test_setup, port_test_teardown)
 {
 	struct port_test *test = *state;
