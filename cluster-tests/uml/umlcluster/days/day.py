@@ -228,7 +228,7 @@ class Day:
         self.hosts.disk_set(disk, is_dead=False)
         self.mailbox.end(name, Kind.LOSS)
         for _ in range(ADVICE_MAX):
-            words = [self.hosts.mirror.disk_device(disk) if word == "NEWDISK" else word
+            words = [self.hosts.mirror.disk_device(disk) if word in ("DISK", "NEWDISK") else word
                      for word in alternatives(f"Next: {said}")[0][0]]
             command = node.start("mirrorlogctl", *words)
             status = command.wait(CHANGE_SECONDS)
