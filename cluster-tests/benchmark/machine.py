@@ -13,6 +13,7 @@ import shutil
 import subprocess
 from collections.abc import Iterator
 
+from umlcluster import transport
 from umlcluster.cluster import programs_copy
 from umlcluster.sandbox import SetupError, command_run
 
@@ -23,6 +24,7 @@ HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "
                  "mkfs.ext4", "mkfs.xfs", "losetup"]
 LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
 LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
+KNET_PLUGIN = pathlib.Path("usr/lib/x86_64-linux-gnu/kronosnet/crypto_openssl.so")
 MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-flakey", "loop", "raid1",
            "md-cluster", "dm-switch", "gfs2", "ext4", "xfs", "sd_mod", "scsi_debug"]
 GROUP_MODULES = {"contracts": ["nvme-loop"], "beside_reader": ["dm-multipath", "dm-round-robin"],
@@ -53,7 +55,8 @@ def _copy_postgres(root: pathlib.Path) -> None:
 
 def _copy_libraries(root: pathlib.Path) -> None:
     loaded = [LIBRARY_DIR / name for name in LOADED_AT_RUN_TIME]
-    listing = subprocess.run(["ldd", *root.glob("**/bin/*"), *loaded], capture_output=True, text=True, check=False).stdout
+    listing = subprocess.run(["ldd", *root.glob("**/bin/*"), *root.glob(str(KNET_PLUGIN)), *loaded],
+                             capture_output=True, text=True, check=False).stdout
     for library in {*map(pathlib.Path, re.findall(r"(/\S+) \(0x", listing)), *loaded}:
         # The guest has no ld.so.cache, and would not find a library in a compiler's own directory.
         copy = root / (library if library.name.startswith("ld-") else LIBRARY_DIR / library.name).relative_to("/")
@@ -87,6 +90,10 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
         _copy_postgres(root)
     for source in GUEST.glob("*.c"):
         command_run("cc", "-O2", "-o", str(root / "bin" / source.stem), str(source))
+    (root / "transport").write_text(transport.totem_lines(), encoding="ascii")
+    if transport.is_encrypted():
+        (root / KNET_PLUGIN).parent.mkdir(parents=True)
+        shutil.copy("/" / KNET_PLUGIN, root / KNET_PLUGIN)
     _copy_libraries(root)
     (root / "bin/sh").symlink_to("busybox")
     copy_modules(packages.root, modules, root)

@@ -14,6 +14,7 @@ import subprocess
 import time
 import uuid
 
+from umlcluster import transport
 from umlcluster.sandbox import SetupError, command_run
 
 MNT_DETACH = 2
@@ -245,8 +246,7 @@ class Cluster:
                         for i in range(1, self.count + 1))
         timeouts = SHORT_TIMEOUTS if self.count < MANY_NODES else LONG_TIMEOUTS
         totem = "".join(f"  {name}: {ms}\n" for name, ms in timeouts.items())
-        return ("totem {\n  version: 2\n  cluster_name: netns\n  transport: udpu\n"
-                "  crypto_cipher: none\n  crypto_hash: none\n"
+        return (f"totem {{\n  version: 2\n  cluster_name: netns\n{transport.totem_lines()}"
                 f"  token_coefficient: 0\n{totem}}}\n"
                 "logging {\n  to_stderr: yes\n  to_syslog: no\n  to_logfile: no\n  timestamp: hires\n}\n"
                 "quorum {\n  provider: corosync_votequorum\n}\n"

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from . import kick, status_watch, writer
+from . import kick, status_watch, transport, writer
 from .guest import BUILD
 from .lost_time import LostTime
 from .node import KERNEL, MODULE_DIR, Node
@@ -38,12 +38,9 @@ COROSYNC_CONF = """\
 totem {{
 	version: 2
 	cluster_name: demo
-	transport: udpu
-	token: {token_ms}
+{transport}	token: {token_ms}
 	token_coefficient: 0
 	seqno_unchanged_const: {idle_rounds}
-	crypto_cipher: none
-	crypto_hash: none
 	interface {{
 		ringnumber: 0
 		bindnetaddr: {network}0
@@ -248,7 +245,8 @@ class Cluster:
         listed = "".join(
             COROSYNC_NODE.format(number=node.number, name=node.name, address=node.address) for node in self.members
         )
-        return COROSYNC_CONF.format(token_ms=self.token_ms, idle_rounds=TOKEN_IDLE_ROUNDS, network=NETWORK, nodes=listed)
+        return COROSYNC_CONF.format(token_ms=self.token_ms, idle_rounds=TOKEN_IDLE_ROUNDS, network=NETWORK, nodes=listed,
+                                    transport=transport.totem_lines())
 
     def corosync_start(self, *nodes):
         """Starts corosync on the given nodes, or on all."""

@@ -5,7 +5,7 @@ import shutil
 import signal
 import uuid
 
-from . import metadata, recipe
+from . import metadata, recipe, transport
 from .checks import check_daemons, expect
 from .cluster import COROSYNC_CONF, COROSYNC_NODE, COROSYNC_PRELOAD, NETWORK, TOKEN_IDLE_ROUNDS, on_each
 from .daemon import Daemon
@@ -74,7 +74,8 @@ class Machines:
     def put_node_list(self, node: Node) -> None:
         entries = "".join(COROSYNC_NODE.format(number=number, name=each.name, address=each.address)
                           for number, each in self.listed.items())
-        text = COROSYNC_CONF.format(token_ms=self.cluster.token_ms, idle_rounds=TOKEN_IDLE_ROUNDS, network=NETWORK, nodes=entries)
+        text = COROSYNC_CONF.format(token_ms=self.cluster.token_ms, idle_rounds=TOKEN_IDLE_ROUNDS, network=NETWORK, nodes=entries,
+                                    transport=transport.totem_lines())
         quorum = f"quorum {{\n\ttwo_node: {int(len(self.listed) == 2)}\n\twait_for_all: 0"
         node.file_put("corosync.conf", text.replace("quorum {", quorum))
         node.run("cp", "/run/share/corosync.conf", "/etc/corosync")
