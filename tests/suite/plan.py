@@ -45,7 +45,8 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
     days_mail days_out_of_step days_gfs2 days_xfs
     lvmlockd_recipe sbd_does_not_reset failover_from_former_recipe failover_three_nodes
     failover_move failover_killed_daemon failover_hand_mount failover_partition failover_site_lost
-    failover_while_degraded failover_power_cut failover_leg_hangs""".split()
+    failover_while_degraded failover_power_cut failover_leg_hangs
+    failover_standby failover_hand_work failover_one_node_returns""".split()
 
 CLUSTERS = 2  # at a time
 LIGHT_CLUSTERS = 4

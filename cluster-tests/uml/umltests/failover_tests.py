@@ -17,6 +17,8 @@ from .fencing_tests import lose_node_and_disk
 from .shared_lvm_tests import LVM_CONF, expect_refused, type_in
 
 STRANDED_SECONDS = 60  # the agent's default
+SWITCH_FAILS = """sed 's/^reboot | off)/& exit 1/' /usr/sbin/fence_switch >/run/dead_switch; chmod +x /run/dead_switch
+    mount -n --bind /run/dead_switch /usr/sbin/fence_switch"""
 
 failover_test = shared_test(Failover)
 
@@ -24,6 +26,30 @@ failover_test = shared_test(Failover)
 def expect_no_second_mount(node: Node, server: Node) -> None:
     expect_refused(node, "mount /dev/mapper/data /mnt", "does not exist")
     expect_refused(node, "mirrorlogctl promote data", f"node {server.number}")
+
+
+def expect_no_daemon(node: Node) -> None:
+    expect(f"the exit status of `status` on {node.name}", node.start("mirrorlogctl", "status").wait(CHANGE_SECONDS), 3)
+
+
+@failover_test
+def failover_standby(hosts: Failover) -> None:
+    """The guide's steps for work on a node move the service away, stop the daemon there, and bring the node back as a standby."""
+    (standby,), (unstandby, wait) = recipe.commands("Working on a node")
+    check = recipe.line("Checks for a monitoring system", "mirrorlogctl check")
+    node, other = hosts.nodes
+    if hosts.server_wait() is not node:
+        hosts.move(node)
+    hosts.apply(standby.removesuffix(" --wait"))
+    type_in(node, "crm_resource --wait")
+    expect_no_daemon(node)
+    expect("the server", hosts.data_check().name, other.name)
+    results = [each.start(*check.split()).wait(CHANGE_SECONDS) for each in hosts.nodes]
+    expect("`check` in standby, and on the server", results, [1, 0])
+    hosts.apply(unstandby.removesuffix(" --wait"))
+    type_in(node, "crm_resource --wait", wait, check)
+    expect_no_second_mount(node, other)
+    expect("fenced", hosts.switch.cuts, [])
 
 
 @failover_test
@@ -57,11 +83,24 @@ def failover_killed_daemon(hosts: Failover) -> None:
     expect("fenced", hosts.switch.cuts, [])
 
 
-def mount_is_forgotten(hosts: Failover, writer: Node) -> None:
+def mount_by_hand(hosts: Failover, writer: Node) -> None:
     (disable, mount), _ = recipe.commands("Working on the file system by hand")
     hosts.apply(disable.removesuffix(" --wait"))
     hosts.running_wait(hosts.nodes, STANDING_BY)
     type_in(writer, "crm_resource --wait", mount)
+
+
+@failover_test
+def failover_hand_work(hosts: Failover) -> None:
+    """While the service is stopped, only the writer can mount and check the file system. The service then returns there."""
+    _, (umount, enable) = recipe.commands("Working on the file system by hand")
+    writer = hosts.server_wait()
+    mount_by_hand(hosts, writer)
+    expect_no_second_mount(hosts.others(writer)[0], writer)
+    type_in(writer, umount, "xfs_repair /dev/mapper/data")
+    hosts.apply(enable)
+    expect("the server", hosts.data_check().name, writer.name)
+    expect("fenced", hosts.switch.cuts, [])
 
 
 @failover_test
@@ -70,13 +109,13 @@ def failover_hand_mount(hosts: Failover) -> None:
     enable = recipe.line("Working on the file system by hand", "pcs resource enable")
     old = hosts.server_wait()
     new = hosts.others(old)[0]
-    mount_is_forgotten(hosts, old)
+    mount_by_hand(hosts, old)
     hosts.apply(enable)
     expect("the server beside the forgotten mount", hosts.data_check().name, old.name)
     expect_no_second_mount(new, old)
 
     # The stop of ocf:heartbeat:Filesystem removes the first mount.
-    mount_is_forgotten(hosts, old)
+    mount_by_hand(hosts, old)
     since = time.time()
     hosts.move_request(new)
     hosts.apply(enable)
@@ -166,6 +205,48 @@ def failover_power_cut(hosts: Failover) -> None:
     expect("legs in sync", list(hosts.mirror.legs()), ["leg1"])
     expect("fenced", hosts.switch.cuts, [])
     hosts.disk_return("leg0")
+
+
+def boot_alone(hosts: Failover, node: Node) -> None:
+    """After a power cut, only this node returns. It has no quorum, so Pacemaker does not start the daemon."""
+    hosts.cluster.power_cut()
+    node.boot()
+    node.boot_wait()
+    hosts.cluster.heal(node)
+    hosts.cluster.corosync_start(node)
+    hosts.pacemaker_start(node)
+    hosts.crm_mon_wait("partition WITHOUT quorum")
+    expect_no_daemon(node)
+
+
+@failover_test
+def failover_one_node_returns(hosts: Failover) -> None:
+    """The writer stays off after a power cut, and the runbook starts the service on the other node, even without a fence device."""
+    (lower_votes,), (confirm,), (confirm_dead,) = recipe.commands("After a power cut only one node returns")
+    survivor, lost = hosts.nodes
+    for has_switch in True, False:
+        if hosts.server_wait() is not lost:
+            hosts.move(lost)
+        boot_alone(hosts, survivor)
+        if not has_switch:
+            type_in(survivor, SWITCH_FAILS)
+        since = time.time()
+        type_in(survivor, lower_votes)
+        if not has_switch:
+            hosts.crm_mon_wait("Failed Fencing Actions")
+            expect("the lost node is unclean", "UNCLEAN" in hosts.crm_mon(), True)
+            type_in(survivor, confirm.replace("pcs stonith confirm", "stonith_admin --confirm"))  # what pcs runs
+            wait_until("the status lists the mirror", lambda: hosts.daemons[survivor].mirror_status("data"), CHANGE_SECONDS, 1)
+            type_in(survivor, confirm_dead)
+        expect("the server", hosts.data_check().name, survivor.name)
+        hosts.lab.note(f"{'with' if has_switch else 'without'} a fence device, writes resumed after {time.time() - since:.0f} s")
+        expect("fenced", {name for when, name in hosts.switch.cuts if when > since}, {lost.name} if has_switch else set())
+        if not has_switch:
+            type_in(survivor, "umount -n /usr/sbin/fence_switch")
+        # A node that boots before the daemon's fence program has ended would be fenced again.
+        hosts.good_wait()
+        hosts.rejoin(lost)
+        expect("the expected votes", "Expected votes:   2" in survivor.run("corosync-quorumtool", "-s"), True)
 
 
 @failover_test
