@@ -76,9 +76,10 @@ enum member_flag {
 	MEMBER_WRITES_FIRST_ONLY = 4, /* its kernel may write marked regions to the first leg alone */
 	MEMBER_MISSES_WRITES =
 	    8, /* that also applies to regions that are in sync, because a write or flush has failed */
-	MEMBER_MEETS_BAD_SECTOR = 16, /* as the leader it copies only the regions for which I/O waits */
-	MEMBER_AVOIDS_FIRST_LEG = 32, /* a write has failed there, so its kernel does not read it */
-	MEMBER_HAD_FULL_COUNT = 64,   /* so a failed flush shows before its next write */
+	MEMBER_MEETS_BAD_SECTOR = 16,	/* as the leader it copies only the regions for which I/O waits */
+	MEMBER_AVOIDS_FIRST_LEG = 32,	/* a write has failed there, so its kernel does not read it */
+	MEMBER_HAD_FULL_COUNT = 64,	/* so a failed flush shows before its next write */
+	MEMBER_SAW_COMPLETE_LEGS = 128, /* it has given up a copy beside a member that fails over */
 };
 
 /* What a member reports about its legs. */

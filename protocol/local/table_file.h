@@ -60,6 +60,7 @@ enum table_leg_flag {
 	LEGS_ARE_GIVEN_UP = 8,	    /* fail-kept has ended the waits for a leg (rule 22) */
 	LEGS_READ_IS_GUESSED =
 	    16, /* a write of the worker's present pass may have been taken for a read (rule 24) */
+	LEGS_WERE_COMPLETE = 32, /* it has replied 1 for an uncopied region in this activation (rule 16) */
 };
 
 /* What is known of a table's legs. */
