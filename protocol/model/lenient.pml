@@ -10,7 +10,7 @@
  *
  * The kernel's worker takes writes and failures in any order. A kernel that has the region as NOSYNC writes only its default leg,
  * without a request. The default leg is the first, but with keep_log any error there moves it. Storing the record of legs is one
- * step (leg_record.pml), and node 0 leads. Not modelled: a third leg, a second region, an unfinished resync, the data of reads,
+ * step (leg_record.pml), and node 0 leads. Not modelled: a third leg, a second region, a resync that is given up, the data of reads,
  * write caches, crashes, and erased errors (erased_error.pml). So a suspend gives up the first leg here without
  * waiting for the other node's reads to end, which includes each order that the daemon allows.
  *
@@ -27,6 +27,8 @@
  * rule ONCE           further failures of a table in a restored region need no second restore
  * rule COPIES_BACK    before POSTSUSPEND is answered, the first leg is copied to a second leg that the owner may keep
  * rule ANY_ERROR      ... also if the error was on the first leg
+ * rule LOST_TOO       ... and if the table has lost its file, and so does not know whether LVM has seen 100 %
+ * rule COPIES_FIRST   a write waits for the resync of its region even during a suspend, unlike under rule 2
  */
 #ifndef KEEP_LOG
 #define KEEP_LOG 0 /* 1: handle_errors and keep_log. 0: neither */
@@ -45,6 +47,12 @@
 #endif
 #ifndef PROGRESS
 #define PROGRESS 0
+#endif
+#ifndef UNCOPIED
+#define UNCOPIED 0 /* the region is not in sync at first */
+#endif
+#ifndef LOSES_FILES
+#define LOSES_FILES 0 /* a table may lose its file. Its daemon then learns from the letters that it may have written one leg */
 #endif
 #ifndef REVIVES
 #define REVIVES 0 /* a leg that was declared lost may return */
@@ -72,6 +80,7 @@ bool nosync[2], flush_failure[2];
 
 /* The daemons. `answered`: a SET_REGION_SYNC 0 has had its reply. `alone`: the kernel may have written one leg alone. */
 bool marked[2], answered[2], restored[2], alone[2];
+bool lost[2], uncopied = UNCOPIED;
 byte outdated, buffer;
 mtype copy = NONE;
 
@@ -85,7 +94,7 @@ byte faults = FAULTS, down[2], dead; /* `down`: for each leg, the nodes that can
 #define needs_restore(n) (!KEEP_LOG && asks[n] == REGION && errors[n] == FIRST && !restored[n])
 #define is_drained(n)	 (!ANY(on_second, n) || !DRAINS)
 #define lets_restore(m, n) (!marked[m] || !EXCLUDES || SHARES && needs_restore(m) && is_drained(m))
-#define copies_back(n)	 (COPIES_BACK && alone[n] && !(outdated & FIRST) && \
+#define copies_back(n)	 (COPIES_BACK && alone[n] && !(outdated & FIRST) && (!lost[n] || LOST_TOO) && \
 			  (PVMOVE && errors[n] & SECOND || ANY_ERROR && errors[n] == FIRST))
 
 inline fail_legs(n, legs)
@@ -117,7 +126,8 @@ inline reply(n, legs)
 }
 
 #define dispatch(w) d_step { \
-	state[w] == QUEUED && owner[w] == n && asks[n] == NONE && (marked[n] || copy == NONE) -> \
+	state[w] == QUEUED && owner[w] == n && asks[n] == NONE && (marked[n] || copy == NONE) && \
+	(!uncopied || table[n] == SUSPENDING && !COPIES_FIRST) -> \
 	marked[n] = true; state[w] = FLYING; pending[w] = (nosync[n] -> BIT(default_leg[n]) : BOTH); \
 	missed[w] = nosync[n] * SINGLE }
 #define land(w, l) d_step { \
@@ -149,6 +159,7 @@ end:	do
 	:: fail_flush(1)
 	:: d_step { FLUSHES && KEEP_LOG && table[n] == LIVE && down[0] & BIT(n) && !errors[n] -> fail_legs(n, FIRST) } /* a read */
 	:: d_step { marked[n] && !nosync[n] && asks[n] == NONE && !ANY(is_begun, n) -> marked[n] = false }
+	:: d_step { LOSES_FILES && table[n] == LIVE && !lost[n] -> lost[n] = true }
 
 	/* --- the daemon's replies --- */
 	:: d_step { /* the default leg is the first, and has the write */
@@ -167,7 +178,7 @@ end:	do
 	}
 	:: d_step { /* a restore reads the second leg, unless that may lack acknowledged writes */
 		needs_restore(n) && copy == NONE && is_drained(n) && lets_restore(1 - n, n) && !(down[1] & LEADER) &&
-		!answered[0] && !answered[1] -> copy = FORWARD; buffer = data[1]
+		!answered[0] && !answered[1] && !uncopied -> copy = FORWARD; buffer = data[1]
 	}
 	:: d_step { /* a copy back reads the first leg */
 		table[n] == LEAVING && copies_back(n) && copy == NONE && !(down[0] & LEADER) &&
@@ -203,6 +214,7 @@ init
 		copy == BACK && !(down[1] & LEADER) -> data[1] = buffer; buffer = 0; copy = NONE;
 		alone[0] = alone[0] && table[0] != LEAVING; alone[1] = alone[1] && table[1] != LEAVING
 	}
+	:: d_step { uncopied && !marked[0] && !marked[1] && !((down[0] | down[1]) & LEADER) -> data[1] = data[0]; uncopied = false }
 	:: d_step { copy != NONE && dead -> copy = NONE; buffer = 0 }
 	:: timeout -> break
 	:: suspended -> break
