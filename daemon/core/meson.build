@@ -130,6 +130,7 @@ core_sources = files(
   'managed/core.c',
   'external/outbox.c',
   'external/replica.c',
+  'external/debtors.c',
   'external/group.c',
   'external/context.c',
   'external/table.c',

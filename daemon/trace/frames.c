@@ -168,6 +168,8 @@ static const struct {
     [XR_RESTORED] = {"RESTORED", TOPIC_ERRORS, "region"},
     [XR_RESIGN] = {"RESIGN", TOPIC_ERRORS, NULL},
     [XR_UNREADABLE] = {"UNREADABLE", TOPIC_ERRORS, "region"},
+    [XR_OWED] = {"OWED", TOPIC_ERRORS, "serial"},
+    [XR_PAID] = {"PAID", TOPIC_ERRORS, "number"},
 };
 static_assert(sizeof(EXTERNAL_RECORDS) / sizeof(EXTERNAL_RECORDS[0]) == XR_TYPES_END, "a row for each type");
 

@@ -19,7 +19,8 @@ enum part {
 	MODES = 128,
 	REPORT = 256,
 	INCOMPLETE = 512,
-	RESTORE = 1024
+	RESTORE = 1024,
+	DEBT = 2048
 };
 
 static const uint16_t parts[XR_TYPES_END] = {
@@ -55,6 +56,8 @@ static const uint16_t parts[XR_TYPES_END] = {
     [XR_RESTORED] = TABLE | VALUE | RESTORE,
     [XR_RESIGN] = TABLE,
     [XR_UNREADABLE] = TABLE | VALUE,
+    [XR_OWED] = DEBT,
+    [XR_PAID] = DEBT,
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry)
@@ -112,6 +115,10 @@ static void write_parts(struct bytes_writer *writer, const struct external_recor
 	if (has & RESTORE) {
 		bytes_write_u16(writer, record->restore.source);
 		bytes_write_u16(writer, record->restore.targets);
+	}
+	if (has & DEBT) {
+		bytes_write_u64(writer, record->debt_key);
+		bytes_write_varint(writer, record->value);
 	}
 	if (has & REGIONS)
 		region_set_serialize(regions != NULL ? regions : &REGION_SET_EMPTY, writer);
@@ -219,6 +226,10 @@ static void read_parts(struct bytes_reader *reader, unsigned type, struct extern
 	if (has & RESTORE) {
 		ret_record->restore.source = bytes_read_u16(reader);
 		ret_record->restore.targets = bytes_read_u16(reader);
+	}
+	if (has & DEBT) {
+		ret_record->debt_key = bytes_read_u64(reader);
+		ret_record->value = bytes_read_varint(reader);
 	}
 	if (has & REGIONS)
 		(void)region_set_deserialize(&ret_record->regions, reader, LOG_REGIONS_MAX);

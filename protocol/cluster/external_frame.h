@@ -66,6 +66,8 @@ enum external_record_type {
 	XR_RESTORED,   /* the leader has made that copy */
 	XR_RESIGN,     /* the leader cannot write the log device, and becomes the last member */
 	XR_UNREADABLE, /* the leader cannot read region `value` from the first leg */
+	XR_OWED, /* restated: the sender has a pending resync for `debt_key`; with `value` 0 it no longer has one (rule 19) */
+	XR_PAID, /* the leader has stored the pending resyncs for `debt_key`, up to the announcement number `value` */
 	XR_TYPES_END
 };
 
@@ -115,6 +117,7 @@ struct external_record {
 	struct leg_report report;	   /* LEGS */
 	struct incomplete_legs incomplete; /* INCOMPLETE */
 	struct restore_legs restore;	   /* RESTORE, RESTORED */
+	uint64_t debt_key;		   /* OWED, PAID */
 	struct region_set regions;
 	struct extension extension; /* of a record that an EXTENSION has carried, only the feature flags */
 };

@@ -10,7 +10,7 @@
  *
  * The kernel's worker takes writes and failures in any order. A kernel that has the region as NOSYNC writes only its default leg,
  * without a request. The default leg is the first, but with keep_log any error there moves it. Storing the record of legs is one
- * step (leg_record.pml), and node 0 leads. Not modelled: a third leg, a second region, a resync that is given up, the data of reads,
+ * step (leg_record.pml), and node 0 leads. Not modelled: a third leg, a second region, giving up a copy, the data of reads,
  * write caches, crashes, and erased errors (erased_error.pml). So a suspend gives up the first leg here without
  * waiting for the other node's reads to end, which includes each order that the daemon allows.
  *

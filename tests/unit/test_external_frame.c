@@ -117,6 +117,30 @@ TEST(test_extension_is_skipped_unless_incompatible)
 }
 
 /* Each is the only record of an EXTENSION, so that release 0.7 skips it. */
+TEST(test_records_about_pending_resyncs_have_fixed_bytes)
+{
+	for (uint8_t number = 35; number <= 36; number++) {
+		const enum external_record_type type = number == 35 ? XR_OWED : XR_PAID;
+		const uint8_t expected[] = {number, 0, 9, 0, 7, 0, 0, 0, 0, 0, 0, 0x80, 3};
+		struct external_record record = {.type = type, .debt_key = 0x8000000000000007, .value = 3};
+		struct bytes_writer writer;
+		struct bytes_reader reader;
+
+		bytes_writer_init(&writer);
+		external_frame_begin(&writer);
+		external_frame_put(&writer, &record, NULL);
+		assert_int_equal(writer.size, 2 + EXTENSION_MIN_BYTES + sizeof(expected));
+		assert_memory_equal(writer.bytes + 2 + EXTENSION_MIN_BYTES, expected, sizeof(expected));
+		assert_int_equal(external_frame_open(&reader, writer.bytes, writer.size), 0);
+		assert_int_equal(external_frame_next(&reader, &record), 1);
+		assert_int_equal(record.type, XR_EXTENSION);
+		assert_int_equal(external_record_unwrap(&record), 0);
+		assert_true(record.type == type && record.debt_key == 0x8000000000000007 &&
+			    record.value == 3);
+		bytes_writer_fini(&writer);
+	}
+}
+
 TEST(test_records_about_legs_have_fixed_bytes)
 {
 	static const struct {
