@@ -54,18 +54,21 @@ static struct json_object *find_subject(struct json_object *status, struct json_
 	return NULL;
 }
 
-/* A managed mirror that has lost a leg can have further problems, and those have advice of their own. */
+/* An outage accounts for any reason. The other incidents leave out reasons that need advice of their own. */
 bool incidents_explain(struct json_object *status, struct json_object *mirror)
 {
 	struct json_object *incidents = member(status, "incidents");
-	bool has_other_problem = *member_text(mirror, "help") != '\0' &&
-				 strcmp(member_text(mirror, "reason"), "leg-out") != 0;
+	const char *reason = member_text(mirror, "reason");
+	bool is_failed_table = member(mirror, "legs") == NULL &&
+			       strcmp(member_text(mirror, "state"), "failed") == 0;
+	bool is_consequence = *member_text(mirror, "help") == '\0' || strcmp(reason, "leg-out") == 0 ||
+			      strcmp(reason, "leg-error") == 0 || is_failed_table;
 
 	for (size_t i = 0; i < array_count(incidents); i++) {
 		struct json_object *incident = json_object_array_get_idx(incidents, i);
 
 		if (progress_of(incident) != TOLD_END && find_subject(status, incident) == mirror &&
-		    (is_external(incident) || has_kind(incident, "outage") || !has_other_problem))
+		    (is_consequence || has_kind(incident, "outage")))
 			return true;
 	}
 	return false;
@@ -121,14 +124,15 @@ void incidents_mark_sent(struct json_object *all_told, struct json_object *statu
 
 	for (size_t i = 0; i < array_count(incidents); i++) {
 		struct json_object *incident = json_object_array_get_idx(incidents, i);
+		struct json_object *mirror = find_subject(status, incident);
 		uint64_t told = member_number(member(all_told, "incidents"), member_text(incident, "id"));
 		struct control_request request = {.type = CONTROL_MAILED, .mark = mark_of(incident, channel)};
 
-		if (request.mark == 0 || told == TOLD_NOTHING)
+		if (request.mark == 0 || told == TOLD_NOTHING || mirror == NULL)
 			continue;
 		request.mark |= told == TOLD_END ? MARK_ENDED : 0;
 		(void)snprintf(request.name, sizeof(request.name), "%s", member_text(incident, "name"));
-		if (request.mark > member_number(find_subject(status, incident), "mailed"))
+		if (request.mark > member_number(mirror, "mailed"))
 			json_object_put(daemon_ask(run_dir, &request).object);
 	}
 }
@@ -167,13 +171,17 @@ static void add_incident(struct message *message, struct json_object *status, st
 	if (has_kind(incident, "outage"))
 		began = "had an outage", ended = "serves I/O again";
 	else if (has_kind(incident, "refusal"))
-		began = "could not be activated", ended = "is no longer refused";
+		began = "could not be activated", ended = "is active";
 	else if (has_kind(incident, "loss"))
 		began = "became degraded", ended = "is redundant again";
 	date_text(member_number(incident, "began_s"), when);
 	(void)snprintf(text, sizeof(text), "%s %s at %s: %s", log_title(incident), began, when,
 		       member_text(incident, "text"));
-	(void)snprintf(now, sizeof(now), "%s %s", log_title(incident), ended);
+	/* The table that is active under a log's UUID need not be the one that was refused. */
+	(void)snprintf(now, sizeof(now), "%s %s",
+		       has_kind(incident, "refusal") && is_external(incident) ? member_text(incident, "uuid")
+									      : log_title(incident),
+		       ended);
 	if (progress_of(incident) == TOLD_BEGINNING)
 		add_open(message, incident, find_subject(status, incident),
 			 told == TOLD_NOTHING ? STAGE_NEW : STAGE_LASTING, text);
@@ -184,11 +192,15 @@ static void add_incident(struct message *message, struct json_object *status, st
 
 void incidents_report(struct message *message, struct json_object *status, const struct channel *channel)
 {
-	struct json_object *incidents = member(status, "incidents"), *next_told;
+	struct json_object *incidents = member(status, "incidents"), *next_told = NULL;
 
-	if (incidents == NULL)
-		return;
-	next_told = json_object_new_object();
+	/* The stored record can lag, so only the daemon's answer shows which IDs may be forgotten. */
+	if (member(status, "mirrors") == NULL || member_flag(status, "starting"))
+		(void)json_object_deep_copy(member(message->told, "incidents"), &next_told, NULL);
+	if (!json_object_is_type(next_told, json_type_object)) {
+		json_object_put(next_told);
+		next_told = json_object_new_object();
+	}
 	json_object_object_add(message->next_told, "incidents", next_told);
 	for (size_t i = 0; i < array_count(incidents); i++) {
 		struct json_object *incident = json_object_array_get_idx(incidents, i);

@@ -90,7 +90,7 @@ static void report(const struct message *message, const char *topic, struct json
 	state_save(topic, state, is_told);
 }
 
-/* A daemon that is stopped or still starting gives no incidents, but its state directory has them. */
+/* A daemon that is stopped, hangs or is still starting gives no incidents, but its state directory has them. */
 static struct json_object *status_with_incidents(struct json_object *status)
 {
 	char directory[PATH_MAX], path[PATH_MAX + sizeof(INCIDENTS_FILE)];

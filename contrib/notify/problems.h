@@ -6,8 +6,8 @@
 #include "contrib/notify/message.h"
 
 /*
- * The member "seen" of `state` keeps from run to run since when each sign has been present, in seconds since the
- * boot. Returns true if a change has not lasted long enough to be reported.
+ * The survey becomes the member "seen" of `state`, from which the next run learns how long each problem has
+ * lasted. Returns true if a change has not lasted long enough to be reported.
  */
 bool problems_report(struct message *message, struct json_object *state, struct json_object *survey);
 

@@ -14,8 +14,8 @@
  * Each value has:
  *   health    an enum health
  *   text      a line for people. With HEALTH_OK it says that a problem has ended, and may be empty
- *   signs     an object whose keys tell the subject's problems apart. They do not change with time or progress
- *   delay_s   how long a sign must last to be reported
+ *   reason    a keyword that tells the subject's problems apart. It does not change with time or progress
+ *   delay_s   how long the reason must last to be reported
  * The value with the key SURVEY_OTHERS stands for all subjects that are not listed. Without it, nothing is known
  * of them.
  */

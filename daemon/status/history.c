@@ -93,14 +93,21 @@ struct incidents *history_incidents(const struct history *history)
 	return history->incidents;
 }
 
-/* Find or add a record, and keep it from being pruned. */
-static struct record *touch(struct history *history, bool external, const char *key, const char *name)
+static struct record *find(const struct history *history, bool external, const char *key)
 {
 	struct record *record;
 
 	LIST_FOREACH (record, &history->records, entry)
 		if (record->external == external && strcmp(record->key, key) == 0)
 			break;
+	return record;
+}
+
+/* Find or add a record, and keep it from being pruned. */
+static struct record *touch(struct history *history, bool external, const char *key, const char *name)
+{
+	struct record *record = find(history, external, key);
+
 	if (record == NULL) {
 		record = memory_new(sizeof(*record));
 		record->external = external;
@@ -495,6 +502,15 @@ static struct leg_event *append_leg_event(struct leg_events *events)
 	return &events->items[events->count++];
 }
 
+/* A leg that is still dead fails at once after a reload. An error in a resync that has lasted is a new loss. */
+static bool is_being_rebuilt(const struct history *history, const char *uuid, uint64_t now_ns)
+{
+	const struct record *record = find(history, true, uuid);
+
+	return record != NULL && strcmp(record->reason, "copying") == 0 &&
+	       now_ns - record->since_ns >= LONG_DELAY_NS;
+}
+
 void history_update_leg_events(struct history *history, const struct external_status *status,
 			       const struct leg_namer *namer, uint64_t now_ns, uint64_t wall_s)
 {
@@ -512,7 +528,8 @@ void history_update_leg_events(struct history *history, const struct external_st
 							       .text = leg_error_text(namer, &error->leg,
 										      error->position)};
 		incidents_note_leg_error(history->incidents, error,
-					 events->items[events->count - 1].text.text, wall_s - age_s);
+					 events->items[events->count - 1].text.text,
+					 is_being_rebuilt(history, error->uuid, now_ns), wall_s - age_s);
 	}
 }
 

@@ -30,10 +30,11 @@ static bool has_device(const struct status_mirror *mirror, node_id_t node)
 }
 
 /* The kernel holds all writes during a reactivation and sends no requests, so no wait is measured then. */
-static bool holds_up_io(const struct status_mirror *mirror)
+static bool holds_up_io(const struct status_mirror *mirror, uint64_t wall_s)
 {
 	return mirror->oldest_wait_ns >= IO_OUTAGE_NS || mirror->io_errors ||
-	       (!mirror->active && mirror->state == MIRROR_FAILED);
+	       (!mirror->active && mirror->state == MIRROR_FAILED &&
+		wall_s >= mirror->trouble.since_s + IO_OUTAGE_S);
 }
 
 static bool all_legs_are_in_sync(const struct status_mirror *mirror)
@@ -57,17 +58,23 @@ static void follow_mirror(struct incidents *incidents, const struct core_status 
 			  const struct status_mirror *mirror, uint64_t wall_s)
 {
 	const struct incident_subject subject = managed_subject(mirror->name);
+	char uuid[UUID_TEXT_BYTES];
 
-	if (has_device(mirror, status->node) && holds_up_io(mirror))
+	if (has_device(mirror, status->node) && holds_up_io(mirror, wall_s))
 		begin(incidents, INCIDENT_OUTAGE, subject, mirror->trouble.text, wall_s);
 	if (!mirror->active)
 		return;
-	if (mirror->state != MIRROR_FAILED)
+	/* A node that was fenced can return as a standby while no node serves the mirror yet. */
+	if (mirror->state != MIRROR_FAILED && mirror->state != MIRROR_JOINING && mirror->writer_count > 0)
 		incidents_end(incidents, INCIDENT_OUTAGE, subject, wall_s);
 	if (all_legs_are_in_sync(mirror))
 		incidents_end(incidents, INCIDENT_LOSS, subject, wall_s);
 	if (!is_refused(status, mirror->name))
 		incidents_end(incidents, INCIDENT_REFUSAL, subject, wall_s);
+	/* If an activation by UUID finds no disk, its refusal has that UUID in place of the name. */
+	uuid_format(&mirror->mirror, uuid);
+	if (!is_refused(status, uuid))
+		incidents_end(incidents, INCIDENT_REFUSAL, managed_subject(uuid), wall_s);
 }
 
 void incidents_follow_managed(struct incidents *incidents, const struct core_status *status, uint64_t wall_s)
@@ -126,13 +133,14 @@ void incidents_follow_external(struct incidents *incidents, const struct externa
 }
 
 void incidents_note_leg_error(struct incidents *incidents, const struct external_leg_event *error,
-			      const char *text, uint64_t wall_s)
+			      const char *text, bool is_relapse, uint64_t wall_s)
 {
 	const struct incident_report report = {.kind = error->leg.errors == LEG_ERROR_READ
 							   ? INCIDENT_READ_ERROR
 							   : INCIDENT_LOSS,
 					       .subject = {.name = error->name, .uuid = error->uuid},
 					       .leg = error->position,
+					       .since_s = is_relapse ? wall_s : 0,
 					       .text = text};
 
 	incidents_begin(incidents, &report, wall_s);

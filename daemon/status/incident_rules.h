@@ -15,9 +15,12 @@ void incidents_follow_external(struct incidents *incidents, const struct externa
 			       const struct external_log_status *entry, const struct diagnosis *diagnosis,
 			       uint64_t wall_s);
 
-/* Reports an error on a leg of an external table, which may have been replaced since. */
+/*
+ * Reports an error on a leg of an external table, which may have been replaced since. Unless `is_relapse`, the
+ * error belongs to an open incident of that leg.
+ */
 void incidents_note_leg_error(struct incidents *incidents, const struct external_leg_event *error,
-			      const char *text, uint64_t wall_s);
+			      const char *text, bool is_relapse, uint64_t wall_s);
 
 /* Reports that the daemon has refused the CTR request of an external table. */
 void incidents_note_refused_table(struct incidents *incidents, const char *uuid, const char *cause,

@@ -184,23 +184,23 @@ bool incidents_take_change(struct incidents *incidents)
 
 struct json_object *incidents_json(const struct incidents *incidents)
 {
-	struct json_object *array = json_object_new_array();
+	struct json_object *record = json_object_new_array();
 	const struct incident *incident;
 
 	TAILQ_FOREACH (incident, &incidents->list, entry) {
-		struct json_object *object = json_object_new_object();
+		struct json_object *item = json_object_new_object();
 
-		number_add(object, "id", incident->id);
-		text_add(object, "kind", KIND_NAMES[incident->kind]);
-		text_add(object, "name", incident->name);
-		text_add(object, "uuid", incident->uuid);
-		number_add(object, "leg", incident->leg);
-		number_add(object, "began_s", incident->began_s);
-		number_add(object, "ended_s", incident->ended_s);
-		text_add(object, "text", incident->text);
-		json_object_array_add(array, object);
+		number_add(item, "id", incident->id);
+		text_add(item, "kind", KIND_NAMES[incident->kind]);
+		text_add(item, "name", incident->name);
+		text_add(item, "uuid", incident->uuid);
+		number_add(item, "leg", incident->leg);
+		number_add(item, "began_s", incident->began_s);
+		number_add(item, "ended_s", incident->ended_s);
+		text_add(item, "text", incident->text);
+		json_object_array_add(record, item);
 	}
-	return array;
+	return record;
 }
 
 void incidents_add_last(const struct incidents *incidents, const char *name, struct json_object *mirror)

@@ -131,7 +131,23 @@ TEST(errors_and_a_stuck_reactivation_are_outages)
 	assert_record(node, "outage.");
 	mirror.active = false;
 	mirror.state = MIRROR_FAILED;
+	status_explain(&mirror.trouble, REASON_QUORUM, "waiting");
+	for (unsigned second = 0; second < 10; second++)
+		assert_record(node, "outage.");
 	assert_record(node, "outage. outage");
+}
+
+TEST(an_outage_does_not_end_on_a_standby_without_a_writer)
+{
+	struct monitored_node *node = *state;
+
+	let_io_wait(10);
+	assert_record(node, "outage");
+	let_io_wait(0);
+	mirror.writer_count = 0;
+	assert_record(node, "outage");
+	mirror.writers[mirror.writer_count++] = 2;
+	assert_record(node, "outage.");
 }
 
 TEST(a_node_without_the_device_has_no_outage)
@@ -213,6 +229,20 @@ TEST(repeated_refusals_are_one_incident_until_the_mirror_is_active)
 	assert_record(node, "refusal.");
 }
 
+TEST(a_refusal_by_uuid_ends_when_that_mirror_is_active)
+{
+	struct monitored_node *node = *state;
+	struct status_refusal by_uuid = {.text = "no disk was found"};
+
+	mirror.mirror = (struct uuid){{7}};
+	uuid_format(&mirror.mirror, by_uuid.name);
+	node->managed.refusals = &by_uuid;
+	node->managed.refusal_count = 1;
+	assert_record(node, "refusal");
+	node->managed.refusal_count = 0;
+	assert_record(node, "refusal.");
+}
+
 /* --- external tables --- */
 
 static void fail_external_leg(struct monitored_node *node, unsigned errors)
@@ -256,9 +286,14 @@ TEST(a_lost_external_leg_outlasts_its_table_and_a_second_failure)
 	fail_external_leg(node, LEG_ERROR_COPY);
 	assert_record(node, "read-error loss");
 	reload_table(node);
+	for (unsigned second = 0; second < 30; second++)
+		assert_record(node, "read-error loss");
+	fail_external_leg(node, LEG_ERROR_COPY);
+	assert_record(node, "read-error loss loss");
+	reload_table(node);
 	node->log.synced_regions++;
 	node->log.unsynced_regions--;
-	assert_record(node, "read-error. loss.");
+	assert_record(node, "read-error. loss. loss.");
 }
 
 TEST(a_failed_log_device_is_a_loss_but_the_failure_of_another_node_is_not)
