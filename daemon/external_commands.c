@@ -92,11 +92,21 @@ static int fail_kept(struct external *external, const struct external_status *st
 	if (tables == 0) {
 		(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
 			       "no table with handle_errors has a waiting write");
-		return 0;
+		return -EALREADY;
 	}
 	(void)snprintf(ret_text, CONTROL_TEXT_BYTES, "failed %u %s. %s", tables,
 		       tables == 1 ? "table" : "tables", after_fail_kept(status, uuid));
 	return 0;
+}
+
+/* `uuid` is NULL for all present and future logs. */
+static bool has_rate(const struct external_status *status, const char *uuid, uint64_t rate_bytes)
+{
+	for (const struct external_log_status *log = status->logs; log < status->logs + status->log_count;
+	     log++)
+		if ((uuid == NULL || strcmp(log->uuid, uuid) == 0) && log->repair_rate_bytes != rate_bytes)
+			return false;
+	return uuid != NULL || status->repair_rate_bytes == rate_bytes;
 }
 
 int admin_command(struct external *external, const struct external_status *status, uint64_t now_ns,
@@ -122,9 +132,11 @@ int admin_command(struct external *external, const struct external_status *statu
 	case CONTROL_REPAIR_PAUSE:
 	case CONTROL_REPAIR_RESUME:
 		external_repair_pause(external, now_ns, request->type == CONTROL_REPAIR_PAUSE);
-		return 0;
+		return status->repair_paused == (request->type == CONTROL_REPAIR_PAUSE) ? -EALREADY : 0;
 	case CONTROL_REPAIR_THROTTLE:
-		return external_repair_throttle(external, now_ns, all ? NULL : uuid, request->rate_bytes);
+		error = external_repair_throttle(external, now_ns, all ? NULL : uuid, request->rate_bytes);
+		return error == 0 && has_rate(status, all ? NULL : uuid, request->rate_bytes) ? -EALREADY
+											      : error;
 	default: return -EINVAL;
 	}
 }

@@ -284,9 +284,10 @@ static int on_external_command(void *context, const struct control_request *requ
 	return error;
 }
 
-static void set_trace(void *context, bool is_on)
+static bool set_trace(void *context, bool is_on)
 {
 	struct loop *loop = context;
+	bool was_on = loop->trace != NULL;
 
 	if (is_on && loop->trace == NULL) {
 		loop->trace = trace_new(loop->core, loop->core_config.node);
@@ -295,6 +296,7 @@ static void set_trace(void *context, bool is_on)
 		loop->trace = NULL;
 	}
 	log_set_tracing(is_on);
+	return is_on != was_on;
 }
 
 static void tick_trace(struct loop *loop)
@@ -700,7 +702,7 @@ static int serve(struct loop *loop)
 	loop->core = core_new(&loop->core_config);
 	if (loop->core == NULL)
 		return -ENOMEM;
-	set_trace(loop, options->trace);
+	(void)set_trace(loop, options->trace);
 	loop->external.core = external_create(loop);
 	error = disks_open(&loop->config, &loop->disks);
 	if (error == 0)

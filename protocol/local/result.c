@@ -18,6 +18,7 @@ static const char *const WORDS[RESULTS_END] = {
     [RESULT_DIFFERENCES] = "differences",
     [RESULT_DEACTIVATING] = "deactivating",
     [RESULT_UNDECIDED] = "undecided",
+    [RESULT_UNCHANGED] = "unchanged",
 };
 
 static struct json_object *ranges_encode(const struct control_result *result, bool unreadable)

@@ -18,6 +18,7 @@ enum result_code {
 	RESULT_DIFFERENCES, /* ranges */
 	RESULT_DEACTIVATING,
 	RESULT_UNDECIDED,
+	RESULT_UNCHANGED,
 	RESULTS_END
 };
 
@@ -36,6 +37,12 @@ struct control_result {
 
 /* For example: RESULT(RESULT_IN_USE, .node = 2). */
 #define RESULT(...) ((struct control_result){.code = __VA_ARGS__})
+
+/* For a command that has succeeded, and whose result may have held before. */
+static inline struct control_result result_of_success(bool has_changed)
+{
+	return RESULT(has_changed ? RESULT_NONE : RESULT_UNCHANGED);
+}
 
 struct json_object;
 

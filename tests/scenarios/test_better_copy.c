@@ -323,7 +323,12 @@ TEST(returning_disk_keeps_a_lost_block_until_it_is_accepted)
 	pass_ms(cluster, 60000);
 	assert_legs(cluster, "gb");
 	assert_contains(status_on(cluster, 1).trouble.text, "accept-block data 321");
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_PAUSE});
 	succeeds(cluster, 1, accept);
+	assert_int_equal(last_result_of(cluster, 1), RESULT_NONE);
+	succeeds(cluster, 1, accept);
+	assert_int_equal(last_result_of(cluster, 1), RESULT_UNCHANGED);
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_RESUME});
 	await_legs(cluster, "gg");
 	assert_int_equal(data_on_disk(cluster, 1, 20)[0], GOOD);
 	assert_int_equal(data_on_disk(cluster, 1, 20)[BLOCK_BYTES], GOOD);

@@ -153,7 +153,9 @@ TEST(a_node_can_die_twice)
 		node_kill_daemon(cluster, 2);
 		pass_ms(cluster, 1000);
 		assert_int_equal(command(cluster, 1, &confirm, NULL), 0);
+		assert_int_equal(last_result_of(cluster, 1), RESULT_NONE);
 		assert_int_equal(command(cluster, 1, &confirm, NULL), 0);
+		assert_int_equal(last_result_of(cluster, 1), RESULT_UNCHANGED);
 	}
 }
 

@@ -136,12 +136,17 @@ static struct json_object *request_answer(struct client *client, const struct co
 	if (status->starting)
 		return answer_starting(&status->trouble);
 	if (request->type == CONTROL_TRACE_ON || request->type == CONTROL_TRACE_OFF) {
-		control->source.set_trace(control->config.sink.context, request->type == CONTROL_TRACE_ON);
-		return answer_result(0, "", RESULT(RESULT_NONE));
+		bool has_changed = control->source.set_trace(control->config.sink.context,
+							     request->type == CONTROL_TRACE_ON);
+
+		return answer_result(0, "", result_of_success(has_changed));
 	}
-	if (is_for_external_tables(request->type))
-		return answer_result(ask_external(client, request), client->external_text,
-				     RESULT(RESULT_NONE));
+	if (is_for_external_tables(request->type)) {
+		int error = ask_external(client, request);
+
+		return error == -EALREADY ? answer_result(0, client->external_text, RESULT(RESULT_UNCHANGED))
+					  : answer_result(error, client->external_text, RESULT(RESULT_NONE));
+	}
 	if (control->command_count >= CONTROL_COMMANDS_MAX)
 		return answer_error("too many commands are pending. Next: end some of them, or wait for them",
 				    RESULT(RESULT_NONE));
@@ -406,6 +411,7 @@ static int32_t on_client(int32_t fd, int32_t revents, void *data)
 void control_answer(struct control *control, const struct effect *effect)
 {
 	const char *text = effect->answer.text == NULL ? "" : effect->answer.text;
+	struct control_result result = effect->answer.result;
 	int error = effect->answer.error;
 	struct client *client;
 
@@ -420,6 +426,8 @@ void control_answer(struct control *control, const struct effect *effect)
 							.node = client->confirmed};
 		int external_error = ask_external(client, &request);
 
+		if (external_error == 0 || (error != 0 && external_error == -EBUSY))
+			result = RESULT(RESULT_NONE);
 		if (error != 0 && (external_error == 0 || external_error == -EBUSY)) {
 			error = external_error;
 			text = client->external_text;
@@ -432,7 +440,7 @@ void control_answer(struct control *control, const struct effect *effect)
 		return;
 	client->token = 0;
 	control->command_count--;
-	client_answer(client, answer_result(error, text, effect->answer.result));
+	client_answer(client, answer_result(error, text, result));
 	/* The client may now be dropped for a new one, but can still read what was sent. */
 	if (client->answer != NULL)
 		(void)answer_send(client);

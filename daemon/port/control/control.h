@@ -28,11 +28,11 @@ struct control_source {
 	/* The whole status as a new JSON object. `status` is a result of status_new(). */
 	struct json_object *(*status_json)(void *context, const struct core_status *status,
 					   uint64_t clients_dropped);
-	/* Carry out confirm-dead, fail-kept or a repair command for external tables, at once. Returns 0 or a negative
-	 * errno, and a text for the user, which may be empty. */
+	/* Carry out confirm-dead, fail-kept or a repair command for external tables, at once. Returns 0, -EALREADY
+	 * if the result holds already, or another negative errno; and a text for the user, which may be empty. */
 	int (*external_command)(void *context, const struct control_request *request,
 				char ret_text[CONTROL_TEXT_BYTES]);
-	void (*set_trace)(void *context, bool is_on);
+	bool (*set_trace)(void *context, bool is_on); /* returns true if that is a change */
 };
 
 struct control;

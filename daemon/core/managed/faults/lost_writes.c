@@ -246,7 +246,8 @@ const char *lost_writes_accept(struct lost_writes *lost, uint64_t token)
 	if (lost->command != 0)
 		return "the alarm is being cleared already";
 	if (lost->alarm.raised_s == 0) {
-		effect_answer(&context->host->effects, &token, 0, "this node knows of no lost writes");
+		effect_answer_result(&context->host->effects, &token, 0, "this node knows of no lost writes",
+				     RESULT(RESULT_UNCHANGED));
 		return NULL;
 	}
 	learn(lost, (struct loss_alarm){.raised_s = lost->alarm.raised_s, .is_cleared = true});

@@ -95,6 +95,7 @@ const char *source_change_start(struct source_change *move, const struct leg_cha
 	move->command = command;
 	move->command_ns = context->host->now_ns;
 	move->chosen = leg;
+	move->must_move = false;
 	return NULL;
 }
 
@@ -123,9 +124,11 @@ static void serve_command(struct source_change *move)
 	const struct context *context = move->context;
 	const char *failure;
 
+	move->must_move |= context->superblock.source != move->chosen;
 	if (context_is_active(context) && context->superblock.source == move->chosen &&
 	    move->attempt.state != ATTEMPT_OPEN) {
-		effect_answer(&context->host->effects, &move->command, 0, "");
+		effect_answer_result(&context->host->effects, &move->command, 0, "",
+				     result_of_success(move->must_move));
 		return;
 	}
 	failure = command_failure(move);

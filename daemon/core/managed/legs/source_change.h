@@ -32,6 +32,7 @@ struct source_change {
 
 	uint64_t command, command_ns; /* of `set-source`; 0: none */
 	unsigned chosen;
+	bool must_move; /* another leg has been the source during the command */
 };
 
 /* `mirrorlogctl set-source`, with the leg's number and disk. Returns NULL if the command will be answered, or why it is refused. */

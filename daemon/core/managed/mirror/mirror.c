@@ -637,11 +637,13 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 
 static const char *accept_block(struct mirror *mirror, uint64_t block, uint64_t token)
 {
+	bool was_accepted = bad_blocks_is_accepted(&mirror->copier.bad, block);
 	const char *refusal = bad_blocks_accept(&mirror->copier.bad, block);
 
-	if (refusal == NULL)
-		effect_answer(&mirror->context.host->effects, &token, 0, "");
-	return refusal;
+	if (refusal != NULL && !was_accepted)
+		return refusal;
+	effect_answer_result(&mirror->context.host->effects, &token, 0, "", result_of_success(!was_accepted));
+	return NULL;
 }
 
 const char *mirror_handle_command(struct mirror *mirror, const struct control_request *command,

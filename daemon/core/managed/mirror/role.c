@@ -114,6 +114,18 @@ bool role_is_standby(const struct role_change *change)
 
 /* --- commands --- */
 
+/* The standby of a shared mirror takes the role by itself, unless a command has demoted it. */
+static bool has_role(const struct role_change *change, enum role role)
+{
+	const struct context *context = change->context;
+
+	if (context->role != role)
+		return false;
+	return role == ROLE_WRITER
+		   ? top_is_ready(&change->devices->top)
+		   : header_is_standby(context) && (change->is_demoted || has_one_writer(context));
+}
+
 const char *role_start(struct role_change *change, enum role wanted, uint64_t command)
 {
 	const struct context *context = change->context;
@@ -126,6 +138,7 @@ const char *role_start(struct role_change *change, enum role wanted, uint64_t co
 		return "without quorum no node can become the writer. Next: corosync-quorumtool -s";
 	change->command = command;
 	change->wanted = wanted;
+	change->had_role = has_role(change, wanted);
 	change->is_undoing = false;
 	change->previous = context->role == ROLE_WRITER ? ROLE_WRITER : ROLE_STANDBY;
 	change->begun_ns = context->host->now_ns;
@@ -138,7 +151,8 @@ const char *role_start(struct role_change *change, enum role wanted, uint64_t co
 
 static bool answer(struct role_change *change, int error, const char *text)
 {
-	effect_answer(&change->context->host->effects, &change->command, error, text);
+	effect_answer_result(&change->context->host->effects, &change->command, error, text,
+			     RESULT(error == 0 && change->had_role ? RESULT_UNCHANGED : RESULT_NONE));
 	return true;
 }
 

@@ -23,6 +23,7 @@ struct role_change {
 	uint64_t command; /* 0: none */
 	enum role wanted, previous;
 	uint64_t begun_ns;
+	bool had_role;	 /* this node had the wanted role when the command began */
 	bool is_undoing; /* a promotion has timed out, and NAME is being removed */
 
 	uint64_t slot_version;			    /* of the last change of the header */

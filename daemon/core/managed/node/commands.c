@@ -34,7 +34,7 @@ static void activate(struct core *core, const struct control_request *command, u
 	    context_devices_exist(mirror_context(mirror)) && devices_damage(mirror_devices(mirror)) == NULL &&
 	    !(command->degraded &&
 	      (mirror_is_isolated(mirror) || degraded_is_needed(mirror_context(mirror))))) {
-		answer(core, token, 0, "");
+		effect_answer_result(&core->host.effects, &token, 0, "", RESULT(RESULT_UNCHANGED));
 		return;
 	}
 	if (core->host.config.node > SLOTS_MAX) {
@@ -65,16 +65,22 @@ static void activate(struct core *core, const struct control_request *command, u
 static void set_resync_limits(struct core *core, const struct event *event)
 {
 	struct record_copying *copying = &core->host.copying;
+	const struct record_copying before = *copying;
+	uint64_t token = event->token;
 
 	copying->stamp = copying->stamp >= event->wall_s ? copying->stamp + 1 : event->wall_s;
 	if (event->command.type == CONTROL_COPY_RATE)
 		copying->rate_bytes = event->command.rate_bytes;
 	else
 		copying->paused = event->command.type == CONTROL_COPY_PAUSE;
-	answer(core, event->token, 0,
-	       core->host.quorate ? ""
-				  : "warning: this node has no quorum, so the others may not get the "
-				    "setting. Next: repeat the command on a node with quorum");
+	if (core->host.quorate)
+		effect_answer_result(&core->host.effects, &token, 0, "",
+				     result_of_success(copying->paused != before.paused ||
+						       copying->rate_bytes != before.rate_bytes));
+	else
+		answer(core, token, 0,
+		       "warning: this node has no quorum, so the others may not get the "
+		       "setting. Next: repeat the command on a node with quorum");
 }
 
 /*

@@ -10,6 +10,7 @@
 static void conclude(struct host *host, node_id_t node, uint64_t token, enum liveness_result result)
 {
 	struct effect_list *effects = &host->effects;
+	bool is_awaited = host_suspects_node(host, node) || probes_is_pending(host, node);
 
 	if (result == LIVENESS_WRITING) {
 		effect_answer(effects, &token, -ETXTBSY,
@@ -22,11 +23,12 @@ static void conclude(struct host *host, node_id_t node, uint64_t token, enum liv
 	} else if (host_confirm_dead(host, node, result == LIVENESS_UNREADABLE) ||
 		   probes_is_pending(host, node)) {
 		probes_confirm(host, node);
-		effect_answer(
+		effect_answer_result(
 		    effects, &token, 0,
 		    result == LIVENESS_UNREADABLE
 			? "warning: no disk could be read to check that the node has stopped writing"
-			: "");
+			: "",
+		    result_of_success(is_awaited));
 	} else if (replica_is_member(&host->replica, node)) {
 		effect_answer(effects, &token, -EBUSY,
 			      effect_text(effects,

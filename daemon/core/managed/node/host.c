@@ -119,6 +119,16 @@ struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t mac
 	return watch != NULL ? watch : watch_add(host, node, machine, boot);
 }
 
+bool host_suspects_node(const struct host *host, node_id_t node)
+{
+	for (const struct fence_watch *watch = host->watches; watch < host->watches + host->watch_count;
+	     watch++)
+		if (watch->node == node && watch->state != WATCH_DEAD &&
+		    !host_has_member(host, node, watch->boot))
+			return true;
+	return false;
+}
+
 bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked)
 {
 	bool found = false;

@@ -128,6 +128,9 @@ enum watch_state host_watch_state(const struct host *host, node_id_t node, uint6
 fencing_set_t host_modes_of(const struct host *host, node_id_t node);
 enum fencing host_proof_for(const struct host *host, node_id_t node);
 
+/* Some boot of the node is outside the group, and not known to be dead. */
+bool host_suspects_node(const struct host *host, node_id_t node);
+
 /* An administrator says that the node is dead: each of its boots that is in the way and does not report. False: none is. */
 bool host_confirm_dead(struct host *host, node_id_t node, bool is_unchecked);
 

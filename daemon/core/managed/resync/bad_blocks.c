@@ -91,15 +91,32 @@ void bad_blocks_were_read(struct bad_blocks *bad, struct window window)
 		bad->lost_bytes = 0;
 }
 
+/* Where a block of /dev/mapper/NAME lies on the disks; 0 if it is beyond the end of the mirror. */
+static uint64_t disk_offset_of(const struct superblock *superblock, uint64_t block)
+{
+	if (block >= (superblock->size_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES)
+		return 0;
+	return superblock->data_offset_bytes +
+	       segments_inner(superblock_segments(superblock), block * BLOCK_BYTES);
+}
+
+bool bad_blocks_is_accepted(const struct bad_blocks *bad, uint64_t block)
+{
+	uint64_t offset_bytes = disk_offset_of(&bad->context->superblock, block);
+
+	for (unsigned i = 0; i < MERGE_ACCEPTED_MAX && offset_bytes != 0; i++)
+		if (bad->accepted.offsets[i] == offset_bytes)
+			return true;
+	return false;
+}
+
 const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block)
 {
 	const struct superblock *superblock = &bad->context->superblock;
-	uint64_t offset_bytes;
+	uint64_t offset_bytes = disk_offset_of(superblock, block);
 
-	if (block >= (superblock->size_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES)
+	if (offset_bytes == 0)
 		return "that block is beyond the end of the mirror";
-	offset_bytes = superblock->data_offset_bytes +
-		       segments_inner(superblock_segments(superblock), block * BLOCK_BYTES);
 	if (superblock_rebuilding(superblock) == 0 || !bad_blocks_meet(bad, region_at(bad, offset_bytes)))
 		return "no rebuild on this node waits for that block. Next: mirrorlogctl status";
 	bad->accepted.offsets[bad->accepted_count++ % MERGE_ACCEPTED_MAX] = offset_bytes;

@@ -40,6 +40,7 @@ void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
 
 /* `mirrorlogctl accept-block`, with a block of /dev/mapper/NAME. Returns NULL, or why it is refused. It holds until the next reset. */
 const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block);
+bool bad_blocks_is_accepted(const struct bad_blocks *bad, uint64_t block);
 bool bad_blocks_any_is_accepted(const struct bad_blocks *bad);
 const struct accepted_blocks *bad_blocks_accepted(const struct bad_blocks *bad);
 

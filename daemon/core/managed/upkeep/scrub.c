@@ -440,7 +440,8 @@ const char *scrub_cancel(struct scrub *scrub, uint64_t token)
 	if (scrub_cancels(scrub))
 		return "the verify is being cancelled already";
 	if (!scrub_claims(scrub) && claim_other_node(context, TASK_VERIFY) == NODE_NONE) {
-		effect_answer(&context->host->effects, &token, 0, "no verify is running");
+		effect_answer_result(&context->host->effects, &token, 0, "no verify is running",
+				     RESULT(RESULT_UNCHANGED));
 		return NULL;
 	}
 	INVARIANT(scrub->cancel_command == 0);

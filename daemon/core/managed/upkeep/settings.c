@@ -19,6 +19,7 @@ struct settings {
 	uint64_t begun_ns;
 	struct settings_change change;
 	int32_t spares;
+	bool has_differed; /* the superblock has had other values during the command */
 };
 
 struct settings *settings_new(const struct context *context)
@@ -56,6 +57,7 @@ const char *settings_start(struct settings *settings, const struct control_reque
 	settings->command = token;
 	settings->begun_ns = settings->context->host->now_ns;
 	settings->change = command->settings;
+	settings->has_differed = false;
 	settings->spares = spares_after(settings->context, command->type);
 	return NULL;
 }
@@ -100,12 +102,14 @@ bool settings_advance(struct settings *settings)
 	if (settings->command == 0)
 		return false;
 	wanted = settings_wanted(settings);
+	settings->has_differed |= !upkeep_settings_are_equal(&wanted, &context->superblock.upkeep.settings);
 	obstacle = rules_settings_obstacle(context, &wanted);
 	if (obstacle != NULL && !rules_one_writer_is_requested(context))
 		effect_answer(&context->host->effects, &settings->command, -EBUSY, obstacle);
 	else if (!context_superblock_is_old(context) &&
 		 upkeep_settings_are_equal(&wanted, &context->superblock.upkeep.settings))
-		effect_answer(&context->host->effects, &settings->command, 0, slot_warning(settings));
+		effect_answer_result(&context->host->effects, &settings->command, 0, slot_warning(settings),
+				     result_of_success(settings->has_differed));
 	else if (!context_is_active(context) ||
 		 progress_has_timed_out(context, settings->begun_ns, COMMAND_NS))
 		effect_answer_result(&context->host->effects, &settings->command, -EAGAIN,
