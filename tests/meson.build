@@ -67,6 +67,7 @@ if build_tests
     test('notify', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Notify'], suite: ['unit', 'slow'],
       timeout: 600)
     test('sos', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Sos'], suite: 'slow', timeout: 600)
+    test('repeat', find_program('cli/repeat'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('interface', find_program('cli/interface'), args: [mirrorlogd, mirrorlogctl], env: check_invariants,
       suite: 'unit', timeout: 120)

@@ -32,6 +32,7 @@ struct arguments {
 	bool json, terse, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list, dry_run, shared;
 	bool skip_bad_sectors;
+	bool until_active, until_device;
 	leg_set_t
 	    undrained; /* the numbers of the legs that were members when the command got its reservation (reserve.h) */
 };

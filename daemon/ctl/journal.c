@@ -24,7 +24,7 @@ static struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = SYSLOG_S
 static volatile sig_atomic_t
     writer_pid; /* 0: the line was written. Child processes inherit the signal handler */
 
-static bool is_query(const struct command *command, const struct arguments *arguments)
+bool journal_is_query(const struct command *command, const struct arguments *arguments)
 {
 	if (strcmp(command->name, "set") == 0)
 		return memchr(arguments->settings.given, true, sizeof(arguments->settings.given)) == NULL;
@@ -99,7 +99,7 @@ enum exit_status journal_run(const struct command *command, command_fn *run_fn,
 {
 	enum exit_status status;
 
-	if (is_query(command, arguments))
+	if (journal_is_query(command, arguments))
 		return run_fn(arguments);
 	/* What a test does to its files is no part of the host's history. */
 	if (arguments->disks_dir != NULL)

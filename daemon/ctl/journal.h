@@ -8,6 +8,9 @@
 
 #include "daemon/ctl/input/command_table.h"
 
+/* With these arguments the command only shows something. */
+bool journal_is_query(const struct command *command, const struct arguments *arguments);
+
 /* Call it before the parser reorders or changes the words. */
 void journal_remember(int argc, char *argv[]);
 

@@ -7,6 +7,7 @@
 #include "daemon/ctl/input/disk_word.h"
 #include "daemon/ctl/journal.h"
 #include "daemon/ctl/monitor/watch.h"
+#include "daemon/ctl/outcome.h"
 
 static enum exit_status run(const struct command *command, const struct arguments *given)
 {
@@ -21,7 +22,7 @@ static enum exit_status run(const struct command *command, const struct argument
 		return complain("only root may use mirrorlogctl");
 	if (!disk_words_resolve(command, &arguments, &disks))
 		return STATUS_FAILED;
-	return journal_run(command, arguments.adopted != NULL ? command_adopt : command->run_fn, &arguments);
+	return outcome_run(command, arguments.adopted != NULL ? command_adopt : command->run_fn, &arguments);
 }
 
 int main(int argc, char *argv[])

@@ -81,6 +81,12 @@ class Session:
             if verb in CHANGING_COMMANDS:
                 self._check_refusal(before, words)
             return False
+        # A command that has done nothing must not excuse a loss.
+        if re.search("^unchanged: ", self.output, re.MULTILINE):
+            self.observe()
+            if verb in CHANGING_COMMANDS:
+                self._check_refusal(before, words)
+            return True
         if verb in ("release", "destroy"):
             self._check_end(verb, disk)
         elif verb == "keep" and disk:
@@ -108,7 +114,7 @@ class Session:
         changed = [name for name in NAMES if name not in in_use
                    and (before.heads[name], before.view.copies.get(name)) != (now.heads[name], now.view.copies.get(name))]
         if changed or (before.name, before.legs, before.view.states) != (now.name, now.legs, now.view.states):
-            self.report(f"refusal: `{' '.join(words)}` has failed, but has changed {', '.join(changed) or 'the legs'}")
+            self.report(f"refusal: `{' '.join(words)}` has failed or is a no-op, but changed {', '.join(changed) or 'the legs'}")
 
     def _check_end(self, verb: str, released: str | None) -> None:
         if self.is_active:

@@ -19,7 +19,7 @@ QUERIES = ("status", "status --json", "metrics", "check", "check data")
 LIFE = (
     (("scan", "activate data", "create data --leg {leg0} --leg {leg1} --wipe --assume-clean --region-size 1M --nodes 3 {mode}",
       "examine {leg0}", "examine {spare}", "activate data"), "good", "none"),
-    (("verify data", "verify data --repair", "destroy data", "grow data", "confirm-dead 1", "fail data 1", "fail data 0"),
+    (("verify data", "verify data --repair", "destroy data", "grow data --size 1M", "confirm-dead 1", "fail data 1", "fail data 0"),
      "degraded", "leg-out"),
     (("copy pause", "copy rate 20M", "replace data 1 {spare} --wipe"), None, "paused"),
     (("copy resume", "copy rate 0"), "good", "none"),

@@ -55,7 +55,9 @@ def damaged_source(lab: Lab) -> None:
     said = mirror.tell(two, "status")
     expect_equal("the status names it", "the source is leg 0" in said and "which keeps leg 0" in said, True)
     expect_equal("the copies", [copy_on(busy, two, disk, listing) for disk in ("leg0", "leg1")], ["damaged", "intact"])
-    said = shell(two, *recipe.commands(SECTION)[2])
+    set_source, repair = recipe.commands(SECTION)[2]
+    expect_refusal(two, "would change the data", *set_source.split()[1:])
+    said = shell(two, f"{set_source} --force", repair)
     expect_equal("the repair names the leg", "the repair has kept leg 1" in said, True)
     for node in busy.nodes:
         spread_wait(busy, node)

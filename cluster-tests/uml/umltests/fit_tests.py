@@ -101,7 +101,7 @@ def unusable_spare(node, mirror):
     said(node, 0, "check")
 
     mirror.tell(node, "spare", "add", "data", mirror.disk_device("leg1"), "--wipe")
-    expect_words(said(node, 1, "spare", "remove", "data", "missing"), "no spare of data is missing")
+    expect_words(said(node, 0, "spare", "remove", "data", "missing"), "unchanged: no spare of data is missing")
     mirror.disk_break(node, "leg1")
     node.run("dmsetup", "rename", "disk-leg1", "disk-away")
     expect_spare_warning(node, "sees 0 of 1")

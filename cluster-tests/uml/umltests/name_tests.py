@@ -29,12 +29,19 @@ def expect_in(part, text):
     expect_equal(f"{part!r} is in {text!r}", part in text, True)
 
 
+def overwritten(node, legs):
+    """Takes the superblocks off the disks of these --leg options. Unlike `destroy`, that leaves the node's records as they are."""
+    for option in legs:
+        node.shell(f"dd if=/dev/zero of={option.removeprefix('--leg=')} bs=1M count=1 oflag=direct")
+    return legs
+
+
 def lone_mirror(lab):
     """An active mirror `data`. /run/foreign has the metadata of leg 0 of an earlier mirror with that name."""
     node, daemon, mirror = single_node_mirror(lab)
     leg0, leg1 = mirror.disk_device("leg0"), mirror.disk_device("leg1")
     node.shell(f"dd if={leg0} of=/run/foreign bs=1M count=1 iflag=direct")
-    mirror.tell(node, "create", "data", "--leg", leg0, "--leg", leg1, "--assume-clean", "--wipe")
+    mirror.tell(node, "create", "data", *overwritten(node, [f"--leg={leg0}", f"--leg={leg1}"]), "--assume-clean", "--wipe")
     mirror.activate(node)
     node.shell(FILL)
     return node, daemon, mirror
@@ -64,10 +71,8 @@ def foreign_mirror_of_one_name(lab):
     expect_in(f"rename {foreign} NEWNAME", refusal(node, "activate", foreign, "--degraded"))
 
     mirror.tell(node, "deactivate", own)
-    said = refusal(node, "activate", "data")
-    expect_in(foreign, said)
-    mirror.tell(node, *said.split("mirrorlogctl ")[-1].split())
-    expect_equal("the data after the advice", checksum(node, "data"), written)
+    mirror.activate(node)
+    expect_equal("the data of the mirror that this node knows by that name", checksum(node, "data"), written)
 
     renamed = node.start(CTL, "rename", foreign, "disk-leg0")
     renamed.check(90)
@@ -149,7 +154,7 @@ def guest_mirror_of_one_name(lab: Lab) -> None:
     # Without a daemon, another mirror is created while the disks of that one are absent.
     daemon.stop()
     detach("guest")
-    mirror.tell(host, "create", "data", *attach(host, "host"), "--assume-clean", "--wipe")
+    mirror.tell(host, "create", "data", *overwritten(host, attach(host, "host")), "--assume-clean", "--wipe")
     daemon.start()
     daemon.ready_wait()
     use(host)
@@ -159,6 +164,6 @@ def guest_mirror_of_one_name(lab: Lab) -> None:
     attach(host, "guest")
     use(host, ids["guest"])
     mirror.tell(guest, "rename", "data", "other", "--assume-inactive")
-    mirror.tell(guest, "create", "data", *attach(guest, "host"), "--assume-clean", "--wipe")
+    mirror.tell(guest, "create", "data", *overwritten(guest, attach(guest, "host")), "--assume-clean", "--wipe")
     attach(host, "host")
     use(host)

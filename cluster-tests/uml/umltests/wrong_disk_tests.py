@@ -273,7 +273,8 @@ def running_host_is_not_confirmed_dead(lab):
     expect_refusal(second, "mirrorlogctl confirm-dead 1", "activate", "data")
     expect_refusal(second, "of data as node 1: power it off first", "confirm-dead", "1")
     first.kill()
-    mirror.tell(second, "confirm-dead", "1")
+    for is_repeated in False, True:
+        checks.expect("the confirmation changes nothing", "unchanged: " in mirror.tell(second, "confirm-dead", "1"), is_repeated)
     mirror.activate(second)
 
 

@@ -16,6 +16,7 @@
 #include "daemon/ctl/adoption/sectors.h"
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/offline/create.h"
+#include "daemon/ctl/offline/existing.h"
 #include "protocol/disk/heartbeat.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -320,22 +321,6 @@ bool adopt_is_untouched(const struct disk *disk, const struct superblock *superb
 	       md.objection == NULL && md.data_offset_bytes == superblock->data_offset_bytes;
 }
 
-/* The power may have failed just after the last write. */
-static bool was_completed(struct adoption *adoption, enum superblock_verdict verdict)
-{
-	const struct superblock *superblock = &adoption->superblock;
-
-	if (verdict == SUPERBLOCK_GOOD && strcmp(superblock->name, adoption->arguments->words[0]) == 0 &&
-	    superblock->adopted_bytes == round_up(adoption->arguments->size_bytes, BLOCK_BYTES) &&
-	    adopt_is_untouched(adoption->disk, superblock, &adoption->transit)) {
-		printf("%s has been adopted already\n", adoption->disk->path);
-		return true;
-	}
-	(void)complain("%s cannot be adopted, because it belongs to a mirror. Next: mirrorlogctl scan",
-		       adoption->disk->path);
-	return false;
-}
-
 static bool resume(struct adoption *adoption, const struct transit *recorded)
 {
 	const char *path = adoption->disk->path;
@@ -420,8 +405,12 @@ static bool adopt(struct adoption *adoption)
 	}
 	if (!read_superblock(adoption, &verdict))
 		return false;
-	if (verdict != SUPERBLOCK_NONE)
-		return was_completed(adoption, verdict);
+	if (verdict != SUPERBLOCK_NONE) {
+		(void)
+		    complain("%s cannot be adopted, because it belongs to a mirror. Next: mirrorlogctl scan",
+			     disk->path);
+		return false;
+	}
 	if (!describe(disk) || !plan(adoption) || !relocation_check_head(disk, &adoption->transit))
 		return false;
 	if (adoption->arguments->dry_run)
@@ -437,10 +426,15 @@ enum exit_status command_adopt(const struct arguments *arguments)
 				    .disks = {.items = {{.fd = -1}}, .count = 1},
 				    .doubts = {.are_overridden = arguments->force}};
 	struct disk *disk = adoption.disk = &adoption.disks.items[0];
+	enum exit_status status;
+	bool good;
+
+	if (existing_mirror_decides(arguments, &status))
+		return status;
 	/* A dry run names the enlargement while the disk is still in use. */
-	bool good = name_is_usable(arguments->words[0]) &&
-		    disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) &&
-		    disk_reopen(disk, arguments->dry_run ? CLAIM_NOTHING : CLAIM_READING) && adopt(&adoption);
+	good = name_is_usable(arguments->words[0]) &&
+	       disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) &&
+	       disk_reopen(disk, arguments->dry_run ? CLAIM_NOTHING : CLAIM_READING) && adopt(&adoption);
 
 	if (!arguments->dry_run)
 		return create_end(arguments, &adoption.disks, good ? &adoption.superblock : NULL);

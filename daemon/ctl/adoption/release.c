@@ -15,6 +15,8 @@
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
+#include "daemon/ctl/disks/history.h"
+#include "daemon/ctl/outcome.h"
 #include "protocol/disk/salvage.h"
 
 #define DATA_OFFSET_MIN (UINT64_C(1) << 20)
@@ -217,6 +219,8 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	       is_accepted(arguments, &review) && guard_excludes_late_writes(&guard) &&
 	       move_data(&guard, found, &review);
 	guard_end(&guard);
+	if (good)
+		history_note_found(arguments, HISTORY_RELEASED, leg, arguments->words[1]);
 	if (good && mirror->disks.count > 1)
 		advise_on_the_rest(arguments, mirror, leg, review.is_lacking);
 	return good;
@@ -232,6 +236,20 @@ static bool was_interrupted(const struct labelled_disk *leg, struct disk *disk)
 		return is_in_transit(leg);
 	return disk_reopen(disk, CLAIM_NOTHING) && relocation_read(disk, &transit, &is_recorded) &&
 	       is_recorded;
+}
+
+/* The record on a disk that has left its mirror has an alias, and no UUID of the disk. */
+static void note_resumed(const struct arguments *arguments, const struct transit *transit, const char *path)
+{
+	struct superblock mirror = {.mirror = transit->mirror};
+	const char *name = arguments->words[0];
+	struct uuid given = {};
+
+	(void)uuid_from_text(name, &given);
+	if (strcmp(name, transit->name) != 0 && !uuid_equal(&given, &transit->mirror))
+		mirror.mirror.bytes[0] ^= UINT8_MAX;
+	(void)snprintf(mirror.name, sizeof(mirror.name), "%s", name);
+	history_note(arguments, HISTORY_RELEASED, &mirror, &transit->disk, path);
 }
 
 static bool resume(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
@@ -253,6 +271,7 @@ static bool resume(const struct arguments *arguments, const struct found_disks *
 	if (!relocation_is_undisturbed(disk, &transit) ||
 	    !finish(&(struct restoration){arguments, found, disk, transit}, &is_lacking))
 		return false;
+	note_resumed(arguments, &transit, disk->path);
 	/* If no other leg is in sync with this one, the mirror may have continued since the interruption. */
 	donors_init(&rest, found, &transit);
 	if (rest.mirror != NULL)
@@ -283,6 +302,10 @@ enum exit_status command_release(const struct arguments *arguments)
 
 	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
+	if (history_of_cleared_disk(arguments, &found) == HISTORY_RELEASED) {
+		inventory_free(&found);
+		return unchanged("that disk was released from %s", arguments->words[0]);
+	}
 	if (inventory_disk(&found, word) == NULL &&
 	    (is_leg_number(word) || uuid_from_text(word, &(struct uuid){0})))
 		good = none_is_in_transit(&found, arguments->words[0]) && release_leg(arguments, &found);

@@ -8,6 +8,8 @@
 
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/records.h"
+#include "daemon/ctl/disks/history.h"
 #include "daemon/port/system/sysfs.h"
 
 #define MAPPER_DIR "/dev/mapper/"
@@ -71,6 +73,25 @@ enum exit_status name_resolve(enum name_kind kind, struct arguments *arguments, 
 	    ((kind == NAME_ACTIVE || kind == NAME_WATCHED) && uuid_from_text(word, &(struct uuid){0})))
 		from_daemon(arguments, storage);
 	return STATUS_GOOD;
+}
+
+bool name_is_known(const struct arguments *arguments)
+{
+	const char *name = arguments->words[0];
+	struct history_entry entry;
+	struct found_disks found;
+	bool is_known;
+
+	/* A search comes last, because a disk that hangs delays it. */
+	if (records_look_up(arguments, name) != KNOWN_NEVER ||
+	    history_of_event(arguments, name, HISTORY_DESTROYED, &entry) ||
+	    history_of_event(arguments, name, HISTORY_RENAMED, &entry))
+		return true;
+	if (!inventory_take(arguments, &found))
+		return false;
+	is_known = inventory_called(&found, name, NULL) != NULL;
+	inventory_free(&found);
+	return is_known;
 }
 
 /* --- a new name --- */

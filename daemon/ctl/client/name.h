@@ -34,6 +34,9 @@ enum exit_status name_resolve(enum name_kind kind, struct arguments *arguments,
 /* For a word that mirror_name_is_valid() refuses. Returns STATUS_USAGE. */
 enum exit_status name_complain_invalid(const char *word);
 
+/* This node has a record or a disk of a mirror with the command's NAME, even if that is not active or has ended. */
+bool name_is_known(const struct arguments *arguments);
+
 /* False, with a complaint, if no mirror with this name could be activated. */
 bool name_is_usable(const char *name);
 

@@ -29,7 +29,7 @@ static struct answer tell_daemon(const char *run_dir, const struct control_reque
 	return answer;
 }
 
-static void find_state_dir(const struct arguments *arguments, char ret_dir[PATH_MAX])
+void records_find_dir(const struct arguments *arguments, char ret_dir[PATH_MAX])
 {
 	if (arguments->disks_dir != NULL)
 		(void)snprintf(ret_dir, PATH_MAX, "%s", arguments->run_dir);
@@ -63,7 +63,7 @@ void records_note_end(const struct arguments *arguments, const struct uuid *mirr
 	answer = tell_daemon(arguments->run_dir, &request);
 	if (answer.status == STATUS_GOOD)
 		return;
-	find_state_dir(arguments, dir);
+	records_find_dir(arguments, dir);
 	read_file(dir, request.name, sector);
 	node_record_end(sector, mirror);
 	error = state_file_write(dir, request.name, sector, sizeof(sector));
@@ -95,7 +95,7 @@ void records_note_name(const struct arguments *arguments, const struct uuid *mir
 	/* A daemon that runs may be writing the file, even if it has not answered. */
 	if (!answer.is_absent)
 		return;
-	find_state_dir(arguments, dir);
+	records_find_dir(arguments, dir);
 	read_file(dir, request.uuid, sector);
 	node_record_name(sector, mirror, name);
 	(void)state_file_write(dir, request.uuid, sector, sizeof(sector));
@@ -116,7 +116,7 @@ bool records_know_use(const struct arguments *arguments, const struct uuid *mirr
 	char dir[PATH_MAX], id[UUID_TEXT_BYTES];
 	struct node_record record;
 
-	find_state_dir(arguments, dir);
+	records_find_dir(arguments, dir);
 	uuid_format(mirror, id);
 	return read_record(dir, id, &record) && (record.stamp != 0 || record.horizon.generation != 0);
 }
@@ -130,7 +130,7 @@ bool records_find_conflict(const struct arguments *arguments, struct namesake fo
 	bool conflicts = false;
 	DIR *listing;
 
-	find_state_dir(arguments, dir);
+	records_find_dir(arguments, dir);
 	uuid_format(&found.superblock->mirror, id);
 	found.record = read_record(dir, id, &own) ? &own : NULL;
 	listing = opendir(dir);
@@ -140,4 +140,25 @@ bool records_find_conflict(const struct arguments *arguments, struct namesake fo
 	if (listing != NULL)
 		(void)closedir(listing);
 	return conflicts;
+}
+
+enum known_name records_look_up(const struct arguments *arguments, const char *name)
+{
+	enum known_name known = KNOWN_NEVER;
+	const struct dirent *entry;
+	struct node_record record;
+	struct uuid uuid = {};
+	char dir[PATH_MAX];
+	DIR *listing;
+
+	(void)uuid_from_text(name, &uuid);
+	records_find_dir(arguments, dir);
+	listing = opendir(dir);
+	while (listing != NULL && known != KNOWN_EXISTING && (entry = readdir(listing)) != NULL)
+		if (read_record(dir, entry->d_name, &record) &&
+		    (record.name.hash == node_record_hash_name(name) || uuid_equal(&record.mirror, &uuid)))
+			known = horizon_is_ended(&record.horizon) ? KNOWN_ENDED : KNOWN_EXISTING;
+	if (listing != NULL)
+		(void)closedir(listing);
+	return known;
 }

@@ -82,6 +82,29 @@ bool reuse_is_free(const struct found_disks *found, const char *path)
 	return true;
 }
 
+bool reuse_is_no_leg(const struct found_disks *found, const char *path)
+{
+	const struct labelled_disk *same = inventory_disk(found, path);
+
+	FOR_FOUND_MIRRORS (mirror, found)
+		FOR_DISKS (disk, mirror->disks) {
+			if ((disk != same && !shares_sectors(disk, path)) ||
+			    inventory_role(mirror, disk) == ROLE_FORMER)
+				continue;
+			if (inventory_role(mirror, disk) == ROLE_MEMBER)
+				(void)complain("%s is a leg of the mirror %s. If that mirror is no longer "
+					       "needed, first: mirrorlogctl destroy %s",
+					       disk->path, mirror->word, mirror->word);
+			else
+				(void)complain("%s belongs to the mirror %s. If that disk is no longer "
+					       "needed there, first: mirrorlogctl erase %s %s",
+					       disk->path, mirror->word, mirror->word,
+					       shell_word(disk->path, "DISK").text);
+			return false;
+		}
+	return true;
+}
+
 bool reuse_is_no_spare(const struct found_disks *found, const char *path)
 {
 	const struct labelled_disk *disk = inventory_disk(found, path);

@@ -4,6 +4,7 @@
 #define DAEMON_CTL_COMMAND_TABLE_H
 
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/query_json.h"
 
 /* In the order of the general help. */
 enum command_group {
@@ -46,6 +47,8 @@ struct command {
 	bool is_query;	     /* it changes nothing, and leaves no line in the journal */
 	/* It has the exit statuses of a monitoring plugin, and reports a lack of privileges itself. */
 	bool is_check;
+	bool prints_json;	  /* it handles --json itself. For any other command, outcome.h does */
+	describe_fn *describe_fn; /* for --json, if the output has more structure than lines; or NULL */
 };
 
 /* The last row has no name. */

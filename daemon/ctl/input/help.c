@@ -71,15 +71,22 @@ void help_print_usage(FILE *out, const struct command *command)
 	fputc('\n', out);
 }
 
+static void print_option(const char *synopsis, const char *help)
+{
+	printf("  %-23s  %s\n", synopsis, help);
+}
+
 void help_print_command(const struct command *command)
 {
 	help_print_usage(stdout, command);
 	printf("%c%s.\n", toupper((unsigned char)command->summary[0]), command->summary + 1);
 	if (command->details != NULL)
 		puts(command->details);
+	putchar('\n');
 	for (const struct command_option *option = command->options; option->synopsis != NULL; option++)
-		printf("%s  %-23s  %s\n", option == command->options ? "\n" : "", option->synopsis,
-		       option->help);
+		print_option(option->synopsis, option->help);
+	print_option("--json",
+		     command->is_query ? "print JSON" : "print JSON, with whether anything has changed");
 	printf("\nExample: mirrorlogctl %s", command->name);
 	if (command->example != NULL)
 		printf(" %s", command->example);

@@ -97,7 +97,7 @@ static const struct {
 	bool anywhere; /* every command accepts it */
 } options[] = {
     {"run-dir", .take_fn = run_dir_take, .anywhere = true},
-    {"json", FLAG(json)},
+    {"json", FLAG(json), .anywhere = true},
     {"terse", FLAG(terse)},
     {"degraded", FLAG(degraded)},
     {"repair", FLAG(repair)},
@@ -112,6 +112,8 @@ static const struct {
     {"nodes", .take_fn = nodes_take},
     {"size", .take_fn = size_take},
     {"timeout", .take_fn = timeout_take},
+    {"active", FLAG(until_active)},
+    {"device", FLAG(until_device)},
     {"automatic", FLAG(automatic)},
     {"cancel", FLAG(cancel)},
     {"list", FLAG(list)},

@@ -10,9 +10,11 @@
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/client/records.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/reuse.h"
 #include "daemon/ctl/disks/shared_device.h"
+#include "daemon/ctl/offline/existing.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "protocol/disk/superblock_v1.h"
@@ -28,30 +30,14 @@ static bool is_missing(const char *word)
 	return strcmp(word, "missing") == 0;
 }
 
-static bool is_new_leg(const struct new_disks *disks, const struct found_disks *found,
-		       const struct labelled_disk *disk)
+/* Another node may have created such a mirror since existing_mirror_decides() has looked. */
+static bool name_is_free(const struct found_disks *found, const char *name)
 {
-	for (unsigned leg = 0; leg < disks->count; leg++)
-		if (disk == inventory_disk(found, disks->items[leg].path))
-			return true;
-	return false;
-}
+	const struct found_mirror *mirror = inventory_called(found, name, NULL);
 
-/* The name is that of a device in /dev/mapper. What was on the new legs does not count. */
-static bool name_is_free(const struct arguments *arguments, const struct new_disks *disks,
-			 const struct found_disks *found)
-{
-	FOR_FOUND_MIRRORS (mirror, found)
-		FOR_DISKS (disk, mirror->disks) {
-			if (is_new_leg(disks, found, disk) ||
-			    strcmp(disk->label.name, arguments->words[0]) != 0 ||
-			    !inventory_selects(found, disk, arguments->words[0]))
-				continue;
-			(void)complain("there is a mirror %s already: %s belongs to it", disk->label.name,
-				       disk->path);
-			return false;
-		}
-	return true;
+	if (mirror != NULL)
+		(void)complain("there is a mirror %s already: %s belongs to it", name, mirror->current->path);
+	return mirror == NULL;
 }
 
 bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks)
@@ -61,10 +47,12 @@ bool create_is_allowed(const struct arguments *arguments, const struct new_disks
 
 	if (!inventory_take(arguments, &found))
 		return false;
-	good = inventory_is_supported(&found, arguments->words[0]) && name_is_free(arguments, disks, &found);
+	good = inventory_is_supported(&found, arguments->words[0]) &&
+	       name_is_free(&found, arguments->words[0]);
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = good && reuse_is_no_spare(&found, disks->items[leg].path) &&
-		       reuse_is_free(&found, disks->items[leg].path);
+		       reuse_is_free(&found, disks->items[leg].path) &&
+		       reuse_is_no_leg(&found, disks->items[leg].path);
 	inventory_free(&found);
 	return good;
 }
@@ -117,6 +105,13 @@ static bool disks_claim(const struct arguments *arguments, struct new_disks *dis
 	if (!good)
 		return false;
 	disks_print(disks);
+	return true;
+}
+
+static bool contents_may_go(const struct arguments *arguments, const struct new_disks *disks)
+{
+	bool good = true;
+
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = disk_may_go(&disks->items[leg], arguments->wipe) && good;
 	return good;
@@ -318,9 +313,10 @@ static bool is_still_blank(const struct new_disks *disks, unsigned leg, const st
 		return true;
 	if (uuid_equal(&label.mirror, mirror) && label.self < disks->count)
 		return complain_of_one_disk(disks, leg, label.self);
-	(void)complain("another command is writing to %s, probably `create` on another node, and its mirror "
-		       "may be damaged. Next, on one node only: repeat the command with --wipe",
-		       disks->items[leg].path);
+	(void)complain(
+	    "another command is writing to %s, probably `create` on another node, and its mirror "
+	    "may be damaged. Next, on one node only: destroy that mirror, and repeat the command with --wipe",
+	    disks->items[leg].path);
 	return false;
 }
 
@@ -419,6 +415,9 @@ enum exit_status create_end(const struct arguments *arguments, struct new_disks 
 	if (label == NULL)
 		return STATUS_FAILED;
 	records_note_name(arguments, &label->mirror, label->name);
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		history_note(arguments, HISTORY_CREATED, label, &label->legs[leg].disk,
+			     disks->items[leg].path);
 	if (!can_be_activated(arguments, label))
 		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
 			       label->name);
@@ -431,6 +430,7 @@ enum exit_status command_create(const struct arguments *arguments)
 	struct new_disks disks = {.count = 0};
 	unsigned missing = 0;
 	struct superblock label;
+	enum exit_status status;
 	bool good;
 
 	for (unsigned leg = 0; leg < arguments->leg_count; leg++) {
@@ -444,10 +444,12 @@ enum exit_status command_create(const struct arguments *arguments)
 		return complain_usage("only one leg can be missing");
 	if (missing > 0 && arguments->assume_clean)
 		return complain_usage("--assume-clean needs two disks");
+	if (existing_mirror_decides(arguments, &status))
+		return status;
 	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
-	       create_is_allowed(arguments, &disks) && label_make(arguments, &disks, &label) &&
-	       label_limit(arguments, &disks, &label) && disks_fit(&disks, &label) &&
-	       former_contents_may_go(arguments, &disks, &label) && slots_write(arguments, &disks, &label) &&
-	       labels_write(&disks, &label);
+	       create_is_allowed(arguments, &disks) && contents_may_go(arguments, &disks) &&
+	       label_make(arguments, &disks, &label) && label_limit(arguments, &disks, &label) &&
+	       disks_fit(&disks, &label) && former_contents_may_go(arguments, &disks, &label) &&
+	       slots_write(arguments, &disks, &label) && labels_write(&disks, &label);
 	return create_end(arguments, &disks, good ? &label : NULL);
 }

@@ -6,7 +6,9 @@
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
+#include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/metadata.h"
+#include "daemon/ctl/outcome.h"
 
 static bool has_left(const struct found_mirror *mirror, const struct labelled_disk *disk)
 {
@@ -58,9 +60,11 @@ static bool erase(const struct arguments *arguments, const struct found_mirror *
 	       metadata_clear_label(&guard.disks[0].disk) &&
 	       metadata_clear_slots(&guard.disks[0].disk, &disk->label);
 	guard_end(&guard);
-	if (good)
-		printf("%s no longer belongs to %s\n", disk->path, mirror->word);
-	return good;
+	if (!good)
+		return false;
+	history_note_found(arguments, HISTORY_ERASED, disk, arguments->words[1]);
+	printf("%s no longer belongs to %s\n", disk->path, mirror->word);
+	return true;
 }
 
 static enum exit_status remove_spare(struct arguments arguments, const struct labelled_disk *spare)
@@ -78,6 +82,10 @@ enum exit_status command_erase(const struct arguments *arguments)
 
 	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
+	if (history_of_cleared_disk(arguments, &found) != HISTORY_EVENTS) {
+		inventory_free(&found);
+		return unchanged("that disk no longer belongs to %s", arguments->words[0]);
+	}
 	disk = inventory_is_supported(&found, arguments->words[0])
 		   ? inventory_named_disk(&found, arguments->words[0], arguments->words[1])
 		   : NULL;

@@ -9,11 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/disks/expected.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/client/records.h"
+#include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/slots.h"
+#include "daemon/ctl/outcome.h"
 
 /* --- checks --- */
 
@@ -145,6 +148,46 @@ static bool rename_mirror(const struct arguments *arguments, const struct found_
 	return good;
 }
 
+/* After an interrupted rename, a disk that still shows one name can have the other in some of its records. */
+static bool has_only_name(const struct labelled_disk *disk, const char *name)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool has = strcmp(disk->label.name, name) == 0 &&
+		   disk_faults_read(disk, bytes, SUPERBLOCK_AREA_BYTES);
+
+	for (size_t at = 0; at < (size_t)SUPERBLOCK_AREA_BYTES && has; at += BLOCK_BYTES) {
+		struct accept_record accepted;
+		struct superblock stored;
+
+		if (superblock_decode_block(bytes + at, &stored) == SUPERBLOCK_GOOD &&
+		    generation_has_epoch(stored.generation))
+			has = strcmp(stored.name, name) == 0;
+		if (has && accept_decode(bytes + at, &accepted))
+			has = strcmp(accepted.next.name, name) == 0;
+	}
+	free(bytes);
+	return has;
+}
+
+/* NAME is the mirror's new name, its UUID, or the name that this node has taken from it. All its visible disks have the new name. */
+static bool is_renamed(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[1];
+	const struct found_mirror *mirror = inventory_called(found, name, NULL);
+	const struct found_mirror *named = inventory_called(found, arguments->words[0], NULL);
+	struct history_entry entry;
+
+	if (mirror == NULL || inventory_called(found, name, mirror) != NULL)
+		return false;
+	FOR_DISKS (disk, mirror->disks)
+		if (!has_only_name(disk, name))
+			return false;
+	if (named != NULL)
+		return named == mirror;
+	return history_of_event(arguments, arguments->words[0], HISTORY_RENAMED, &entry) &&
+	       uuid_equal(&entry.mirror, &mirror->current->label.mirror);
+}
+
 enum exit_status command_rename(const struct arguments *arguments)
 {
 	const char *name = arguments->words[1];
@@ -156,11 +199,16 @@ enum exit_status command_rename(const struct arguments *arguments)
 		return name_complain_invalid(name);
 	if (!name_is_usable(name) || !inventory_take(arguments, &found))
 		return STATUS_FAILED;
+	if (is_renamed(arguments, &found)) {
+		inventory_free(&found);
+		return unchanged("the mirror is called %s", name);
+	}
 	mirror = inventory_mirror(&found, arguments->words[0]);
 	good = mirror != NULL && mirror_is_expected(arguments, &found, mirror) &&
 	       new_name_is_free(&found, mirror, name) && rename_mirror(arguments, mirror);
 	if (good) {
 		records_note_name(arguments, &mirror->current->label.mirror, name);
+		history_note(arguments, HISTORY_RENAMED, &mirror->current->label, &(struct uuid){}, "");
 		print_result(mirror, name);
 	}
 	inventory_free(&found);

@@ -4,7 +4,6 @@
  * on all other visible mirrors, such as one whose activation was refused.
  */
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -14,6 +13,7 @@
 #include "daemon/ctl/client/nodes.h"
 #include "daemon/ctl/client/records.h"
 #include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/outcome.h"
 
 #define MS_PER_S 1000
 
@@ -133,11 +133,7 @@ static enum exit_status confirm(const struct arguments *arguments, struct json_o
 	if (!arguments->force && !is_silent_elsewhere(arguments, status, node))
 		return STATUS_FAILED;
 	answer = daemon_ask(arguments->run_dir, &request);
-	answer_complain(&answer);
-	if (*member_text(answer.object, "text") != '\0')
-		puts(member_text(answer.object, "text"));
-	json_object_put(answer.object);
-	return answer.status;
+	return outcome_of_answer(&answer, "", "that node is known to be dead");
 }
 
 enum exit_status command_confirm_dead(const struct arguments *arguments)

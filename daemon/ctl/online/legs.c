@@ -10,6 +10,7 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/scsi_fencing.h"
 #include "daemon/ctl/online/consequences.h"
 #include "daemon/port/system/sysfs.h"
@@ -155,23 +156,32 @@ static enum exit_status complain_no_leg(const struct arguments *arguments, const
 			word, name, legs->count == LEGS_MIN ? "or" : "to", legs->count - 1);
 }
 
+static leg_set_t legs_named(const struct arguments *arguments, const struct found_disks *found,
+			    const struct legs *legs)
+{
+	bool was_wwid = arguments->typed_leg != arguments->words[1];
+	leg_set_t named = 0;
+
+	for (unsigned leg = 0; leg < legs->count && named == 0; leg++)
+		if (is_called(&legs->items[leg], found, arguments->words[1]))
+			named = leg_bit(leg);
+	if (named == 0 || was_wwid)
+		named |= legs_with_wwid(legs, arguments->typed_leg);
+	return named;
+}
+
 enum exit_status leg_find(const struct arguments *arguments, const struct found_disks *found,
 			  struct legs *ret_legs, unsigned *ret_leg)
 {
 	struct json_object *mirror;
 	enum exit_status status = legs_ask(arguments, found, ret_legs, &mirror);
-	bool was_wwid = arguments->typed_leg != arguments->words[1];
-	leg_set_t named = 0;
+	leg_set_t named;
 
 	json_object_put(mirror);
 	*ret_leg = 0;
 	if (status != STATUS_GOOD)
 		return status;
-	for (unsigned leg = 0; leg < ret_legs->count && named == 0; leg++)
-		if (is_called(&ret_legs->items[leg], found, arguments->words[1]))
-			named = leg_bit(leg);
-	if (named == 0 || was_wwid)
-		named |= legs_with_wwid(ret_legs, arguments->typed_leg);
+	named = legs_named(arguments, found, ret_legs);
 	if (named == 0)
 		return complain_no_leg(arguments, found, ret_legs);
 	if (leg_set_count(named) > 1)
@@ -254,6 +264,85 @@ bool legs_fencing_covers(const struct legs *legs, unsigned leg, const char *path
 	return true;
 }
 
+/* --- results that hold already --- */
+
+bool legs_result_holds(const struct arguments *arguments, const struct found_disks *found,
+		       result_holds_fn *holds_fn)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	struct leg_view view = {.found = found, .mirror = status_mirror(answer.object, arguments->words[0])};
+	struct found_disks searched;
+	bool holds = false;
+
+	/* For automatic healing, a command that has done nothing has failed. */
+	if (!arguments->automatic && member_flag(answer.object, "quorate") &&
+	    member_flag(view.mirror, "active") &&
+	    (found != NULL || inventory_take_quietly(arguments, &searched))) {
+		if (found == NULL)
+			view.found = &searched;
+		view.legs = legs_decode(view.mirror);
+		for (unsigned leg = 0; leg < view.legs.count; leg++)
+			find_disk_in_use(view.found, &view.legs.items[leg]);
+		holds = holds_fn(arguments, &view);
+		if (found == NULL)
+			inventory_free(&searched);
+	}
+	json_object_put(answer.object);
+	return holds;
+}
+
+const struct leg *leg_named(const struct arguments *arguments, const struct leg_view *view)
+{
+	leg_set_t named = legs_named(arguments, view->found, &view->legs);
+
+	return leg_set_count(named) == 1 ? &view->legs.items[leg_set_first(named)] : NULL;
+}
+
+const struct leg *leg_working_at(const struct leg_view *view, const char *path)
+{
+	const struct labelled_disk *disk = inventory_disk(view->found, path);
+
+	for (const struct leg *leg = view->legs.items; leg < view->legs.items + view->legs.count; leg++)
+		if (disk != NULL && leg->in_use == disk && *leg->fault == '\0')
+			return leg;
+	return NULL;
+}
+
+bool leg_has_left(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct labelled_disk *disk = inventory_disk(view->found, arguments->words[1]);
+	struct history_entry entry;
+	bool all_are_visible = true;
+
+	if (legs_named(arguments, view->found, &view->legs) != 0)
+		return false;
+	for (const struct leg *leg = view->legs.items; leg < view->legs.items + view->legs.count; leg++) {
+		if (leg_has_uuid(disk, &leg->disk))
+			return false;
+		all_are_visible &= uuid_is_zero(&leg->disk) ||
+				   inventory_disk_by_uuid(view->found, &leg->disk, NULL) != NULL;
+	}
+	if (is_leg(disk) && inventory_selects(view->found, disk, arguments->identity) &&
+	    !superblock_is_of_new_disk(&disk->label) &&
+	    inventory_role(inventory_mirror_of(view->found, disk), disk) == ROLE_FORMER)
+		return true;
+	if (!history_of_disk(arguments, arguments->identity, arguments->words[1], &entry) || entry.was_spare)
+		return false;
+	for (const struct leg *leg = view->legs.items; leg < view->legs.items + view->legs.count; leg++)
+		if (uuid_equal(&leg->disk, &entry.disk))
+			return false;
+	/* The disk may have joined again since, and be the one that is missing. */
+	return all_are_visible;
+}
+
+void leg_note_departure(const struct arguments *arguments, const struct legs *legs, const struct leg *leg)
+{
+	const struct superblock superblock = legs_superblock(legs);
+
+	history_note(arguments, HISTORY_LEFT, &superblock, &leg->disk,
+		     is_leg_number(arguments->words[1]) ? leg->device : arguments->words[1]);
+}
+
 /* --- changes --- */
 
 enum exit_status leg_request(const struct arguments *arguments, struct leg_change change)
@@ -329,24 +418,42 @@ enum exit_status leg_build(const struct arguments *arguments, const struct legs 
 
 /* --- commands --- */
 
-enum exit_status legs_with_disks(const struct arguments *arguments, disks_command_fn *run_fn)
+/* `holds_fn` may be NULL. */
+static enum exit_status search_and_run(const struct arguments *arguments, result_holds_fn *holds_fn,
+				       disks_command_fn *run_fn)
 {
 	struct found_disks found;
 	enum exit_status status;
 
 	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
-	status = inventory_is_supported(&found, arguments->identity) ? run_fn(arguments, &found)
-								     : STATUS_FAILED;
+	if (!inventory_is_supported(&found, arguments->identity))
+		status = STATUS_FAILED;
+	else if (holds_fn != NULL && legs_result_holds(arguments, &found, holds_fn))
+		status = STATUS_GOOD;
+	else
+		status = run_fn(arguments, &found);
 	inventory_free(&found);
 	return status;
 }
 
+enum exit_status legs_with_disks(const struct arguments *arguments, disks_command_fn *run_fn)
+{
+	return search_and_run(arguments, NULL, run_fn);
+}
+
+/*
+ * A reservation writes to the superblocks, so the result is checked before it. It is checked again afterwards, because the same
+ * command may have run on another node meanwhile.
+ */
 enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
-				       disks_command_fn *run_fn)
+				       result_holds_fn *holds_fn, disks_command_fn *run_fn)
 {
 	struct arguments reserved = *arguments;
-	enum exit_status status = reserve(&reserved, path);
+	enum exit_status status;
 
-	return status == STATUS_GOOD ? legs_with_disks(&reserved, run_fn) : status;
+	if (legs_result_holds(arguments, NULL, holds_fn))
+		return STATUS_GOOD;
+	status = reserve(&reserved, path);
+	return status == STATUS_GOOD ? search_and_run(&reserved, holds_fn, run_fn) : status;
 }

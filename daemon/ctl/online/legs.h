@@ -11,14 +11,49 @@
 /* The refusal of --automatic, with the leg and the mirror's name. */
 #define LEG_LEFT_ALONE "leg %u of %s has not failed with an error, so it is left alone"
 
+/* For unchanged(), with the disk and the mirror's name. */
+#define LEG_HAS_LEFT "%s is no longer a leg of %s"
+
+/* For unchanged(), with the disk, the leg, the mirror's name and the leg's state. */
+#define LEG_IS_IN_USE "%s is leg %u of %s, and is %s"
+
+/* What a command is judged by before it changes anything. */
+struct leg_view {
+	const struct found_disks *found;
+	struct json_object *mirror; /* its status */
+	struct legs legs;
+};
+
+/* If the command's result holds already, reports that with unchanged(), and returns true. It does not complain. */
+typedef bool result_holds_fn(const struct arguments *arguments, const struct leg_view *view);
+
 typedef enum exit_status disks_command_fn(const struct arguments *arguments, const struct found_disks *found);
 
 /* Search the disks, and run the command with them. */
 enum exit_status legs_with_disks(const struct arguments *arguments, disks_command_fn *run_fn);
 
-/* The same for a command that writes to a disk, after it has got the reservation. */
+/* The same for a command that writes to a disk, after it has got the reservation. It does neither if its result holds. */
 enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
-				       disks_command_fn *run_fn);
+				       result_holds_fn *holds_fn, disks_command_fn *run_fn);
+
+/*
+ * Asks `holds_fn`, unless the mirror is not active here or the node lacks quorum: its status may then be outdated. If `found` is
+ * NULL, the disks are searched.
+ */
+bool legs_result_holds(const struct arguments *arguments, const struct found_disks *found,
+		       result_holds_fn *holds_fn);
+
+/* The leg that the second word names; NULL if there is none, or several. */
+const struct leg *leg_named(const struct arguments *arguments, const struct leg_view *view);
+
+/* The leg that this node uses at that path without a fault, in sync or rebuilding; otherwise NULL. */
+const struct leg *leg_working_at(const struct leg_view *view, const char *path);
+
+/* The second word names a disk that was a leg of this mirror, and is none now. */
+bool leg_has_left(const struct arguments *arguments, const struct leg_view *view);
+
+/* Lets leg_has_left() recognize the disk of this leg, which the second word names, even after it is erased or detached. */
+void leg_note_departure(const struct arguments *arguments, const struct legs *legs, const struct leg *leg);
 
 /* The legs as they are now. The caller frees the mirror's status with json_object_put(). */
 enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,

@@ -10,6 +10,7 @@
 #include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/legs.h"
+#include "daemon/ctl/outcome.h"
 #include "protocol/disk/selection.h"
 #include "protocol/disk/superblock_v1.h"
 
@@ -180,7 +181,18 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 	return leg_build(arguments, &legs, number, &leg->disk, 0);
 }
 
+static bool is_in_use(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct leg *leg = leg_named(arguments, view);
+
+	if (leg == NULL || leg->in_use == NULL || *leg->fault != '\0')
+		return false;
+	(void)unchanged(LEG_IS_IN_USE, leg->in_use->path, leg->number, arguments->words[0],
+			leg_state_name(leg->state));
+	return true;
+}
+
 enum exit_status command_re_add(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, RESERVE_ANY_DISK, re_add);
+	return legs_with_reservation(arguments, RESERVE_ANY_DISK, is_in_use, re_add);
 }

@@ -6,6 +6,7 @@
 #include "daemon/ctl/online/consequences.h"
 #include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/legs.h"
+#include "daemon/ctl/outcome.h"
 
 static void print_disk(const char *name, const struct found_disks *found, const struct leg *leg)
 {
@@ -27,6 +28,19 @@ static void print_disk(const char *name, const struct found_disks *found, const 
 	       word.text);
 }
 
+static bool is_removed(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct leg *leg = leg_named(arguments, view);
+
+	if (leg != NULL && uuid_is_zero(&leg->disk))
+		(void)unchanged("leg %u of %s has no disk", leg->number, arguments->words[0]);
+	else if (leg_has_left(arguments, view))
+		(void)unchanged(LEG_HAS_LEFT, arguments->words[1], arguments->words[0]);
+	else
+		return false;
+	return true;
+}
+
 static enum exit_status remove_leg(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0];
@@ -34,8 +48,11 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 	struct leg_change removal;
 	struct legs legs;
 	unsigned number;
-	enum exit_status status = leg_find(arguments, found, &legs, &number);
+	enum exit_status status;
 
+	if (legs_result_holds(arguments, found, is_removed))
+		return STATUS_GOOD;
+	status = leg_find(arguments, found, &legs, &number);
 	if (status != STATUS_GOOD)
 		return status;
 	leg = &legs.items[number];
@@ -52,6 +69,7 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 	status = leg_request(arguments, removal);
 	if (status != STATUS_GOOD)
 		return status;
+	leg_note_departure(arguments, &legs, leg);
 	printf("leg %u of %s was removed\n", number, name);
 	consequences_print(name, &legs, removal);
 	if (last_copy_is_on(found, &legs, leg))

@@ -7,6 +7,7 @@
 #include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/new_disk.h"
 #include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/outcome.h"
 
 static enum exit_status fail_first(const struct arguments *arguments, const struct leg *leg)
 {
@@ -78,9 +79,11 @@ static enum exit_status replace(const struct arguments *arguments, const struct 
 		placement.leg = legs.count;
 	}
 	status = rebuild_on(arguments, found, placement, arguments->words[2]);
-	if (status == STATUS_GOOD)
-		last_copy_warn_of_worse(name, &legs, old);
-	return status;
+	if (status != STATUS_GOOD)
+		return status;
+	leg_note_departure(arguments, &legs, old);
+	last_copy_warn_of_worse(name, &legs, old);
+	return STATUS_GOOD;
 }
 
 static enum exit_status add(const struct arguments *arguments, const struct found_disks *found)
@@ -103,12 +106,44 @@ static enum exit_status add(const struct arguments *arguments, const struct foun
 	    name, name, shell_word(path, "DISK").text);
 }
 
+/* OLD can also name the new leg itself: by the number that it has taken over, or because a disk was rebuilt in place. */
+static bool is_replaced(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct leg *old = leg_named(arguments, view), *leg = leg_working_at(view, arguments->words[2]);
+	const char *name = arguments->words[0], *path = arguments->words[2];
+
+	if (leg == NULL)
+		return false;
+	if (old != NULL && leg_set_has(leg->replaces, old->number))
+		(void)unchanged("%s is replacing leg %u of %s", path, old->number, name);
+	else if (old == leg)
+		(void)unchanged(LEG_IS_IN_USE, path, leg->number, name, leg_state_name(leg->state));
+	else if (leg_has_left(arguments, view))
+		(void)unchanged(LEG_IS_IN_USE "; %s is no longer a leg", path, leg->number, name,
+				leg_state_name(leg->state), arguments->words[1]);
+	else
+		return false;
+	return true;
+}
+
+static bool is_added(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct leg *leg = leg_working_at(view, arguments->words[1]);
+
+	/* A leg that is being replaced is about to leave. */
+	if (leg == NULL || legs_replacement_of(&view->legs, leg->number) != NULL)
+		return false;
+	(void)unchanged(LEG_IS_IN_USE, arguments->words[1], leg->number, arguments->words[0],
+			leg_state_name(leg->state));
+	return true;
+}
+
 enum exit_status command_replace(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, arguments->words[2], replace);
+	return legs_with_reservation(arguments, arguments->words[2], is_replaced, replace);
 }
 
 enum exit_status command_add(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, arguments->words[1], add);
+	return legs_with_reservation(arguments, arguments->words[1], is_added, add);
 }

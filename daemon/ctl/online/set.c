@@ -8,20 +8,28 @@
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/setting_text.h"
+#include "daemon/ctl/outcome.h"
 #include "daemon/port/control/json_add.h"
+
+static enum exit_status send_settings(const struct arguments *arguments, const struct settings_change *change,
+				      bool *ret_has_changed)
+{
+	struct control_request request = {.type = CONTROL_SET, .settings = *change};
+	struct answer answer;
+
+	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
+	answer = daemon_ask(arguments->run_dir, &request);
+	answer_complain(&answer);
+	if (*member_text(answer.object, "text") != '\0')
+		(void)complain("warning: %s", member_text(answer.object, "text"));
+	*ret_has_changed = answer.result.code != RESULT_UNCHANGED;
+	json_object_put(answer.object);
+	return answer.status;
+}
 
 enum exit_status set_request(const struct arguments *arguments, const struct settings_change *change)
 {
-	struct control_request request = {.type = CONTROL_SET, .settings = *change};
-	struct json_object *answer;
-	enum exit_status status;
-
-	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
-	answer = daemon_ask_or_complain(arguments->run_dir, &request, &status);
-	if (*member_text(answer, "text") != '\0')
-		(void)complain("warning: %s", member_text(answer, "text"));
-	json_object_put(answer);
-	return status;
+	return send_settings(arguments, change, &(bool){false});
 }
 
 void set_count_spare(const struct arguments *arguments, const char *name, bool added)
@@ -102,10 +110,8 @@ static void print_as_text(struct json_object *mirror, const struct node_names *n
 			       setting_text(number, mirror, names, text));
 }
 
-static void print_as_json(struct json_object *mirror)
+static void add_settings(struct json_object *object, struct json_object *mirror)
 {
-	struct json_object *object = json_object_new_object();
-
 	text_add(object, "name", member_text(mirror, "name"));
 	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
 	     setting++)
@@ -114,15 +120,13 @@ static void print_as_json(struct json_object *mirror)
 		else if (control_setting_applies((unsigned)(setting - setting_table), count_legs(mirror)))
 			json_object_object_add(object, setting->key,
 					       json_object_get(member(mirror, setting->key)));
-	puts(json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN));
-	json_object_put(object);
 }
 
 static enum exit_status change_and_print(const struct arguments *arguments, const struct node_names *names)
 {
 	struct json_object *mirror;
 	enum exit_status status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
-	bool changes = false;
+	bool changes = false, has_changed = true;
 
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
 		changes |= arguments->settings.given[number];
@@ -133,14 +137,16 @@ static enum exit_status change_and_print(const struct arguments *arguments, cons
 	if (status == STATUS_GOOD && changes) {
 		json_object_put(mirror);
 		mirror = NULL;
-		status = set_request(arguments, &arguments->settings);
+		status = send_settings(arguments, &arguments->settings, &has_changed);
 		if (status == STATUS_GOOD)
 			status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
 	}
 	if (status == STATUS_GOOD && arguments->settings.values[SETTING_START_AFTER] != 0)
 		warn_of_start(mirror);
+	if (status == STATUS_GOOD && !has_changed)
+		(void)unchanged("%s has these settings", arguments->words[0]);
 	if (status == STATUS_GOOD && arguments->json)
-		print_as_json(mirror);
+		add_settings(outcome_members(), mirror);
 	else if (status == STATUS_GOOD)
 		print_as_text(mirror, names);
 	json_object_put(mirror);

@@ -9,8 +9,10 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/online/new_disk.h"
 #include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/online/set.h"
 #include "daemon/ctl/online/spare_state.h"
+#include "daemon/ctl/outcome.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/control/json_add.h"
 
@@ -25,6 +27,18 @@ static bool is_waiting(const struct found_disks *found, const struct labelled_di
 
 /* --- add --- */
 
+/* spare_state() cannot ask the other nodes once this command has the reservation. */
+static bool is_added(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct labelled_disk *spare = inventory_disk(view->found, arguments->words[1]);
+
+	if (arguments->undrained != 0 || !is_waiting(view->found, spare, arguments->identity) ||
+	    strcmp(spare_state(arguments, view->found, spare), "ready") != 0)
+		return false;
+	(void)unchanged("%s is a spare of %s, and is ready", arguments->words[1], arguments->words[0]);
+	return true;
+}
+
 static enum exit_status add_to(const struct arguments *arguments, const struct found_disks *found,
 			       const struct legs *legs, struct json_object *mirror)
 {
@@ -38,7 +52,9 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	struct uuid uuid;
 
 	if (is_waiting(found, inventory_disk(found, path), arguments->identity))
-		return complain("%s is a spare of %s already", path, name);
+		return complain(
+		    "%s is a spare of %s already, but may not be ready. Next: mirrorlogctl spare list %s",
+		    path, name, name);
 	/* This changes nothing, but is refused without quorum and if a daemon is too old. */
 	status = good == NULL ? STATUS_FAILED : set_request(arguments, &change);
 	if (status != STATUS_GOOD)
@@ -76,7 +92,7 @@ static enum exit_status add_spare(const struct arguments *arguments, const struc
 
 enum exit_status command_spare_add(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, arguments->words[1], add_spare);
+	return legs_with_reservation(arguments, arguments->words[1], is_added, add_spare);
 }
 
 /* --- use --- */
@@ -150,17 +166,36 @@ static enum exit_status use_spare(const struct arguments *arguments, const struc
 		tried++;
 		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
 		    reserve_again(arguments, disk->path, legs.count) == STATUS_GOOD &&
-		    new_disk_prepare(arguments, found, &placement, disk->path, &uuid))
+		    new_disk_prepare(arguments, found, &placement, disk->path, &uuid)) {
+			if (arguments->words[1] != NULL)
+				leg_note_departure(arguments, &legs, &legs.items[placement.leg]);
 			return new_disk_build(arguments, disk, &placement, &uuid);
+		}
 	}
 	return tried > 0 ? STATUS_FAILED
 			 : complain("this node sees no spare of %s. Next: mirrorlogctl spare add %s DISK",
 				    name, name);
 }
 
+static bool needs_no_spare(const struct arguments *arguments, const struct leg_view *view)
+{
+	const struct leg *named = arguments->words[1] == NULL ? NULL : leg_named(arguments, view);
+
+	if (arguments->words[1] != NULL && named == NULL && !leg_has_left(arguments, view))
+		return false;
+	for (const struct leg *leg = view->legs.items; leg < view->legs.items + view->legs.count; leg++)
+		if ((named == NULL || leg == named) && (leg->state == LEG_OUT || *leg->fault != '\0'))
+			return false;
+	if (named == NULL)
+		(void)unchanged("%s has no leg that is out", arguments->words[0]);
+	else
+		(void)unchanged("leg %u of %s is not out", named->number, arguments->words[0]);
+	return true;
+}
+
 enum exit_status command_spare_use(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, RESERVE_NO_DISK, use_spare);
+	return legs_with_reservation(arguments, RESERVE_NO_DISK, needs_no_spare, use_spare);
 }
 
 /* --- remove and list, which need no daemon --- */
@@ -184,8 +219,12 @@ static enum exit_status remove_missing(const struct arguments *arguments, const 
 	const struct found_mirror *on_disks = inventory_called(found, member_text(mirror, "uuid"), NULL);
 	uint64_t seen = on_disks == NULL ? 0 : on_disks->spares.count;
 
-	if (status == STATUS_GOOD && seen >= member_number(mirror, "expected_spares"))
-		status = complain("no spare of %s is missing. Next: mirrorlogctl spare list", name);
+	if (status == STATUS_GOOD && seen >= member_number(mirror, "expected_spares")) {
+		status = member_flag(mirror, "active") ? unchanged("no spare of %s is missing", name)
+						       : complain_not_active(name, mirror);
+		json_object_put(mirror);
+		return status;
+	}
 	(void)snprintf(request.name, sizeof(request.name), "%s", member_text(mirror, "name"));
 	json_object_put(mirror);
 	if (status == STATUS_GOOD)
@@ -193,8 +232,13 @@ static enum exit_status remove_missing(const struct arguments *arguments, const 
 	return status;
 }
 
-static enum exit_status complain_no_spare(const struct arguments *arguments)
+/* DISK is no spare, which is the command's result only if this node has erased it. */
+static enum exit_status judge_no_spare(const struct arguments *arguments, const struct found_disks *found)
 {
+	enum history_event event = history_of_cleared_disk(arguments, found);
+
+	if (event == HISTORY_ERASED || event == HISTORY_DESTROYED)
+		return unchanged("%s is no longer a spare of %s", arguments->words[1], arguments->words[0]);
 	return refuse_external(arguments) ? STATUS_FAILED
 					  : complain("%s is not a spare of %s. Next: mirrorlogctl spare list",
 						     arguments->words[1], arguments->words[0]);
@@ -207,7 +251,7 @@ static enum exit_status erase_spare(const struct arguments *arguments, const str
 	bool good;
 
 	if (!is_waiting(found, inventory_disk(found, path), name))
-		return complain_no_spare(arguments);
+		return judge_no_spare(arguments, found);
 	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 	       metadata_is_unchanged(&disk, inventory_disk(found, path));
 	if (good && disk.reused) {
@@ -216,10 +260,11 @@ static enum exit_status erase_spare(const struct arguments *arguments, const str
 	}
 	good = good && metadata_clear_label(&disk);
 	disk_close(&disk);
-	if (good)
-		set_count_spare(arguments, inventory_mirror_of(found, inventory_disk(found, path))->uuid,
-				false);
-	return good ? STATUS_GOOD : STATUS_FAILED;
+	if (!good)
+		return STATUS_FAILED;
+	history_note_found(arguments, HISTORY_ERASED, inventory_disk(found, path), arguments->typed_leg);
+	set_count_spare(arguments, inventory_mirror_of(found, inventory_disk(found, path))->uuid, false);
+	return STATUS_GOOD;
 }
 
 /* The first search only tells the mirror's UUID, because another node may take the spare until this one has the reservation. */
@@ -229,7 +274,7 @@ static enum exit_status remove_spare(const struct arguments *arguments, const st
 	enum exit_status status;
 
 	if (!is_waiting(found, spare, arguments->words[0]))
-		return complain_no_spare(arguments);
+		return judge_no_spare(arguments, found);
 	status = reserve_if_possible(arguments, &spare->label.mirror, spare->path);
 	return status == STATUS_GOOD ? legs_with_disks(arguments, erase_spare) : status;
 }

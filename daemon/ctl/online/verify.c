@@ -8,6 +8,7 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/outcome.h"
 #include "daemon/port/control/json_add.h"
 
 static struct answer ask(const struct arguments *arguments, enum control_request_type type, const char *name)
@@ -90,15 +91,20 @@ static enum exit_status report_on(const struct arguments *arguments, const char 
 {
 	const char *text = member_text(answer->object, "text");
 	bool skipped = answer->result.code == RESULT_SKIPPED;
+	bool has_changed = !skipped && answer->result.code != RESULT_UNCHANGED;
 	struct json_object *report = json_object_new_object();
 	enum exit_status status = STATUS_GOOD;
 
-	if (!arguments->json && *text != '\0')
+	if (!arguments->json && !has_changed)
+		(void)unchanged("%s: %s", name, text);
+	else if (!arguments->json && *text != '\0')
 		printf("%s%s%s\n", arguments->all ? name : "", arguments->all ? ": " : "", text);
 	text_add(report, "name", name);
+	flag_add(report, "changed", has_changed);
 	flag_add(report, "skipped", skipped);
 	text_add(report, "text", text);
-	if (!skipped && (arguments->json || arguments->list || arguments->fail_on_mismatch))
+	if (!skipped && !arguments->cancel &&
+	    (arguments->json || arguments->list || arguments->fail_on_mismatch))
 		status = add_result(arguments, name, report);
 	if (status == STATUS_GOOD && arguments->json)
 		puts(json_object_to_json_string_ext(report, JSON_C_TO_STRING_NOSLASHESCAPE));
@@ -151,9 +157,9 @@ enum exit_status command_verify(const struct arguments *arguments)
 	enum exit_status status = STATUS_GOOD;
 	struct answer answer;
 
-	if (arguments->cancel && (arguments->repair || arguments->list || arguments->json ||
-				  arguments->fail_on_mismatch || arguments->age_s != 0))
-		return complain_usage("--cancel takes no other option than --all");
+	if (arguments->cancel &&
+	    (arguments->repair || arguments->list || arguments->fail_on_mismatch || arguments->age_s != 0))
+		return complain_usage("--cancel takes no other option than --all and --json");
 	if (!arguments->all) {
 		status = verify_one(arguments, arguments->words[0], &(bool){false});
 		if (status != STATUS_FAILED)

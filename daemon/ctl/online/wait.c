@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mirrorlogctl wait: return when a mirror is in sync. */
+/* mirrorlogctl wait: return when a mirror is in sync, is active, or has its device. */
 #include <poll.h>
 #include <string.h>
 
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/device.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/name.h"
 #include "daemon/ctl/client/progress.h"
+#include "daemon/ctl/outcome.h"
+#include "daemon/port/control/json_add.h"
 
 #define POLL_MS 500
 
@@ -23,35 +27,99 @@ static bool is_replacing(struct json_object *mirror)
 	return false;
 }
 
-/* Returns STATUS_TIMEOUT while the wait goes on. */
-static enum exit_status judge(struct json_object *status, const char *name, struct progress_bar *bar)
+/* After a `grow`, the device keeps its size until this node sees that its disks are large enough. */
+static bool device_lags(struct json_object *mirror)
 {
-	struct json_object *mirror = status_mirror(status, name);
+	dev_t device = mirror_device(mirror);
 
-	if (mirror == NULL && member_flag(status, "starting"))
-		return STATUS_TIMEOUT;
-	if (mirror == NULL) {
-		progress_bar_erase(bar);
-		return complain_if_external(status, name) ? STATUS_FAILED
-							  : complain("%s is not active on this node", name);
-	}
+	return device != 0 && device_size_bytes(device) < member_number(mirror, "size_bytes");
+}
+
+struct wait {
+	const struct arguments *arguments;
+	bool awaits_start; /* the mirror need not be active yet, nor the daemon be running */
+	bool is_known;	   /* the name is that of a mirror */
+	const char *lack;  /* for the message after a timeout */
+	struct progress_bar bar;
+};
+
+static enum exit_status go_on(struct wait *wait, const char *lack)
+{
+	wait->lack = lack;
+	return STATUS_TIMEOUT;
+}
+
+#define NOT_ACTIVE  "is not active on this node"
+#define NOT_IN_SYNC "is not in sync"
+#define TOO_SMALL   "has grown, but its device on this node still has the old size"
+
+static enum exit_status judge_absent(struct wait *wait, struct json_object *status)
+{
+	const char *name = wait->arguments->words[0];
+
+	progress_bar_erase(&wait->bar);
+	if (complain_if_external(status, name))
+		return STATUS_FAILED;
+	if (!wait->awaits_start)
+		return complain("%s " NOT_ACTIVE, name);
+	if (!wait->is_known && !name_is_known(wait->arguments))
+		return complain("this node knows no mirror %s. Next: mirrorlogctl scan", name);
+	wait->is_known = true;
+	return go_on(wait, NOT_ACTIVE);
+}
+
+static enum exit_status judge_start(struct wait *wait, struct json_object *mirror)
+{
+	const char *state = member_text(mirror, "state");
+
+	if (!member_flag(mirror, "active") || strcmp(state, "joining") == 0)
+		return go_on(wait, NOT_ACTIVE);
+	if (strcmp(state, "failed") == 0)
+		return go_on(wait, "does not work on this node");
+	if (wait->arguments->until_device && (is_standby(mirror) || mirror_device(mirror) == 0))
+		return go_on(wait, "has no device on this node");
+	return wait->arguments->until_device && device_lags(mirror) ? go_on(wait, TOO_SMALL) : STATUS_GOOD;
+}
+
+static enum exit_status judge_sync(struct wait *wait, struct json_object *status, struct json_object *mirror)
+{
+	const char *name = wait->arguments->words[0];
+
 	if (has_leg_out(mirror) && !is_replacing(mirror)) {
-		progress_bar_erase(bar);
+		progress_bar_erase(&wait->bar);
 		return complain(
 		    "%s has a leg that is out, so it will not get in sync. Next: mirrorlogctl status %s",
 		    name, name);
 	}
+	if (device_lags(mirror))
+		return go_on(wait, TOO_SMALL);
 	if (strcmp(member_text(mirror, "state"), "good") == 0 && !member_flag(mirror, "verifying"))
 		return STATUS_GOOD;
-	progress_bar_draw(bar, status, mirror);
-	return STATUS_TIMEOUT;
+	progress_bar_draw(&wait->bar, status, mirror);
+	return go_on(wait, NOT_IN_SYNC);
+}
+
+/* Returns STATUS_TIMEOUT while the wait goes on. */
+static enum exit_status judge(struct wait *wait, struct json_object *status)
+{
+	struct json_object *mirror = status_mirror(status, wait->arguments->words[0]);
+
+	if (mirror == NULL)
+		return member_flag(status, "starting") ? STATUS_TIMEOUT : judge_absent(wait, status);
+	text_add(outcome_members(), "name", member_text(mirror, "name"));
+	text_add(outcome_members(), "state", member_text(mirror, "state"));
+	number_add(outcome_members(), "size_bytes", member_number(mirror, "size_bytes"));
+	return wait->awaits_start ? judge_start(wait, mirror) : judge_sync(wait, status, mirror);
 }
 
 enum exit_status command_wait(const struct arguments *arguments)
 {
+	bool awaits_start = arguments->until_active || arguments->until_device;
+	struct wait wait = {.arguments = arguments,
+			    .awaits_start = awaits_start,
+			    .lack = awaits_start ? NOT_ACTIVE : NOT_IN_SYNC};
 	int64_t begin_ms = progress_clock_ms();
 	const char *name = arguments->words[0];
-	struct progress_bar bar = {0};
 	enum exit_status status;
 
 	for (bool first = true;; first = false) {
@@ -59,11 +127,13 @@ enum exit_status command_wait(const struct arguments *arguments)
 
 		status = answer.status;
 		if (status == STATUS_GOOD) {
-			status = judge(answer.object, name, &bar);
+			status = judge(&wait, answer.object);
+		} else if (status == STATUS_NO_DAEMON && awaits_start) {
+			status = judge_absent(&wait, NULL);
 		} else if (status == STATUS_NO_DAEMON && !first) {
 			status = STATUS_TIMEOUT; /* the next daemon continues the resync */
 		} else {
-			progress_bar_erase(&bar);
+			progress_bar_erase(&wait.bar);
 			(void)complain("%s", answer.error);
 		}
 		json_object_put(answer.object);
@@ -73,9 +143,9 @@ enum exit_status command_wait(const struct arguments *arguments)
 			break;
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	progress_bar_erase(&bar);
+	progress_bar_erase(&wait.bar);
 	if (status == STATUS_TIMEOUT)
-		(void)complain("%s is not in sync after %d s. Next: mirrorlogctl status %s", name,
+		(void)complain("%s %s after %d s. Next: mirrorlogctl status %s", name, wait.lack,
 			       arguments->timeout_s, name);
 	return status;
 }

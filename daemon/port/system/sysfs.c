@@ -277,20 +277,28 @@ bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const 
 
 /* --- users --- */
 
-static bool is_mounted(dev_t device, char *ret_text, size_t size)
+bool sysfs_find_mount(const char *mountinfo, dev_t device, char ret_where[PATH_MAX])
 {
-	FILE *file = fopen("/proc/self/mountinfo", "re");
-	char line[2 * PATH_MAX], where[PATH_MAX];
+	FILE *file = fopen(mountinfo, "re");
+	char line[2 * PATH_MAX];
 	unsigned major, minor;
 	bool found = false;
 
 	while (file != NULL && !found && fgets(line, sizeof(line), file) != NULL)
-		found = sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, where) == 3 &&
+		found = sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, ret_where) == 3 &&
 			makedev(major, minor) == device;
-	if (found)
-		(void)snprintf(ret_text, size, "is mounted on %s", where);
 	if (file != NULL)
 		(void)fclose(file);
+	return found;
+}
+
+static bool is_mounted(dev_t device, char *ret_text, size_t size)
+{
+	char where[PATH_MAX];
+	bool found = sysfs_find_mount("/proc/self/mountinfo", device, where);
+
+	if (found)
+		(void)snprintf(ret_text, size, "is mounted on %s", where);
 	return found;
 }
 

@@ -3,6 +3,7 @@
 #ifndef DAEMON_PORT_SYSFS_H
 #define DAEMON_PORT_SYSFS_H
 
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -71,6 +72,9 @@ bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const 
 
 /* The device on top of it, as of multipath or LVM; 0 when there is none. */
 dev_t sysfs_holder(dev_t device);
+
+/* The first mount point of the device in a file /proc/PID/mountinfo. Returns false if there is none. */
+bool sysfs_find_mount(const char *mountinfo, dev_t device, char ret_where[PATH_MAX]);
 
 /* Who uses the device or one of its partitions: "is mounted on /srv". Returns false when nobody is found. */
 bool sysfs_user(dev_t device, char *ret_text, size_t size);
