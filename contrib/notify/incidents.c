@@ -107,13 +107,16 @@ static enum progress progress_elsewhere(struct json_object *status, size_t index
 	return TOLD_NOTHING;
 }
 
-static bool is_left_to_first_node(struct json_object *status, struct json_object *incident)
+/* Where the mirror is not active, no mark can be seen or left. The end of a loss can wait for that. */
+static bool is_left_to_others(struct json_object *status, struct json_object *incident, uint64_t told)
 {
 	struct json_object *nodes = member(find_subject(status, incident), "active_nodes");
 	uint64_t changed_s = member_number(incident,
 					   progress_of(incident) == TOLD_END ? "ended_s" : "began_s");
 
-	return array_count(nodes) > 0 && (uint64_t)time(NULL) - changed_s < PRECEDENCE_S &&
+	if (array_count(nodes) == 0)
+		return told != TOLD_NOTHING;
+	return (uint64_t)time(NULL) - changed_s < PRECEDENCE_S &&
 	       !json_object_equal(json_object_array_get_idx(nodes, 0), member(status, "node"));
 }
 
@@ -212,7 +215,7 @@ void incidents_report(struct message *message, struct json_object *status, const
 			told = progress_elsewhere(status, i, channel);
 			message->was_sent_elsewhere = true;
 		}
-		if (!is_shared || !message->is_patient || !is_left_to_first_node(status, incident)) {
+		if (!is_shared || !message->is_patient || !is_left_to_others(status, incident, told)) {
 			add_incident(message, status, incident, (enum progress)told);
 			told = told > progress_of(incident) ? told : progress_of(incident);
 		}

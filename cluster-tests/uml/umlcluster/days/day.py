@@ -194,7 +194,7 @@ class Day:
         elif end == "crash":
             self.do_crash(str(node.number))
         else:
-            self.mailbox.troubles.append(Trouble(name, Kind.LOSS))
+            self.mailbox.troubles += [Trouble(name, Kind.LOSS), Trouble(name, Kind.STALL, is_certain=False)]
             self.mailbox.departures.append(begin := time.time())
             self.off.add(node)
             node.start("mirrorlogctl", "fail", name, self.hosts.mirror.disk_device(disk), "--force")

@@ -21,6 +21,7 @@ class Kind(enum.Enum):
     OUTAGE = "an outage"
     QUORUM = "a boot without quorum"
     START = "a start that could not succeed"
+    STALL = "a leg change that waits for a hanging node"
 
 
 # The earliest and the latest mail, in seconds. The wait for quorum begins with the notifier's first run after corosync's start.
@@ -59,6 +60,8 @@ class Item:
 
     @property
     def kind(self) -> Kind:
+        if re.match(r"\S+ (degraded|copying)[^:]*: a leg change .* waits for node", self.text):
+            return Kind.STALL
         if re.match(r"\S+ (became degraded|degraded|copying)\b", self.text):
             return Kind.LOSS
         if re.match(r"\S+ had an outage", self.text):
