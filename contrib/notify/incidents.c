@@ -2,20 +2,23 @@
 #include "contrib/notify/incidents.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "common/duration.h"
 #include "contrib/notify/survey.h"
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/port/system/clock.h"
 #include "protocol/node_record.h"
 
 /* A mark has the time of the loss, then this bit, and then a hash of the address. So later marks are greater. */
 #define MARK_ENDED (UINT64_C(1) << 16)
 
-/* The other nodes leave a loss to the first active node for this long, or two could mail it at the same moment. */
-#define PRECEDENCE_S 30
+/* A loss that is older than this may have been mailed before a reboot, which has erased its mark. */
+#define FRESH_S 60
+
+/* For this long after the boot, a mirror that is not active is expected to start. */
+#define BOOT_S 300
 
 /* How much of an incident the receiver knows. The member "incidents" of the message's `told` has it by ID. */
 enum progress { TOLD_NOTHING, TOLD_BEGINNING, TOLD_END };
@@ -107,17 +110,29 @@ static enum progress progress_elsewhere(struct json_object *status, size_t index
 	return TOLD_NOTHING;
 }
 
-/* Where the mirror is not active, no mark can be seen or left. The end of a loss can wait for that. */
-static bool is_left_to_others(struct json_object *status, struct json_object *incident, uint64_t told)
+/*
+ * Returns true if this run leaves the incident to the other nodes, and counts such runs in `next_held`. The first
+ * active node has precedence, or two nodes could mail at the same moment. Marks are seen only where the mirror
+ * is active, so elsewhere only the beginning of a loss is mailed.
+ */
+static bool is_held(const struct message *message, struct json_object *status, struct json_object *incident,
+		    uint64_t told, struct json_object *next_held)
 {
-	struct json_object *nodes = member(find_subject(status, incident), "active_nodes");
+	struct json_object *mirror = find_subject(status, incident);
+	uint64_t held = member_number(member(message->told, "held"), member_text(incident, "id"));
 	uint64_t changed_s = member_number(incident,
 					   progress_of(incident) == TOLD_END ? "ended_s" : "began_s");
+	uint64_t runs = 2;
 
-	if (array_count(nodes) == 0)
-		return told != TOLD_NOTHING;
-	return (uint64_t)time(NULL) - changed_s < PRECEDENCE_S &&
-	       !json_object_equal(json_object_array_get_idx(nodes, 0), member(status, "node"));
+	if (!member_flag(mirror, "active") || array_count(member(mirror, "active_nodes")) == 0)
+		return told != TOLD_NOTHING || clock_s(CLOCK_BOOTTIME) < BOOT_S;
+	if (json_object_equal(json_object_array_get_idx(member(mirror, "active_nodes"), 0),
+			      member(status, "node")))
+		runs = (uint64_t)time(NULL) - changed_s < FRESH_S ? 0 : 1;
+	if (held < runs)
+		json_object_object_add(next_held, member_text(incident, "id"),
+				       json_object_new_uint64(held + 1));
+	return held < runs;
 }
 
 void incidents_mark_sent(struct json_object *all_told, struct json_object *status,
@@ -196,6 +211,7 @@ static void add_incident(struct message *message, struct json_object *status, st
 void incidents_report(struct message *message, struct json_object *status, const struct channel *channel)
 {
 	struct json_object *incidents = member(status, "incidents"), *next_told = NULL;
+	struct json_object *next_held = json_object_new_object();
 
 	/* The stored record can lag, so only the daemon's answer shows which IDs may be forgotten. */
 	if (member(status, "mirrors") == NULL || member_flag(status, "starting"))
@@ -205,6 +221,7 @@ void incidents_report(struct message *message, struct json_object *status, const
 		next_told = json_object_new_object();
 	}
 	json_object_object_add(message->next_told, "incidents", next_told);
+	json_object_object_add(message->next_told, "held", next_held);
 	for (size_t i = 0; i < array_count(incidents); i++) {
 		struct json_object *incident = json_object_array_get_idx(incidents, i);
 		const char *id = member_text(incident, "id");
@@ -215,7 +232,8 @@ void incidents_report(struct message *message, struct json_object *status, const
 			told = progress_elsewhere(status, i, channel);
 			message->was_sent_elsewhere = true;
 		}
-		if (!is_shared || !message->is_patient || !is_left_to_others(status, incident, told)) {
+		if (!is_shared || !message->is_patient || told >= progress_of(incident) ||
+		    !is_held(message, status, incident, told, next_held)) {
 			add_incident(message, status, incident, (enum progress)told);
 			told = told > progress_of(incident) ? told : progress_of(incident);
 		}
