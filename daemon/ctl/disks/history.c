@@ -180,6 +180,13 @@ static bool has_unexplained_loss(const struct arguments *arguments, const struct
 	return false;
 }
 
+/* A cleared disk may have become a spare again, and then be one that is missing. It would then have a new UUID. */
+static bool may_be_missing_spare(const struct found_mirror *mirror, const char *word)
+{
+	return mirror->spares.count < mirror->current->label.upkeep.settings.spares &&
+	       !uuid_from_text(word, &(struct uuid){}) && access(word, F_OK) != 0;
+}
+
 enum history_event history_of_cleared_disk(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0], *word = arguments->words[1];
@@ -201,6 +208,8 @@ enum history_event history_of_cleared_disk(const struct arguments *arguments, co
 		uuid_format(&current->legs[leg].disk, uuid);
 		word = uuid;
 	}
+	if (mirror != NULL && may_be_missing_spare(mirror, word))
+		return HISTORY_EVENTS;
 	if (!history_of_disk(arguments, mirror != NULL ? mirror->uuid : name, word, &entry) ||
 	    inventory_disk_by_uuid(found, &entry.disk, NULL) != NULL)
 		return HISTORY_EVENTS;

@@ -4,14 +4,15 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/outcome.h"
 
-/* The smallest disk limits the size, so the legs that this node does not use need not be known. */
+/* The smallest disk limits the size, so one leg that fills its disk and stays in the mirror decides. */
 static bool fills_disks(const struct leg_view *view, uint64_t size_bytes)
 {
 	for (const struct leg *leg = view->legs.items; leg < view->legs.items + view->legs.count; leg++) {
 		const struct labelled_disk *disk = leg->in_use;
 		uint64_t room_bytes;
 
-		if (disk == NULL || disk->traits.size_bytes < disk->label.data_offset_bytes + size_bytes)
+		if (!leg_is_staying(view, leg) ||
+		    disk->traits.size_bytes < disk->label.data_offset_bytes + size_bytes)
 			continue;
 		room_bytes = fit_default_bytes(&disk->label, disk->traits.size_bytes);
 		if (room_bytes - room_bytes % disk->label.region_bytes <= size_bytes)

@@ -298,12 +298,20 @@ const struct leg *leg_named(const struct arguments *arguments, const struct leg_
 	return leg_set_count(named) == 1 ? &view->legs.items[leg_set_first(named)] : NULL;
 }
 
+bool leg_is_staying(const struct leg_view *view, const struct leg *leg)
+{
+	const struct leg *replacement = legs_replacement_of(&view->legs, leg->number);
+
+	return leg->in_use != NULL && *leg->fault == '\0' &&
+	       (replacement == NULL || replacement->state == LEG_OUT);
+}
+
 const struct leg *leg_working_at(const struct leg_view *view, const char *path)
 {
 	const struct labelled_disk *disk = inventory_disk(view->found, path);
 
 	for (const struct leg *leg = view->legs.items; leg < view->legs.items + view->legs.count; leg++)
-		if (disk != NULL && leg->in_use == disk && *leg->fault == '\0')
+		if (leg->in_use == disk && leg_is_staying(view, leg))
 			return leg;
 	return NULL;
 }

@@ -46,7 +46,10 @@ bool legs_result_holds(const struct arguments *arguments, const struct found_dis
 /* The leg that the second word names; NULL if there is none, or several. */
 const struct leg *leg_named(const struct arguments *arguments, const struct leg_view *view);
 
-/* The leg that this node uses at that path without a fault, in sync or rebuilding; otherwise NULL. */
+/* This node uses the leg without a fault, in sync or rebuilding, and no other leg is about to take its place. */
+bool leg_is_staying(const struct leg_view *view, const struct leg *leg);
+
+/* The leg at that path, if leg_is_staying(); otherwise NULL. */
 const struct leg *leg_working_at(const struct leg_view *view, const char *path);
 
 /* The second word names a disk that was a leg of this mirror, and is none now. */

@@ -185,7 +185,7 @@ static bool is_in_use(const struct arguments *arguments, const struct leg_view *
 {
 	const struct leg *leg = leg_named(arguments, view);
 
-	if (leg == NULL || leg->in_use == NULL || *leg->fault != '\0')
+	if (leg == NULL || !leg_is_staying(view, leg))
 		return false;
 	(void)unchanged(LEG_IS_IN_USE, leg->in_use->path, leg->number, arguments->words[0],
 			leg_state_name(leg->state));

@@ -130,8 +130,7 @@ static bool is_added(const struct arguments *arguments, const struct leg_view *v
 {
 	const struct leg *leg = leg_working_at(view, arguments->words[1]);
 
-	/* A leg that is being replaced is about to leave. */
-	if (leg == NULL || legs_replacement_of(&view->legs, leg->number) != NULL)
+	if (leg == NULL)
 		return false;
 	(void)unchanged(LEG_IS_IN_USE, arguments->words[1], leg->number, arguments->words[0],
 			leg_state_name(leg->state));
