@@ -72,7 +72,8 @@ static bool report(const struct channel *channel, struct json_object *state, str
 	const char *body;
 
 	FUZZ_CHECK(!problems_report(&message, state, survey) || is_patient);
-	incidents_report(&message, status, channel);
+	if (status != NULL)
+		incidents_report(&message, status, channel);
 	output_begin();
 	message_print(stdout, &message);
 	body = output_end();
