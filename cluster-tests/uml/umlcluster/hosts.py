@@ -35,7 +35,7 @@ done
 mount -n -t tmpfs none /var/log
 install -d -o hacluster -g haclient /var/log/{pacemaker,pcsd,corosync,cluster}
 if $first; then
-	rm -rf /etc/systemd/system/* /etc/rc?.d/* /etc/hosts /etc/hostname /etc/fstab
+	rm -rf /etc/systemd/system/* /etc/rc?.d/* /etc/hosts /etc/hostname /etc/fstab /var/lib/mirrorlog*
 	cp /run/machine-id /run/share/hosts /etc
 	hostname >/etc/hostname
 	find /etc/init.d -type f ! -name corosync-qdevice -delete
