@@ -62,6 +62,7 @@ int main(int argc, char *argv[])
 	FILE *file = argc == 2 ? fopen(argv[1], "re") : NULL;
 
 	(void)setenv("TZ", "UTC-4", 1);
+	(void)setenv("COLUMNS", "98", 1);
 	if (file == NULL || fread(readme, 1, sizeof(readme) - 1, file) == 0)
 		return 1;
 	(void)fclose(file);
