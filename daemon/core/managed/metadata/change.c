@@ -37,7 +37,10 @@ static bool has_happened(const struct superblock *superblock, const struct leg_c
 
 	if (request->removes)
 		return !superblock_has_disk(superblock, &request->disk);
-	/* The rebuild of a small mirror can be over before this node reads the superblock. */
+	/*
+	 * A leg in sync also satisfies a request to rebuild it, because the rebuild of a small mirror can end
+	 * before this node reads the superblock.
+	 */
 	return uuid_equal(&superblock->legs[request->leg].disk, &request->disk) &&
 	       (state == request->state || (state == LEG_GOOD && request->state == LEG_BUILDING));
 }

@@ -5,7 +5,10 @@
 #include <stdio.h>
 #include <syslog.h>
 
-/* A write should seldom meet the resync window, because it delays all other writes of its node (hazard R10). */
+/*
+ * A resync window covers at most 1/WINDOWS_MIN of the mirror, so that a write seldom meets it. A write that
+ * waits for the window delays all other writes of its node (hazard R10).
+ */
 #define WINDOWS_MIN 256
 
 #define LOG_LINE_BYTES 1024
@@ -14,7 +17,10 @@ void context_identify(struct context *context, const struct uuid *id)
 {
 	const struct mirror_reports *previous = context->reports;
 
-	/* Acquire before releasing, so that the state survives if the UUID is the same. */
+	/*
+	 * Acquire the new replicated state before releasing the old, so that it survives if the UUID is
+	 * unchanged.
+	 */
 	context->reports = replica_mirror(&context->host->replica, id);
 	peers_set_reports(context->peers, context->reports);
 	if (previous != NULL)

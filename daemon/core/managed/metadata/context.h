@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The facts that all modules of one mirror share.
+ * The state that all modules of one mirror share.
  *
- * Modules receive a const pointer. Only the owner of a fact, named beside it, may change it; tests/lint/layers checks that.
- * The modules of this folder and of discovery/ take the context as their handle, and reach their private state through it.
+ * Modules receive a const pointer. Only the file that a field's comment names as its owner may change that
+ * field; tests/lint/layers checks this. The modules of this folder and of discovery/ take the context as
+ * their handle, and reach their private state through it.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
 #define DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
@@ -16,8 +17,8 @@
 /* The mirror's device-mapper devices on this node. */
 enum devices_state {
 	DEVICES_NONE,	    /* not created yet */
-	DEVICES_PARTIAL,    /* their creation has failed, and may have left some */
-	DEVICES_UNVERIFIED, /* they exist with unknown tables: inherited, or after a failed change */
+	DEVICES_PARTIAL,    /* creating the devices has failed, and may have left some */
+	DEVICES_UNVERIFIED, /* the tables are unknown: inherited, or after a failed change */
 	DEVICES_LIVE,
 	DEVICES_SUSPENDED,
 	DEVICES_FROZEN, /* all legs are suspended, with unknown tables and whatever I/O they hold */
@@ -27,12 +28,16 @@ enum devices_state {
 struct context {
 	/* Set once. Owner: mirror.c. */
 	struct host *host;
-	node_id_t node;	    /* this node */
-	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
-	bool inherited;	    /* from a previous daemon */
-	leg_set_t legs_ran; /* under that daemon; see struct standing_mirror */
-	bool was_suspended; /* likewise, and not just for a reload */
-	bool was_paused;    /* suspended, but for a reload or a move of the source */
+	node_id_t node;	 /* this node */
+	uint32_t number; /* identifies the mirror in I/O tokens, and is never reused */
+	bool inherited;	 /* this daemon has taken the mirror over from a previous daemon */
+	/* The legs that the kernel ran as in sync when this daemon took over (struct standing_mirror). */
+	leg_set_t legs_ran;
+	/* This daemon inherited the mirror suspended, and the previous daemon may have begun to halt. */
+	bool was_suspended;
+	/* This daemon inherited the mirror suspended, but only for a table reload or a source change. */
+	bool was_paused;
+	/* Points to the time of the mirror's next step; see context_wake(). */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */
@@ -43,19 +48,23 @@ struct context {
 
 	/* The superblock that this node uses. Owners: search.c, then legs/follow.c. */
 	struct superblock superblock;
-	/* Path of a disk whose superblock needs a newer release; empty if none was seen. Owner: superblock.c. */
+	/* The path of a disk whose superblock needs a newer release, or empty. Owner: superblock.c. */
 	char newer_disk[128];
 
-	/* An activation without a disk disregards the epochs up to this generation. Owner: degraded.c. */
+	/*
+	 * An activation without one of the disks disregards the epochs up to this generation, which only the
+	 * missing disk may have. Owner: degraded.c.
+	 */
 	uint64_t discarded;
 
 	/* Owner: lifecycle.c. */
 	enum phase phase;
 	enum incarnation incarnation;
 
-	/* Owner: mirror/role.c. Only a writer has NAME. */
+	/* Only a node in the writer role has the mirror's top device, NAME. Owner: mirror/role.c. */
 	enum role role;
-	bool role_is_lost; /* another node may have been the writer since, so this one must not resume */
+	/* Another node may have been the writer meanwhile, so this node must not resume as the writer. */
+	bool role_is_lost;
 
 	/* Owner: dm/devices.c. */
 	struct machine devices;
@@ -86,24 +95,24 @@ struct context {
 	struct recording *recording;
 };
 
-/* Change the UUID, and with it the replicated state. */
+/* Set the mirror's UUID, and point `reports` to the replicated state for that UUID. */
 void context_identify(struct context *context, const struct uuid *id);
 
-/* Step the mirror again at that time, if it is in the future. */
+/* Arm the timer to run the mirror's step again at `at_ns`, if that time is in the future. */
 static inline void context_wake(const struct context *context, uint64_t at_ns)
 {
 	if (at_ns > context->host->now_ns && at_ns < *context->wake_ns)
 		*context->wake_ns = at_ns;
 }
 
-/* True once that time has come. Until then it arms the timer. */
+/* True once `at_ns` has come. Until then, each call arms the timer for that time. */
 static inline bool context_is_due(const struct context *context, uint64_t at_ns)
 {
 	context_wake(context, at_ns);
 	return context->host->now_ns >= at_ns;
 }
 
-/* `since_ns` keeps the start of a condition, and is 0 while it does not hold. */
+/* Keep in `*since_ns` the time at which a condition began to hold, or 0 while it does not hold. */
 static inline void context_track_since(const struct context *context, uint64_t *since_ns, bool holds)
 {
 	if (!holds)
@@ -112,7 +121,7 @@ static inline void context_track_since(const struct context *context, uint64_t *
 		*since_ns = context->host->now_ns;
 }
 
-/* The same, and true once it has held for that long. */
+/* Track a condition as context_track_since() does. Returns true once it has held for `timeout_ns`. */
 static inline bool context_has_lasted(const struct context *context, uint64_t *since_ns, bool holds,
 				      uint64_t timeout_ns)
 {
@@ -120,7 +129,7 @@ static inline bool context_has_lasted(const struct context *context, uint64_t *s
 	return holds && context_is_due(context, *since_ns + timeout_ns);
 }
 
-/* That time has not come yet, and the timer is armed for it or for an earlier one. */
+/* True if `at_ns` is in the future, and the timer is armed for that time or an earlier one. */
 static inline bool context_awaits(const struct context *context, uint64_t at_ns)
 {
 	return context->host->now_ns < at_ns && *context->wake_ns <= at_ns;
@@ -130,7 +139,10 @@ static inline bool context_awaits(const struct context *context, uint64_t at_ns)
 void log_mirror(const struct context *context, int priority, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Move a state machine, and log the transition for debugging. Does nothing if it is in that state. */
+/*
+ * Move a state machine to `next`, and log the transition for debugging. Does nothing if the machine is
+ * already in that state.
+ */
 void context_move(const struct context *context, struct machine *machine, const char *title, unsigned next);
 
 /* A node's broadcast state for this mirror; NULL if it does not use the mirror. */
@@ -149,37 +161,49 @@ static inline bool phase_has(const struct context *context, enum phase_trait tra
 	return (PHASES[context->phase].traits & trait) != 0;
 }
 
-/* No leg will change without this node's vote: it was activated, and has neither stopped nor released its slot. */
+/*
+ * True if no leg can change without this node's vote: the node has activated the mirror, and has neither
+ * halted nor released its slot.
+ */
 static inline bool context_participates(const struct context *context)
 {
 	return context->incarnation == INCARNATION_VOTING;
 }
 
-/* False until a search has chosen one. */
+/* False until a search for the disks has chosen a superblock. */
 static inline bool context_has_superblock(const struct context *context)
 {
 	return context->superblock.generation != 0;
 }
 
-/* The superblock has version 2: from the start, or since the first ballot (legs/conversion.h). */
+/*
+ * True if the superblock has version 2, either since the mirror's creation or since the first ballot
+ * converted it (legs/conversion.h).
+ */
 static inline bool context_is_converted(const struct context *context)
 {
 	return generation_has_epoch(context->superblock.generation);
 }
 
-/* False until the first search has ended. `name` is then what the command gave, which may be a UUID. */
+/*
+ * False until the first search for the disks has ended. Until then, `name` is the argument of the command,
+ * which may be a UUID.
+ */
 static inline bool context_is_identified(const struct context *context)
 {
 	return !uuid_is_zero(&context->id);
 }
 
-/* The mirror serves applications. */
+/* True if the mirror is fully activated on this node, and has not begun to halt or to deactivate. */
 static inline bool context_is_active(const struct context *context)
 {
 	return context_phase(context) == PHASE_ACTIVE;
 }
 
-/* Other nodes must take this one into account: its slot is in use, or it is between two incarnations. */
+/*
+ * True if other nodes must take this node into account: its slot is in use, or it is between two
+ * incarnations.
+ */
 static inline bool context_is_in_use(const struct context *context)
 {
 	return phase_has(context, TRAIT_IN_USE);
@@ -190,10 +214,10 @@ static inline bool context_devices_exist(const struct context *context)
 	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_REMOVED;
 }
 
-/* They exist, and do no I/O until their tables are replaced. */
+/* True if the mirror's devices are suspended or frozen, and so do no I/O until their tables are replaced. */
 bool context_devices_are_halted(const struct context *context);
 
-/* This daemon has set up or removed the devices, so it knows their tables. */
+/* True if this daemon has set up or removed the mirror's devices, and so knows their tables. */
 bool context_devices_are_known(const struct context *context);
 
 static inline bool context_needs_upgrade(const struct context *context)
@@ -201,38 +225,48 @@ static inline bool context_needs_upgrade(const struct context *context)
 	return context->newer_disk[0] != '\0';
 }
 
-/* The generation that began the latest epoch that any node has reported, unless this node has discarded that. */
+/*
+ * The first generation of the latest epoch that any node has reported. If this node has discarded that epoch
+ * (see `discarded`), only its own epoch and those of running nodes count.
+ */
 uint64_t context_newest_epoch(const struct context *context);
 
 /*
- * Another node uses a later epoch, or a disk has a superblock that needs a newer release. Unless this node participates, the same
- * holds for a node that has left the group since.
+ * True if this node's superblock is outdated: another member uses a later epoch, or a disk has a superblock
+ * that needs a newer release. Unless this node participates (context_participates()), a later epoch also
+ * counts if the node that reported it has left since.
  */
 bool context_superblock_is_old(const struct context *context);
 
-/* The generation belongs to this node's epoch. In version 1 it must be the same. */
+/*
+ * True if `generation` belongs to this node's epoch. In version 1, which has no epochs, it must equal the
+ * generation of this node's superblock.
+ */
 static inline bool context_shares_epoch(const struct context *context, uint64_t generation)
 {
 	return generation_decided(generation) == generation_decided(context->superblock.generation);
 }
 
-/* All are. */
+/* True if every leg of the mirror is in sync. */
 bool context_legs_are_in_sync(const struct context *context);
 
-/* At least two are. */
+/* True if at least two legs are in sync. */
 static inline bool context_is_redundant(const struct context *context)
 {
 	return leg_set_count(superblock_in_sync(&context->superblock)) > 1;
 }
 
-/* A leg is out, and the members still resync each other. Resync bits then stay on the disks for that leg (slot.h). */
+/*
+ * True if a leg has failed, and at least two member legs remain. The members still resync each other, but the
+ * resync bits then stay on the disks, because the failed leg needs them if it returns (slot.h).
+ */
 static inline bool context_retains_bits(const struct context *context)
 {
 	return superblock_failed(&context->superblock) != 0 &&
 	       leg_set_count(superblock_members(&context->superblock)) > 1;
 }
 
-/* For messages. */
+/* The number by which messages and the status name the leg with this index. */
 static inline unsigned context_number(const struct context *context, unsigned leg)
 {
 	return superblock_number_of(&context->superblock, leg);
@@ -240,21 +274,21 @@ static inline unsigned context_number(const struct context *context, unsigned le
 
 uint64_t context_regions(const struct context *context);
 
-/* The basic size of a resync window. */
+/* The basic size of a resync window, in regions. */
 uint32_t context_window_regions(const struct context *context);
 
 /* --- windows --- */
 
-/* The region after the last one. */
+/* The first region after the window. */
 static inline uint64_t window_limit(struct window window)
 {
 	return (uint64_t)window.first + window.count;
 }
 
-/* Where its data lies. */
+/* The bytes that the window's regions occupy on each disk. */
 struct byte_range window_on_disk(const struct context *context, struct window window);
 
-/* The caller frees the result with region_set_fini(). */
+/* The window's regions as a set. The caller frees the result with region_set_fini(). */
 struct region_set window_regions(struct window window);
 
 /* True if `set` has a region in the window. */

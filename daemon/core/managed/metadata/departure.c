@@ -13,7 +13,10 @@ bool departure_is_blocked(const struct record_standing *standing, const struct u
 	return standing->blocked_count > STANDING_BLOCKED_MAX;
 }
 
-/* For a member that has not announced the mirror: its report is complete, and it has no devices of the mirror either. */
+/*
+ * Call only for a member that has not announced the mirror. True if that silence proves that the member has
+ * left the mirror: its report is complete, and it has no inherited devices of the mirror either.
+ */
 static bool has_left_mirror(const struct context *context, node_id_t node)
 {
 	const struct node_report *report = &context->host->replica.nodes[node - 1];
@@ -24,7 +27,10 @@ static bool has_left_mirror(const struct context *context, node_id_t node)
 	       replica_is_complete(&context->host->replica);
 }
 
-/* A member speaks only for its own boot. If the header names none, the liveness check shows whether another one writes. */
+/*
+ * True if the slot may belong to the member's present boot, the only one for which its report counts. An
+ * unreadable header names no boot, and the liveness check then shows whether another boot writes.
+ */
 static bool may_own_slot(const struct context *context, node_id_t node)
 {
 	return peers_unreadable(context->peers, node) ||
@@ -32,21 +38,26 @@ static bool may_own_slot(const struct context *context, node_id_t node)
 }
 
 /*
- * A node writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was
- * read, the incarnation in that header is over. That also holds for a header that cannot be read, whatever it contains.
+ * Record the incarnation in a departed member's slot header as over, once a view check confirms the
+ * departure. A node writes its slot only after its join was announced to the group. So if the member has not
+ * announced the mirror in a view that was checked after the header was read, that incarnation is over. This
+ * also holds for an unreadable header, whatever it contains.
  */
 static void watch_node(const struct context *context, node_id_t node)
 {
 	struct departure *departure = &context->departures[node - 1];
 	uint64_t incarnation = peers_header(context->peers, node)->life;
 
-	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
+	/*
+	 * A view check broadcasts that this node uses the mirror, so it must wait until this node's
+	 * incarnation has begun.
+	 */
 	if (context_phase(context) == PHASE_STOPPED || !context_is_in_use(context))
 		return;
 	if (departure->incarnation != incarnation)
 		*departure = (struct departure){.incarnation = incarnation,
 						.since_ns = context->host->now_ns};
-	/* A slot that was released is read as such by then. */
+	/* Wait briefly, so that a read of the headers can show a slot that the node has released normally. */
 	if (!context_is_due(context, departure->since_ns + POLL_WATCH_NS))
 		return;
 	INVARIANT(node_set_has(nodes_members(context) & ~nodes_announced(context), node) &&
@@ -67,7 +78,10 @@ void departure_advance(const struct context *context)
 
 	NODE_FOREACH (node, unannounced & peers_in_use(context->peers))
 		node_set_put(&departed, node, may_own_slot(context, node) && has_left_mirror(context, node));
-	/* The same damage may come again, and then needs a new check of the view. */
+	/*
+	 * Forget the departure of a node that uses the mirror again. If its header is damaged in the same way
+	 * later, it shows the same incarnation (a hash), which then needs a new view check.
+	 */
 	NODE_FOREACH (node, nodes_using(context))
 		context->departures[node - 1].incarnation = 0;
 	standing_note_departed(context, departed);

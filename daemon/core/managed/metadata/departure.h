@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node that deactivates the mirror without one of its disks leaves its slot in use there, and will never vote. So the incarnation
- * of a member that no longer has the mirror counts as dead.
+ * Detects group members that have left the mirror without releasing their slot.
+ *
+ * A node that deactivates the mirror while it lacks one of the disks leaves its slot in use on that disk, and
+ * will never vote. So the incarnation of a member that no longer has the mirror counts as dead.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_DEPARTURE_H
 #define DAEMON_CORE_MANAGED_METADATA_DEPARTURE_H
@@ -14,7 +16,9 @@ struct departure {
 
 void departure_advance(const struct context *context);
 
-/* The member has devices of this mirror that its daemon cannot take over. */
+/*
+ * True if the member that sent this record may have devices of the mirror that its daemon cannot take over.
+ */
 bool departure_is_blocked(const struct record_standing *standing, const struct uuid *mirror);
 
 #endif

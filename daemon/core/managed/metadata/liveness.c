@@ -18,7 +18,7 @@ static struct fence_watch *watch_of(const struct context *context, node_id_t nod
 	return host_suspect(context->host, node, header->machine, header->boot);
 }
 
-/* An unreadable header names no boot. */
+/* True if `boot` may be the boot in the node's slot header. An unreadable header matches every boot. */
 static bool matches_header(const struct context *context, node_id_t node, uint64_t boot)
 {
 	return boot == peers_header(context->peers, node)->boot || peers_unreadable(context->peers, node);
@@ -29,7 +29,10 @@ static struct slot_watch *slot_of(const struct context *context, node_id_t node)
 	return &context->liveness->slots[node - 1];
 }
 
-/* Empty unless the heartbeats show the mirror as active on that node. */
+/*
+ * The fencing modes in the node's last heartbeats. Empty unless those heartbeats show the mirror as active on
+ * the boot in the node's slot header.
+ */
 static fencing_set_t modes_of_writer(const struct context *context, node_id_t node)
 {
 	fencing_set_t modes = 0;
@@ -44,7 +47,7 @@ static fencing_set_t modes_of_writer(const struct context *context, node_id_t no
 	return modes;
 }
 
-/* --- asking --- */
+/* --- requesting fencing --- */
 
 static void track_unreachable(const struct context *context)
 {
@@ -61,13 +64,21 @@ static void track_unreachable(const struct context *context)
 				  : liveness->confirmed & nodes;
 }
 
-/* Fencing reaches whichever machine and boot has the node ID now. */
+/*
+ * True if the node has no proof of death yet, and fencing can provide one. Fencing hits whichever machine has
+ * the node ID now, so it is of no use once another machine has taken that ID.
+ */
 static bool needs_fencing(const struct context *context, node_id_t node)
 {
 	return !liveness_is_replaced(context, node) && !standing_has_proof(context, node);
 }
 
-/* The program runs only for a node that has not shut down cleanly. A disk that the others have failed cannot show that. */
+/*
+ * True if fencing of the node may be requested now. The fence program must spare a node that has shut down
+ * cleanly, so it waits for a new read of the slot header, or for an active heartbeat if that header is
+ * unreadable. The superblock must be current, because a disk that other nodes have failed would not show the
+ * release of the slot (rule 8 of protocol/FENCING).
+ */
 static bool may_ask(const struct context *context, node_id_t node)
 {
 	const struct liveness *liveness = context->liveness;
@@ -81,7 +92,10 @@ static bool may_ask(const struct context *context, node_id_t node)
 		liveness_leg(context, peers_leg(context->peers))->reading.begun_ns >= liveness->lost_ns);
 }
 
-/* By the slot headers, because the reports of the new view may not have arrived. */
+/*
+ * This node's turn to run the fence program: the number of members with a lower ID that would also run it.
+ * They are counted by their slot headers, because the reports of the new view may not have arrived.
+ */
 static unsigned rank(const struct context *context)
 {
 	unsigned count = 0;
@@ -93,7 +107,10 @@ static unsigned rank(const struct context *context)
 
 /* --- judging --- */
 
-/* The last write of a node that was powered off may land a little late. */
+/*
+ * The liveness question for a proof of death from `proof_ns`. Only a heartbeat written more than HEARTBEAT_NS
+ * later refutes the proof, because the last write of a powered-off node may land late.
+ */
 static struct liveness_question after_proof(node_id_t node, uint64_t proof_ns)
 {
 	return (struct liveness_question){.node = node,
@@ -121,18 +138,27 @@ static void refute(const struct context *context, node_id_t node)
 	context_wake(context, context->host->now_ns + 1);
 }
 
-/* A slot header can precede the first heartbeat of its incarnation, so earlier silence says nothing about it. */
+/*
+ * The earliest time at which silence counts against the incarnation in the node's slot header. A header can
+ * precede the first heartbeat of its incarnation, so earlier silence proves nothing.
+ */
 static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id_t node)
 {
 	return slot_of(context, node)->found_ns + HEARTBEAT_MISSED_NS;
 }
 
-/* A verdict of fencing holds for all mirrors, so the heartbeats of each count. */
+/*
+ * True once the liveness check confirms a verdict of fencing. The verdict will hold for all mirrors, so a
+ * heartbeat on any mirror (`alive_ns`) restarts the required silence.
+ */
 static bool vet_verdict(const struct context *context, const struct fence_watch *watch)
 {
 	struct liveness_question question = after_proof(watch->node, watch->verdict_ns);
 
-	/* The node may be writing to disks that only the others read. */
+	/*
+	 * With an outdated superblock, this node may not know the disks to which the fenced node still
+	 * writes. Leave the check to the nodes that read those disks.
+	 */
 	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
 		return false;
 	liveness_poll_at(context, question.until_ns);
@@ -142,7 +168,10 @@ static bool vet_verdict(const struct context *context, const struct fence_watch 
 	return liveness_watch(context, question) == LIVENESS_SILENT;
 }
 
-/* Rules 1 and 6 of FENCING. */
+/*
+ * Assert that a verdict may count: the node has this node's fencing mode, and a read of a leg in sync that
+ * began after the verdict shows silence (rules 1 and 6 of protocol/FENCING).
+ */
 static void check_verdict(const struct context *context, const struct fence_watch *watch)
 {
 	leg_set_t witnesses = 0;
@@ -189,7 +218,10 @@ static void judge_by_fencing(const struct context *context, node_id_t node)
 	liveness_keep_polling(context);
 }
 
-/* The only proof is that boot's report that it has left. It may activate again, and a heartbeat can precede its new header. */
+/*
+ * True if the only proof of death is the node's own report that it has left the mirror. New heartbeats do not
+ * refute that proof: the node may activate again, and its first heartbeat can precede its new slot header.
+ */
 static bool has_only_left(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
@@ -220,7 +252,11 @@ static void track_slot(const struct context *context, node_id_t node)
 		standing_note_death_checked(context, node, false);
 }
 
-/* Rule 7 of FENCING. A node without quorum or with outdated disks may have missed that the other has returned. */
+/*
+ * Handle a heartbeat of a node that already counted as dead: stop resync, and count a false death for the
+ * alarm (rule 7 of protocol/FENCING). This needs quorum and current, readable metadata. Otherwise this node
+ * may merely have missed that the other node has rejoined.
+ */
 static void note_revival(const struct context *context, node_id_t node)
 {
 	if (!context->host->quorate || context_superblock_is_old(context) ||
@@ -232,7 +268,10 @@ static void note_revival(const struct context *context, node_id_t node)
 	refute(context, node);
 }
 
-/* For each proof but a pending verdict of fencing, before and after it has counted. */
+/*
+ * Check a proof of death against the node's heartbeats: accept it after silence, or refute it after a new
+ * heartbeat, even if it has already counted. judge_by_fencing() handles a pending verdict of fencing.
+ */
 static void judge_by_proof(const struct context *context, node_id_t node)
 {
 	const struct slot_watch *slot = slot_of(context, node);
@@ -250,7 +289,10 @@ static void judge_by_proof(const struct context *context, node_id_t node)
 	}
 }
 
-/* The recovery of an unreadable header may be that of an earlier incarnation. */
+/*
+ * No false death is counted if this node has no devices or is frozen, because it has not written. Nor is one
+ * counted if its header is unreadable, because the recovery may be that of an earlier incarnation.
+ */
 void liveness_note_own_revival(const struct context *context)
 {
 	context->liveness->false_deaths += context_devices_exist(context) && !service_is_frozen(context) &&
@@ -265,13 +307,19 @@ static bool stays_revived(const struct context *context, node_id_t node)
 	       host_watch_state(context->host, node, header->boot) == WATCH_REFUTED;
 }
 
-/* Not only the absent ones: a member that has yet to report may be another machine. */
+/*
+ * This includes more than the unreachable nodes, because a member that has not reported its boot yet may be
+ * another machine with the same node ID.
+ */
 node_set_t liveness_being_confirmed(const struct context *context)
 {
 	node_set_t nodes = context->host->confirming & nodes_others(context) &
 			   (peers_in_use(context->peers) | context->liveness->revived);
 
-	/* Such a mirror reads no heartbeats, and decides nothing. */
+	/*
+	 * A mirror that needs a newer release, or is being abandoned, reads no heartbeats and decides
+	 * nothing.
+	 */
 	if (context_needs_upgrade(context) || context_phase(context) == PHASE_ABANDONING)
 		return 0;
 	NODE_FOREACH (node, nodes)
@@ -298,7 +346,11 @@ static struct liveness_question before_activation(const struct context *context,
 					  .trusts_last = trusts_last};
 }
 
-/* The alarm may be for a false death that this daemon has not seen. While it stands, the recovery of a slot proves nothing. */
+/*
+ * The nodes outside the group whose recovered slots need another liveness check, because the alarm for lost
+ * writes is raised. The alarm may be for a false death that this daemon has not seen, so the recovery of a
+ * slot does not prove that its node has stopped writing.
+ */
 static node_set_t doubted_recoveries(const struct context *context)
 {
 	struct loss_alarm alarm = peers_alarm(context->peers);
@@ -341,7 +393,10 @@ void liveness_advance(const struct context *context)
 		(void)liveness_watch(context, after_confirmation(context, node));
 }
 
-/* A member may have overwritten the header of its duplicate. */
+/*
+ * True if the slot header is a member's, but the last heartbeat under that node ID is another host's. Two
+ * hosts with one ID share a slot, so the member may have overwritten the other host's header.
+ */
 static bool may_have_duplicate(const struct context *context, node_id_t node)
 {
 	return host_has_member(context->host, node, peers_header(context->peers, node)->boot) &&
@@ -392,7 +447,10 @@ bool liveness_awaits_own_mode(const struct context *context)
 {
 	const struct core_config *config = &context->host->config;
 
-	/* An earlier daemon has written a mode, and I/O may be waiting for this slot. */
+	/*
+	 * A restarted daemon does not wait: its predecessor has written the fencing mode to the disks, and
+	 * I/O may be waiting for this slot.
+	 */
 	if (context->inherited && (context_devices_exist(context) ||
 				   peers_header(context->peers, context->node)->state != SLOT_EMPTY))
 		return false;
@@ -409,7 +467,11 @@ node_id_t liveness_successor(const struct context *context, node_id_t node)
 	return NODE_NONE;
 }
 
-/* While the node can return under its ID, or still writes, a member with its machine ID is just a clone. */
+/*
+ * Set the advice for a wait whose cause may be a cloned, replaced, renumbered or unlisted machine. A member
+ * with the awaited node's machine ID counts as that node renumbered only if the node can no longer return
+ * under its old ID, and does not write. Otherwise the member is a clone.
+ */
 static void explain_identity(const struct context *context, enum watch_state state, struct condition *wait)
 {
 	bool is_replaced = liveness_is_replaced(context, wait->node);

@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides that a node is dead. Its slot is then recovered and its vote skipped, which corrupts data if it still writes.
+ * Decides that a node is dead. Its slot is then recovered and its vote skipped, which corrupts data if the
+ * node still writes.
  *
- * So death takes a proof, such as a verdict of fencing or a reboot (protocol/FENCING), and then silence of its heartbeats
- * (liveness_check.h). judge_by_fencing() declares a death after this node's own verdict, for all mirrors. So does
- * `confirm-dead` (node/confirmation.c), where only --force skips the check. judge_by_proof() does it for any other proof, and
- * only for this mirror. standing_is_proven_dead() has the result.
+ * So a death needs a proof, such as a verdict of fencing or a reboot (protocol/FENCING), and then silence of
+ * the node's heartbeats (liveness_check.h). There are three paths:
  *
- * Example: node 3 leaves the group at 10 s, and its last new heartbeat is seen then. DLM grants its lock at 12 s. A read at
- * 14.5 s shows no further heartbeat, so it is dead. One from after 14 s would have refuted the verdict.
+ *   - judge_by_fencing() declares a death after this node's own verdict of fencing, for all mirrors.
+ *   - `confirm-dead` (node/confirmation.c) also does so for all mirrors. Only --force skips the check.
+ *   - judge_by_proof() declares a death after any other proof, and only for this mirror.
+ *
+ * standing_is_proven_dead() combines their results. From it, compute() in standing.c assigns STANDING_DEAD;
+ * no other place does.
+ *
+ * Example: node 3 leaves the group at 10 s, and its last new heartbeat is seen then. DLM grants its lock at
+ * 12 s. A read at 14.5 s shows no further heartbeat, so node 3 is dead. A heartbeat written after 14 s would
+ * have proved that fencing has failed.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
 #define DAEMON_CORE_MANAGED_METADATA_LIVENESS_H
@@ -17,36 +24,76 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/metadata/liveness_check.h"
 
-/* About the incarnation in a slot header. A time of 0 means not now. */
+/*
+ * The times that the liveness check needs for the incarnation in one slot header. track_slot() restarts them
+ * for each new incarnation. The last three are 0 while their condition does not hold. For node 3:
+ *
+ *   time  event                                          found_ns  outside_ns  proof_ns  refutable_ns
+ *    1 s  this node first reads the incarnation          1 s       0           0         0
+ *   10 s  node 3 leaves the group                        1 s       10 s        0         0
+ *   15 s  a member broadcasts that node 3 is dead        1 s       10 s        15 s      15 s
+ *   20 s  a heartbeat from after 17 s refutes the proof  1 s       10 s        0         0
+ *
+ * Without such a heartbeat, node 3 is dead as soon as a read that began after 15 s shows silence.
+ */
 struct slot_watch {
 	uint64_t incarnation;
-	uint64_t found_ns;     /* when it was first read */
-	uint64_t outside_ns;   /* since when its boot is known to be outside the group */
-	uint64_t proof_ns;     /* since when there is a proof of its death, or its slot is recovered */
-	uint64_t refutable_ns; /* since when both hold, unless it has only left */
+	/*
+	 * When this node first read the incarnation. A verdict of fencing counts no sooner than
+	 * HEARTBEAT_MISSED_NS later, because the first heartbeat may still be on its way.
+	 */
+	uint64_t found_ns;
+	/*
+	 * Since when the header's boot is known to be outside the group. An activation waits if that boot
+	 * writes a later heartbeat.
+	 */
+	uint64_t outside_ns;
+	/* Since when a proof of death exists, or the slot is recovered. Only a later read can confirm it. */
+	uint64_t proof_ns;
+	/*
+	 * Since when `outside_ns` and `proof_ns` are both set. A heartbeat written HEARTBEAT_NS or more after
+	 * this refutes the proof. It stays 0 if the only proof is the node's report that it has left.
+	 */
+	uint64_t refutable_ns;
 };
 
 struct liveness {
 	struct slot_watch slots[SLOTS_MAX];
-	node_set_t revived; /* they have written after they counted as dead */
-	node_set_t doubted; /* their slots are recovered, but they may have done so too */
+	node_set_t revived; /* the nodes that have written a heartbeat after they counted as dead */
+	/* The nodes with a recovered slot that have yet to prove silent during the alarm for lost writes. */
+	node_set_t doubted;
 	unsigned false_deaths;
-	node_set_t unreachable;		  /* at the last step */
-	node_set_t confirmed;		  /* those whose header was read after they had become so */
-	uint64_t lost_ns, headers_ticket; /* of the last such loss */
+	node_set_t unreachable; /* the nodes that were unreachable at the last step */
+	node_set_t confirmed;	/* the unreachable nodes whose header was read after they were lost */
+	/*
+	 * With the fence program: when a node last became unreachable, and the ticket for the read of the
+	 * slot headers that was requested then.
+	 */
+	uint64_t lost_ns, headers_ticket;
 };
 
-/* The nodes that this mirror checks for a pending `confirm-dead`, and the result for one of them. */
+/* The nodes whose heartbeats this mirror checks for a pending `confirm-dead`. */
 node_set_t liveness_being_confirmed(const struct context *context);
+
+/* The result of the liveness check for a node of liveness_being_confirmed(). */
 enum liveness_result liveness_of_confirmed(const struct context *context, node_id_t node);
 
-/* The check for all slots in use outside the group. Returns the worst result, and sets its node. */
+/*
+ * Run the liveness check that precedes an activation, for all slots that are in use outside the group.
+ * Returns the worst result, and sets `*ret_node` to its node, or to NODE_NONE if all are silent.
+ */
 enum liveness_result liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
 
-/* The slot is in use by a boot that no member has, and another machine has had that node ID since. */
+/*
+ * True if the node's slot is in use by a boot that no member has, and another machine has had the node ID
+ * since.
+ */
 bool liveness_is_replaced(const struct context *context, node_id_t node);
 
-/* Another member with the machine ID in that node's slot, or NODE_NONE. It may be a clone, so this is only for messages. */
+/*
+ * Another member that has the machine ID in the slot header of `node`, or NODE_NONE. That member may be a
+ * clone, so use the result only for messages.
+ */
 node_id_t liveness_successor(const struct context *context, node_id_t node);
 
 /* The nodes that have written after they counted as dead, and have neither returned nor died since. */
@@ -55,7 +102,7 @@ static inline node_set_t liveness_revived(const struct context *context)
 	return context->liveness->revived;
 }
 
-/* How often that has happened after a proof of death. */
+/* How often a node, including this one, was found to be running after it had been declared dead. */
 static inline unsigned liveness_false_deaths(const struct context *context)
 {
 	return context->liveness->false_deaths;
@@ -66,19 +113,32 @@ static inline bool liveness_allows_copying(const struct context *context)
 	return (context->liveness->revived | context->liveness->doubted) == 0;
 }
 
-/* This node finds its own slot recovered. The others may have seen no heartbeat before it rejoined. */
+/*
+ * Count a false death, because this node has found its own slot recovered. It must raise the alarm itself,
+ * since the other nodes may have seen none of its heartbeats before it rejoined.
+ */
 void liveness_note_own_revival(const struct context *context);
 
-/* In any phase, because each may have to wait until a node has voted on a leg change or is dead. */
+/*
+ * Request fencing, and check the proofs of death. Call this in every phase, because each phase may have to
+ * wait until another node has voted on a leg change or is dead.
+ */
 void liveness_advance(const struct context *context);
 
-/* This mirror waits for the death of that boot. */
+/* True if this mirror waits for the death of the boot that `watch` names. */
 bool liveness_awaits(const struct context *context, const struct fence_watch *watch);
 
-/* Other nodes would test this one's DLM lock if they found its slot header before its heartbeats. */
+/*
+ * True while this node, which does not use DLM, must not write its slot header yet. Its heartbeats carry its
+ * fencing mode, and must come first: other nodes would otherwise test its DLM lock, which is always free, and
+ * declare it dead.
+ */
 bool liveness_awaits_own_mode(const struct context *context);
 
-/* Replaces a condition that waits for an unreachable node, if fencing has answered or cannot. */
+/*
+ * Refine `wait`, a condition that waits for an unreachable node, for the status. The result shows whether
+ * fencing has answered, has been refuted or cannot work.
+ */
 struct condition liveness_explain(const struct context *context, struct condition wait);
 
 void liveness_check_waits(const struct context *context);

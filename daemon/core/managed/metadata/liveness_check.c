@@ -14,7 +14,10 @@ const struct heartbeats *liveness_disk(const struct context *context, unsigned l
 
 /* --- evidence --- */
 
-/* A block that was unreadable may be read after all, with a heartbeat of any age. */
+/*
+ * True if this heartbeat may have been in a block that the previous read could not read. Such a heartbeat
+ * looks new, but can have any age.
+ */
 static bool may_have_been_hidden(const struct observed_disk *seen, node_id_t node, uint32_t count)
 {
 	uint32_t known = seen->counts[node - 1];
@@ -36,7 +39,10 @@ static void note_heartbeat(const struct context *context, const struct observed_
 						      .former = heartbeat->fencing});
 	if (!is_new)
 		return;
-	/* A disk that returns may have the last heartbeat of an earlier boot. */
+	/*
+	 * A disk that returns may show the last heartbeat of an earlier boot, so the time that is known for
+	 * one boot must not be applied to another.
+	 */
 	if (sighting->boot != heartbeat->boot)
 		sighting->after_ns = 0;
 	sighting->boot = heartbeat->boot;
@@ -57,14 +63,19 @@ static void observe(const struct context *context, unsigned leg)
 		return;
 	if (!uuid_equal(&seen->disk, &disk->disk))
 		*seen = (struct observed_disk){.disk = disk->disk, .since_ns = context->host->now_ns};
-	/* A slow search can be older than the last read. The heartbeats that it shows would count as new ones. */
+	/*
+	 * Ignore a slow search that began before the last read. Its old heartbeats would count as new ones.
+	 */
 	if (heartbeat_last_reading(context, leg).begun_ns < seen->reading.begun_ns)
 		return;
 	NODE_FOREACH (node, nodes_with_slot(context)) {
 		const struct heartbeat *newest = &disk->nodes[node - 1].newest;
 		uint32_t *count = &seen->counts[node - 1];
 
-		/* An unreadable block uncovers the previous heartbeat. */
+		/*
+		 * A count one below the known count is not a new heartbeat. It is the previous one, which
+		 * appears as the newest when the other block becomes unreadable.
+		 */
 		if (newest->count != 0 && *count - (uint32_t)newest->count >= BLOCKS_PER_NODE) {
 			note_heartbeat(context, seen, node, newest);
 			*count = (uint32_t)newest->count;
@@ -90,7 +101,7 @@ void liveness_poll_at(const struct context *context, uint64_t at_ns)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (liveness_disk(context, leg) != NULL)
 			heartbeat_poll(context, leg);
-	/* The node may yet release its slot. */
+	/* Also read the slot headers, because the watched node may still release its slot. */
 	if (context->host->config.fencing == FENCING_PROGRAM || context_phase(context) == PHASE_LOADING)
 		(void)peers_ask(context->peers);
 }
@@ -101,7 +112,11 @@ void liveness_keep_polling(const struct context *context)
 	context_wake(context, context->sightings->polled_ns + HEARTBEAT_NS);
 }
 
-/* This node asks about its own ID only before it writes, and a copy of a running machine has the same boot. */
+/*
+ * True if `boot` is that of another group member. A heartbeat under this node's own ID never counts as a
+ * member's, even with this boot: this node checks its own ID only before it writes, and a copy of a running
+ * machine has the same boot ID.
+ */
 static bool is_of_peer(const struct context *context, node_id_t node, uint64_t boot)
 {
 	return node != context->node && host_has_member(context->host, node, boot);
@@ -136,7 +151,10 @@ uint64_t liveness_longest_pace_ns(const struct context *context)
 	return longest_ns;
 }
 
-/* A read that begins then shows silence. A rebuilding leg may lack the node's heartbeats, and with them its mode. */
+/*
+ * The earliest time at which a read of this leg can begin and show silence. Returns NEVER_NS unless the leg
+ * is open and in sync: a rebuilding leg may lack the node's heartbeats, and with them its fencing mode.
+ */
 static uint64_t silent_at_ns(const struct context *context, struct liveness_question question, unsigned leg)
 {
 	const struct sighting *sighting = liveness_sighting(context, question.node);

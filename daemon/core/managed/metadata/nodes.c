@@ -107,8 +107,9 @@ bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
 }
 
 /*
- * Nothing is copied while the mirror has one member, and no leg joins without this node's vote. A range lock lasts only for its
- * epoch, except that of an older daemon.
+ * A range lock can be ignored while the source is the only member leg and no proposal is open: there is
+ * nothing to copy, and no leg can join without the vote of this active node. A lock from an earlier epoch has
+ * ended with that epoch, unless a daemon of a release without ballots holds it.
  */
 bool nodes_may_be_copying(const struct context *context, node_id_t node)
 {

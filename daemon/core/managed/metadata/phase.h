@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The life cycle of a mirror on this node: its phases, what each of them permits, and the state of the incarnation. */
+/*
+ * The life cycle of a mirror on this node: its phases, what each phase permits, and the state of the
+ * incarnation.
+ */
 #ifndef DAEMON_CORE_MANAGED_METADATA_PHASE_H
 #define DAEMON_CORE_MANAGED_METADATA_PHASE_H
 
@@ -9,25 +12,28 @@ enum phase {
 	PHASE_FINDING,	/* searching for the disks */
 	PHASE_LOADING,	/* reading this node's slot */
 	PHASE_SETTLING, /* waiting until the first incarnation may begin */
-	PHASE_STOPPED, /* the same for a later one. Other nodes are told that the previous one writes no more */
+	/* Waiting until a later incarnation may begin. This node reports that the previous one has halted. */
+	PHASE_STOPPED,
 	PHASE_ENTERING,	 /* writing the slot header of a new incarnation */
-	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that */
+	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that write */
 	PHASE_ACTIVE,
-	PHASE_HOLDING,	  /* suspending the mirror, to continue with a new incarnation */
-	PHASE_ABANDONING, /* removing inherited devices. The slot is unreadable, and stays in use */
-	PHASE_REMOVING,	  /* removing the devices */
-	PHASE_DROPPING,	  /* clearing the write-intent bits */
-	PHASE_LEAVING,	  /* writing the slot header that releases the slot */
-	PHASE_FINISHING,  /* writing the last two heartbeats */
+	PHASE_HOLDING, /* suspending the mirror, to continue with a new incarnation */
+	/* Removing inherited devices without releasing this node's slot, which is unreadable. */
+	PHASE_ABANDONING,
+	PHASE_REMOVING,	 /* removing the devices */
+	PHASE_DROPPING,	 /* clearing the write-intent bits */
+	PHASE_LEAVING,	 /* writing the slot header that releases the slot */
+	PHASE_FINISHING, /* writing the last two heartbeats */
 	PHASE_ENDED,
 };
 
+/* The state of this node's incarnation, which is one activation of the mirror. */
 enum incarnation {
 	INCARNATION_NONE,
-	INCARNATION_CONTINUED, /* that of the previous daemon, whose devices may be writing */
-	INCARNATION_NEW,       /* it has written no data yet, so it can end at any time */
-	INCARNATION_VOTING,    /* no leg changes without its vote */
-	INCARNATION_ENDED,     /* it is stopping or has stopped, and no release is awaited */
+	INCARNATION_CONTINUED, /* taken over from the previous daemon, whose devices may be writing */
+	INCARNATION_NEW,       /* has written no data yet, and so can end at any time */
+	INCARNATION_VOTING,    /* fully activated: no leg can change without this node's vote */
+	INCARNATION_ENDED,     /* halting or halted, and no release of the slot is awaited */
 	INCARNATION_RELEASED,
 };
 
@@ -35,7 +41,7 @@ enum phase_trait {
 	TRAIT_ACTIVATING = 1 << 0,
 	TRAIT_DEACTIVATING = 1 << 1,
 	TRAIT_IN_USE = 1 << 2,	      /* this node reports the mirror, and takes part in leg changes */
-	TRAIT_LOADED = 1 << 3,	      /* the slot is no longer to be read, so changes to it last */
+	TRAIT_LOADED = 1 << 3,	      /* this node's slot will not be loaded again, so changes to it last */
 	TRAIT_JOINED = 1 << 4,	      /* the kernel's requests are answered, and votes are binding */
 	TRAIT_ENDING_WRITES = 1 << 5, /* the devices are being suspended or removed */
 	TRAIT_CLEARING_MARKS = 1 << 6,
@@ -45,7 +51,8 @@ enum phase_trait {
 struct phase_rules {
 	const char *name; /* appears in the status */
 	unsigned traits;
-	uint32_t incarnations, next; /* as bits */
+	/* Bit masks of the incarnation states that this phase permits, and of the next phases. */
+	uint32_t incarnations, next;
 };
 
 extern const struct phase_rules PHASES[];

@@ -6,8 +6,9 @@
 #include "daemon/core/timers.h"
 
 /*
- * A leg change suspends several devices in turn, and the queue can fill again before each. If even more writes pass, they bypass
- * whatever this node waits for, and must not keep the other nodes waiting for ever.
+ * A drain counts as progress only until this multiple of the longest write queue has completed. A leg change
+ * suspends several devices in turn, and the queue can fill again before each. If even more writes complete,
+ * they bypass whatever this node waits for, and must not keep the other nodes waiting for ever.
  */
 #define REFILLS_MAX 8
 
@@ -81,13 +82,15 @@ void progress_advance(const struct context *context, bool helper_runs)
 		progress->drain = (struct own_drain){.is_running = drains,
 						     .generation = context->superblock.generation,
 						     .begun_ns = now_ns};
-	/* A sample does not step the mirror, so its result would not be broadcast. */
+	/* Schedule a step to broadcast the counter, because progress_sample() advances it without one. */
 	if (drains && progress->last.in_flight > 0)
 		context_wake(context, now_ns + REACTION_NS);
 	NODE_FOREACH (node, nodes_using(context)) {
 		uint32_t count = context_report(context, node)->draining.count;
 
-		/* A new view resets the report to 0 until the node repeats it. */
+		/*
+		 * A count of 0 is no progress: a new view resets the count until the node reports it again.
+		 */
 		if (count == 0 || count == progress->seen_counts[node - 1])
 			continue;
 		progress->seen_counts[node - 1] = count;

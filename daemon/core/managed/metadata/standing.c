@@ -16,7 +16,11 @@ bool standing_has_proof(const struct context *context, node_id_t node)
 		(header->life != 0 && context->standings->ended[node - 1] == header->life));
 }
 
-/* Nothing else ends a slot that its node has not released. This node's own slot gets the liveness check at its admission. */
+/*
+ * A proof of death counts only after the liveness check, by this mirror or for the whole host. A slot that
+ * its node has released needs no check, and this node's own slot is checked during its activation
+ * (discovery/admission.c). Without a proof, a slot stays in use until its node releases it.
+ */
 bool standing_is_proven_dead(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = peers_header(context->peers, node);
@@ -26,7 +30,11 @@ bool standing_is_proven_dead(const struct context *context, node_id_t node)
 						     header->state != SLOT_IN_USE || node == context->node);
 }
 
-/* An unreadable header names no boot. It counts as the member's if that one is known to use, to join or to have left the mirror. */
+/*
+ * True if the node is a group member, and has not reported another boot than the one in its slot header. An
+ * unreadable header names no boot, so it counts as the member's if the member is known to use, to be joining
+ * or to have left the mirror.
+ */
 static bool is_in_group(const struct context *context, node_id_t node)
 {
 	const struct replica *replica = &context->host->replica;
@@ -44,7 +52,10 @@ static bool reports_running(const struct context *context, node_id_t node, uint6
 	       context_report(context, node)->record.life == life;
 }
 
-/* A frozen node has the same role, but names its incarnations only in FROZEN records. */
+/*
+ * True if the node reports that it has drained the mirror in incarnation `life`. A frozen node also reports a
+ * stopped role, but does not match here, because it names its incarnations only in FROZEN records.
+ */
 static bool reports_drained(const struct context *context, node_id_t node, uint64_t life)
 {
 	const struct report *report = context_report(context, node);
@@ -57,7 +68,7 @@ static bool reports_drained(const struct context *context, node_id_t node, uint6
 	return report->record.life == life;
 }
 
-/* What the node says of the incarnation in its header. */
+/* The standing of the incarnation in the node's slot header, judged only by that node's own report. */
 static enum standing reported(const struct context *context, node_id_t node)
 {
 	uint64_t life = peers_header(context->peers, node)->life;
@@ -69,6 +80,7 @@ static enum standing reported(const struct context *context, node_id_t node)
 	return reports_running(context, node, life) ? STANDING_VOTING : STANDING_JOINING;
 }
 
+/* Decide the standing of every node. This is the only place that assigns STANDING_DEAD. */
 static struct standing_sets compute(const struct context *context)
 {
 	node_set_t in_use = peers_in_use(context->peers), slots = in_use | peers_released(context->peers);
@@ -93,7 +105,10 @@ static struct standing_sets compute(const struct context *context)
 
 /* --- storing --- */
 
-/* Never 0. Each of the counts only grows. */
+/*
+ * A number that changes with the replicated state, the known deaths and the slot headers. It is never 0, and
+ * never repeats, because each term only grows.
+ */
 static uint64_t input_version(const struct context *context)
 {
 	return 1 + context->host->replica.version + context->host->deaths_version +
@@ -106,7 +121,11 @@ static struct standing_sets current(const struct context *context)
 								     : compute(context);
 }
 
-/* The same damage gives the same incarnation again, so a proof must not outlast the header. */
+/*
+ * Forget a proof of death, and its liveness check, once the slot header has changed or is about to be
+ * rewritten. The incarnation of an unreadable header is a hash of the sector, so the same damage could
+ * otherwise make an old proof apply to a running node.
+ */
 static void forget_old_proofs(const struct context *context)
 {
 	struct standings *standings = context->standings;
@@ -176,7 +195,10 @@ node_set_t standing_void_marks(const struct context *context)
 	return current(context).void_marks;
 }
 
-/* A leg becomes in sync only after the slots of finished nodes were recovered. */
+/*
+ * A proposal to put a leg in sync needs the vote of every slot in use. Dead and drained nodes cannot vote, so
+ * their slots must be recovered first.
+ */
 node_set_t standing_voters(const struct context *context, enum leg_state proposed)
 {
 	if (proposed == LEG_GOOD)
@@ -196,7 +218,10 @@ bool standing_self_is_declared_dead(const struct context *context)
 	const struct peers *peers = context->peers;
 	node_id_t node = context->node;
 
-	/* Other nodes know an unreadable header only by its hash. */
+	/*
+	 * If this node's header is unreadable, other nodes record its recovery under the hash of the sector,
+	 * and not under the real incarnation.
+	 */
 	return peers_recovered_incarnation(peers, node, slot_header(context->slot)->life) ||
 	       (peers_unreadable(peers, node) &&
 		peers_recovered_incarnation(peers, node, peers_header(peers, node)->life));
@@ -207,7 +232,10 @@ node_set_t standing_departed(const struct context *context)
 	return context->standings->departed;
 }
 
-/* No input has changed without its version. */
+/*
+ * Check that the cached standings equal freshly computed ones. Otherwise an input has changed without a
+ * change of its version.
+ */
 void standing_check_invariants(const struct context *context)
 {
 	const struct standing_sets used = current(context), truth = compute(context);

@@ -25,7 +25,11 @@ void voted_legs_vote(const struct context *context, leg_set_t kept)
 	context->voted_legs->voted &= kept;
 }
 
-/* A vote under version 1 counts for a proposal in the first epoch. An older leader replaces a proposal by its own rules. */
+/*
+ * True if this node's votes still bind it under `next`. A vote under superblock version 1 also binds it for a
+ * proposal of the first epoch. It does not for a later superblock of version 1, because a leader of an older
+ * release replaces a proposal by its own rules.
+ */
 static bool continues_epoch(const struct context *context, const struct superblock *next)
 {
 	return next->generation == context->superblock.generation ||
@@ -43,7 +47,10 @@ bool voted_legs_admits(const struct context *context, const struct superblock *n
 {
 	leg_set_t kept = superblock_kept(next, &next->proposal);
 
-	/* The decision of `activate --degraded` ignores earlier ones, which a participant may yet act on. It stops instead. */
+	/*
+	 * Admit the forced ballot of `activate --degraded` only if this node leads it. That ballot ignores
+	 * earlier decisions, on which a participant may still act, so any other participant halts instead.
+	 */
 	if (generation_round_is_forced(generation_round(next->generation)))
 		return generation_node(next->generation) == context->node;
 	return !continues_epoch(context, next) || kept == superblock_in_sync(next) ||

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ballots on disjoint legs cannot see each other, so both could be decided.
+ * Tracks which legs this node's votes oblige it to keep. Two ballots that keep disjoint legs cannot see each
+ * other, so both could be decided.
  *
- * So votes are binding: all proposals for which a node votes in one epoch must share a kept leg, unless `activate --degraded`
- * overrides that. superblock_learn() refuses any other, and legs/follow.c has the case of a restarted daemon. The voted legs
- * are not stored, because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns them
- * from the open ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
+ * Votes are therefore binding: all proposals for which a node votes in one epoch must share a kept leg,
+ * unless `activate --degraded` overrides that. superblock_learn() refuses any other proposal, and
+ * legs/follow.c handles the case of a restarted daemon.
  *
- * Example: node 2 votes to keep only leg 0, and then loses that disk. It refuses a proposal to keep only leg 1, because node 1
- * may already be writing to leg 0 alone.
+ * The voted legs are not stored, because the slot header with a vote may be on the very disk that a restarted
+ * daemon lacks. Instead, a node learns them from the open ballots on all member legs. Until then its only
+ * evidence is the kernel's state: a voter keeps the legs that it has voted to fail suspended.
+ *
+ * Example: node 2 votes to keep only leg 0, and then loses that disk. It refuses a proposal to keep only leg
+ * 1, because node 1 may already be writing to leg 0 alone.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_VOTED_LEGS_H
 #define DAEMON_CORE_MANAGED_METADATA_VOTED_LEGS_H
@@ -16,34 +20,43 @@
 #include "daemon/core/managed/metadata/context.h"
 
 struct voted_legs {
-	leg_set_t voted;  /* kept by every vote that this daemon knows of */
-	leg_set_t proven; /* kept by every vote that it may not know of */
+	leg_set_t voted;  /* the legs kept by every vote that this daemon knows of */
+	leg_set_t proven; /* the legs proven to be kept by every earlier vote that it may not know of */
 };
 
-/* This node may have voted for anything. That holds for a new daemon, and a new incarnation is bound in the same way. */
+/*
+ * Assume that this node may have voted for any proposal. This is the initial state of a new daemon, and also
+ * of a new incarnation, which open ballots bind as if it had voted.
+ */
 void voted_legs_reset(const struct context *context);
 
-/* The kernel has kept running these legs under the previous daemon. */
+/*
+ * Record the legs that the kernel has kept running since the previous daemon. That daemon cannot have voted
+ * to fail them, because it would have suspended them first.
+ */
 void voted_legs_inherit(const struct context *context, leg_set_t running);
 
-/* All members have been read since this incarnation's slot was on them. `kept` is by all of their open ballots. */
+/*
+ * Complete the knowledge of earlier votes. Call this once all member legs were read after this incarnation's
+ * slot was written to them. `kept` has the legs that all open ballots on those disks keep.
+ */
 void voted_legs_learn(const struct context *context, leg_set_t kept);
 
 void voted_legs_vote(const struct context *context, leg_set_t kept);
 
-/* Call before the switch to a newer superblock. Votes bind only within their epoch. */
+/* Call before switching to the newer superblock `next`. Forgets the votes if their epoch ends. */
 void voted_legs_follow(const struct context *context, const struct superblock *next);
 
-/* For a participant: false if `next` has a proposal that it must not vote for. */
+/* False if `next` has a proposal for which this node, as a participant, must not vote. */
 bool voted_legs_admits(const struct context *context, const struct superblock *next);
 
-/* No ballot without these legs can have had this node's vote. */
+/* The legs that this node has certainly not voted to give up in this epoch, even under a previous daemon. */
 leg_set_t voted_legs_proven(const struct context *context);
 
-/* The same by the votes that this daemon knows of. */
+/* The legs kept by all votes that this daemon knows of. An unknown earlier vote may have given some up. */
 leg_set_t voted_legs_known(const struct context *context);
 
-/* It knows of all. */
+/* True if this daemon knows every vote that binds its node in this epoch. */
 bool voted_legs_are_complete(const struct context *context);
 
 #endif
