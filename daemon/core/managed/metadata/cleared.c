@@ -10,7 +10,10 @@ void cleared_fini(struct cleared *cleared)
 	region_set_fini(&cleared->noted);
 }
 
-/* A previous daemon's table can still report a failed flush, so nothing ages until that table is replaced. */
+/*
+ * Cleared regions do not expire until this daemon has replaced the tables of its predecessor, because such a
+ * table can still report a failed flush.
+ */
 static bool may_age(const struct context *context)
 {
 	return context_devices_are_known(context);
@@ -56,7 +59,10 @@ void cleared_read_note(const struct context *context, struct handover_note note)
 		cleared->noted_incarnation = incarnation;
 }
 
-/* No daemon could learn of a failure meanwhile, so the regions get a whole period again. */
+/*
+ * The inherited regions are remembered for a whole period again, because no daemon could learn of a disk
+ * error during the restart.
+ */
 void cleared_inherit(const struct context *context, uint64_t incarnation)
 {
 	struct cleared *cleared = context->cleared;

@@ -22,7 +22,10 @@ enum disk_fault_kind disk_health_rejection(const struct disk_health *health)
 	return health->access == ACCESS_REJECTED ? health->rejection : DISK_INTACT;
 }
 
-/* The kernel may have reported an error on the leg before this daemon first found its disk. */
+/*
+ * Another disk starts with a clean history, except that a recent error still counts. The kernel may have
+ * reported that error on the leg before this daemon first found its disk.
+ */
 void disk_health_found(struct disk_health *health, bool is_same)
 {
 	if (!is_same)

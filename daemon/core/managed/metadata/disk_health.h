@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The health of one disk, as this node has seen it: whether it may be used, and whether its write cache is trusted.
+ * The health of one disk, as this node has seen it: whether the disk may be used, and whether its write cache
+ * is trusted.
  *
  * disks.c reports the events, and applies the rules that involve the other legs.
  */
@@ -12,30 +13,41 @@
 enum disk_access {
 	ACCESS_CLOSED,
 	ACCESS_WORKING,
-	ACCESS_FAILED,	 /* after an error. It counts as working again after a while without one */
-	ACCESS_GIVEN_UP, /* the same, but only for an unreadable block, so it can be taken back */
-	ACCESS_REJECTED, /* by the heartbeat check. Only a search can end that */
+	/* The disk has had an error. It counts as working again after DISK_ERROR_NS without another. */
+	ACCESS_FAILED,
+	/* Like ACCESS_FAILED, but only for an unreadable block, so disks_take_back() can undo it. */
+	ACCESS_GIVEN_UP,
+	/* The heartbeat check has rejected the disk. Only a new search can end this state. */
+	ACCESS_REJECTED,
 };
 
-/* A disk that fails a write and still answers reads has lost its cache, and not its path (hazard K6). */
+/*
+ * How far a disk's write cache is trusted. If a disk fails a write but still answers reads, its path works,
+ * so it is taken to have lost its cache (hazard K6).
+ */
 enum disk_cache {
 	CACHE_TRUSTED,
 	CACHE_SUSPECT, /* a write or flush has failed */
-	CACHE_LOST,    /* and a read that began after that has succeeded */
+	CACHE_LOST,    /* a read that began after the failed write or flush has succeeded */
 };
 
-/* Begins as zeroes. */
+/* All zeroes is the initial state. */
 struct disk_health {
 	enum disk_access access;
-	uint64_t failed_until_ns; /* it outlasts closing the disk */
-	uint64_t error_ns;	  /* of the last error */
+	uint64_t failed_until_ns; /* when the last error expires; kept if the disk is closed */
+	uint64_t error_ns;	  /* the time of the last error */
 	enum disk_fault_kind rejection;
 
 	enum disk_cache cache;
 	uint64_t suspect_since_ns;
-	uint64_t lost_until_ns; /* until then it is no better than a suspect disk, even if trusted again */
+	/*
+	 * Until this time, a disk that has lost its cache is no better than a suspect one, even if its cache
+	 * is trusted again.
+	 */
+	uint64_t lost_until_ns;
 
-	uint64_t conflict_since_ns, conflict_ns; /* the first and last of a series; 0: none */
+	/* The times of the first and last reservation conflict of a series; 0: there was none. */
+	uint64_t conflict_since_ns, conflict_ns;
 };
 
 /* --- access --- */
@@ -49,22 +61,25 @@ static inline enum disk_access disk_health_access(const struct disk_health *heal
 
 uint64_t disk_health_failed_until_ns(const struct disk_health *health);
 
-/* It is open, and has had no error since then, even if an earlier one still counts. */
+/* True if the disk is open and has had no error after `since_ns`, even if an earlier error still counts. */
 bool disk_health_is_clean_since(const struct disk_health *health, uint64_t since_ns);
 
-/* DISK_INTACT unless it is rejected. */
+/* Why the heartbeat check has rejected the disk; DISK_INTACT if the disk is not rejected. */
 enum disk_fault_kind disk_health_rejection(const struct disk_health *health);
 
-/* A search has found the same disk or another one, which is closed so far. */
+/*
+ * Record that a search has found a disk for the leg. `is_same` is true if it is the disk that the leg had
+ * before. The disk counts as closed until disk_health_open().
+ */
 void disk_health_found(struct disk_health *health, bool is_same);
 void disk_health_open(struct disk_health *health);
 void disk_health_close(struct disk_health *health);
 void disk_health_reject(struct disk_health *health, enum disk_fault_kind kind);
 
-/* `why` is ACCESS_FAILED or ACCESS_GIVEN_UP. The first outweighs the second. */
+/* Record an error. `why` is ACCESS_FAILED or ACCESS_GIVEN_UP; ACCESS_FAILED takes precedence. */
 void disk_health_fail(struct disk_health *health, enum disk_access why, uint64_t now_ns);
 
-/* An error that still counts does so for a whole period again. */
+/* If the last error has not expired yet, make it count for DISK_ERROR_NS from now. */
 void disk_health_prolong_error(struct disk_health *health, uint64_t now_ns);
 void disk_health_forget_error(struct disk_health *health);
 
@@ -75,7 +90,7 @@ static inline enum disk_cache disk_health_cache(const struct disk_health *health
 	return health->cache;
 }
 
-/* 0 while it is trusted. */
+/* When the write cache became suspect; 0 while it is trusted. */
 uint64_t disk_health_suspect_since_ns(const struct disk_health *health);
 
 void disk_health_suspect_cache(struct disk_health *health, uint64_t now_ns);
@@ -83,12 +98,12 @@ void disk_health_note_read(struct disk_health *health, uint64_t begun_ns);
 void disk_health_trust_cache(struct disk_health *health);
 bool disk_health_has_lost_cache_lately(const struct disk_health *health, uint64_t now_ns);
 
-/* Its leg has changed, so nothing of its past counts. */
+/* Forget recent errors and losses of the cache, because the disk's leg has changed its state or disk. */
 void disk_health_renew(struct disk_health *health);
 
 /* --- reservation conflicts --- */
 
-/* When the present series began; 0 if there was none recently. */
+/* When the present series of reservation conflicts began; 0 if there was no conflict recently. */
 uint64_t disk_health_conflict_since_ns(const struct disk_health *health, uint64_t now_ns);
 void disk_health_note_conflict(struct disk_health *health, uint64_t now_ns);
 

@@ -95,7 +95,10 @@ int disk_io_error(const struct disk_request *request, const int errors[LEGS], un
 		   : 0;
 }
 
-/* The errors of a copy are not by leg. The release of its range lock shows a conflict, too. */
+/*
+ * Record the reservation conflicts (EBADE) among a request's errors. A resync copy is not covered, because
+ * its errors name no leg, but the slot write that releases its range lock meets the same conflict.
+ */
 static void note_conflicts(const struct context *context, const struct disk_request *request,
 			   const int errors[LEGS])
 {
@@ -113,7 +116,10 @@ static void note_pace(const struct context *context, const struct disk_request *
 		*pace = (struct pace){.read_ns = pace->read_ns, .write_ns = taken_ns, .has_written = true};
 	if (TOKEN_PURPOSE(request->token) != FOR_HEARTBEATS)
 		return;
-	/* A disk may take no heartbeats for long, so one slow write must not count for ever. */
+	/*
+	 * If no heartbeat was written since the previous read, estimate the write from this read. A disk may
+	 * get no heartbeats for a long time, and one slow write must not count for ever.
+	 */
 	*pace = (struct pace){.read_ns = taken_ns,
 			      .write_ns = pace->has_written ? pace->write_ns : 2 * taken_ns};
 }
@@ -129,7 +135,10 @@ struct disk_request disk_io_ended(const struct context *context, const struct ev
 	return (struct disk_request){.token = event->token};
 }
 
-/* A disk that was opened again has still lost its cache, but one that has replaced it has not. */
+/*
+ * A failed flush counts against the disk even if it was reopened meanwhile, because it has still lost its
+ * cache. The failure does not count against another disk that has replaced it.
+ */
 bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
 			 const int errors[LEGS])
 {
@@ -155,7 +164,10 @@ void disk_io_disk_closed(const struct context *context, unsigned leg)
 	}
 }
 
-/* The heartbeats of the new disk do not wait for one that hangs on the former. */
+/*
+ * If the leg has a different disk now, forget any heartbeat write to the former disk. It may hang, and the
+ * heartbeats of the new disk must not wait for it.
+ */
 void disk_io_disk_opened(const struct context *context, unsigned leg)
 {
 	struct disk_io *io = context->disk_io;
@@ -205,7 +217,10 @@ bool disk_io_is_flushing(const struct context *context)
 
 /* --- does the disk hang? --- */
 
-/* A request to several disks has one completion, so it does not tell which of them hangs. */
+/*
+ * True if the request waits for this leg's open disk alone. A request to several disks has one completion, so
+ * it does not show which of them hangs.
+ */
 static bool waits_for_disk(const struct context *context, const struct disk_request *request, unsigned leg)
 {
 	return request->legs == leg_bit(leg) && !leg_set_has(request->replaced, leg) &&

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Issues the daemon's metadata reads, metadata writes and flushes, and knows which of them are in flight since when.
+ * Issues the daemon's metadata reads, metadata writes and flushes, and tracks which of them are in flight and
+ * since when.
  *
- * Each purpose has at most one request in flight on a disk.
+ * Each purpose (enum purpose) has at most one request in flight on a disk.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_DISK_IO_H
 #define DAEMON_CORE_MANAGED_METADATA_DISK_IO_H
@@ -13,7 +14,8 @@ struct disk_request {
 	uint64_t token, begun_ns;
 	enum effect_type type;
 	leg_set_t legs;
-	leg_set_t closed, replaced; /* since then, the leg's disk was closed; or another one was opened */
+	/* The legs whose disk was closed, or replaced by another, since the request began. */
+	leg_set_t closed, replaced;
 };
 
 struct disk_io {
@@ -22,43 +24,56 @@ struct disk_io {
 	struct uuid opened[LEGS]; /* the disk that each leg has had open last */
 	struct pace {
 		uint64_t read_ns, write_ns;
-		bool has_written; /* since that read */
-	} paces[LEGS];		  /* of the last heartbeat cycle on that disk */
+		bool has_written; /* a heartbeat write has ended since the last heartbeat read */
+	} paces[LEGS];		  /* by leg: how long the read and the write of the last heartbeat took */
 };
 
 /* --- requests --- */
 
-/* The extents are copied. */
+/* Begin a read from the leg's disk. The extents are copied, so the caller need not keep them. */
 struct effect *disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
 			    const struct extent *extents, size_t count);
 
-/* The caller completes these two. A slot write has one completion, with an error for each leg. Its token names `read_leg`. */
+/*
+ * Begin the write of a heartbeat or of this node's slot. The caller fills in the extents and data of the
+ * returned effect. A slot write has one completion with an error for each leg, and its token names
+ * `read_leg`, from which the slot headers may be read afterwards.
+ */
 struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg);
 struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs, unsigned read_leg);
 
 /* Flush those of the legs whose disk is open. */
 void disk_io_flush(const struct context *context, enum purpose purpose, leg_set_t legs);
 
-/* The result of an ended request on the present disk of that leg; 0 if it did not go there. */
+/* The error of an ended request on the leg's present disk; 0 if it succeeded or did not go to that disk. */
 int disk_io_error(const struct disk_request *request, const int errors[LEGS], unsigned leg);
 
-/* Call for each completion. The result has no legs for a request that was forgotten (see below), or a copy. */
+/*
+ * Call for each I/O completion. Returns the request that has ended. Its `legs` is empty for a resync copy,
+ * and for a request that was forgotten because its disk was closed or replaced.
+ */
 struct disk_request disk_io_ended(const struct context *context, const struct event *event);
 
-/* Records the failures of a flush. Returns true if there was none. */
+/* Record each error of an ended flush against its disk. Returns true if there was no error. */
 bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
 			 const int errors[LEGS]);
 
-/* A read is forgotten when its disk is closed. A heartbeat can still land (hazard R8), so it counts until another disk is opened. */
+/*
+ * Call when a leg's disk is closed or opened. A read in flight is forgotten when its disk is closed. A
+ * heartbeat write can still land (hazard R8), so it counts as in flight until a different disk is opened.
+ */
 void disk_io_disk_closed(const struct context *context, unsigned leg);
 void disk_io_disk_opened(const struct context *context, unsigned leg);
 
 /* --- what is in flight --- */
 
-/* When the oldest request for that purpose began on one of these legs, whatever disk it had then; NEVER_NS if there is none. */
+/*
+ * When the oldest request in flight for `purpose` began on one of `legs`, even if that leg had another disk
+ * then; NEVER_NS if there is none.
+ */
 uint64_t disk_io_begun_ns(const struct context *context, enum purpose purpose, leg_set_t legs);
 
-/* The legs that have such a request. */
+/* The legs that have a request in flight for `purpose`. */
 leg_set_t disk_io_legs(const struct context *context, enum purpose purpose);
 
 static inline bool disk_io_is_pending(const struct context *context, enum purpose purpose, leg_set_t legs)
@@ -67,41 +82,52 @@ static inline bool disk_io_is_pending(const struct context *context, enum purpos
 }
 
 /*
- * A disk reports a lost cache only once, perhaps to a flush that has not completed yet. So no bit is cleared while any flush is
- * pending, even after another one has succeeded.
+ * True while any flush is in flight. No mark or resync bit may be cleared then, even if another flush has
+ * succeeded: a disk reports a lost cache only once, perhaps to the flush that has not completed yet.
  */
 bool disk_io_is_flushing(const struct context *context);
 
 /* --- does the disk hang? It is slow, silent or hung after the times in timers.h --- */
 
 /*
- * What the last heartbeat, of about three requests, has taken on the slowest of these legs. A wait that is no longer than that
- * shows neither a hanging disk nor a stuck node. A disk counts as 0 if it is quick, or has been silent for twice that time.
+ * The pace of the slowest of `legs`: the duration of its last heartbeat, which takes about three requests. A
+ * wait no longer than the pace indicates neither a hanging disk nor a stuck node. A disk counts as 0 if its
+ * pace is below PACE_MIN_NS, or if it has not answered for more than twice its pace.
  */
 uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs);
 
 /*
- * For how long the open disk has not answered the heartbeat cycle; 0 only if that has nothing in flight. The cycle never rests for
- * long, so such a disk probably answers no request at all.
+ * How long the leg's open disk has left a heartbeat read or write unanswered; 0 only if none is in flight.
+ * Heartbeats never pause for long, so a disk that hangs for all requests soon shows here.
  */
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
 
-/* It has been silent for that long, and its pace does not explain that. */
+/* True if the disk has left a heartbeat request unanswered for `for_ns`, and for longer than its pace. */
 bool disk_io_is_silent(const struct context *context, unsigned leg, uint64_t for_ns);
 
 /*
- * When the oldest request to this open disk alone began, of those that a ballot needs: heartbeats, superblocks, slot headers and
- * slot writes; NEVER_NS if there is none. One request can be stuck while the disk answers others.
+ * When the oldest request in flight to this open disk alone began; NEVER_NS if there is none. Only the
+ * requests that a ballot needs count: heartbeats, superblocks, slot headers and slot writes. One request can
+ * be stuck while the disk answers others.
  */
 uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
 
-/* Those of the legs on which that was so long ago. It arms the timer for the others. */
+/*
+ * The legs among `legs` on which a request has been stuck (disk_io_stuck_since_ns()) for `for_ns`. Arms the
+ * timer for the legs whose request is more recent.
+ */
 leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint64_t for_ns);
 
-/* The legs for which a slot write may be waiting. It has one completion, but a disk that was closed meanwhile has been given up. */
+/*
+ * The legs that may be delaying the slot write in flight. The write has one completion for all its legs, so
+ * all are suspects. But if some of their disks were given up and closed meanwhile, only those legs are.
+ */
 leg_set_t disk_io_slot_write_suspects(const struct context *context);
 
-/* A heartbeat or superblock request is about to show whether the disk works, and is not slow yet. It arms the timer. */
+/*
+ * True if a heartbeat or superblock request in flight is about to show whether the disk works. Arms the timer
+ * for the moment when that request counts as slow, and is false from then on.
+ */
 bool disk_io_is_probing(const struct context *context, unsigned leg);
 
 void disk_io_check_invariants(const struct context *context);

@@ -11,7 +11,7 @@
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
-#define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
+#define HANDLE_MASK 0xffffffu /* the bits of a disk handle that fit into an I/O token */
 
 static struct leg_disk *disk_of(const struct context *context, unsigned leg)
 {
@@ -140,7 +140,9 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct leg_disk *disk = disk_of(context, leg);
 
-		/* The kernel does not reuse the name of a device that is open. */
+		/*
+		 * Only a closed disk can have a stale path: the kernel does not reuse an open device's name.
+		 */
 		if (disk->handle == 0 && disk->path[0] != '\0' &&
 		    is_gone(disk->path, disk->major, disk->minor, disk->wwid))
 			disk->path[0] = '\0';
@@ -245,7 +247,10 @@ bool disks_data_is_rejected(const struct context *context)
 
 static const char BY_COMMAND[] = "an administrator took it out";
 
-/* A `fail` that was given up is not the cause of a later failure. */
+/*
+ * Clear the recorded cause if it is a `fail` command that has not taken effect, so that the status does not
+ * blame that command for a later failure.
+ */
 static void forget_aborted_command(const struct context *context, unsigned leg)
 {
 	leg_set_t failing = leg_change_failing(&context->superblock.proposal) |
@@ -268,7 +273,7 @@ static void record_failure(const struct context *context, unsigned leg, const ch
 	cleared_invalidate(context, leg_bit(leg));
 }
 
-/* Another leg is in sync, works, and has had no write error. */
+/* True if a leg other than `leg` is in sync, works, and has a trusted write cache. */
 static bool has_sound_leg_besides(const struct context *context, unsigned leg)
 {
 	return (superblock_in_sync(&context->superblock) & disks_working(context) & ~disks_suspects(context) &
@@ -284,7 +289,10 @@ static void fail(const struct context *context, unsigned leg, enum disk_access w
 	record_failure(context, leg, what);
 	disk_health_fail(health_of(context, leg), why, context->host->now_ns);
 	for (unsigned each = 0; each < LEGS; each++) {
-		/* If several have failed, none must seem to work only because it was not tried again. */
+		/*
+		 * Extend the recent errors of all legs. Otherwise a disk could seem to work again only
+		 * because it was not retried.
+		 */
 		disk_health_prolong_error(health_of(context, each), context->host->now_ns);
 		if (each != leg && !has_sound_leg)
 			disk_health_trust_cache(health_of(context, each));
@@ -300,12 +308,18 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 {
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
 
-	/* An unreadable block is the smaller fault. */
+	/*
+	 * If no sound leg would remain, use the legs again that were given up for an unreadable block. That
+	 * is a smaller fault than a failed write.
+	 */
 	for (unsigned other = 0; other < LEGS; other++)
 		if (leg_set_has(others, other) && !has_sound_leg_besides(context, leg))
 			disks_take_back(context, other);
 	disks_fail(context, leg, what);
-	/* If all flushes of this node fail, it must not object to each leg in turn. */
+	/*
+	 * Suspect the disk's cache only if another working leg in sync has not lost its own cache recently.
+	 * Otherwise a node whose flushes all fail would object to each leg in turn.
+	 */
 	for (unsigned other = 0; other < LEGS && context->superblock.legs[leg].state == LEG_GOOD; other++)
 		if (leg_set_has(others & disks_working(context), other) &&
 		    !disk_health_has_lost_cache_lately(health_of(context, other), context->host->now_ns))
@@ -428,7 +442,10 @@ void disks_note_requester(const struct context *context, unsigned leg, node_id_t
 
 /* --- where metadata I/O goes --- */
 
-/* After a decision that this node has yet to read, other nodes write their slots only to the kept legs. */
+/*
+ * A leg that a proposal would fail does not serve. The proposal may already be decided without this node's
+ * knowledge, and other nodes then write their slots only to the kept legs.
+ */
 leg_set_t disks_serving(const struct context *context)
 {
 	return superblock_kept(&context->superblock, &context->superblock.proposal) &
@@ -440,7 +457,10 @@ bool disks_can_serve(const struct context *context)
 	return disks_serving(context) != 0;
 }
 
-/* During a log reconnect only the source has all data (hazard K2). A disk with a write error may have lost its cache. */
+/*
+ * The source is indispensable during a log reconnect, when only it has all data (hazard K2). A leg with a
+ * write error is no substitute for this one, because its disk may have lost its cache.
+ */
 bool disks_is_dispensable(const struct context *context, unsigned leg)
 {
 	leg_set_t others = disks_serving(context) & ~leg_bit(leg) & ~disks_suspects(context);
@@ -474,7 +494,10 @@ void disks_keep_read_leg(const struct context *context, leg_set_t among)
 	context->disks->kept_read_legs = among;
 }
 
-/* With more than two members, the others may be resyncing without a leg that this node has voted to fail (guarantee 2). */
+/*
+ * The legs in sync whose slot headers show every range lock. With more than two member legs, other nodes may
+ * be resyncing without a leg that this node has voted to fail, so that leg is omitted (guarantee 2).
+ */
 static leg_set_t legs_with_all_locks(const struct context *context)
 {
 	leg_set_t legs = superblock_in_sync(&context->superblock);

@@ -10,20 +10,27 @@
 struct leg_disk {
 	uint32_t handle; /* 0: not open */
 	uint32_t major, minor;
-	struct device_number
-	    inherited;		   /* that its leg device reads, until the disk is found or the leg changes */
-	struct disk_traits traits; /* at the last search */
-	struct fit fit;		   /* a misfit stays until the disk is opened again */
+	/*
+	 * The disk that an inherited leg device maps. It is cleared when the disk is found or the leg
+	 * changes.
+	 */
+	struct device_number inherited;
+	struct disk_traits traits; /* the disk's properties, as the last search has found them */
+	/* Whether the disk fits the mirror; a misfit stays until the disk is opened again. */
+	struct fit fit;
 	struct uuid id;
 	char path[128];	       /* empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	struct disk_health health;
-	bool mapped;	   /* the kernel may use it: it was admitted, or a leg device already had it */
-	bool was_in_sync;  /* of a rebuilding leg: it was only demoted */
-	bool has_bad_slot; /* a block of its slots was unreadable while the mirror was not active */
+	/* The kernel may use the disk: it has passed the heartbeat check, or a leg device maps it. */
+	bool mapped;
+	/* For a rebuilding leg: the disk was in sync, and was only demoted (superblock_was_in_sync()). */
+	bool was_in_sync;
+	/* A block of the disk's slots was unreadable while the mirror was not active. */
+	bool has_bad_slot;
 
 	/* For the status. */
-	const char *failure; /* the first one since the leg was last in use; NULL: none */
+	const char *failure; /* the first error since the leg was last put into use; NULL: none */
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
 
@@ -39,41 +46,46 @@ static inline const struct leg_disk *disks_get(const struct context *context, un
 
 /* --- opening and closing --- */
 
-/* The disks to which the inherited leg devices write. */
+/* Record the disks to which the running leg devices of the previous daemon write. */
 void disks_inherit(const struct context *context, const struct device_number devices[LEGS]);
 
 /*
- * Record a disk that a search has found. One with a fault stays closed, and so does a misfit that is not mapped.
- * With `forgives`, a recent error of the leg no longer counts.
+ * Record a disk that a search has found. The disk stays closed if it has a fault, or if it does not fit the
+ * mirror and no leg device maps it. With `forgives`, a recent error of the leg no longer counts.
  */
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
 		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit, bool forgives);
 void disks_close_leg(const struct context *context, unsigned leg);
 
-/* A search has found the open disk again. A misfit fails it. */
+/* Update the traits of an open disk that a search has found again. The disk fails if it no longer fits. */
 void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
 		  struct fit fit);
 
 void disks_forget_misfit(const struct context *context, unsigned leg);
 
-/* The leg is about to get the state and disk that it has in `next`. */
+/* Reset the leg's error history, because the leg is about to get the state and disk that it has in `next`. */
 void disks_follow(const struct context *context, unsigned leg, const struct superblock *next);
-/* The disk has passed the heartbeat check; or must pass it again before anything but a heartbeat is written there. */
+/* Record that the disk has passed the heartbeat check, so that the kernel and slot writes may use it. */
 void disks_admit(const struct context *context, unsigned leg);
+
+/* Require another heartbeat check before anything but a heartbeat is written to the disk. */
 void disks_require_check(const struct context *context, unsigned leg);
 
-/* The recorded disk is not the leg's, so messages must not name it. */
+/* Forget the path and WWID of a recorded disk that is not the leg's, so that messages do not name it. */
 void disks_forget_name(const struct context *context, unsigned leg);
 
-/* The path and WWID with which this node has last used the leg's disk, perhaps in another boot; empty if it has not. */
+/*
+ * The path and WWID with which this node has last used the leg's disk, perhaps in an earlier boot; empty if
+ * it has never used that disk.
+ */
 const char *disks_last_name(const struct context *context, unsigned leg);
 
-/* See core_forget_stale_paths(). */
+/* Forget the paths of closed disks that are gone, because other disks may get those paths. */
 void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is_gone);
 
 /* --- errors --- */
 
-/* The disk is open and fits, and nothing has failed on it recently. */
+/* True if the leg's disk is open, fits the mirror, and has had no recent error. */
 static inline bool disks_works(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
@@ -83,106 +95,154 @@ static inline bool disks_works(const struct context *context, unsigned leg)
 }
 
 leg_set_t disks_working(const struct context *context);
-leg_set_t disks_present(const struct context *context); /* open */
+leg_set_t disks_present(const struct context *context); /* the legs whose disk is open */
 
-/* Every leg that is not out works. */
+/* True if the disk of every member leg works. */
 bool disks_all_work(const struct context *context);
 
-/* No in-sync leg works, so none can be failed. */
+/* True if no leg in sync works. No leg can then be failed, because none could be kept. */
 bool disks_lack_data(const struct context *context);
 
-/* The same without the legs that this node has voted against, which are of no use even if they work again. */
+/*
+ * True if no leg in sync works, apart from legs that this node has voted to fail. Those are of no use to this
+ * node even if they work again.
+ */
 bool disks_lack_usable_data(const struct context *context);
 
-/* If no in-sync leg works: a rebuilding disk that was only demoted, and that `keep` therefore accepts. Otherwise NULL. */
+/*
+ * If no leg in sync works, return a working disk that was only demoted to rebuilding, and that the `keep`
+ * command therefore accepts. Otherwise return NULL.
+ */
 const struct leg_disk *disks_last_resort(const struct context *context);
 
-/* The in-sync legs that work, and that neither the proposal nor a vote of this node takes away; and whether there is one. */
+/*
+ * The legs that can serve: they are in sync and work, and neither the open proposal nor a vote of this node
+ * gives them up. disks_can_serve() is true if there is one.
+ */
 leg_set_t disks_serving(const struct context *context);
 bool disks_can_serve(const struct context *context);
 
-/* Another of them has everything that this leg has. */
+/* True if another leg that can serve has all data that this leg has. */
 bool disks_is_dispensable(const struct context *context, unsigned leg);
 
-/* The source does not work, and a slot header records a log reconnect. So it may have writes that no other leg has (hazard K2). */
+/*
+ * True if the source does not work while a slot header records a log reconnect. The source may then have
+ * writes that no other leg has (hazard K2).
+ */
 bool disks_lack_reconnecting_source(const struct context *context);
 
 /* The disk has recently refused I/O of this node because of a persistent reservation. */
 bool disks_has_conflict(const struct context *context, unsigned leg);
 uint64_t disks_conflict_since_ns(const struct context *context, unsigned leg);
 
-/* The mirror has grown, and the last search found the disk with a previous size. */
+/* True if the mirror has grown, and the last search found this member disk too small for the new size. */
 bool disks_is_too_small(const struct context *context, unsigned leg);
 bool disks_any_is_too_small(const struct context *context);
 
-/* Why the heartbeat check has rejected the disk that was last found for the leg; DISK_INTACT if it has not. */
+/*
+ * Why the heartbeat check has rejected the disk that was last found for the leg; DISK_INTACT if that disk was
+ * not rejected.
+ */
 enum disk_fault_kind disks_rejection(const struct context *context, unsigned leg);
 
-/* That is so for any leg. */
+/* True if the heartbeat check has rejected the disk of any leg. */
 bool disks_any_has_rejection(const struct context *context);
 
-/* The kernel may have the leg's disk, which was rejected. The leg stays suspended until it is out. */
+/*
+ * True if the disk of this member leg was rejected, and the kernel may be using it. The leg then stays
+ * suspended until it has been failed.
+ */
 bool disks_is_rejected(const struct context *context, unsigned leg);
 
-/* That is so for every in-sync leg, so I/O has stopped for good. */
+/* True if disks_is_rejected() holds for every leg in sync, so that I/O has stopped for good. */
 bool disks_data_is_rejected(const struct context *context);
 
-/* I/O has failed on the leg. `what` must be a static text. */
+/* Record an I/O error on the leg's disk. `what` describes the error, and must be a static string. */
 void disks_fail(const struct context *context, unsigned leg, const char *what);
 
-/* Call it before disks_fail() if the error was a reservation conflict. */
+/* Record a SCSI reservation conflict. Call this before disks_fail() for the same error. */
 void disks_note_conflict(const struct context *context, unsigned leg);
 
-/* A write of the kernel has failed. The last in-sync leg may still take other writes, as a thin LUN with a full pool does, so a
- * read decides whether it works. */
+/*
+ * Record that a write of the kernel has failed on the leg. The last leg in sync may still accept other
+ * writes, as a thin LUN with a full pool does. So for that leg, a read decides whether the disk works.
+ */
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what);
 
+/* Stop using a disk in which the heartbeat check has found the fault `kind`. */
 void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
 
-/* The same for the device of an inherited leg that has lost its superblock. */
+/* Reject the disk under an inherited leg device as overwritten, because it has lost its superblock. */
 void disks_reject_inherited(const struct context *context, unsigned leg);
 
-/* Fail a disk that works except for an unreadable block; and take that back, because no other leg is left. */
+/* Treat a disk as failed although its only fault is an unreadable metadata block. */
 void disks_give_up(const struct context *context, unsigned leg, const char *what);
+
+/* Undo disks_give_up(), because no other leg is left. Does nothing if the disk has had a real error. */
 void disks_take_back(const struct context *context, unsigned leg);
 
-/* Step the mirror again when an error ceases to count. */
+/* Arm the timer for the moment when a disk's last error expires, and the disk counts as working again. */
 void disks_wake_after_errors(const struct context *context);
 
-/* Only for the status: this node's administrator, or that node, wants the leg failed. */
+/* Record, only for the status, who wants the leg failed: a command on this node, or `node`. */
 void disks_note_command(const struct context *context, unsigned leg);
 void disks_note_requester(const struct context *context, unsigned leg, node_id_t node);
 
-/* Also for a flush, which FUA includes. The cache becomes suspect. */
+/*
+ * Record a failed write or flush; a write with FUA includes a flush. This also makes the disk's write cache
+ * suspect, if another leg in sync could take over.
+ */
 void disks_fail_write(const struct context *context, unsigned leg, const char *what);
+
+/* Record a successful read. If it began after the disk's cache became suspect, the cache counts as lost. */
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns);
 
-/* The legs with CACHE_LOST. A cache is doubted only while its leg is in sync, and a sound leg could take over. */
+/*
+ * The legs whose disk has lost its write cache (CACHE_LOST). A cache is distrusted only while its leg is in
+ * sync, and a sound leg could take over.
+ */
 leg_set_t disks_without_cache(const struct context *context);
 
-/* The legs whose cache is not trusted, so another one may have writes that they lack; and since when, or 0. */
+/* The legs whose write cache is suspect or lost, so that they may lack writes that another leg has. */
 leg_set_t disks_suspects(const struct context *context);
+
+/* When the leg's write cache became suspect; 0 while it is trusted. */
 uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg);
 
-/* A cache is doubted until its leg changes, or no other leg is left. disks_follow() includes this. */
+/*
+ * Trust a leg's write cache again if the leg changes in `next`, or if `next` has no leg in sync with a
+ * trusted cache. disks_follow() calls this.
+ */
 void disks_end_suspicions(const struct context *context, const struct superblock *next);
 
 /* --- where metadata I/O goes --- */
 
-/* The source, or another in-sync leg if the source does not work or is about to be failed. */
+/*
+ * The leg from which metadata is read: the source, or another leg in sync if the source does not work or is
+ * about to be failed.
+ */
 unsigned disks_read_leg(const struct context *context);
 uint32_t disks_read_handle(const struct context *context);
 
-/* The slots are then read from the same leg for as long as it serves, even if the source returns, and if possible from one of these. 0 ends that. */
+/*
+ * Keep reading the slots from one leg for as long as it can serve, even if the source returns. If possible,
+ * that leg is one of `among`. Passing 0 restores the normal choice.
+ */
 void disks_keep_read_leg(const struct context *context, leg_set_t among);
 
-/* Until the mirror is active, prefer the slots of other legs. Returns false if none is any better. */
+/*
+ * Record that this leg has an unreadable slot block, so that other legs are preferred until the mirror is
+ * active. Returns false if every leg that can serve has such a block.
+ */
 bool disks_avoid_slots(const struct context *context, unsigned leg);
 
-/* The members whose open disk has passed the heartbeat check. The slot is not durable until the others have, too. */
+/*
+ * The legs to which this node's slot can be written: the member legs whose open disk has passed the heartbeat
+ * check. The slot is not durable until the remaining member legs have it, too.
+ */
 leg_set_t disks_for_slot(const struct context *context);
 
-/* --- tokens --- */
+/* --- tokens, which match the completion of an effect to its mirror, disk, leg and purpose --- */
 
 enum purpose {
 	FOR_SEARCH = 1,
@@ -222,10 +282,10 @@ enum purpose {
 
 uint64_t disks_token(const struct context *context, enum purpose purpose);
 
-/* For I/O on that leg's disk. */
+/* The token for I/O with this purpose on the leg's present disk. */
 uint64_t disks_leg_token(const struct context *context, enum purpose purpose, unsigned leg);
 
-/* False if the token's leg has another disk by now. A disk that hung can complete its reads that late. */
+/* False if the token's leg has another disk handle by now. A disk that hung can complete a read that late. */
 bool disks_token_is_current(const struct context *context, uint64_t token);
 
 void disks_check_waits(const struct context *context);

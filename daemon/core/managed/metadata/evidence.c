@@ -22,7 +22,11 @@ leg_set_t evidence_legs(const struct context *context)
 
 /* --- records against a disk --- */
 
-/* A disk in sync can have missed one epoch, but then no node has written in it. A record of an earlier epoch is superseded. */
+/*
+ * Judge the leg's disk by one node's record. A record of an earlier epoch than the superblock's cannot show
+ * that the disk is outdated. Nor does a later epoch alone: a disk in sync can have missed one epoch, but then
+ * no node has written in that epoch.
+ */
 static enum evidence_kind judge_by(const struct context *context, node_id_t node,
 				   const struct node_record *record, unsigned leg)
 {
@@ -33,7 +37,10 @@ static enum evidence_kind judge_by(const struct context *context, node_id_t node
 	    record->generation >= generation_decided(context->superblock.generation)) {
 		if (disk == NULL || !disk->is_in_sync)
 			return EVIDENCE_OUTDATED;
-		/* Receipts run ahead of the last read while the mirror is in use. */
+		/*
+		 * Compare the heartbeats only while no node uses the mirror. Otherwise a recorded count can
+		 * be newer than this node's last read of the disk.
+		 */
 		if (heartbeats != NULL && nodes_using(context) == 0 && !context_is_in_use(context) &&
 		    heartbeats_lack_count(heartbeats, node,
 					  &(struct heartbeat_receipt){disk->id, disk->receipt}))
@@ -125,12 +132,16 @@ bool evidence_is_leftover(const struct context *context)
 /* What the heartbeats on the judged disks show. */
 struct traces {
 	node_set_t users;
-	node_set_t unstamped; /* on some disk */
-	node_set_t forgetful; /* users whose record does not cover their heartbeat */
+	node_set_t unstamped; /* the nodes without a readable, nonzero stamp on some disk */
+	node_set_t forgetful; /* the users whose node record does not cover their last heartbeat */
 	bool has_visitor;     /* a node of another cluster may have been the last user */
 };
 
-/* A user that was removed since then may have given up this disk while no other member ran. */
+/*
+ * True if a member's record shows that this cluster was the last to use the disk. A record does not count if
+ * its cluster included a user of the disk that has been removed since. That node may have given up this disk
+ * while no other member ran.
+ */
 static bool was_last_used_here(const struct context *context, const struct heartbeats *disk, node_set_t users)
 {
 	node_set_t removed = users & ~(context->host->configured | nodes_members(context));
@@ -162,7 +173,11 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 	traces->has_visitor |= !was_last_used_here(context, disk, traces->users);
 }
 
-/* A disk that has just had an error gets a slot header, but no heartbeat. So only the header may show another machine with that ID. */
+/*
+ * The nodes among `nodes` whose slot header has a boot that neither their record nor a member has. A disk
+ * that has just had an error gets a slot header but no heartbeat, so the header may be the only trace of
+ * another machine with that node ID.
+ */
 static node_set_t unrecorded_boots(const struct context *context, node_set_t nodes)
 {
 	node_set_t unrecorded = 0;
@@ -178,7 +193,10 @@ static node_set_t unrecorded_boots(const struct context *context, node_set_t nod
 	return unrecorded;
 }
 
-/* The ballot that turns the setting off may have been published only on the missing disk. */
+/*
+ * True if `start-after` is set, which makes nodes record a leg's failure before it is decided. An accept
+ * record that turns the setting off counts too, because it may have been published on the missing disk.
+ */
 static bool leg_changes_were_recorded(const struct context *context, leg_set_t judged)
 {
 	struct accept_record accepted = superblock_ballots(context, judged).accepted;
@@ -188,7 +206,10 @@ static bool leg_changes_were_recorded(const struct context *context, leg_set_t j
 	       (accepted.ballot == 0 || accepted.next.upkeep.settings.values[SETTING_START_AFTER] != 0);
 }
 
-/* The nodes that may have led a ballot without these disks. One that has left corosync.conf counts until its slot is recovered. */
+/*
+ * The nodes that may have led a ballot without the judged disks: those whose slot is in use. A node that is
+ * no longer in corosync's node list counts only until its slot is recovered.
+ */
 static node_set_t participants(const struct context *context)
 {
 	node_set_t nodes = peers_in_use(context->peers);
@@ -199,7 +220,11 @@ static node_set_t participants(const struct context *context)
 	return nodes;
 }
 
-/* During a log reconnect only the source has all data (hazard K2). An unreadable header may record one. */
+/*
+ * True if the metadata shows that a missing disk may have better data than the judged legs. One case is a
+ * missing source during a log reconnect, when only the source has all data (hazard K2). An unreadable slot
+ * header counts as a reconnect, because it may record one.
+ */
 static bool is_flawed(const struct context *context, leg_set_t judged)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -289,7 +314,7 @@ struct evidence_text evidence_nodes_text(node_set_t nodes)
 
 struct evidence_text evidence_text(struct evidence evidence)
 {
-	/* Before the leg, after it, and before the nodes. */
+	/* The words before the leg's number, after that number, and before the list of nodes. */
 	static const char *const WORDS[][3] = {
 	    [EVIDENCE_CURRENT] = {"Nothing is lost: leg", "has all writes, by the records of all nodes", ""},
 	    [EVIDENCE_OUTDATED] = {"Leg", "is OUTDATED: it lacks the writes since ", ", as recorded by "},

@@ -150,7 +150,11 @@ static bool is_out_or_leaving(const struct superblock *superblock, unsigned leg)
 	       leg_set_has(leg_change_failing(&superblock->proposal), leg);
 }
 
-/* Legs change without a node that does not participate. Outside the group, only the disks that have stayed show that. */
+/*
+ * True if the leg may have left the mirror without this node's knowledge: another disk shows a newer epoch
+ * than both this leg's disk and this node's superblock. Legs can change without a node that does not
+ * participate, and outside the group only the remaining disks show that.
+ */
 static bool may_have_left(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycles = context->heartbeat->legs;
@@ -165,7 +169,10 @@ static bool may_have_left(const struct context *context, unsigned leg)
 	return false;
 }
 
-/* A disk that has left the mirror, perhaps by a superblock that this node has yet to read, may be prepared for other use. */
+/*
+ * True if heartbeats may be written to the leg's disk. They must not reach a disk that has left the mirror,
+ * even by a superblock that this node has yet to read, because it may be prepared for another use.
+ */
 static bool takes_heartbeats(const struct context *context, unsigned leg)
 {
 	return context->heartbeat->legs[leg].open && disks_works(context, leg) &&
@@ -209,7 +216,11 @@ static bool has_unknown_leg(const struct context *context)
 	return false;
 }
 
-/* A round that begins with an unknown leg does not count, because the other legs may not advance their `shared` for it. */
+/*
+ * Schedule the two consecutive heartbeat rounds of an activation or deactivation. One more precedes them if
+ * this node does not know its last heartbeat on some leg yet, because the other legs may not advance their
+ * `shared` count for that leg until then.
+ */
 static void owe_two_rounds(const struct context *context)
 {
 	context->heartbeat->rounds_owed = has_unknown_leg(context) ? 3 : 2;
@@ -236,14 +247,20 @@ bool heartbeat_is_settled(const struct context *context)
 	return !disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS) && context->heartbeat->rounds_owed == 0;
 }
 
-/* Each round would discard that read, so a very slow disk could never pass. */
+/*
+ * True if a heartbeat read is in flight on a very slow disk. Such a disk must not get a new check in each
+ * round: heartbeat_verify() disregards the read in flight, so the disk could never pass.
+ */
 static bool is_read_at_its_pace(const struct context *context, unsigned leg)
 {
 	return disk_io_is_pending(context, FOR_HEARTBEATS, leg_bit(leg)) &&
 	       disk_io_pace_ns(context, leg_bit(leg)) != 0;
 }
 
-/* A disk that takes no heartbeats can get data or the slot at any moment, so its check continues. */
+/*
+ * Begin the next round of heartbeats. An open disk that gets no heartbeats is still checked, because data or
+ * this node's slot can be written to it at any moment.
+ */
 static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
@@ -280,7 +297,10 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 		if (history->stored > 0 || history->generation > 0)
 			return true;
 	}
-	/* Until this node's own heartbeats would expose a rollback, another may have come and gone unseen. */
+	/*
+	 * Read the blocks of all nodes until this node has written its first heartbeats. Before those can
+	 * expose a rollback, another node may have used the mirror and left again unseen.
+	 */
 	if (context->heartbeat->state == WRITER_NEW ||
 	    (context->heartbeat->state == WRITER_RUNNING && context->heartbeat->rounds_owed > 0))
 		return true;
@@ -297,7 +317,10 @@ static bool read_is_due(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	/* A write that hangs must end before the next one begins, even if its disk was opened again (hazard R8). */
+	/*
+	 * Begin no cycle while a heartbeat request is in flight. A hanging write must end before the next one
+	 * begins, even if its disk was reopened (hazard R8).
+	 */
 	if (!cycle->open || disk_io_silence_ns(context, leg) != 0)
 		return false;
 	if (has_record(context, leg) || cycle->read_required > cycle->reads_begun ||
@@ -311,7 +334,11 @@ static bool read_is_due(const struct context *context, unsigned leg)
 	return context->host->now_ns >= cycle->retry_ns;
 }
 
-/* The answer of a slow disk is always older than the receipts that have arrived meanwhile. So a repeated read ignores those. */
+/*
+ * Save the receipts that the other legs have for this leg, as a read is repeated to confirm a stale disk.
+ * That read is judged only against these. Otherwise a slow disk could never pass, because its answer is
+ * always older than the receipts that have arrived meanwhile.
+ */
 static void note_receipts(const struct context *context, unsigned leg)
 {
 	for (unsigned other = 0; other < LEGS; other++) {
@@ -332,7 +359,10 @@ static void read_begin(const struct context *context, unsigned leg)
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 	node_id_t nodes = context->superblock.slots;
 
-	/* Only a read of all blocks confirms a fault: the newest superblock may be in those of an unknown node. */
+	/*
+	 * Omit the blocks of the highest nodes if they are unused, unless this read is to confirm a fault.
+	 * That needs all blocks, because the newest superblock may be in those of an unknown node.
+	 */
 	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
 		nodes--;
 	disk_io_read(context, FOR_HEARTBEATS, leg,
@@ -387,8 +417,9 @@ static enum disk_fault_kind judge_own(const struct context *context, const struc
 }
 
 /*
- * `re-add` of release 0.2 has erased the heartbeats, and the superblock that admits the disk is not on it yet. That command
- * keeps the generation, so heartbeats_were_erased() cannot tell yet if the disk had failed during its rebuild.
+ * True if `re-add` of release 0.2 may have erased the disk's heartbeats, and the superblock that admits the
+ * disk is not on it yet. That command keeps the disk's generation. So if the disk had failed during a
+ * rebuild, heartbeats_were_erased() cannot recognise the erasure yet.
  */
 static bool awaits_superblock(const struct context *context, unsigned leg)
 {
@@ -414,7 +445,7 @@ static struct disk_fault judge_by_witness(const struct leg_cycle *cycle, const s
 	return disk->fault;
 }
 
-/* By the receipts on the other legs, in the run directory and from other nodes. */
+/* Judge the disk by the receipts on the other legs, in the run directory and in other nodes' broadcasts. */
 static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg,
 					   const struct heartbeats *disk)
 {
@@ -436,8 +467,10 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 }
 
 /*
- * The awaited superblock is at most this node's, or the last one of version 1, so it excuses no heartbeat that was begun under that.
- * This holds even if other nodes have converted the mirror since this node's search.
+ * Judge a disk for which awaits_superblock() holds, as if it already had the superblock that admits it. That
+ * superblock is no newer than this node's, or than the last one of version 1, so it does not excuse the loss
+ * of heartbeats that were begun under it. This holds even if other nodes have converted the mirror since this
+ * node's search.
  */
 static struct disk_fault judge_as_admitted(const struct context *context, unsigned leg)
 {
@@ -448,7 +481,10 @@ static struct disk_fault judge_as_admitted(const struct context *context, unsign
 	return judge_by_receipts(context, leg, &disk);
 }
 
-/* Only the unreadable block could show whether this node's last heartbeat has landed after a rollback. */
+/*
+ * True if this node's last heartbeat may have landed after a rollback, and only an unreadable block could
+ * show that. The disk then counts as stale, but only if another leg can replace it.
+ */
 static bool is_unproven(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
@@ -474,13 +510,19 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 					       : judge_by_receipts(context, leg, &cycle->disk);
 }
 
-/* As with receipts, only a newer superblock excuses erased heartbeats. It must also be newer than this node's last check. */
+/*
+ * Forget this node's heartbeats on the disk if release 0.2 may have erased them. As with receipts, only a
+ * newer superblock excuses missing heartbeats, and it must also be newer than this node's last check.
+ */
 static void forget_erased(const struct context *context, struct leg_cycle *cycle, unsigned leg)
 {
 	bool renewed = heartbeats_base(&cycle->disk) > cycle->own.base &&
 		       heartbeats_were_erased(&cycle->disk, context->node, cycle->own.last.count);
 
-	/* A late heartbeat can bring that superblock to a rolled-back disk, whose receipts must then be raised. */
+	/*
+	 * Keep the history of a disk that shows a fault, because raise_receipts() needs it. A late heartbeat
+	 * can bring a newer superblock to a rolled-back disk, which then looks erased.
+	 */
 	if (cycle->disk.fault.kind != DISK_INTACT)
 		return;
 	if (renewed || (is_out_or_leaving(&context->superblock, leg) && awaits_superblock(context, leg)))
@@ -495,7 +537,10 @@ static void reject_leg(const struct context *context, unsigned leg, enum disk_fa
 	heartbeat_disk_closed(context, leg);
 }
 
-/* The other legs get a receipt that this disk cannot satisfy, even if a block becomes unreadable. */
+/*
+ * Raise this node's receipts for a rejected disk above what the disk shows. The other legs then get a receipt
+ * that the disk cannot satisfy, even if one of its blocks becomes unreadable.
+ */
 static void raise_receipts(struct own_history *own, const struct heartbeat *found)
 {
 	for (unsigned i = 0; i < LEGS - 1; i++)
@@ -511,11 +556,14 @@ static void reject(const struct context *context, unsigned leg, enum disk_fault_
 			   "leg %u (%s): a heartbeat is unreadable, so the disk counts as rolled back",
 			   context_number(context, leg), disks_get(context, leg)->path);
 	reject_leg(context, leg, kind);
-	/* Two hosts must not each continue on one leg. */
+	/*
+	 * If another host writes under this node's ID, reject all legs. Otherwise the two hosts could each
+	 * continue on a different leg.
+	 */
 	for (unsigned other = 0; other < LEGS && kind == DISK_CONTENDED; other++)
 		if (other != leg)
 			reject_leg(context, other, kind);
-	/* The other leg must keep the last receipt. */
+	/* Write a heartbeat at once, so that the other legs store the last receipt for the rejected disk. */
 	if (context->heartbeat->state == WRITER_RUNNING)
 		(void)heartbeat_hurry(context);
 }
@@ -528,12 +576,18 @@ static bool check(const struct context *context, unsigned leg)
 
 	forget_erased(context, cycle, leg);
 	fault = judge(context, leg);
-	/* An activation can wait for long after its search, and another node may reject the disk meanwhile. */
+	/*
+	 * Until the devices exist, also consult the rejections in the node records. An activation can wait
+	 * long after its search, and another node may reject the disk meanwhile.
+	 */
 	if (fault.kind == DISK_INTACT && !context_devices_exist(context) &&
 	    !phase_has(context, TRAIT_DEACTIVATING))
 		fault = rejections_judge(context, &cycle->disk, false);
 	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected)) {
-		/* Another node may have a heartbeat in flight. */
+		/*
+		 * Record the rejection with this node's own heartbeat count if possible. Another node may
+		 * have a heartbeat in flight, whose higher count would void the rejection.
+		 */
 		rejections_note(context, &cycle->disk, fault.kind,
 				cycle->own.acknowledged > 0 ? context->node : fault.node);
 		raise_receipts(&cycle->own, &found->newest);
@@ -544,7 +598,10 @@ static bool check(const struct context *context, unsigned leg)
 		heartbeat_verify(context, leg);
 		return false;
 	}
-	/* Until it is overwritten, a hidden heartbeat may be read after all. */
+	/*
+	 * Adopt this node's last heartbeat from the disk. It does not count as known while an unreadable
+	 * block may hide a later one, which could still be read until it is overwritten.
+	 */
 	if (!cycle->own.known)
 		cycle->own = (struct own_history){.known = !found->hidden, .last = found->newest};
 	cycle->own.may_be_late = false;
@@ -558,7 +615,10 @@ static bool check(const struct context *context, unsigned leg)
 
 /* --- step 3: write --- */
 
-/* Returns the block to be written. `bytes` is the superblock area as it was just read. */
+/*
+ * Begin the write of this node's block at `offset_bytes`. Returns its buffer, to which the caller adds the
+ * heartbeat. `bytes` is the superblock area as it was just read.
+ */
 static uint8_t *write_begin(const struct context *context, unsigned leg, const uint8_t *bytes,
 			    uint64_t offset_bytes)
 {
@@ -593,7 +653,10 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 	return data;
 }
 
-/* In version 1, the first count on a joining disk derives from the superblock that admits it. */
+/*
+ * True if this node's first heartbeat on a joining disk must wait for the superblock that admits the disk. In
+ * version 1, the first count is derived from that superblock.
+ */
 static bool awaits_first_count(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
@@ -613,7 +676,11 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 		return;
 	if (is_first || (pair->shared == 0 && !superblock_is_plain(&context->superblock)))
 		pair->shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
-	/* A receipt for the origin would prove nothing, and one may exist for a hidden heartbeat that this one replaces. */
+	/*
+	 * `shared` normally advances only while the partner leg gets heartbeats, too. It also advances in a
+	 * first heartbeat, because a receipt for the starting value would prove nothing. And it advances if
+	 * this heartbeat may replace an unreadable one, for which a receipt may exist.
+	 */
 	pair->shared += is_first || !cycle->own.known || (other->known && takes_heartbeats(context, partner));
 	if (other->acknowledged > 0 && !other->is_lone)
 		pair->other = (struct heartbeat_receipt){
@@ -621,7 +688,11 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 		    .number = other->last.pairs[heartbeat_pair_index(partner, leg)].shared};
 }
 
-/* Under this boot's ID, the stamp of another machine or of a lost record could pass as one of this record. */
+/*
+ * True if the next heartbeat may repeat the stamp of `last` (protocol/RECORDS). The new heartbeat carries
+ * this boot's ID, so the stamp of another machine or of a lost node record would pass as a stamp of this
+ * node's present record.
+ */
 static bool may_repeat_stamp(const struct context *context, const struct heartbeat *last)
 {
 	return (last->stamp == 0 && last->boot == context->host->config.boot) ||
@@ -643,14 +714,20 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	if (is_first && !cycle->is_preparing && heartbeat_needs_placeholder(bytes, context->node)) {
 		uint64_t offset_bytes = heartbeat_block_offset(context->node, 0);
 
-		/* It must not bring the other block's superblock back to a disk that was just zeroed. */
+		/*
+		 * Restore the block as it was read, without the records that write_begin() has copied from
+		 * the other block. The placeholder must not put a superblock on a disk that was just zeroed.
+		 */
 		block = memcpy(write_begin(context, leg, bytes, offset_bytes), bytes + offset_bytes,
 			       BLOCK_BYTES);
 		heartbeat_encode_placeholder(block);
 		cycle->is_preparing = true;
 		return;
 	}
-	/* The next heartbeat would overwrite the only readable one. */
+	/*
+	 * If the block with this node's last heartbeat is unreadable, repair it first by writing that
+	 * heartbeat again. The next heartbeat would otherwise overwrite the only readable one.
+	 */
 	if (!cycle->is_preparing && heartbeats_may_hide(&cycle->disk.nodes[context->node - 1], next.count)) {
 		heartbeat_encode(&next, context->node,
 				 write_begin(context, leg, bytes,
@@ -701,7 +778,11 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 	if (!check(context, leg))
 		return;
 	cycle->reading = (struct heartbeat_reading){cycle->reading.number + 1, request->begun_ns};
-	/* After a read from before the admission, a heartbeat could erase the only one of a duplicate node. */
+	/*
+	 * During an activation, write no heartbeat after a read that began before this node was admitted
+	 * (discovery/admission.c). The write could erase the only heartbeat of another host with this node's
+	 * ID.
+	 */
 	if (context_phase(context) == PHASE_LOADING && !heartbeat_is_verified(context, leg) &&
 	    !has_record(context, leg))
 		return;

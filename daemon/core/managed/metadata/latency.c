@@ -31,7 +31,10 @@ leg_set_t latency_faster_legs(const struct context *context, unsigned leg)
 		return 0;
 	NODE_FOREACH (node, nodes_running(context))
 		faster &= context_report(context, node)->latency.behind[leg];
-	/* Only a node at the leg's own site can tell its speed from its distance. */
+	/*
+	 * Unless a running node is at the leg's site, compare the leg only with legs of the same site. From
+	 * elsewhere, a distant leg cannot be told from a slow one.
+	 */
 	for (unsigned other = 0; other < LEGS && (site & nodes_running(context)) == 0; other++)
 		if (superblock_site(superblock, other) != site)
 			faster &= ~leg_bit(other);
@@ -62,7 +65,10 @@ static bool lags_under_load(const struct mirror_reports *mirror, unsigned leg)
 	return is_loaded;
 }
 
-/* Nothing tells which disks share an array or a path. */
+/*
+ * True if a leg of another mirror lags under load. That load may also explain a lag of this mirror, because
+ * nothing shows which disks share an array or a path.
+ */
 static bool another_mirror_has_queue(const struct context *context)
 {
 	const struct mirror_reports *mirror;
@@ -89,8 +95,10 @@ struct record_latency latency_record(const struct context *context)
 /* --- load --- */
 
 /*
- * Writes queue on the slowest leg, however small the difference. But then they normally keep the others busy, too. That is not
- * certain enough for the source, whose change holds all I/O.
+ * Record which legs are under load in this sample. Writes normally count only if all legs in sync have some
+ * in flight: they queue on the slowest leg, however small the difference, but then keep the other legs busy,
+ * too. That test is not certain enough for the source, whose change holds all I/O, so any write in flight on
+ * the source counts.
  */
 void latency_sample(const struct context *context, const struct io_sample *sample)
 {
@@ -112,7 +120,11 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 
 /* --- rounds --- */
 
-/* The reads that have moved to the other leg must not make a slow one look well. */
+/*
+ * True if the last heartbeat of `leg` took much longer than that of `other`. Reads leave a slow leg and load
+ * the other one, which must not make the slow leg look healthy. So while `other` is loaded, a slow leg is
+ * also compared with `normal_ns`, the time that a faster leg took before.
+ */
 static bool lags_now(const struct context *context, unsigned leg, unsigned other)
 {
 	const struct leg_latency *own = &context->latency->legs[leg];
@@ -123,7 +135,10 @@ static bool lags_now(const struct context *context, unsigned leg, unsigned other
 		is_much_longer(own->last_ns, own->normal_ns));
 }
 
-/* A lag begins with seven eighths of the last rounds, and ends with half of them. */
+/*
+ * Update whether `leg` lags behind `other`. A lag begins when seven eighths of the recent rounds show it, and
+ * ends when at most half of them do.
+ */
 static void compare(const struct context *context, unsigned leg, unsigned other)
 {
 	struct leg_latency *own = &context->latency->legs[leg];
@@ -142,7 +157,10 @@ static void compare(const struct context *context, unsigned leg, unsigned other)
 	if (own->behind == 0)
 		own->behind_round = context->latency->rounds;
 	own->behind |= leg_bit(other);
-	/* By then, other mirrors have reported a lag that has the same cause. */
+	/*
+	 * Wait a few more rounds before calling the leg slow, so that other mirrors can report a lag that has
+	 * the same cause.
+	 */
 	if (context->latency->rounds >= own->behind_round + rounds / 8 &&
 	    leg_set_has(latency_faster_legs(context, leg), other) &&
 	    !leg_set_has(context->latency->slow | loaded_legs(context), leg) &&
@@ -171,7 +189,10 @@ static void end_round(const struct context *context)
 	}
 }
 
-/* The write of a heartbeat begins when its read ends. */
+/*
+ * A heartbeat is timed from the start of its read to the end of its write. The write begins as soon as the
+ * read ends, which also gives the duration of the read.
+ */
 void latency_io_ended(const struct context *context, const struct disk_request *request, int error)
 {
 	struct latency *latency = context->latency;
@@ -188,7 +209,10 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 	if ((compared_legs(context) & ~latency->timed) != 0)
 		return;
 	latency->timed = 0;
-	/* A burst of extra heartbeats must not make a spike look lasting. */
+	/*
+	 * Count at most about one round per heartbeat interval. Otherwise a burst of extra heartbeats would
+	 * make a brief delay look lasting.
+	 */
 	if (now_ns >= latency->round_ns + HEARTBEAT_NS * 3 / 4)
 		end_round(context);
 }

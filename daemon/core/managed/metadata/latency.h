@@ -2,8 +2,8 @@
 /*
  * Compares the legs in sync by the duration of their heartbeats (protocol/LEG-CHANGES 8).
  *
- * A leg lags behind another if it keeps taking several times as long on this node. It is slow if it lags on all nodes, and neither
- * their load nor their distance explains that.
+ * A leg lags behind another if its heartbeats keep taking several times as long on this node. A leg is slow
+ * if it lags on all nodes, and neither their load nor their distance explains the lag.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_LATENCY_H
 #define DAEMON_CORE_MANAGED_METADATA_LATENCY_H
@@ -11,23 +11,25 @@
 #include "daemon/core/io_wait.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 
-#define LAG_ROUNDS    16 /* by default, and at most */
+#define LAG_ROUNDS    16 /* the default and maximum number of rounds over which a lag is judged */
 #define RECENT_ROUNDS 5
 
-/* Begins as zeroes. Each history has the newest entry in bit 0. */
+/* All zeroes is the initial state. Each history has its newest entry in bit 0. */
 struct latency {
 	struct leg_latency {
 		uint64_t read_begun_ns;
-		uint64_t read_ns,
-		    last_ns; /* of the last heartbeat: its read alone, and together with its write */
+		/* The duration of the last heartbeat's read, and of that read together with its write. */
+		uint64_t read_ns, last_ns;
 		uint64_t recent_ns[RECENT_ROUNDS];
-		uint32_t lag_history[LEGS]; /* by the other leg; a bit for each round */
-		uint64_t load_history;	    /* a bit for each sample of the kernel's statistics */
+		/* By other leg: a bit for each round, set if this leg lagged. */
+		uint32_t lag_history[LEGS];
+		/* A bit for each sample of the kernel's statistics, set under load. */
+		uint64_t load_history;
 		leg_set_t behind;
-		uint64_t behind_round; /* in which that began */
-		uint64_t normal_ns;    /* what a faster leg took when this one was found slow */
+		uint64_t behind_round; /* the round in which the leg began to lag */
+		uint64_t normal_ns;    /* the heartbeat time of a faster leg when this one was found slow */
 	} legs[LEGS];
-	leg_set_t timed; /* in this round */
+	leg_set_t timed; /* the legs whose heartbeat was timed in this round */
 	leg_set_t loaded, slow;
 	uint64_t round_ns, rounds;
 };
@@ -40,19 +42,22 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 /* The legs in sync that this node has found slow. */
 leg_set_t latency_slow_legs(const struct context *context);
 
-/* The legs behind which this one lags on all nodes that measure it, and not just by distance. Load may be the cause. */
+/*
+ * The legs behind which `leg` lags on all running nodes, and not just because of its distance. Load may still
+ * be the cause.
+ */
 leg_set_t latency_faster_legs(const struct context *context, unsigned leg);
 
-/* In the last heartbeats. */
+/* True if the read of the last heartbeat was faster on `leg` than on `other`. */
 bool latency_reads_faster(const struct context *context, unsigned leg, unsigned other);
 
-/* The longest recent heartbeat of any leg in sync. */
+/* The duration of the longest recent heartbeat on any leg in sync. */
 uint64_t latency_longest_ns(const struct context *context);
 
-/* The median of the recent rounds, which a spike does not change. */
+/* The median duration of the leg's recent heartbeats, which a single spike does not change. */
 uint64_t latency_lasting_ns(const struct context *context, unsigned leg);
 
-/* Without the fields about a move of the source. */
+/* This node's latency record for broadcast. legs/source_change.c adds the fields about a source change. */
 struct record_latency latency_record(const struct context *context);
 
 #endif

@@ -20,7 +20,7 @@ void own_blocks_store(const struct context *context, unsigned leg, const struct 
 {
 	struct superblock copy = *superblock;
 
-	/* Another disk would take on the identity of this leg. */
+	/* Written to any other disk, the superblock would give that disk the identity of this leg. */
 	assert(uuid_equal(&disks_get(context, leg)->id, &superblock->legs[leg].disk));
 	copy.self = leg;
 	INVARIANT(copy.legs[leg].state != LEG_OUT);
@@ -67,7 +67,10 @@ uint64_t own_blocks_stored(const struct context *context, unsigned leg)
 	return context->own_blocks[leg].stored;
 }
 
-/* A superblock of version 1 stays in the block that its generation gives it, so it counts as none. */
+/*
+ * The generation of the superblock in `block`; 0 if there is none. A superblock of version 1 counts as none,
+ * so that it is never copied: its generation determines the block in which it must stay.
+ */
 static uint64_t generation_in(const uint8_t *block)
 {
 	struct superblock superblock;

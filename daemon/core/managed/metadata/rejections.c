@@ -3,7 +3,10 @@
 
 #include "daemon/core/managed/node/records.h"
 
-/* A disk that `keep` or `replace` is still preparing looks overwritten. */
+/*
+ * True if the disk has heartbeats, or a node record lists it. A disk that was never used must not be recorded
+ * as overwritten, because it looks so while `keep` or `replace` is still preparing it.
+ */
 static bool was_used(const struct host *host, const struct heartbeats *disk)
 {
 	for (unsigned i = 0; i < SLOTS_MAX; i++)
@@ -18,7 +21,12 @@ static bool was_used(const struct host *host, const struct heartbeats *disk)
 	return false;
 }
 
-/* Without a heartbeat to go by, readable blocks that lack the foreign data are those of the original. */
+/*
+ * True if the recorded rejection applies to this device, and not just to a copy with its UUID. A later
+ * heartbeat count shows that the device is the original. If an overwritten disk was recorded without a count,
+ * the rejection applies only while a block is unreadable: readable blocks that lack the foreign data are the
+ * original's.
+ */
 static bool applies(const struct rejection *rejection, const struct heartbeats *disk)
 {
 	const struct heartbeat_history *history = &disk->nodes[rejection->node - 1];
@@ -48,7 +56,10 @@ static void store(const struct context *context, const struct heartbeats *disk, 
 	node_record_add_disk(record, &disk->disk, &context->superblock)->rejection = rejection;
 }
 
-/* The other kinds are faults of a host or a device number, not of the data. */
+/*
+ * Only stale and overwritten disks are recorded. The other faults concern a host or a device number, and not
+ * the data on the disk.
+ */
 void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
 		     node_id_t node)
 {
@@ -71,7 +82,10 @@ void rejections_adopt(const struct context *context, const struct heartbeats *di
 		store(context, disk, rejection);
 }
 
-/* A node that uses a disk and can read it all has better evidence than the record of another, which may have seen a copy. */
+/*
+ * If the mirror is in use and all heartbeats on the disk are readable, only this node's own record counts.
+ * The heartbeats are then better evidence than the record of another node, which may have seen a copy.
+ */
 struct disk_fault rejections_judge(const struct context *context, const struct heartbeats *disk,
 				   bool is_mapped)
 {

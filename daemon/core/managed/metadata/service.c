@@ -24,7 +24,11 @@ static enum service_state current_state(const struct context *context)
 	return context->service->state;
 }
 
-/* An incarnation that has run is on all member legs. A later one may have reached only some. */
+/*
+ * Update the list of incarnations that this node's slot headers may show. An incarnation that has become
+ * active is on all member legs, and so replaces the list. A later one may have reached only some legs, so it
+ * is added.
+ */
 static void note_incarnation(const struct context *context, uint64_t incarnations[SERVICE_INCARNATIONS])
 {
 	uint64_t current = slot_header(context->slot)->life;
@@ -52,7 +56,7 @@ void service_update(const struct context *context)
 	heartbeat_remember(context, true);
 }
 
-/* The next daemon relies on the note, so it is up to date whenever this one waits. */
+/* The next daemon relies on the service note, so the note must be up to date whenever this daemon waits. */
 void service_check_waits(const struct context *context)
 {
 	const struct service_note *note = context->service;

@@ -5,23 +5,26 @@
 
 #include "daemon/core/managed/metadata/disk_io.h"
 
-/* A change waits, and no write is in flight. It arms the timer during the back-off after an error. */
+/*
+ * True if a change of the slot must be written now, and no slot write is in flight. During the back-off after
+ * an error, this returns false and arms the timer.
+ */
 bool slot_io_write_is_due(const struct context *context);
 
-/* Begin that write on these legs. Returns true if everything is durable without one. */
+/* Begin writing the slot's changes to `legs`. Returns true if all changes are durable without a write. */
 bool slot_io_write(const struct context *context, leg_set_t legs);
 
-/* Returns true if the headers were read after it. */
+/* Handle the end of a slot write. Returns true if the slot headers were read right after that write. */
 bool slot_io_write_ended(const struct context *context, const struct disk_request *write,
 			 const struct event *event);
 
-/* Begin a read if somebody waits for one. */
+/* Begin a read of the slot headers if one was requested with peers_ask(). */
 void slot_io_read_headers(const struct context *context);
 
-/* The last write of the slot or the last read of the headers has failed, and its repetition is not due yet. */
+/* True if the last slot write or the last read of the headers has failed, and its retry is not due yet. */
 bool slot_io_fails(const struct context *context);
 
-/* Makes those repetitions due. */
+/* End the back-off, so that a failed slot write or read of the headers is retried at once. */
 void slot_io_retry(const struct context *context);
 
 void slot_io_check_waits(const struct context *context);

@@ -103,7 +103,10 @@ uint64_t superblock_next_generation(const struct context *context, uint64_t ball
 		return forced;
 	if (superblock_in_sync(&accepted.next) == generation_kept(ballot))
 		return accepted.next.generation;
-	/* An earlier forced ballot has kept other legs, and may have published that on a disk that is missing now. */
+	/*
+	 * An earlier ballot of `activate --degraded` has kept other legs, and may have published its decision
+	 * on a disk that is missing now. Take the epoch after that decision.
+	 */
 	return accepted.next.generation + GENERATION_EPOCH;
 }
 
@@ -196,7 +199,10 @@ void superblock_forget_read(const struct context *context, unsigned leg)
 	read->begun = read->ended;
 }
 
-/* If no read is in flight, the next one is about to begin. */
+/*
+ * The time from which the leg's superblock read counts as late. If no read is in flight, the next one is
+ * about to begin, so the wait runs from now.
+ */
 static uint64_t late_from_ns(const struct context *context, unsigned leg)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SUPERBLOCKS, leg_bit(leg));
@@ -286,7 +292,10 @@ void superblock_disk_opened(const struct context *context, unsigned leg, const u
 	struct superblock found;
 	struct ballots ballots;
 
-	/* A search may have read the disk before an earlier read of this module did. */
+	/*
+	 * For the same disk, keep the known ballots unless the search has found newer ones. The search's read
+	 * may be older than this module's last read.
+	 */
 	if (superblock_decode_ballots(bytes, &found, &ballots) == SUPERBLOCK_GOOD &&
 	    (ballots.highest > read->ballots.highest || ballots.stored > read->ballots.stored ||
 	     !uuid_equal(&found.legs[leg].disk, &read->disk))) {

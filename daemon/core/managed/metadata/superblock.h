@@ -2,8 +2,8 @@
 /*
  * Reads the superblocks of the mirror.
  *
- * The newest superblock may be on one disk alone, because its writer died or could not reach the others. So the superblocks of
- * all disks are read whenever the newest must be known.
+ * The newest superblock may be on one disk alone, because its writer died or could not reach the other disks.
+ * So the superblocks of all disks are read whenever the newest must be known.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_SUPERBLOCK_H
 #define DAEMON_CORE_MANAGED_METADATA_SUPERBLOCK_H
@@ -12,21 +12,25 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "protocol/disk/selection.h"
 
-/* Each disk is read by itself, because one may hang. */
+/* The superblock reads of one leg. Each disk is read separately, because one may hang. */
 struct leg_read {
-	uint64_t begun, ended; /* tickets */
+	/* The tickets of the last read that has begun, and of the last that has ended. */
+	uint64_t begun, ended;
 	bool failed;
 	struct uuid disk;
-	struct ballots ballots; /* by the last read that has not */
-	uint64_t size_bytes;	/* of the mirror, likewise */
-	uint64_t
-	    misnamed; /* the generation that it found, if that has another name than this node's; otherwise 0 */
+	struct ballots ballots; /* the ballots that the last successful read has found */
+	uint64_t size_bytes;	/* the mirror's size, as the last successful read has found it */
+	/*
+	 * The generation that the read found, if that superblock has this node's generation but another name
+	 * for the mirror; otherwise 0.
+	 */
+	uint64_t misnamed;
 };
 
 struct superblock_reader {
 	struct context *context;
-	struct superblock newest; /* that was read or stored */
-	bool is_amended;	  /* see superblock_amend() */
+	struct superblock newest; /* the newest superblock that was read or stored */
+	bool is_amended;	  /* a later read has completed `newest`; see superblock_amend() */
 	uint64_t last_ticket;
 	struct leg_read reads[LEGS];
 };
@@ -36,56 +40,71 @@ void superblock_init(struct superblock_reader *reader, struct context *context);
 /* Read the superblocks of all open disks. Returns the ticket for superblock_read_result(). */
 uint64_t superblock_read(const struct context *context);
 
-/* For a set of legs, the last one of these that applies to any of them. */
+/* The result of a read. For a set of legs, it is the last value in this list that applies to any of them. */
 enum superblock_result {
 	SUPERBLOCK_KNOWN,
 	SUPERBLOCK_LATE,   /* the disk seems to hang */
-	SUPERBLOCK_FAILED, /* or it is not open */
+	SUPERBLOCK_FAILED, /* the read has failed, or the disk is not open */
 	SUPERBLOCK_PENDING,
 };
 
-/* Ticket 0 is always known. */
+/* The result on `legs` of the read that has this ticket. Ticket 0 always gives SUPERBLOCK_KNOWN. */
 enum superblock_result superblock_read_result(const struct context *context, uint64_t ticket, leg_set_t legs);
 
-/* The ballots of this node's epoch on these legs, by their last reads. `highest` is also that of a later epoch. */
+/*
+ * The ballots of this node's epoch on `legs`, combined from their last reads. `highest` in the result can
+ * also be a generation of a later epoch.
+ */
 struct ballots superblock_ballots(const struct context *context, leg_set_t legs);
 
-/* The generation that this ballot decides if it is free to choose, by the last read of its kept legs. */
+/*
+ * The generation that `ballot` will publish unless it must adopt an earlier accept record. For `activate
+ * --degraded`, this depends on the last read of the ballot's kept legs.
+ */
 uint64_t superblock_next_generation(const struct context *context, uint64_t ballot);
 
-/* In this node's epoch, a leg in sync has an accept record, or another name after an interrupted `rename`. */
+/*
+ * True if this node's epoch has unfinished work: a leg in sync has an accept record, or has another name for
+ * the mirror after an interrupted `rename`.
+ */
 bool superblock_is_unfinished(const struct context *context);
 
-/* The nodes that have a ballot of `activate --degraded` in the newest epoch of some member. */
+/* The nodes that have led a ballot of `activate --degraded` in the newest epoch of some open member disk. */
 node_set_t superblock_forcers(const struct context *context);
 
-/* The legs on which this node's epoch is not known to be stored; and whether none of them is in sync. */
+/* The legs on which this node's epoch is not known to be stored. */
 leg_set_t superblock_lacking(const struct context *context);
+
+/* True if this node's epoch is known to be stored on every leg in sync. */
 bool superblock_is_spread(const struct context *context);
 
-/* `bytes` is NULL after an error. */
+/* Handle the end of a read of the superblock area. `bytes` is NULL after an error. */
 void superblock_read_ended(const struct context *context, const struct disk_request *request,
 			   const uint8_t *bytes, size_t size);
 
 /*
- * Learn a new epoch from these blocks, which a heartbeat has read, if no other read may bring it: one request can be stuck while the
- * disk answers others, and nobody tells a node that waits outside the group.
+ * Learn a new epoch from the blocks that a heartbeat has read, if no superblock read may bring it. That
+ * happens in two cases: an active node's read is stuck while the disk answers other requests, or a node waits
+ * outside the group, where no member tells it of the epoch.
  */
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
 
-/* A search has opened the leg's disk, which has this superblock area. */
+/* Record the ballots on a disk that a search has opened. `bytes` is the disk's superblock area. */
 void superblock_disk_opened(const struct context *context, unsigned leg, const uint8_t *bytes);
 
-/* The leg's disk was closed, so its read is no longer awaited. */
+/* Stop waiting for the leg's read, because its disk was closed. */
 void superblock_forget_read(const struct context *context, unsigned leg);
 
-/* A disk has this superblock. Keep it if it takes precedence over the current one, and this node's votes admit it. */
+/*
+ * Consider a superblock that a disk has. It is kept for superblock_newer() if it takes precedence over the
+ * current one, and this node's votes admit it (voted_legs.h).
+ */
 void superblock_learn(const struct context *context, const struct superblock *found);
 
 /* A superblock that is newer than the one in the context; NULL if there is none. */
 const struct superblock *superblock_newer(const struct context *context);
 
-/* The context has that superblock now. */
+/* Call after the context has switched to the result of superblock_newer(). */
 void superblock_followed(const struct context *context);
 
 /* A superblock that was read has a larger size than the one in the context. */
@@ -95,8 +114,9 @@ bool superblock_has_grown(const struct context *context);
 uint64_t superblock_smallest_bytes(const struct context *context);
 
 /*
- * `bytes` were read from the superblock area of that disk. Returns true if a superblock of this mirror among them needs a newer
- * release, which stops the mirror. That of another mirror does not: the disk was overwritten.
+ * Returns true if `bytes`, read from the superblock area of the disk at `path`, has a superblock of this
+ * mirror that needs a newer release. That stops the mirror. Such a superblock of another mirror is ignored
+ * here, because it only shows that the disk was overwritten.
  */
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
 				    size_t size);
@@ -104,7 +124,7 @@ bool superblock_detect_newer_format(const struct context *context, const char *p
 /* Begin the reads that had to wait for an earlier one. */
 void superblock_advance(const struct context *context);
 
-/* Each member's disk is open, and the last read of its superblocks has not failed. */
+/* True if each member leg's disk is open, and the last read of its superblocks has not failed. */
 bool superblock_members_are_readable(const struct context *context);
 
 void superblock_check_waits(const struct context *context);
