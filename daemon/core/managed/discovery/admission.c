@@ -26,12 +26,20 @@ void admission_init(struct admission *admission)
 
 void admission_reset(const struct context *context)
 {
-	/* Nothing has used these disks, so the rejection of a clone must not extend to its original. */
+	/*
+	 * If this node was never admitted and has no devices, nothing has used its disks. Mark them as
+	 * unchecked, so that the rejection of a clone does not extend to the original, which has the same
+	 * UUID.
+	 */
 	if (context->admission->state.now != ADMITTED && !context->inherited &&
 	    !context_devices_exist(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			disks_require_check(context, leg);
-	/* Unless it withdraws, the others wait for the incarnation that the previous daemon has left in its slot (departure.h). */
+	/*
+	 * Start the admission again if it was not granted, or if the mirror is inherited and has no devices.
+	 * Such a node must withdraw its announcement, or the other nodes would keep waiting for the
+	 * incarnation that the previous daemon has left in the slot (departure.h).
+	 */
 	if (context->admission->state.now != ADMITTED ||
 	    (context->inherited && !context_devices_exist(context)))
 		*context->admission = (struct admission){.state.states = STATES};
@@ -59,8 +67,9 @@ struct record_heartbeat admission_record(const struct context *context)
 /* --- the challenge --- */
 
 /*
- * One number that covers the challenges of all joining nodes; 0 if there is none. That of the last joiner stays the same while those
- * before it are admitted, so they need no further answers.
+ * Returns one number that stands for the challenges of all joining nodes, or 0 if no node is joining. This is
+ * the number that was stored when the last joiner arrived. It does not change while earlier joiners are
+ * admitted, so the active nodes need not answer again.
  */
 static uint64_t open_challenges(const struct context *context)
 {
@@ -73,7 +82,11 @@ static uint64_t open_challenges(const struct context *context)
 	return last == NULL ? 0 : last->challenges;
 }
 
-/* An answer proves nothing without a new heartbeat. None is written under an outdated superblock, or soon after an error. */
+/*
+ * True while the answer to a challenge must wait for its round of heartbeats to be written, but for at most
+ * DISK_SILENT_NS. An answer proves nothing without a new heartbeat, and this node writes no heartbeat while
+ * its superblock is outdated, or soon after a disk error.
+ */
 static bool is_catching_up(const struct context *context)
 {
 	uint64_t end_ns = context->admission->round_ns + DISK_SILENT_NS;
@@ -84,7 +97,11 @@ static bool is_catching_up(const struct context *context)
 	return context->host->now_ns < end_ns;
 }
 
-/* A node that has lost no heartbeat of its own, and cannot read the other legs, has no other evidence of a rollback. */
+/*
+ * Updates the broadcast receipt for each disk that this node has rejected as stale. The receipt may be the
+ * only evidence of the rollback for another node: one that has lost none of its own heartbeats, and cannot
+ * read the other legs.
+ */
 static void renew_stale_receipts(const struct context *context)
 {
 	struct heartbeat_receipt receipts[LEGS];
@@ -117,7 +134,10 @@ bool admission_advance(const struct context *context)
 
 	if (admission->state.now != ADMITTED)
 		return false;
-	/* A new view gets current receipts: nodes that were apart may have used different disks. */
+	/*
+	 * Each new view empties the replicated state. Broadcast current receipts then, because nodes that
+	 * were partitioned may have used different disks.
+	 */
 	if (context->reports->heartbeats[context->node - 1].record.role == HEARTBEAT_INACTIVE)
 		heartbeat_receipts(context, admission->receipts);
 	renew_stale_receipts(context);
@@ -138,7 +158,11 @@ bool admission_advance(const struct context *context)
 	return false;
 }
 
-/* The node whose answer or admission comes first; NODE_NONE if there is none. One answer is proof enough. */
+/*
+ * Returns the node for which this joining node must wait, or NODE_NONE. That is a node that began to join
+ * earlier, or else an admitted node that has not answered the challenge. After DISK_SLOW_NS, one answer
+ * suffices.
+ */
 static node_id_t awaited_node(const struct context *context)
 {
 	const struct heartbeat_report *nodes = context->reports->heartbeats;
@@ -179,7 +203,11 @@ static bool challenge_is_answered(const struct context *context, struct conditio
 	return node == NODE_NONE;
 }
 
-/* After `activate --degraded`, a disk can have a later epoch than the disks that the running nodes use. */
+/*
+ * True if the node has a lower generation than this one, and has receipts, but none for this node's member
+ * disks. That is a split brain: after `activate --degraded`, a disk can have a later epoch than the disks
+ * that the running nodes use.
+ */
 static bool uses_other_disks(const struct context *context, node_id_t node)
 {
 	const struct record_heartbeat *answer = &context->reports->heartbeats[node - 1].record;
@@ -207,10 +235,14 @@ node_id_t admission_diverged_node(const struct context *context)
 
 /* --- writers outside the group --- */
 
-/* An active node recovers a slot only after the liveness check, and keeps watching it. */
+/*
+ * True if this node need not finish watching for a duplicate of itself, because an active node has answered
+ * its challenge. The slot must also be unused, recovered, or in use by the present boot. An active node
+ * recovers a slot only after the liveness check, and keeps watching its heartbeats.
+ */
 static bool is_vouched_for(const struct context *context)
 {
-	/* It knows only the boot in the header. */
+	/* The active node watches only the boot in the slot header, and not any other writer. */
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
 		const struct heartbeat *last = disk != NULL ? &disk->nodes[context->node - 1].newest : NULL;
@@ -224,7 +256,10 @@ static bool is_vouched_for(const struct context *context)
 		peers_header(context->peers, context->node)->boot == context->host->config.boot);
 }
 
-/* A previous daemon may also have ended before its watch did. It then has left neither a receipt nor a slot header. */
+/*
+ * True if the previous daemon was admitted, as shown by a receipt, by the devices, or by a slot that is in
+ * use by this boot. A daemon that ended while it was still watching for a duplicate has left none of these.
+ */
 static bool inherits_admission(const struct context *context)
 {
 	struct heartbeat_receipt receipts[LEGS];
@@ -240,7 +275,10 @@ static bool inherits_admission(const struct context *context)
 		peers_header(context->peers, context->node)->boot == context->host->config.boot);
 }
 
-/* The worst result for this node's ID, or without a cluster for all IDs. */
+/*
+ * Watches for another host that writes heartbeats under this node's ID, or without a cluster under any ID.
+ * Returns the worst result among those IDs.
+ */
 static enum liveness_result watch_for_duplicate(const struct context *context)
 {
 	enum liveness_result worst = LIVENESS_SILENT;
@@ -265,7 +303,11 @@ static enum liveness_result watch_for_duplicate(const struct context *context)
 	return worst;
 }
 
-/* Any other writer may be a node of this cluster that is about to return, or to be fenced. */
+/*
+ * True if a writer with this node ID cannot join the group: there is no cluster, the ID is not in corosync's
+ * node list, or a member has it already. Any other writer may be a node of this cluster that is about to
+ * return, or to be fenced.
+ */
 static bool is_stranger(const struct context *context, node_id_t node)
 {
 	return context->host->config.alone ||
@@ -285,7 +327,10 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 	case LIVENESS_UNDECIDED: *ret_wait = CONDITION(WAIT_SILENCE, .node = node); break;
 	case LIVENESS_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
 	case LIVENESS_SILENT:
-		/* Only its report shows whether a member has the boot in the slot. */
+		/*
+		 * Wait for the checkpoint of each member whose slot is in use. Only its report shows whether
+		 * the boot in that slot is the member's own, or that of an outside host.
+		 */
 		if ((replica_incomplete(&context->host->replica) & peers_in_use(context->peers) &
 		     nodes_others(context)) == 0)
 			return ADMISSION_GRANTED;
@@ -295,7 +340,14 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 	return ADMISSION_PENDING;
 }
 
-/* Others may wait for the slot of an inherited mirror, and unreadable disks must be failed. Both get only the second check. */
+/*
+ * Checks for writers outside the group before this node writes its slot header. Once such a writer has
+ * stopped, the result is ADMISSION_REJECTED, because it may have changed the disks.
+ *
+ * Two cases are left to the second check, which follows the write of the slot header. One is an inherited
+ * mirror, for whose slot other nodes may be waiting. The other is a disk whose heartbeats are unreadable,
+ * because this node must get far enough to fail that leg.
+ */
 static enum admission_result await_outsiders(const struct context *context, struct condition *ret_wait)
 {
 	struct condition wait = CONDITION(CONDITION_NONE);
@@ -320,7 +372,7 @@ static void verify_begin(const struct context *context)
 				  context->admission->challenge));
 	context->admission->verify_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		/* A fresh clone has passed the checks before the challenge. */
+		/* Require a new check, because a fresh clone passes all checks before the challenge. */
 		if (!context_devices_exist(context))
 			disks_require_check(context, leg);
 		heartbeat_verify(context, leg);
@@ -328,7 +380,11 @@ static void verify_begin(const struct context *context)
 	machine_move(&context->admission->state, VERIFYING);
 }
 
-/* A disk that fails or hangs is left unverified, so that this node can take part in failing its leg. It is not used. */
+/*
+ * True once all working disks are verified, or after DISK_SLOW_NS if at least one is. A disk that fails or
+ * hangs stays unverified and is not used. The admission does not wait for it, so that this node can take part
+ * in failing its leg.
+ */
 static bool verify_is_over(const struct context *context)
 {
 	uint64_t patience_ns = context->admission->verify_ns + DISK_SLOW_NS;
@@ -358,7 +414,10 @@ static void begin(const struct context *context)
 	admission->begun_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		admission->had_disk[leg] = heartbeat_disk(context, leg) != NULL;
-	/* Devices that exist were admitted under a previous daemon, and must not wait for the cluster. */
+	/*
+	 * Skip the challenge if the devices exist. A previous daemon was admitted then, and their I/O must
+	 * not wait for the cluster.
+	 */
 	if (context_devices_exist(context)) {
 		verify_begin(context);
 		return;
@@ -398,7 +457,10 @@ enum admission_result admission_request(const struct context *context, struct co
 			machine_move(&admission->state, WATCHING);
 		return ADMISSION_PENDING;
 	}
-	/* One disk shows silence, but the duplicate node may reach only another. */
+	/*
+	 * The watch has found no duplicate of this node. Verify all disks again, because the watch may have
+	 * covered only one, and a duplicate may reach only another.
+	 */
 	if (admission->state.now == WATCHING) {
 		verify_begin(context);
 		context_wake(context, context->host->now_ns + 1);

@@ -41,7 +41,7 @@ bool degraded_is_needed(const struct context *context)
 	       !nodes_are_ahead(context) && !nodes_others_can_serve(context);
 }
 
-/* No administrator has agreed to a loss. */
+/* Asserts the conditions of a safe start. No administrator has agreed to a loss, so none may occur. */
 static void check_proof(const struct context *context)
 {
 	assert(context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
@@ -58,7 +58,10 @@ void degraded_allow(const struct context *context, enum consent consent)
 {
 	if (consent == CONSENT_PROOF)
 		check_proof(context);
-	/* A further command takes over a granted transaction, whose ballot may be running or over. */
+	/*
+	 * A further `activate --degraded` takes over a transaction that has the grant, instead of starting it
+	 * again, because its ballot may be running or over.
+	 */
 	if (consent == CONSENT_COMMAND && context->degraded->is_granted && degraded_lapse(context) == NULL) {
 		context->degraded->consent = consent;
 		return;
@@ -67,7 +70,10 @@ void degraded_allow(const struct context *context, enum consent consent)
 					       .headers_ticket = consent != CONSENT_NONE
 								     ? peers_ask(context->peers)
 								     : 0};
-	/* The headers of absent nodes are watched for changes, and they may differ between the disks. */
+	/*
+	 * Keep reading the slot headers from one leg. watch_absent_nodes() looks for changes in them, and
+	 * they may differ between the disks.
+	 */
 	disks_keep_read_leg(context, consent != CONSENT_NONE ? ALL_LEGS : 0);
 	degraded_note_disks(context);
 }
@@ -131,7 +137,10 @@ const char *degraded_lapse(const struct context *context)
 	return context->degraded->lapse[0] != '\0' ? context->degraded->lapse : NULL;
 }
 
-/* Every change of the ring suspends quorum for a moment (hazard A5). */
+/*
+ * Ends the consent once quorum has been lost for REACTION_NS, because other nodes may then have used the
+ * missing disk. A shorter loss is normal at every change of the corosync ring (hazard A5).
+ */
 static void watch_quorum(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
@@ -146,8 +155,9 @@ static void watch_quorum(const struct context *context)
 }
 
 /*
- * With two nodes, both sides of a partition keep quorum until one is fenced. The other side can activate only with both disks, so
- * its slot header shows that, before it fails this disk and writes to the missing one alone.
+ * Ends the consent if a node that has been outside the group changes its slot header. With two nodes, both
+ * sides of a partition keep quorum until one is fenced. The other side can activate only with both disks, so
+ * its header changes on the visible disk before it can fail that disk and write to the missing one alone.
  */
 static void watch_absent_nodes(const struct context *context)
 {
@@ -157,7 +167,10 @@ static void watch_absent_nodes(const struct context *context)
 		uint64_t changed_ns = peers_changed_ns(context->peers, node),
 			 life = peers_header(context->peers, node)->life;
 		struct watched_node *watched = &degraded->nodes[node - 1];
-		/* Another disk may lack that node's last header. Each activation has a new incarnation. */
+		/*
+		 * If the headers now come from another disk, compare only the incarnation, because that disk
+		 * may lack the node's last header. Each activation has a new incarnation.
+		 */
 		bool has_changed = degraded->leg == peers_leg(context->peers)
 				       ? watched->header_ns != changed_ns
 				       : watched->life != life;
@@ -182,7 +195,7 @@ static bool is_given_up_by_others(const struct context *context)
 	       (newer != NULL && (superblock_members(newer) & ~disks_working(context)) == 0);
 }
 
-/* A disk that a member uses, or has used since the consent, is not lost. */
+/* Ends the consent if a member uses the missing disk, or has used it since. That disk is not lost. */
 static void watch_members(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
@@ -194,7 +207,10 @@ static void watch_members(const struct context *context)
 		lapse(context, "other nodes use the disk that this one cannot reach");
 	if (nodes_others_can_serve(context))
 		degraded->generation = context->superblock.generation;
-	/* That epoch has only the ballot that converts the mirror, and no writes. */
+	/*
+	 * Extend the consent to the first epoch, which has only the ballot that converts the mirror from
+	 * format 1, and no writes.
+	 */
 	if (context->reports->generation == GENERATION_FIRST_EPOCH && degraded->generation != 0)
 		degraded->generation = GENERATION_FIRST_EPOCH;
 	if (!nodes_others_are_running(context) && context_superblock_is_old(context) &&
@@ -203,7 +219,11 @@ static void watch_members(const struct context *context)
 			       "newer data on it");
 }
 
-/* These nodes have read a proposal that this one is still storing. It may fail further legs, which are then no longer judged. */
+/*
+ * True if all these nodes follow a proposal of this node's forced ballot, which this node is still storing.
+ * That proposal may fail further legs. Their records then show those legs as leaving, which must not end the
+ * consent, because the legs will not be kept.
+ */
 static bool follow_own_proposal(const struct context *context, node_set_t nodes)
 {
 	if ((nodes & ~context->reports->users) != 0)
@@ -233,7 +253,11 @@ static void watch_records(const struct context *context)
 					   evidence_text(now).text));
 }
 
-/* Former disks can be a complete set. A node that joins others, or has written its slot, has merely fallen behind. */
+/*
+ * True if this node is about to start the mirror alone, with consent, on disks that a node record shows as
+ * discarded. Such disks can be a complete set, so that none is missing. A node that joins others, or has
+ * written its slot, has merely fallen behind, and does not count.
+ */
 static bool starts_on_former_disks(const struct context *context)
 {
 	return degraded_is_allowed(context) && context_phase(context) != PHASE_FINDING &&
@@ -241,7 +265,11 @@ static bool starts_on_former_disks(const struct context *context)
 	       evidence_is_discarded(context);
 }
 
-/* A proof holds only for exactly its legs. The activation itself changes the evidence, so the loss is judged before the grant. */
+/*
+ * Ends the consent if other legs would now be kept, or if the node records newly contradict them. A command
+ * holds while one of its legs remains, but a safe start only for exactly its legs. Also updates the loss to
+ * report, but only until the grant, because the activation itself changes the evidence.
+ */
 static void watch_evidence(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
@@ -261,7 +289,10 @@ static void watch_evidence(const struct context *context)
 
 /* --- the grant --- */
 
-/* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
+/*
+ * True if this member does not report the mirror, but may have its devices. A restarted daemon joins the
+ * group before it has taken over the devices that its kernel is writing to.
+ */
 static bool may_have_unreported_devices(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
@@ -271,13 +302,19 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 		return false;
 	if (!replica_has_reported(&host->replica, node))
 		return true;
-	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
+	/*
+	 * A daemon that cannot take over its devices may lack the same disk as this node. Do not wait for it
+	 * here if its slot is in use on the visible disk, because the leg change then waits for its vote.
+	 */
 	return report->standing.loading || (departure_is_blocked(&report->standing, &context->id) &&
 					    !(peers_bar(context->peers, node) &&
 					      peers_header(context->peers, node)->boot == report->boot));
 }
 
-/* The other nodes with a forced ballot in this epoch, if their decision would ignore this one. */
+/*
+ * Returns the other nodes with a forced ballot in this epoch, if this node is activating. Only the leader
+ * votes in a forced ballot, so its decision would ignore this node.
+ */
 static node_set_t forcers(const struct context *context)
 {
 	if (context_participates(context) || !context_is_in_use(context) ||
@@ -287,7 +324,10 @@ static node_set_t forcers(const struct context *context)
 	return superblock_forcers(context) & nodes_others(context);
 }
 
-/* Those that must be members, or be found idle. */
+/*
+ * Returns the nodes that may be using or giving up a disk without this node's knowledge. Each of them must be
+ * a member, or be proven idle, before this node continues.
+ */
 static node_set_t possible_users(const struct context *context)
 {
 	return degraded_gives_up_disk(context) && !context->host->config.alone ? nodes_with_slot(context)
@@ -366,7 +406,10 @@ bool degraded_must_halt(const struct context *context)
 	       !nodes_others_can_serve(context);
 }
 
-/* A request holds up all later ones, so its node must be able to begin an incarnation. */
+/*
+ * The node must hold what its fencing mode requires, such as the DLM lock. Otherwise it could not begin an
+ * incarnation after the grant, and its request would hold up all later ones.
+ */
 bool degraded_requests(const struct context *context)
 {
 	return context->host->fence_held && degraded_gives_up_disk(context) && !disks_lack_data(context) &&
@@ -409,7 +452,7 @@ void degraded_enter(const struct context *context)
 	log_mirror(context, LOG_WARNING, "%s", loss_text(context, "activating", missing));
 }
 
-/* Another node's request may have come first. */
+/* Names only the legs that have really failed, because another node's request may have come first. */
 const char *degraded_loss_text(const struct context *context)
 {
 	leg_set_t legs = lost_legs(context);
@@ -427,7 +470,10 @@ bool degraded_forces(const struct context *context)
 	       !disks_all_work(context);
 }
 
-/* Of two nodes that run, the later one in the total order sees the request of the earlier one. */
+/*
+ * This node leads a forced ballot only after its own request has been delivered. So if two nodes run at once,
+ * the later one in CPG order has seen the request of the earlier one.
+ */
 bool degraded_may_lead(const struct context *context, bool has_accepted)
 {
 	if (degraded_must_halt(context) || (degraded_lapse(context) != NULL && !has_accepted))

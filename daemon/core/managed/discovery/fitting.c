@@ -41,7 +41,10 @@ struct fit fitting_recheck(const struct context *context, const struct screened_
 	if (open->handle == 0 || !uuid_equal(id, &open->id) || open->major != disk->disk->major ||
 	    open->minor != disk->disk->minor)
 		return fitting_check(context, id, &traits);
-	/* The mirror may have grown during the activation. Its devices get the size that the disk had then. */
+	/*
+	 * The mirror may have grown during the activation. Its devices then get only the size that this disk
+	 * had when it was opened, so the disk need not hold more than that.
+	 */
 	if (traits.mapped_bytes == 0 && open->fit.misfit == MISFIT_NONE)
 		traits.mapped_bytes = fit_room_bytes(&context->superblock, &open->traits);
 	fit = fitting_check(context, id, &traits);
@@ -50,14 +53,15 @@ struct fit fitting_recheck(const struct context *context, const struct screened_
 }
 
 /*
- * The size at creation does not suffice: if the disks with that size have left, the users have had a smaller one since. Without any
- * record, a single disk with larger sectors may be presented wrongly.
+ * Uses the sector size from the mirror's creation only if a leg in sync still has it. If the disks with that
+ * size have left, applications have seen a smaller one since. If no size was recorded, uses the smallest
+ * among the legs in sync, because a single disk with larger sectors may be presented wrongly.
  */
 bool fitting_fix_sector_size(const struct context *context, struct superblock *next)
 {
 	uint32_t smallest = UINT32_MAX;
 
-	/* It is no reason to convert the mirror early. */
+	/* The change needs a ballot, which would convert a mirror of format 1. It is not worth that. */
 	if (!context_is_converted(context))
 		return false;
 	for (leg_set_t legs = superblock_in_sync(next); legs != 0; legs &= legs - 1) {
@@ -99,7 +103,7 @@ static const char *next_step(const struct context *context, unsigned leg)
 	bool has_other = (others & disks_working(context)) != 0 && !context->superblock.proposal.wanted;
 	const char *remedy = misfit_remedy(disk->fit.misfit);
 
-	/* md may have written to this leg alone. */
+	/* An md array holds the disk and may have written to this leg alone, so advise a verify. */
 	if (disk->fit.misfit == MISFIT_HELD)
 		return effect_text(effects,
 				   "Next: mdadm --stop %s, exclude the disk in mdadm.conf, and repeat the "
@@ -108,7 +112,7 @@ static const char *next_step(const struct context *context, unsigned leg)
 	if (disk->fit.misfit == MISFIT_TOO_SMALL && others != 0)
 		remedy =
 		    "rescan it (if it was shrunk, its end is lost: enlarge it only after its leg is out)";
-	/* A disk that other nodes use is never given up. */
+	/* Advise --degraded only if it would be accepted. It never gives up a disk that other nodes use. */
 	if (!has_other || !degraded_is_possible(context))
 		return effect_text(effects, "Next: %s, and repeat the command", remedy);
 	return effect_text(

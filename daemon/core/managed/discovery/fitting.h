@@ -1,31 +1,44 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Applies the check of protocol/disk/fit.h to the disks that searches find. A disk that does not fit is not opened. If it is in use
- * already, it counts as failed, so the other leg takes over and the device never shrinks.
+ * Checks whether the disks that searches find fit the mirror, for example in size and sector size
+ * (protocol/disk/fit.h). A disk that does not fit is not opened. If it is in use already, it counts as
+ * failed, so another leg takes over and the mirror's device never shrinks.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_FITTING_H
 #define DAEMON_CORE_MANAGED_METADATA_FITTING_H
 
 #include "daemon/core/managed/discovery/screening.h"
 
-/* For the disk with that UUID, beside the disks that are open. */
+/* Checks whether the disk with the UUID `id` fits the mirror, and the disks that are open. */
 struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits);
 
-/* For a leg at activation. `chosen` has the disk of each leg, or NULL. */
+/* Checks at activation whether the disk for `leg` fits. `chosen` has the disk of each leg, or NULL. */
 struct fit fitting_check_chosen(const struct context *context, const struct screened_disk *const chosen[LEGS],
 				unsigned leg);
 
-/* For a disk that a search has found while the mirror is in use. If it is an open one, that is updated. */
+/*
+ * Checks a disk that a search has found while the mirror is in use. If the disk is open already, its stored
+ * traits and fit are updated.
+ */
 struct fit fitting_recheck(const struct context *context, const struct screened_disk *disk);
 
-/* Why the mirror is not activated with the disks just assigned, or NULL. The text lives as long as the effects of this step. */
+/*
+ * Returns why a disk that does not fit prevents the activation, or NULL if none does. Call after the disks
+ * were assigned to the legs. The text lives as long as the effects of this step.
+ */
 const char *fitting_refusal(const struct context *context);
 
-/* Once a leg that was too small is out, schedule the regions beyond its end, so that a re-add copies them. */
+/*
+ * Once a leg whose disk has shrunk is out, adds the regions beyond the disk's end to the resync bitmap, so
+ * that `re-add` copies them. Returns true if it has done so.
+ */
 bool fitting_advance(const struct context *context);
 
-/* For the leader: fix the sector size that a mirror of an earlier release has now. Returns true if `next` has changed. */
+/*
+ * For the leader: makes the present sector size permanent in the superblock `next`, if an earlier release has
+ * created the mirror without that (hazard K23). Returns true if `next` has changed.
+ */
 bool fitting_fix_sector_size(const struct context *context, struct superblock *next);
 
 #endif

@@ -7,7 +7,10 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/node/records.h"
 
-/* A member has created or renamed that mirror. This no longer counts once this node has passed the name on to another one. */
+/*
+ * True if `create` or `rename` on a member of the group has given `mirror` the name that is being activated.
+ * That no longer counts once this node has used another mirror under the name.
+ */
 static bool was_named_in_cluster(const struct context *context, const struct uuid *mirror)
 {
 	const struct node_record *own = records_of(context->host, context->node, mirror);
@@ -31,7 +34,10 @@ static bool is_expected(const struct context *context, const struct screened_dis
 	       was_named_in_cluster(context, mirror);
 }
 
-/* A record without a name, from release 0.6 or earlier, does not suffice for a choice. */
+/*
+ * True if the node records show that `mirror` has the name that is being activated. A record of release 0.6
+ * or earlier has no name, and so does not suffice to choose between mirrors.
+ */
 static bool has_name(const struct context *context, const struct uuid *mirror)
 {
 	const struct node_record *own = records_of(context->host, context->node, mirror);
@@ -40,7 +46,7 @@ static bool has_name(const struct context *context, const struct uuid *mirror)
 	       was_named_in_cluster(context, mirror);
 }
 
-/* Zero if the superblock cannot be decoded. */
+/* Returns the UUID of the disk's mirror, or zero if the superblock cannot be decoded. */
 static struct uuid mirror_of(const struct found_disk *disk)
 {
 	struct superblock superblock;
@@ -50,7 +56,7 @@ static struct uuid mirror_of(const struct found_disk *disk)
 									 : (struct uuid){0};
 }
 
-/* The only mirror among these disks that has the name on this node; otherwise zero. */
+/* Returns the UUID of the only mirror on these disks for which has_name() holds; otherwise zero. */
 static struct uuid known_mirror(const struct context *context, const struct found_disk *disks, size_t count)
 {
 	struct uuid known = {0};
@@ -82,7 +88,10 @@ size_t naming_select(const struct context *context, const struct found_disk *dis
 	return selected;
 }
 
-/* How incomplete the mirror is by this superblock: 2 for each disk that is needed and absent, 1 for a leg that is out. */
+/*
+ * Scores how incomplete a mirror is, according to the superblock of `disk`: 2 for each member disk that is
+ * not among `disks`, and 1 for each leg that is out.
+ */
 static unsigned deficit(const struct screened_disk *disk, const struct screened_disk *disks, unsigned count)
 {
 	unsigned sum = 0;
@@ -99,7 +108,10 @@ static unsigned deficit(const struct screened_disk *disk, const struct screened_
 	return sum;
 }
 
-/* A disk of the mirror that this node expects, or else of the most complete one: a stray disk cannot be activated by itself. */
+/*
+ * Returns a disk of the mirror that the administrator most likely means: the one that this node expects under
+ * the name, or else the most complete one. A stray disk could not be activated by itself.
+ */
 static const struct screened_disk *likeliest(const struct context *context, const struct screened_disk *disks,
 					     unsigned count)
 {

@@ -27,7 +27,10 @@ static uint64_t decision_of(const struct context *context)
 
 /* --- who has used the disks --- */
 
-/* A boot that has left no heartbeat does not displace the one that the disks still show. */
+/*
+ * Enters the present boot in the node record. The boot that it replaces is kept as the earlier one only if a
+ * disk shows its heartbeat. So a boot without heartbeats never displaces the one that the disks still show.
+ */
 static void record_boot(const struct context *context)
 {
 	struct node_record *record = records_change(context->host, context->recording->own);
@@ -48,7 +51,10 @@ static node_set_t cluster_nodes(const struct context *context)
 	return context->host->configured | nodes_members(context) | node_bit(context->node);
 }
 
-/* The last heartbeats of a node may be read only after its removal. */
+/*
+ * Notes if a new read of this leg shows heartbeats of nodes outside the cluster that the record does not
+ * count yet. The last heartbeats of a node may be read only after its removal from the cluster.
+ */
 static void compare_heartbeats(const struct context *context, unsigned leg)
 {
 	struct recording *recording = context->recording;
@@ -139,13 +145,16 @@ static void record_epoch(const struct context *context)
 	struct recording *recording = context->recording;
 	struct node_record *record = records_change(context->host, recording->own);
 
-	/* Only a participant knows that no later epoch exists. */
+	/* No leg changes without this node's vote, so it knows that no later epoch exists. */
 	assert(context_participates(context) && !superblock->proposal.wanted);
 	INVARIANT((superblock_in_sync(superblock) & ~disks_present(context)) == 0);
 	INVARIANT(IMPLIES(recording->generation == superblock->generation && !cluster_has_changed(context),
 			  is_relied_on(context) &&
 			      context->host->now_ns >= recording->renewed_ns + REFRESH_NS));
-	/* The time keeps this stamp apart from those of other machines, for records that name no boot. */
+	/*
+	 * The stamp follows the clock so that it differs from the stamps of other machines. Only records of
+	 * release 0.5, which name no boot, depend on that.
+	 */
 	record->stamp = context->host->wall_s > record->stamp ? context->host->wall_s : record->stamp + 1;
 	record->generation = superblock->generation;
 	record->decision = 0;
@@ -165,7 +174,10 @@ static void record_epoch(const struct context *context)
 	check_epoch(superblock, record);
 }
 
-/* A restarted daemon that lacks a disk may know less than its record. */
+/*
+ * True if the node record should be updated from the superblock now. All disks in sync must be open for that,
+ * because a restarted daemon that lacks one may know less than its record does.
+ */
 static bool epoch_is_due(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -173,7 +185,10 @@ static bool epoch_is_due(const struct context *context)
 
 	if (!context_participates(context) || superblock->proposal.wanted)
 		return false;
-	/* A renewal exposes an older snapshot of the node or of a disk, and a record that has become unwritable. */
+	/*
+	 * With `start-after`, renew the record periodically even if nothing has changed. A new stamp exposes
+	 * an older snapshot of the node or of a disk, and a record that has become unwritable.
+	 */
 	if (recording->generation == superblock->generation && !cluster_has_changed(context) &&
 	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + REFRESH_NS)))
 		return false;
@@ -201,9 +216,13 @@ void recording_note_found(const struct context *context)
 	records_change(context->host, records_open(context->host, &context->id))->horizon = found;
 }
 
-/* --- disks that are about to be left behind --- */
+/* --- leaving disks: those that are about to fall out of sync --- */
 
-/* A record that has missed some epochs may list a disk that is in sync again. A later decision must not revive that entry. */
+/*
+ * Clears `is_leaving` for the working legs that the proposal keeps, unless the record's decision is still
+ * ahead. A record that has missed some epochs may list a disk as leaving that is in sync again. That old
+ * entry would otherwise apply to the next decision.
+ */
 static void forget_past_leaving(const struct context *context, struct node_record *record)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -220,8 +239,10 @@ static void forget_past_leaving(const struct context *context, struct node_recor
 }
 
 /*
- * A node that is not active may have left no trace on these legs, and may be removed before it records the decision. Other members
- * keep only its horizon. That stays in its epoch, because the proposal may be given up.
+ * Removes the leaving `legs` from the record's horizon (RECORDS) before their failure is decided. A node that
+ * is not active may have left no trace on those disks, and may be removed from the cluster before it records
+ * the decision. The other members then have only its horizon. The horizon does not advance to the next epoch,
+ * because the proposal may be aborted.
  */
 static void drop_from_horizon(const struct context *context, leg_set_t legs, struct node_record *record)
 {
@@ -229,7 +250,7 @@ static void drop_from_horizon(const struct context *context, leg_set_t legs, str
 	struct horizon known = records_horizon(record);
 	struct horizon kept = horizon_of(superblock, superblock_in_sync(superblock) & ~legs);
 
-	/* A forced ballot also overrides the epochs that its disks have missed. */
+	/* The ballot of `activate --degraded` also overrides the epochs that its disks have missed. */
 	if (known.generation > kept.generation && known.generation < decision_of(context))
 		kept.generation = known.generation;
 	record->horizon = horizon_merge(&known, &kept);
@@ -298,7 +319,10 @@ void recording_end(const struct context *context)
 
 /* --- what a leg change waits for --- */
 
-/* Its heartbeats on those disks will show if it loses the record. */
+/*
+ * True if `node` has stored a record that shows all of `legs` as leaving, and has written heartbeats to their
+ * disks. If the node later loses that record, the heartbeats show that a record is missing.
+ */
 static bool is_witness(const struct context *context, node_id_t node, leg_set_t legs)
 {
 	const struct record_remembered *report = replica_remembered(&context->host->replica, node,
@@ -354,7 +378,10 @@ void recording_check_waits(const struct context *context)
 		INVARIANT(IMPLIES(is_relied_on(context),
 				  context_awaits(context, recording->renewed_ns + REFRESH_NS)));
 	}
-	/* A disk that may miss writes must not pass as current after a power cut. */
+	/*
+	 * The record shows each disk that may miss writes as leaving, so that the disk cannot pass as current
+	 * after a power cut.
+	 */
 	for (leg_set_t legs =
 		 (in_sync & leg_change_legs(&superblock->proposal)) | disks_without_cache(context);
 	     legs != 0; legs &= legs - 1) {

@@ -6,25 +6,34 @@
 #include "daemon/core/managed/metadata/context.h"
 
 struct recording {
-	struct own_record *own; /* NULL until the mirror is in use */
-	uint64_t generation;	/* of the superblock whose legs were last recorded; 0: none */
+	struct own_record *own; /* this node's record; NULL until the mirror is in use */
+	uint64_t generation;	/* the generation whose legs were last recorded; 0: none */
 	uint64_t renewed_ns;
-	uint64_t readings[LEGS]; /* of heartbeats, as last compared with the record */
-	bool lacks_heartbeats;	 /* of a node outside the cluster */
-	uint64_t decision;	 /* for which these legs were recorded */
+	/* For each leg, the number of the heartbeat read that was last compared with the record. */
+	uint64_t readings[LEGS];
+	/* The disks have heartbeats of a node outside the cluster that the record does not count yet. */
+	bool lacks_heartbeats;
+	/* The generation of the expected decision for which the legs in `leaving` were recorded. */
+	uint64_t decision;
 	leg_set_t leaving;
 };
 
-/* After the search of an activation, which may yet fail: a later epoch on the disks becomes the record's horizon. */
+/*
+ * Call after the search of an activation, even though that activation may still fail. If the disks have a
+ * later epoch than this node's record, that epoch becomes the record's horizon (RECORDS).
+ */
 void recording_note_found(const struct context *context);
 
-/* While the mirror is in use, before the leader takes a step. */
+/* Updates the node record. Call while the mirror is in use, before the leader takes a step. */
 void recording_advance(const struct context *context);
 
-/* Records the last receipts. */
+/* Call when this node stops using the mirror. Adds the last heartbeat receipts to the node record. */
 void recording_end(const struct context *context);
 
-/* The proposal must not be decided yet, because a disk that it leaves behind could later pass as current. */
+/*
+ * True while the leader must not decide the proposal, because no stored node record shows yet which disks it
+ * takes out of sync. Such a disk could later pass as current in a safe start.
+ */
 bool recording_is_awaited(const struct context *context);
 
 void recording_check_waits(const struct context *context);

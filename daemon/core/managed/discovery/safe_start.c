@@ -41,7 +41,11 @@ bool safe_start_is_judging(const struct safe_start *start)
 	return start->found_ns != 0;
 }
 
-/* The slot headers are read last: an outdated disk shows nodes as active that must not be fenced for it. */
+/*
+ * Judges the visible legs by the node records. Returns false while it waits for the slot headers, which is
+ * for at most DISK_SLOW_NS. The headers are read only if nothing else decides, because an outdated disk shows
+ * nodes as active, and they must not be fenced because of that.
+ */
 static bool gather_evidence(struct safe_start *start, const struct context *context)
 {
 	bool has_headers = start->headers_ticket != 0 &&
@@ -56,7 +60,10 @@ static bool gather_evidence(struct safe_start *start, const struct context *cont
 	return context_is_due(context, start->found_ns + DISK_SLOW_NS);
 }
 
-/* Those disks then show it if this node loses the only record of the start. */
+/*
+ * True if this node has written heartbeats to each missing disk that is in sync. Only then may it make a safe
+ * start: if it later loses the only record of that start, the heartbeats show that a record is missing.
+ */
 static bool is_known_on_missing_disks(const struct context *context)
 {
 	const struct node_record *record = records_of(context->host, context->node, &context->id);
@@ -74,7 +81,10 @@ static bool is_known_on_missing_disks(const struct context *context)
 	return true;
 }
 
-/* A rejected disk may be the first one that an administrator restores. */
+/*
+ * True if the activation should wait for a safe start. It never does beside a rejected disk, which may be the
+ * first of several that an administrator restores.
+ */
 static bool is_wanted(const struct safe_start *start, const struct context *context)
 {
 	enum evidence_kind kind = start->evidence.kind;

@@ -30,7 +30,10 @@ static bool names(const struct superblock *superblock, const struct uuid *disk)
 		(superblock->proposal.wanted && uuid_equal(&superblock->proposal.disk, disk)));
 }
 
-/* Such a disk must not count, for example as a duplicate that prevents the activation. */
+/*
+ * True for a spare that no superblock names as a leg or in a proposal. Such a disk is ignored, so that it
+ * cannot prevent the activation, for example as a duplicate.
+ */
 static bool is_unused_spare(const struct context *context, const struct screened_disk *disk,
 			    const struct found_disk *found, size_t found_count)
 {
@@ -65,7 +68,11 @@ static const struct screened_disk *original_in_use(const struct context *context
 	return NULL;
 }
 
-/* A disk that the kernel may have used is never taken again. Another device may still be the right one for an unused disk. */
+/*
+ * Returns the fault for which this daemon has rejected the disk before, or DISK_INTACT. If the kernel may
+ * have used the disk, the rejection covers every device with its UUID. Otherwise it covers only the same
+ * device, because another one may still be the right disk.
+ */
 static enum disk_fault_kind earlier_fault(const struct context *context, const struct screened_disk *disk)
 {
 	const struct leg_disk *leg = disks_get(context, disk->superblock.self);
@@ -85,12 +92,12 @@ static enum disk_fault_kind recorded_fault(const struct context *context, const 
 	return rejections_judge(context, &heartbeats, disk->disk->in_mirror).kind;
 }
 
-/* --- bystanders --- */
+/* --- disks that the mirror does not need --- */
 
 /*
- * The highest generation that a disk may have and still be ignored, if the mirror does not need it. An active node takes part in
- * every leg change, so it ignores all such disks. Any other node that has selected a superblock, or has inherited
- * devices, ignores those that are not newer than its own.
+ * Returns the highest generation that a disk may have and still be ignored, if the mirror does not need that
+ * disk. An active node takes part in every leg change, so it ignores all such disks. Any other node that has
+ * selected a superblock, or has inherited devices, ignores the disks that are not newer than its own.
  */
 static uint64_t ignored_generations(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
@@ -165,7 +172,11 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 
 /* --- heartbeats --- */
 
-/* An administrator may have given up a disk in favour of an older one. Its receipts must not reject that one. */
+/*
+ * True if the receipts on this disk may be used to judge other disks: the newest superblock lists it as a
+ * member. An administrator may have given up a disk in favour of an older one, and the receipts on the
+ * discarded disk must not reject the chosen one.
+ */
 static bool is_witness(const struct screened_disk *disk, const struct superblock *newest)
 {
 	unsigned leg = disk->superblock.self;
@@ -183,7 +194,10 @@ static bool was_suspected(const struct screening *screening, const struct suspec
 	return false;
 }
 
-/* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
+/*
+ * Finds the faults that the heartbeats from this one search show. They are only suspected until another
+ * search confirms them, because a read may have overlapped a write.
+ */
 static void screening_suspect(const struct screened_disk *disks, unsigned count,
 			      struct heartbeats *heartbeats, struct disk_fault ret_faults[FOUND_MAX])
 {
@@ -202,7 +216,10 @@ static void screening_suspect(const struct screened_disk *disks, unsigned count,
 	}
 }
 
-/* The receipts on a copy that was used elsewhere can accuse a sound disk. */
+/*
+ * True if two devices have the same disk UUID. No rejection is recorded then, because the receipts on a copy
+ * that was used elsewhere can make a sound disk look stale.
+ */
 static bool has_duplicates(const struct screened_disk *disks, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++)
@@ -233,7 +250,10 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 				rejections_note(context, &heartbeats[i], suspect.fault.kind,
 						suspect.fault.node);
 		} else if (!screening->pending) {
-			/* One repetition is enough: a disk that still changes is in use, and admission checks it again. */
+			/*
+			 * Repeat the search, but only once. A disk that still changes is in use, and the
+			 * admission checks it again.
+			 */
 			next.pending = true;
 		}
 	}

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Sorts out the disks of a search before legs are chosen: copies of a disk in use, and disks that their heartbeats reject. */
+/*
+ * Filters the disks of a search before the legs are chosen. Drops copies of a disk in use, and finds the
+ * disks whose heartbeats show a fault, such as a rollback (protocol/HEARTBEAT).
+ */
 #ifndef DAEMON_CORE_MANAGED_METADATA_SCREENING_H
 #define DAEMON_CORE_MANAGED_METADATA_SCREENING_H
 
@@ -17,29 +20,39 @@ struct screening {
 	struct suspect_disk {
 		uint32_t major, minor;
 		struct disk_fault fault;
-	} suspects[FOUND_MAX]; /* of the previous search */
+	} suspects[FOUND_MAX]; /* the disks on which the previous search saw a fault */
 	unsigned suspect_count;
 	bool pending;
-	unsigned copies; /* that the previous search has warned of */
+	unsigned copies; /* the number of copies of a disk in use that the previous search found */
 };
 
 /*
- * Decode the superblocks, leave out unused spares and copies of a disk in use, and give a disk that was rejected before its fault.
- * While this node serves the mirror, also leave out every disk that the mirror does not need. Returns how many remain.
+ * Decodes the superblocks of `found` into `ret_disks`, and returns the number of disks there. Unused spares
+ * and copies of a disk in use are left out. While this node serves the mirror, so is every disk that the
+ * mirror does not need. A disk that was rejected earlier gets its `fault` set.
  */
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
 			  struct screened_disk ret_disks[FOUND_MAX]);
 
-/* Judge the disks by each other's heartbeats. False: a fault needs to be confirmed by another search. */
+/*
+ * Checks each disk against the heartbeat receipts on the others, and sets `fault` where two searches in a row
+ * show the same fault. Returns false if another search is needed to confirm a fault.
+ */
 bool screening_judge(const struct context *context, struct screened_disk *disks, unsigned count);
 
-/* The last search awaits that confirmation. */
+/* True if the last search has shown a fault that another search must confirm. */
 bool screening_is_pending(const struct context *context);
 
-/* The same for a later search. A disk that was rolled back can look like one side of a split brain. */
+/*
+ * Runs screening_judge() for a mirror in use whose disks seem to be in split brain, because a disk that was
+ * rolled back can look like one side of that. Does nothing if two devices have the same disk UUID.
+ */
 void screening_judge_conflict(const struct context *context, struct screened_disk *disks, unsigned count);
 
-/* Why the mirror is not activated with a leg's rejected disk. The text lives as long as the effects of this step. */
+/*
+ * Returns the message that refuses the activation because this leg's disk was rejected, with the next step.
+ * The text lives as long as the effects of this step.
+ */
 const char *screening_refusal(const struct context *context, unsigned leg, bool other_leg_suffices);
 
 #endif

@@ -24,7 +24,7 @@
 
 /* --- opening and closing --- */
 
-/* The disk that the leg should have now. Returns false if it needs none. */
+/* Gets the UUID of the disk that the leg should have open now. Returns false if the leg needs none. */
 static bool needed_disk(const struct context *context, unsigned leg, struct uuid *ret_id)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
@@ -129,7 +129,11 @@ static void close_unused(const struct context *context, const struct found_disk 
 
 /* --- when to search --- */
 
-/* Former disks can form a complete set, so an activation also awaits the disk that this node has last seen in sync. */
+/*
+ * Returns the UUID of a disk for which the search must wait, or zero. That is a disk that is about to join,
+ * or in an activation the last one that the node record has in sync. Former disks can form a complete set, so
+ * the search could otherwise end before it has read the current disks.
+ */
 static struct uuid awaited_disk(const struct context *context, const char *name)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
@@ -155,7 +159,10 @@ bool search_start(const struct context *context, const char *name)
 	if (context_phase(context) == PHASE_FINDING && context_is_identified(context)) {
 		bool is_confirmed = selection_is_confirmed(context);
 
-		/* A missing disk no longer stands in the way. */
+		/*
+		 * Search again once another node confirms this superblock, because a missing disk may then no
+		 * longer prevent the activation.
+		 */
 		if (is_confirmed && !search->was_confirmed)
 			search_hurry(context);
 		search->was_confirmed = is_confirmed;
@@ -289,14 +296,20 @@ const char *search_conclude(const struct context *context, struct evidence evide
 				   "only former disks of %s were found. %s. Next: mirrorlogctl scan. To "
 				   "return to that older data: mirrorlogctl keep %s DISK",
 				   context->name, evidence_text(evidence).text, context->name);
-	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
+	/*
+	 * Take the name from the superblock only on success. A refusal must repeat a UUID that the command
+	 * gave, because the name may be ambiguous. Inherited devices keep the name that they have.
+	 */
 	if (refusal == NULL && !context->inherited)
 		(void)snprintf(context->search->context->name, sizeof(context->name), "%s",
 			       context->superblock.name);
 	return refusal;
 }
 
-/* With two_node, a node that is fenced by SCSI reservations keeps quorum. It can then register again and fence the survivor. */
+/*
+ * Refuses the activation if a disk has a SCSI reservation while corosync has two_node. A node that is fenced
+ * by reservations then keeps quorum, so it could register again and fence the survivor.
+ */
 static const char *check_fencing(const struct context *context, const struct screened_disk *disks,
 				 unsigned count)
 {
@@ -348,7 +361,7 @@ const char *search_choose(const struct context *context, const struct event *eve
 	size_t count = naming_select(context, event->found.disks, event->found.count, found);
 	const char *refusal;
 
-	search_close_all(context); /* an earlier search may have gone by an outdated superblock */
+	search_close_all(context); /* an earlier search may have used an outdated superblock */
 	refusal = choose(context->search->context, found, count, event);
 	free(found);
 	back_off(context->search);
@@ -360,13 +373,19 @@ const char *search_choose(const struct context *context, const struct event *eve
 
 /* --- while the mirror is in use --- */
 
-/* A failed disk may be back as another device. It is needed if no leg has the data, or if this node has stopped without it. */
+/*
+ * True if the search must look for a disk that has failed, which may be back as another device. Such a disk
+ * is needed if no working leg has the data, or if this node is not active and so cannot do without it.
+ */
 static bool needs_failed_disk(const struct context *context)
 {
 	return disks_lack_usable_data(context) || (!context_is_active(context) && !disks_all_work(context));
 }
 
-/* This node may have found only former disks, which will never show the superblock that the others have. */
+/*
+ * True if other nodes have a newer superblock that the open disks do not show, although they are readable.
+ * This node may have found only former disks, which will never get that superblock.
+ */
 static bool needs_other_disks(const struct context *context)
 {
 	if (context_participates(context) || !context_superblock_is_old(context))
@@ -385,16 +404,23 @@ bool search_advance(const struct context *context)
 	return is_due && search_start(context, "");
 }
 
-/* A disk that has failed may have lost data. It keeps its error so that its leg is failed, unless no other leg has the data. */
+/*
+ * Opens the leg's disk again. A disk that has failed may have lost data, so it keeps its error, and its leg
+ * will be failed. `forgives` clears that error, for the case that no other leg has the data.
+ */
 static void reopen_leg(const struct context *context, const struct screened_disk *disk, struct fit fit,
 		       bool forgives)
 {
-	/* The leg keeps an open disk, which may still serve reads. */
+	/* Do not replace an open disk by one that does not fit, because it may still serve reads. */
 	if (fit.misfit == MISFIT_NONE || disks_get(context, disk->superblock.self)->handle == 0)
 		open_leg(context, disk, fit, forgives);
 }
 
-/* A search may have read a device before it was prepared. Other changes repeat no search at once, because leg failures wait for it. */
+/*
+ * Repeats the search at once if a disk has become necessary since it began, because it may have read that
+ * device before mirrorlogctl prepared it. Other changes cause no immediate repetition, because a leg failure
+ * would have to wait for it.
+ */
 static void repeat_for_new_disks(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -421,7 +447,10 @@ void search_ended(const struct context *context, const struct found_disk *found,
 
 	if (selection_conflict(context, disks, count) != NULL)
 		screening_judge_conflict(context, disks, count);
-	/* Nodes could open different copies of a disk, or mix two histories of the mirror. */
+	/*
+	 * Open no disk while there is a duplicate or a split brain. Nodes could open different copies of a
+	 * disk, or mix two histories of the mirror.
+	 */
 	conflict = selection_conflict(context, disks, count);
 	if (conflict != NULL)
 		log_mirror(context, LOG_ERR, "%s", conflict);
@@ -450,7 +479,10 @@ void search_ended(const struct context *context, const struct found_disk *found,
 		}
 	}
 	repeat_for_new_disks(context);
-	/* This search has found that disk, or began too early and is repeated at once. */
+	/*
+	 * Count this search as progress of the leg change if it has found the joining disk, or if it began
+	 * too early and is repeated at once (LEG-CHANGES 6.4).
+	 */
 	if (lacked_joiner && (!lacks_joiner(context) || context->search->next_ns == 0))
 		progress_note_search(context);
 	close_unused(context, found, found_count);
@@ -470,7 +502,10 @@ static bool is_other_disk(const struct context *context, unsigned leg, const str
 
 void search_check_inherited(const struct context *context, const struct event *event)
 {
-	/* Once the legs are stopped, they serve no reads, and may change without this node. */
+	/*
+	 * Check only inherited legs that still run. Once they are suspended, they serve no reads, and the
+	 * legs may change without this node.
+	 */
 	if (!context_has_superblock(context) || context->devices.now != DEVICES_UNVERIFIED)
 		return;
 	for (unsigned leg = 0; leg < LEGS; leg++) {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Searches for the mirror's disks, and opens and closes them. A search reads all disks of the host, so it backs off. */
+/*
+ * Searches for the mirror's disks, and opens and closes them. A search reads all disks of the host, so the
+ * pause between searches grows.
+ */
 #ifndef DAEMON_CORE_MANAGED_METADATA_SEARCH_H
 #define DAEMON_CORE_MANAGED_METADATA_SEARCH_H
 
@@ -9,52 +12,71 @@
 struct search {
 	struct context *context;
 	bool running, rescan;
-	bool was_confirmed; /* selection_is_confirmed(), before the disks were chosen */
-	leg_set_t found;    /* the members for which search_choose() had a disk, perhaps a rejected one */
-	struct uuid sought[LEGS]; /* the disks that have been needed since the last search began */
+	bool was_confirmed; /* the last result of selection_is_confirmed() during the activation */
+	leg_set_t found;    /* the legs for which search_choose() found a disk, even a rejected one */
+	/* For each leg, the disk that it has needed ever since the last search began; otherwise zero. */
+	struct uuid sought[LEGS];
 	uint64_t next_ns, pause_ns;
 };
 
-/* Search by `name`, which may be a UUID, or by the mirror's known UUID if that is empty, when the next search is due. */
+/*
+ * Starts a search if the next one is due, and then returns true. It looks for `name`, which may be a UUID, or
+ * for the mirror's known UUID if `name` is empty.
+ */
 bool search_start(const struct context *context, const char *name);
 
-/* A search has ended whose result is no longer needed. The caller closes the disks. */
+/* Call when a search has ended whose result is no longer needed. The caller closes the disks. */
 void search_discard(const struct context *context);
 
-/* Something has changed, so the next search is due now. */
+/* Makes the next search due now and resets the pause, because something has changed. */
 void search_hurry(const struct context *context);
 void search_not_after(const struct context *context, uint64_t at_ns);
 
-/* Search once more, to read the sizes of the disks. */
+/* Requests one more search, to read the current sizes of the disks. */
 void search_rescan(const struct context *context);
 bool search_rescan_is_pending(const struct context *context);
 
 /*
- * A search for an activation has ended. Choose the superblock and open the disks. Returns NULL, or why not; that text lives as
- * long as the effects of this step.
+ * Call when the search of an activation has ended. Chooses the superblock and opens the disks. Returns NULL
+ * on success, or else the reason, which lives as long as the effects of this step.
  */
 const char *search_choose(const struct context *context, const struct event *event);
 
-/* After that has succeeded: NULL, or why the open disks do not suffice. */
+/*
+ * Call after search_choose() has succeeded. Returns NULL if the open disks suffice for the activation, or
+ * else why they do not.
+ */
 const char *search_conclude(const struct context *context, struct evidence evidence);
 
-/* A node record shows that this node would start the mirror on former disks, or on its remains. */
+/*
+ * True if a node record shows that this node would start the mirror on discarded disks, or on what is left
+ * after `destroy` or `release`.
+ */
 bool search_is_refuted(const struct context *context);
 
-/* For a mirror in use: search for disks that are missing, have failed, or may have grown. */
+/*
+ * For a mirror in use: starts a search for disks that are missing, have failed, or may have grown.
+ * search_ended() takes the result.
+ */
 bool search_advance(const struct context *context);
 void search_ended(const struct context *context, const struct found_disk *found, size_t count);
 
-/* Call after either. A disk that has lost its superblock is not merely missing if the kernel reads from it: it is rejected. */
+/*
+ * Call after each search. Rejects the disk of an inherited leg device if it no longer has that leg's
+ * superblock. Such a disk must not count as merely missing, because the kernel still reads from it.
+ */
 void search_check_inherited(const struct context *context, const struct event *event);
 
-/* The leg needs a disk that is not open. */
+/* True if the leg needs a disk that is not open. */
 bool search_disk_is_missing(const struct context *context, unsigned leg);
 
-/* The leg's disk is not open, and no search has ended since the last change. */
+/*
+ * True if the leg's disk is not open, and no search has ended since search_hurry() last reset the pause. It
+ * is then too early to call the disk missing.
+ */
 bool search_is_first(const struct context *context, unsigned leg);
 
-/* That, or any search runs. */
+/* True if a search is running, or if search_is_first() holds for the leg. */
 bool search_is_pending(const struct context *context, unsigned leg);
 
 void search_close_unneeded(const struct context *context);

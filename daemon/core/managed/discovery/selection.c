@@ -38,7 +38,10 @@ static const char *find_duplicate(const struct context *context, const struct sc
 	return NULL;
 }
 
-/* `keep` is refused while any node has the mirror. */
+/*
+ * Returns the next step after a split brain. Advises `keep` only if no node has the mirror, because that
+ * command is refused otherwise.
+ */
 static const char *split_brain_advice(const struct context *context, const struct superblock *superblock)
 {
 	struct effect_list *effects = &context->host->effects;
@@ -71,7 +74,10 @@ static const struct superblock *best_superblock(const struct screened_disk *disk
 	return &disks[superblock_select(candidates, count)].superblock;
 }
 
-/* Only an administrator can tell which of the two has the data to keep (hazard R6, split brain). */
+/*
+ * Returns a refusal if two intact disks were modified independently, or else NULL. Only an administrator can
+ * tell which of them has the data to keep (hazard R6, split brain).
+ */
 static const char *find_split_brain(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
 {
@@ -169,8 +175,9 @@ bool selection_is_confirmed(const struct context *context)
 }
 
 /*
- * No leg changes without the consent of an active node, which suspends that leg or the whole mirror before it consents. So the leg
- * that its kernel still uses has all data, whatever the missing disk records.
+ * True if the inherited devices still ran one of `legs` under the previous daemon. That leg has all data,
+ * whatever the missing disk records: no leg fails without the vote of each active node, and a node suspends
+ * the leg or the whole mirror before it votes.
  */
 static bool devices_confirm_a_leg(const struct context *context, leg_set_t legs)
 {

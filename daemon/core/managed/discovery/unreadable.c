@@ -15,9 +15,12 @@ void unreadable_fini(struct unreadable *unreadable)
 	bitmaps_fini(&unreadable->own);
 }
 
-/* --- salvaged reads --- */
+/* --- salvaged reads, in which a substitute has replaced an unreadable block --- */
 
-/* The owner of each unreadable block is running, so its heartbeats rewrite the block. */
+/*
+ * True if each unreadable block in this read of the superblock area belongs to a node that uses the mirror.
+ * That node's heartbeats will rewrite the block.
+ */
 static bool heartbeats_will_repair(const struct context *context, const struct event *event)
 {
 	for (size_t block = 0; block < event->io.size / BLOCK_BYTES; block++) {
@@ -36,7 +39,10 @@ void unreadable_note_failed(const struct context *context, leg_set_t legs)
 	context->unreadable->failed = legs;
 }
 
-/* A disk that hangs cannot take over. Its I/O is made to fail only while another leg counts as working (faults/hang.c). */
+/*
+ * True if this leg may be failed for an unreadable block, because another leg can take over. A leg whose disk
+ * hangs cannot: its I/O is made to fail only while another leg counts as working (faults/hang.c).
+ */
 static bool can_give_up(const struct context *context, unsigned leg)
 {
 	leg_set_t others = disks_serving(context) & ~disks_suspects(context) & ~leg_bit(leg);
@@ -49,8 +55,9 @@ static bool can_give_up(const struct context *context, unsigned leg)
 }
 
 /*
- * An active node fails the leg if another one can serve, so that `re-add` rewrites all its metadata. A node that is not active may
- * be unable to fail a leg. It reads the slots from another one, and takes the superblock area as it is.
+ * After a read with an unreadable block, an active node fails the leg if another one can serve, so that
+ * `re-add` rewrites all its metadata. A node that is not active may be unable to fail a leg. It reads the
+ * slots from another leg instead, and accepts the superblock area as it was salvaged.
  */
 const uint8_t *unreadable_filter(const struct context *context, const struct event *event)
 {
@@ -69,17 +76,27 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 		return event->io.bytes;
 	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
 								"its metadata could not be read");
-	/* The kernel uses the disk until its leg has failed, so the check for a rollback continues. */
+	/*
+	 * Still return salvaged heartbeats. The kernel uses the disk until its leg has failed, so the check
+	 * for a rollback must continue.
+	 */
 	return event->io.errors[0] == 0 && purpose == FOR_HEARTBEATS ? event->io.bytes : NULL;
 }
 
-/* A header that fails again must get another marker than before. */
+/*
+ * The marker that replaces an unreadable header depends on its owner's heartbeats (protocol/disk/salvage.c).
+ * New heartbeats ensure that the header gets a different marker if it fails again, so that an earlier slot
+ * recovery does not apply to it.
+ */
 bool unreadable_awaits_heartbeats(const struct context *context)
 {
 	return peers_is_salvaged(context->peers, context->node) && !heartbeat_is_settled(context);
 }
 
-/* In version 1, a superblock block is salvaged only as long as the slot header is blank. */
+/*
+ * In format 1, a read tolerates an unreadable superblock block only while the slot header of its owner is
+ * blank. Writing the header would therefore make the whole superblock area unreadable.
+ */
 leg_set_t unreadable_withholds_slot(const struct context *context)
 {
 	leg_set_t legs = 0;
@@ -102,7 +119,10 @@ node_id_t unreadable_node(const struct context *context)
 			      nodes_others(context));
 }
 
-/* Without a cluster, the slot of another node that has crashed needs `confirm-dead`, as it would if it were readable. */
+/*
+ * Without a cluster, this holds for another node's slot only if its heartbeats do not show it as active. If
+ * that node has crashed, `confirm-dead` is needed, as it would be with a readable header.
+ */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node)
 {
 	return peers_is_salvaged(context->peers, node) &&
@@ -116,13 +136,19 @@ void unreadable_reclaim(const struct context *context)
 
 	if (!peers_unreadable(context->peers, config->node))
 		return;
-	/* The boot that stands for the damage may count as dead, while inherited devices still write. */
+	/*
+	 * Put this node's boot into the header again. The boot ID that stands in for a damaged header may
+	 * count as dead, although inherited devices still write.
+	 */
 	(void)slot_reclaim(context->slot, context->host);
 	if (!peers_is_recovered(context->peers, config->node))
 		slot_resync_all(context->slot, context_regions(context));
 }
 
-/* While this node's header is unreadable, the writes of the others wait, even if this one is idle. */
+/*
+ * Reads the slot headers at least every POLL_HEADER_NS, so that even an idle node notices if its own has
+ * become unreadable. The writes of the other nodes wait until it has rewritten that header.
+ */
 static void read_own_header(const struct context *context)
 {
 	struct unreadable *unreadable = context->unreadable;
@@ -163,7 +189,10 @@ static void watch_headers(const struct context *context)
 	context_wake(context, context->unreadable->reread_ns);
 }
 
-/* A duplicate node can write the slot before it finds its disks contended. Its release or its death would then void this node's marks. */
+/*
+ * Rewrites this node's slot if the header on disk names another boot. A host with the same node ID can write
+ * the slot before it notices the conflict. Its deactivation or death would then void this node's marks.
+ */
 static void restore_own_slot(const struct context *context)
 {
 	const struct slot_header *header = peers_header(context->peers, context->node);
@@ -185,7 +214,11 @@ static void plan_bitmap_check(const struct context *context)
 	context->unreadable->check_ns = context->host->now_ns + POLL_IDLE_NS;
 }
 
-/* To other nodes an unreadable block has all regions set, so a rebuild would never complete. Only its owner can rewrite it. */
+/*
+ * Reads this node's own bitmaps periodically while a leg is rebuilding, to find unreadable blocks. Other
+ * nodes take such a block as having all regions set, so the rebuild would never complete. Only the block's
+ * owner can rewrite it.
+ */
 static void check_bitmaps(const struct context *context)
 {
 	struct unreadable *unreadable = context->unreadable;
@@ -209,7 +242,10 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 	const uint8_t *bytes = unreadable_filter(context, event);
 
 	bitmaps_take(&context->unreadable->own, context->host, &context->superblock, bytes, event->io.size);
-	/* No I/O waits for this check, so a failing disk is spared the retries. */
+	/*
+	 * After an error, wait for the next periodic check instead of retrying. No I/O waits for this check,
+	 * so a failing disk can be spared the retries.
+	 */
 	if (bytes == NULL)
 		plan_bitmap_check(context);
 	if (bytes == NULL || !event->io.salvaged || !context_is_active(context))
