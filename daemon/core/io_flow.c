@@ -5,12 +5,15 @@
 #include "common/invariant.h"
 #include "daemon/core/timers.h"
 
-/* A few slow requests are no backlog. */
+/* A leg has a backlog only after this many busy samples in a row, so that a few slow writes do not count. */
 #define STREAK_MIN 4
 
 /*
- * Only the sum of the durations shows completions on all kernels (hazard K20). The kernel's worker submits to one leg after the
- * other, so a busy leg may be idle at any one sample.
+ * Returns how much waiting time the leg's newly completed writes explain, or 0 if it has no backlog.
+ *
+ * Progress is measured by the sum of the writes' durations, because only that shows completions on all
+ * kernels (hazard K20). The number in flight would not do either: the kernel's worker submits to one leg
+ * after the other, so a busy leg may be idle at any one sample.
  */
 static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, uint32_t total_ms, bool has_writes)
 {
@@ -21,7 +24,10 @@ static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, uint32_t total
 		*leg = (struct leg_flow){.total_ms = total_ms, .begun_ns = now_ns, .worked_ns = now_ns};
 		return 0;
 	}
-	/* Quick writes that overtake a stuck one do not account for the time. */
+	/*
+	 * The leg counts as busy only if its completed writes account for over half of the elapsed time.
+	 * Quick writes that overtake a stuck one do not.
+	 */
 	if (explained_ns <= elapsed_ns)
 		return 0;
 	leg->total_ms = total_ms;

@@ -1,27 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tells a busy mirror from a stuck one. dm-mirror's queue has no limit (hazard K24), so a request can wait for long although nothing
- * is wrong. A leg then completes writes that keep it busy for at least half of the time.
+ * Distinguishes a busy mirror from a stuck one. dm-mirror's queue has no limit (hazard K24), so a request can
+ * wait for long although nothing is wrong. The mirror counts as merely busy if a leg keeps completing writes
+ * that occupy it for at least half of the time.
  */
 #ifndef DAEMON_CORE_IO_FLOW_H
 #define DAEMON_CORE_IO_FLOW_H
 
 #include "daemon/core/io_wait.h"
 
-/* Begins as zeroes. */
+/* Initialize this structure with zeroes. */
 struct io_flow {
 	struct leg_flow {
-		uint64_t worked_ns; /* the last sample that showed it busy */
-		uint32_t total_ms;  /* at that sample */
-		unsigned streak;    /* such samples in a row */
-		uint64_t begun_ns;  /* of the streak */
+		uint64_t worked_ns; /* the time of the last sample that showed the leg busy */
+		uint32_t total_ms;  /* the summed durations of the leg's writes at `worked_ns` */
+		unsigned streak;    /* the number of samples in a row that showed the leg busy */
+		uint64_t begun_ns;  /* when that series of samples began */
 	} legs[TARGET_LEGS_MAX];
-	bool had_writes; /* the mirror, at the last sample */
+	bool had_writes; /* the mirror had writes in flight at the last sample */
 };
 
 /*
- * Returns how much of a wait the latest completions of such a leg explain, or 0; the caller excuses that time for the
- * mirror. Each leg's own share is excused in `leg_waits`, which must have seen the sample.
+ * Takes a sample, and returns how much waiting time the latest completions of a busy leg explain, or 0. The
+ * caller deducts that time from the mirror's wait with io_wait_excuse(). This function deducts each leg's own
+ * share in `leg_waits`, which must already have been updated with the sample.
  */
 uint64_t io_flow_update(struct io_flow *flow, uint64_t now_ns, const struct io_sample *sample,
 			struct io_wait *leg_waits, unsigned leg_count);

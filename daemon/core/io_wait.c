@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The statistics have no age of a request, and a busy device always has requests in flight. Two lower bounds
- * distinguish a wait from steady work; the larger one is used.
+ * The kernel's statistics do not give the age of a request, and a busy device always has requests in flight.
+ * So this file computes two lower bounds for the wait of the oldest request, and uses the larger one.
  *
- * 1. Counting. If fewer requests have passed since an earlier sample than were in flight, one of them is still there.
- * 2. Timing. If every sample finds the device busy, but the completed requests account for only a small part of that
- *    time, an uncompleted one accounts for the rest. This finds a stuck request that others overtake, unless those keep
- *    the device busy for half of the time or more.
+ * 1. Counting. If fewer requests have passed since an earlier sample than were in flight then, one of those
+ *    is still there.
+ *
+ * 2. Timing. If every sample finds the device busy, but the completed requests account for only a small part
+ *    of that time, an uncompleted one accounts for the rest. This finds a stuck request that others overtake,
+ *    unless those keep the device busy for half of the time or more.
  */
 #include "daemon/core/io_wait.h"
 
@@ -16,7 +18,10 @@
 #include "common/invariant.h"
 #include "daemon/core/timers.h"
 
-/* A healthy device must be less than half busy, and yet be found busy by 20 or more samples in a row, to seem stuck. */
+/*
+ * A completed request explains this many times its own duration. So a healthy device seems stuck only if it
+ * is less than half busy, and yet 20 or more samples in a row find it busy.
+ */
 #define COMPLETED_WEIGHT 2
 
 static uint64_t queue_wait_ns(const struct io_queue_wait *queue, uint64_t sampled_ns)
@@ -50,8 +55,10 @@ static void add_checkpoint(struct io_queue_wait *queue, uint64_t at_ns, const st
 									       now->requests};
 }
 
-/* The first comparison is the proof if the kernel counts requests as they complete, the second if it counts them as
- * they start. */
+/*
+ * True if a request that was in flight at the checkpoint must still be in flight. The first comparison proves
+ * that if the kernel counts requests as they complete, and the second if it counts them as they start.
+ */
 static bool is_outstanding(const struct io_checkpoint *checkpoint, const struct io_queue_counters *now)
 {
 	uint32_t passed = now->requests - checkpoint->requests;
@@ -68,7 +75,9 @@ static void update_checkpoints(struct io_queue_wait *queue, uint64_t now_ns,
 		if (is_outstanding(&queue->checkpoints[i], now))
 			queue->checkpoints[kept++] = queue->checkpoints[i];
 	queue->checkpoint_count = kept;
-	/* While nothing changes, the earlier checkpoint proves more than a new one. */
+	/*
+	 * Add no checkpoint while the counters are unchanged, because the earlier one proves a longer wait.
+	 */
 	if (kept == 0 || (kept < IO_CHECKPOINTS &&
 			  (now->in_flight != queue->last.in_flight || now->requests != queue->last.requests)))
 		add_checkpoint(queue, now_ns, now);
@@ -79,16 +88,22 @@ static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 {
 	uint64_t completed_ns = (uint32_t)(now->total_ms - queue->last.total_ms) * NS_PER_MS *
 				COMPLETED_WEIGHT;
-	/* Nothing is known about a long gap between two samples. */
+	/* Count at most one sampling period, because the device may have been idle during a longer gap. */
 	uint64_t busy_ns = queue->unexplained_ns + (elapsed_ns < POLL_WATCH_NS ? elapsed_ns : POLL_WATCH_NS);
 
 	queue->unexplained_ns = queue->was_busy && busy_ns > completed_ns ? busy_ns - completed_ns : 0;
-	/* The first sample may have found a request that then completed, so the period after it proves nothing. */
+	/*
+	 * Count busy time only from the second busy sample on. The first may have found a request that then
+	 * completed, so the period after it proves nothing.
+	 */
 	queue->was_busy = queue->last.in_flight > 0;
 }
 
-/* A suspend takes requests out of the statistics as if they had completed, and the resume counts them as new ones.
- * Whatever is in flight afterwards therefore inherits the wait. That holds for both directions: writes leave the statistics first. */
+/*
+ * Lets the requests in flight inherit the wait that began at `since_ns`. A suspend takes requests out of the
+ * statistics as if they had completed, and the resume counts them as new ones. Reads and writes both inherit
+ * the longer of their waits, because writes leave the statistics first.
+ */
 static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t now_ns,
 		       const struct io_queue_counters *now)
 {
@@ -99,7 +114,10 @@ static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t 
 	add_checkpoint(queue, since_ns, now);
 }
 
-/* No completion accounts for an inherited wait. Once as many requests have completed as inherited it, it must not prolong the alarm. */
+/*
+ * Cuts the wait that was inherited across a suspend to IO_OUTAGE_NS, once as many requests have completed as
+ * inherited it. Their durations do not include that wait, so it would otherwise prolong the alarm.
+ */
 static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
 			    const struct io_queue_counters *now)
 {
@@ -113,7 +131,10 @@ static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
 		queue->unexplained_ns = kept_ns;
 }
 
-/* Each measurement follows the requests of one sample. Its result stands until the next one ends, or exceeds it. */
+/*
+ * Ends the current measurement of the backlog, once the requests of its first sample may all have completed.
+ * The result stays in `backlog_ns` until the next measurement ends, or exceeds it.
+ */
 static void end_backlog(struct io_queue_wait *queue, uint64_t previous_ns,
 			const struct io_queue_counters *now)
 {
@@ -128,7 +149,10 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	bool blocked = counters->suspended && counters->open;
 	bool was_busy = wait->queues[IO_READS].checkpoint_count + wait->queues[IO_WRITES].checkpoint_count >
 			0;
-	/* In a long gap between two samples, all that a suspend had held up may have completed. */
+	/*
+	 * Carry a wait over only if the samples are close together, or the device is still suspended. In a
+	 * long gap, all requests that a suspend had held up may have completed.
+	 */
 	bool is_continuous = blocked || now_ns - wait->sampled_ns <= 2 * POLL_WATCH_NS;
 	uint64_t since_ns = was_busy && is_continuous ? wait->sampled_ns - io_wait_ns(wait) : now_ns;
 

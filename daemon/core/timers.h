@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The timers of both cores, and the relations between them. A name stands for a meaning, so look for one before you add another.
- * tests/lint/layers keeps durations out of the other files of the cores.
+ * The durations that both cores use, and the relations between them. Each name stands for a meaning, so look
+ * for one that fits before you add another. tests/lint/layers keeps durations out of the other files of the
+ * cores.
  *
- * Those marked SAFETY are assumptions on which data depends, also on nodes with the previous release. The others decide how long I/O
- * waits, and which leg or node is given up. The manual quotes many of the values.
+ * Data depends on the assumptions that are marked SAFETY, also on nodes with the previous release. The other
+ * values decide how long I/O waits, and which leg or node is given up. The manual quotes many of them.
  */
 #ifndef DAEMON_CORE_TIMERS_H
 #define DAEMON_CORE_TIMERS_H
@@ -17,34 +18,37 @@
 
 /* --- base values, with those of protocol/timeouts.h --- */
 
-/* A healthy node has learned of an event, and acted on it. */
+/* The time that a healthy node needs to learn of an event and act on it. */
 #define REACTION_NS NS_PER_S
 /* Each active node reads and writes each disk this often. */
 #define HEARTBEAT_NS (HEARTBEAT_INTERVAL_S * NS_PER_S)
-/* Corosync has noticed a lost member, and delivers messages again. That takes 7 s by default. */
+/* The time that corosync needs to notice a lost member and deliver messages again, 7 s by default. */
 #define MEMBERSHIP_NS (10 * NS_PER_S)
-/* The kernel repeats a request that has no reply (hazard B12). */
+/* The kernel repeats a log request after this time without a reply (hazard B12). */
 #define KERNEL_REPEAT_NS (15 * NS_PER_S)
 /* I/O that has waited this long is reported as a failure. */
 #define IO_OUTAGE_NS (IO_OUTAGE_S * NS_PER_S)
 
 /* --- a disk that does not answer; managed/metadata/disk_io.h measures the wait --- */
 
-/* A disk whose heartbeats take this long gets more time from the timeouts that wait for it. */
+/* If a disk's heartbeats take at least this long, the timeouts that wait for that disk are extended. */
 #define PACE_MIN_NS (REACTION_NS / 2)
-/* Whatever can do without its answer continues. */
+/* After this wait for a disk, an operation that can do without the disk's answer continues. */
 #define DISK_SLOW_NS HEARTBEAT_NS
-/* Load no longer explains the wait, so the disk is blamed and not relied on. */
+/* Load does not explain a wait this long, so the disk is reported as the cause and is not relied on. */
 #define DISK_SILENT_NS (IO_OUTAGE_NS / 2)
-/* It has used up its own retries, and counts as failed. */
+/* After this wait, a disk has used up its own retries, and counts as failed. */
 #define DISK_HUNG_NS (HANG_TIMEOUT_DEFAULT_S * NS_PER_S)
 /* A disk is avoided for this long after an error. */
 #define DISK_ERROR_NS (5 * HEARTBEAT_NS)
-/* SAFETY: every node knows that a disk, or a request to it, has failed. */
+/* SAFETY: within this time of a failure of a disk, or of a request to it, every node knows of the failure. */
 #define ERROR_KNOWN_NS (2 * DISK_HUNG_NS)
 /* When the storage link is cut, I/O across it can fail this much later at one site than at the other. */
 #define SITE_SKEW_NS (20 * NS_PER_S)
-/* Between requests that a multipath map fail its queued I/O. Each lasts for a second (hazard K11). */
+/*
+ * The interval between requests that a multipath map fail its queued I/O. Each request stays in effect for a
+ * second (hazard K11).
+ */
 #define FAIL_QUEUED_NS (1250 * NS_PER_MS)
 
 static_assert(DISK_SLOW_NS < DISK_SILENT_NS && IO_OUTAGE_NS < DISK_HUNG_NS,
@@ -57,19 +61,34 @@ static_assert(DISK_ERROR_NS > HEARTBEAT_NS + DISK_SILENT_NS, "the next heartbeat
 
 /* --- other nodes --- */
 
-/* SAFETY: an active node has written a heartbeat. */
+/* SAFETY: an active node writes at least one heartbeat within this time. */
 #define HEARTBEAT_WATCH_NS (HEARTBEAT_WATCH_S * NS_PER_S)
-/* SAFETY: a node that is reported as fenced has missed two heartbeats. */
+/*
+ * SAFETY: a node that is reported as fenced counts as dead only after this time without a heartbeat, in which
+ * it has missed two.
+ */
 #define HEARTBEAT_MISSED_NS (2 * HEARTBEAT_NS + REACTION_NS / 2)
-/* SAFETY: a node stops reading locally if its broadcast has not returned, well before a node that has died can be fenced. */
+/*
+ * SAFETY: a node ends its local or spread reads if its own broadcast has not been delivered within this time.
+ * That is well before a node that has died can be fenced (DATA-PATH 2.3).
+ */
 #define ECHO_NS REACTION_NS
-/* A node has had its turn, with a slow read and a slow write. The next one acts without it. */
+/*
+ * Where nodes act in turn, each gets this long before the next one acts without it. That allows for a slow
+ * read and a slow write.
+ */
 #define TURN_NS (2 * DISK_SLOW_NS + REACTION_NS)
-/* A node that lacks the disk on which it must vote halts. Other nodes have noticed by then if they lack a disk, too. */
+/*
+ * A node halts after it has lacked the disk on which it must vote for this long. By then, other nodes have
+ * noticed whether they lack a disk too.
+ */
 #define ISOLATION_NS (HEARTBEAT_NS + DISK_SLOW_NS + REACTION_NS)
-/* An awaited node halts for any other reason. It knows by then whether it has lost the other members. */
+/*
+ * A node that others wait for halts after this time, whatever keeps it from voting. By then, it knows whether
+ * it has lost contact with the other members.
+ */
 #define HALT_NS (MEMBERSHIP_NS + ISOLATION_NS)
-/* A node that was lost or expelled has been fenced, on all disks. */
+/* The time within which a node that was lost or expelled is expected to be fenced, on all disks. */
 #define FENCED_NS (MEMBERSHIP_NS + 20 * NS_PER_S)
 
 static_assert(HEARTBEAT_MISSED_NS > HEARTBEAT_NS + DISK_SLOW_NS && HEARTBEAT_WATCH_NS >= HEARTBEAT_MISSED_NS,
@@ -81,15 +100,18 @@ static_assert(ISOLATION_NS + REACTION_NS < TIMEOUT_MIN_S * NS_PER_S,
 
 /* --- leg changes and commands. A drain that makes progress extends most of these (LEG-CHANGES 6.4) --- */
 
-/* A change that can wait is aborted unless all nodes have voted, because writes wait for it. */
+/*
+ * A leg change that is not urgent is aborted if a vote is still missing after this time, because writes wait
+ * for the decision.
+ */
 #define VOTE_NS IO_OUTAGE_NS
-/* A leader whose disks do not even let it abort leaves the lead to another node. */
+/* A leader whose disks have hung for this long cannot even abort its ballot, so it lets another node lead. */
 #define HAND_OVER_NS (VOTE_NS + DISK_SLOW_NS)
-/* The limit for a whole change, in which each new leader begins a new round. */
+/* The limit for a whole leg change, including the new round that each new leader begins. */
 #define LEG_CHANGE_NS (3 * VOTE_NS)
-/* A command has had time for one search or one ballot. */
+/* The time that a command is given for one search or one ballot. */
 #define COMMAND_NS (VOTE_NS + TURN_NS)
-/* Background work that makes no progress is ended, because it blocks that of other nodes. */
+/* Background work is ended after this time without progress, because it blocks that of other nodes. */
 #define STALL_NS (10 * LEG_CHANGE_NS)
 /* A leg that fails sooner than this after its last fault or change is flapping. */
 #define FLAPPING_NS (3600 * NS_PER_S)
@@ -103,90 +125,142 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 
 /* --- a slow leg (LEG-CHANGES 8) --- */
 
-/* A smaller difference between the heartbeats of two legs is ignored. Each takes about three requests. */
+/*
+ * A leg lags only if its heartbeats take at least this much longer than those of another leg. A heartbeat
+ * takes about three disk requests.
+ */
 #define LAG_MIN_NS (3 * NS_PER_MS)
 
-/* An automatic source change holds I/O for at most this long. It is aborted if the votes take half of that. */
+/*
+ * An automatic source change holds I/O for at most MOVE_HOLD_NS. It is aborted if the votes take half of that
+ * time.
+ */
 #define MOVE_HOLD_NS (IO_OUTAGE_NS / 2)
 #define MOVE_VOTE_NS (MOVE_HOLD_NS / 2)
-/* So none begins while a heartbeat takes longer. */
+/*
+ * No automatic source change begins while a heartbeat takes this long, because its ballot could then exceed
+ * MOVE_HOLD_NS.
+ */
 #define MOVE_HEARTBEAT_MAX_NS (MOVE_HOLD_NS / BALLOT_HEARTBEATS)
 
-/* The source has changed. The pause before the next attempt for a slow one doubles from the first value to the second. */
+/*
+ * After a source change, the pause before the next attempt to replace a slow source is at least
+ * MOVE_PAUSE_NS. It doubles with each attempt, up to MOVE_PAUSE_MAX_NS.
+ */
 #define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)
 #define MOVE_PAUSE_MAX_NS (24 * FLAPPING_NS)
 
 /* --- the kernel --- */
 
-/* A call to device-mapper or DLM has taken effect, unless it is blocked. */
+/* A call to device-mapper or DLM takes effect within this time, unless it is blocked. */
 #define KERNEL_CALL_NS (2 * REACTION_NS)
-/* A request that the kernel is about to send has arrived, even if several tables share its rate limit. */
+/*
+ * A log request that the kernel is about to send arrives within this time, even if several tables share the
+ * kernel's rate limit (hazard K22).
+ */
 #define KERNEL_REQUEST_NS (KERNEL_REPEAT_NS / 3)
-/* A kernel that reconnects has sent RESUME. */
+/* In a log reconnect, the kernel sends RESUME within this time. Otherwise the table is reloaded. */
 #define RECONNECT_NS (2 * KERNEL_REPEAT_NS)
-/* A failed external table holds a request back for this long, because nothing shows a suspend whose PRESUSPEND was lost. */
+/*
+ * A failed external table holds a log request back for at most this long. A suspend may be waiting for that
+ * request, and the daemon cannot see the suspend if its PRESUSPEND was lost.
+ */
 #define FAILED_TABLE_NS (8 * KERNEL_REPEAT_NS)
 
-/* --- polls and retries, by what an attempt costs. A pause that grows (backoff.h) may end at a multiple of these --- */
+/* --- polls and retries, by the cost of an attempt. A growing pause (backoff.h) may reach a multiple --- */
 
-/* A leader has voted, and all writes wait for the other votes. The pause doubles, and these polls end when it reaches POLL_DISK_NS. */
+/*
+ * The first pause between a leader's reads of the slot headers after its own vote, while all writes wait for
+ * the other votes. The pause doubles, and these polls end when it reaches POLL_DISK_NS.
+ */
 #define POLL_VOTE_NS (2 * NS_PER_MS)
-/* A write and a resync wait for each other. */
+/* The first pause between polls while a write waits for a range lock, or a resync for a mark. */
 #define POLL_LOCK_NS (5 * NS_PER_MS)
-/* Something waits for a few disk requests of another node or process. */
+/* The pause between polls while waiting for a few disk requests of another node or process. */
 #define POLL_DISK_NS (20 * NS_PER_MS)
-/* Something is watched for a change that raises no event. */
+/* The pause between polls for a change that raises no event. */
 #define POLL_WATCH_NS (REACTION_NS / 2)
-/* An idle node reads its own slot header, whose damage would block the others. */
+/* An idle node reads its own slot header this often, because damage to it would block the other nodes. */
 #define POLL_HEADER_NS IO_OUTAGE_NS
-/* Nothing waits, or an attempt reads all disks of the host. */
+/* The pause between polls if nothing waits for the result, or if an attempt reads all disks of the host. */
 #define POLL_IDLE_NS (15 * HEARTBEAT_NS)
-/* Nothing is wrong, but what is known grows old. */
+/* The interval at which information is renewed that grows old although nothing is wrong. */
 #define REFRESH_NS (2 * POLL_IDLE_NS)
-/* The obstacle is probably gone already. */
+/* The pause before a retry if the obstacle is probably gone already. */
 #define RETRY_SOON_NS (50 * NS_PER_MS)
-/* The obstacle may last, and an attempt is cheap. */
+/* The pause before a retry if the obstacle may last, and an attempt is cheap. */
 #define RETRY_LATER_NS REACTION_NS
-/* An attempt holds up the writes to some regions. */
+/* The pause before a retry if an attempt holds up the writes to some regions. */
 #define RETRY_REGION_NS (5 * REACTION_NS)
-/* An attempt holds up all writes, with a reload or a ballot. They then run for as long as an aborted change takes. */
+/*
+ * The pause before a retry if an attempt holds up all writes, as a table reload or a ballot does. Writes then
+ * run for as long as an aborted leg change can hold them.
+ */
 #define DISRUPTION_NS VOTE_NS
-/* Between searches at most, while I/O or another node may wait for the disk. */
+/* The longest pause between searches for a disk while I/O or another node may be waiting for that disk. */
 #define SEARCH_URGENT_NS (8 * RETRY_LATER_NS)
 
 static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before it halts");
 
-/* --- the data path (protocol/DATA-PATH, protocol/EXTERNAL). These are tuned: run the benchmark after a change --- */
+/* --- the data path (DATA-PATH, EXTERNAL). These values are tuned: run the benchmark after a change --- */
 
-/* A delay that nobody notices, in which events are collected or writes end by themselves. */
+/* A delay too short to be noticed, used to collect events or to let writes end by themselves. */
 #define MOMENT_NS (100 * NS_PER_MS)
-/* A resync holds up a write for this long at a time: with a window, a claim or a yield request. */
+/*
+ * A resync should hold up a write for at most this long at a time, whether by copying a window, by claiming
+ * regions of an external table, or by a yield request.
+ */
 #define RESYNC_SLICE_NS (250 * NS_PER_MS)
-/* A range lock that takes longer is slow, and is used for larger windows. */
+/* A range lock that takes longer than this to acquire is slow, so the resync uses it for larger windows. */
 #define SLOW_LOCK_NS (RESYNC_SLICE_NS / 5)
-/* A resync waits for all regions of its yield request; longer if the request slides; and then asks for a single one. */
+/*
+ * A resync waits YIELD_WHOLE_NS for all regions of its yield request before it copies those that are free, or
+ * YIELD_SLIDING_NS if the request slides ahead of the copy. After YIELD_NARROW_NS it narrows the request to
+ * the basic window (DATA-PATH 3.1).
+ */
 #define YIELD_WHOLE_NS	 (50 * NS_PER_MS)
 #define YIELD_SLIDING_NS (150 * NS_PER_MS)
 #define YIELD_NARROW_NS	 (200 * NS_PER_MS)
-/* New writes are held so that those in flight end. The time doubles after each failure. */
+/*
+ * The limits for how long new writes are held so that those in flight can end. The time doubles after each
+ * failed attempt.
+ */
 #define QUIESCE_MIN_NS (25 * NS_PER_MS)
 #define QUIESCE_MAX_NS (32 * QUIESCE_MIN_NS)
-/* The same limit for the top device, which begins with 1 s (hazard S4). */
+/*
+ * The longest that a reload of the top device, NAME, may hold new I/O while it drains. That timeout begins at
+ * 1 s, and doubles after each failure (hazard S4).
+ */
 #define RESTACK_MAX_S 16
-/* The activity of a writer or a resync is judged over this period. It has ended after one or two without any. */
+/*
+ * The activity of a writer or a resync is judged over this period. It counts as ended after one or two idle
+ * periods.
+ */
 #define ACTIVITY_NS NS_PER_S
-/* The writes to a region are counted over this period to recognise a log, which commits about once a second or more often. */
+/*
+ * The writes to a region are counted over this period to recognise a log, such as a file system's journal,
+ * which commits about once a second or more often.
+ */
 #define LOG_PERIOD_NS (10 * ACTIVITY_NS)
-/* A mark, an extent or a route is given up after one to two such periods without a write. */
+/* A mark, an extent or a routed region is released after one to two of these periods without a write. */
 #define LINGER_NS (30 * ACTIVITY_NS)
-/* Lingering regions are resynced after a crash, which should take no longer than this. */
+/* Lingering marks are limited so that their resync after a crash should take no longer than this. */
 #define CRASH_RESYNC_S 30
-/* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took. */
+/*
+ * A mark counts as one more miss (widening.h) for each SLOW_MARK_NS that it took to store. Slow disks limit
+ * the rate of new marks, which would otherwise hide a busy writer.
+ */
 #define SLOW_MARK_NS (8 * NS_PER_MS)
-/* The page cache may queue so much writing, at a rate that is measured for at least that period (hazard K24). */
+/*
+ * The dirty page cache is limited to what the device writes in WRITEBACK_QUEUE_MS (hazard K24). The write
+ * rate is measured over at least WRITEBACK_PERIOD_MS.
+ */
 #define WRITEBACK_QUEUE_MS  1400
 #define WRITEBACK_PERIOD_MS 750
-/* Reads that take no longer than this never cap the writeback. Their latency is measured for at least that period. */
+/*
+ * Reads that take at most WRITEBACK_READ_MS never cause a cap on writeback. Their latency is measured over at
+ * least WRITEBACK_READ_PERIOD_MS.
+ */
 #define WRITEBACK_READ_MS	 8
 #define WRITEBACK_READ_PERIOD_MS 200
 

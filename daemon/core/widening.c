@@ -7,16 +7,23 @@
 #include "daemon/core/timers.h"
 
 #define EXTENT_BYTES (UINT64_C(64) << 20)
-#define EXTENTS_MIN  64 /* in a mirror */
+#define EXTENTS_MIN  64 /* extents are made smaller until a mirror has at least this many */
 
-/* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
+/*
+ * Widening ends only at a rate of misses that is this many times lower than the rate at which it begins.
+ * Otherwise the last extents of a working set would never be marked.
+ */
 #define HYSTERESIS 8
 
-/* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
+/*
+ * A new mark stalls all writes of the node, so a faster writer gets more extents marked at once. Their number
+ * doubles for each SPAN_STEP_FACTOR times `busy_misses` of load in a second, at most SPAN_DOUBLINGS_MAX
+ * times.
+ */
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
 
-/* A slow mark counts as up to this many; see SLOW_MARK_NS. */
+/* A slow mark adds at most this many misses to the load: one for each SLOW_MARK_NS that it took. */
 #define SLOW_MARK_MISSES 6
 
 uint32_t widening_extent_regions(uint64_t region_bytes, uint64_t regions)
@@ -40,7 +47,10 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 		widening->misses = widening->load = 0;
 	}
 	widening->load += load;
-	/* A writer that takes half of the steps so soon has twice the rate of the last one, and skips the rest. */
+	/*
+	 * A writer that reaches half of the full load in a quarter of a second is at twice the rate of the
+	 * last doubling. Give it the largest number of extents at once.
+	 */
 	if (now_ns < widening->second_ns + ACTIVITY_NS / 4 && widening->load >= full_load / 2 &&
 	    widening->load < full_load)
 		widening->load = full_load;

@@ -8,7 +8,7 @@
 #define NEGLIGIBLE_BYTES (WRITEBACK_CAP_MIN_BYTES / 16)
 #define DECAY_DIVISOR	 16
 
-/* The mean number of bytes in flight, by Little's law. */
+/* Returns the mean number of bytes that were in flight during the period, by Little's law. */
 static uint64_t queued_bytes(struct request_totals writes, uint64_t period_ms)
 {
 	return writes.sectors * STAT_SECTOR_BYTES / MAX(writes.requests, 1) * writes.total_ms / period_ms;
@@ -19,7 +19,10 @@ static uint64_t allowed_us(const struct writeback_cap *cap)
 	return MAX(2 * cap->base_us, WRITEBACK_READ_MS * UINT64_C(1000));
 }
 
-/* A large write may take several periods, and the totals do not show it before it completes. */
+/*
+ * True if the period had too little writeback to delay reads. If no write has completed, none may be in
+ * flight either: a large write may take several periods, and the totals do not show it before it completes.
+ */
 static bool has_little_writeback(const struct writeback_cap *cap, struct request_totals writes,
 				 bool is_writing, uint64_t period_ms)
 {
@@ -30,8 +33,9 @@ static bool has_little_writeback(const struct writeback_cap *cap, struct request
 }
 
 /*
- * Reads also show their base latency if the smallest cap has not helped although earlier writeback has had time to drain, as beside
- * direct writes. A base above the present latency decays, because it was that of another reader.
+ * Updates the base latency. It becomes `read_us` if `is_base` says that there was little writeback. It also
+ * does if reads stay slow at the smallest cap although earlier writeback has had time to drain, as happens
+ * beside direct writes. A base above the present latency decays, because it was that of another reader.
  */
 static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_base, uint64_t period_ms)
 {
@@ -45,8 +49,10 @@ static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_bas
 }
 
 /*
- * A cut starts from what is queued, because the unused part of a limit has no effect on reads. Each step has a minimum size, or a disk
- * whose idle latency is close to the allowed one would keep its writer at a small cap for long.
+ * Returns the next cap: larger if the reads are fast enough, and otherwise smaller. A reduction starts from
+ * the bytes that are queued, because the unused part of a limit has no effect on reads. Each step has a
+ * minimum size. Otherwise a disk whose idle latency is close to the allowed one would keep its writer at a
+ * small cap for long.
  */
 static uint64_t next_bytes(const struct writeback_cap *cap, uint64_t read_us, uint64_t queued)
 {
@@ -68,12 +74,17 @@ void writeback_cap_adapt(struct writeback_cap *cap, struct io_totals before, str
 	uint64_t read_us = reads.total_ms * UINT64_C(1000) / MAX(reads.requests, 1), bytes;
 	uint64_t uncapped_bytes = writes.sectors * STAT_SECTOR_BYTES * WRITEBACK_QUEUE_MS / period_ms;
 	uint64_t queued = queued_bytes(writes, period_ms);
-	/* Reads that take little of the period neither begin a cap nor set the base. */
+	/*
+	 * Reads that occupy less than a quarter of the period neither begin a cap nor set the base latency.
+	 */
 	bool has_reader = reads.total_ms >= period_ms / 4;
 
 	update_base(cap, read_us, has_reader && has_little_writeback(cap, writes, now.has_writes, period_ms),
 		    period_ms);
-	/* A cap begins only if it can help and the reads continue, unlike those of a mount or of a writer for its metadata. */
+	/*
+	 * Begin a cap only if reads are slow, enough writes are queued for it to help, and the reads
+	 * continue. Brief reads, such as those of a mount or of a writer for its metadata, get none.
+	 */
 	if (cap->bytes == 0 && (!has_reader || !now.has_reads || read_us <= allowed_us(cap) ||
 				queued <= WRITEBACK_CAP_MIN_BYTES))
 		return;

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Caps the writeback limits (writeback_size.h) of a mirror and the devices on it while writeback delays its reads. Writeback fills
- * the disk's own queue, where no I/O scheduler can let a read pass (hazard K28).
+ * Caps the writeback limits (writeback_size.h) of a mirror and the devices on it while writeback delays the
+ * mirror's reads. Writeback fills the disk's own queue, where no I/O scheduler can let a read pass (hazard
+ * K28).
  *
- * This is delay-based congestion control. The cap shrinks while reads take over twice their base latency, and grows otherwise. The
- * base latency is what the same reads take without writeback, so it includes the effect of their own size and depth.
+ * This is delay-based congestion control. The cap shrinks while reads take over twice their base latency, and
+ * grows otherwise. The base latency is what the same reads take without writeback, so it includes the effect
+ * of their own size and queue depth.
  */
 #ifndef DAEMON_CORE_WRITEBACK_CAP_H
 #define DAEMON_CORE_WRITEBACK_CAP_H
@@ -13,10 +15,10 @@
 
 #define WRITEBACK_CAP_MIN_BYTES (UINT64_C(512) << 10)
 
-/* It begins as zeroes. */
+/* Initialize this structure with zeroes. */
 struct writeback_cap {
-	uint64_t bytes;	     /* 0: no cap */
-	uint64_t base_us;    /* 0: not known */
+	uint64_t bytes;	     /* the cap on dirty page cache; 0: no cap */
+	uint64_t base_us;    /* the base latency of reads; 0: not known */
 	uint64_t minimal_ms; /* for how long reads have stayed slow at the smallest cap */
 };
 
@@ -24,7 +26,10 @@ struct in_flight {
 	bool has_reads, has_writes;
 };
 
-/* Takes the mirror's totals at the start and the end of a period, and what it has in flight at the end. */
+/*
+ * Adapts the cap after one period. `before` and `after` are the mirror's I/O totals at the start and the end
+ * of the period, and `now` is what the mirror has in flight at the end.
+ */
 void writeback_cap_adapt(struct writeback_cap *cap, struct io_totals before, struct io_totals after,
 			 struct in_flight now, uint64_t period_ms);
 

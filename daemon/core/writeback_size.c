@@ -17,7 +17,11 @@ struct request_totals request_totals_between(struct request_totals before, struc
 				       .total_ms = after.total_ms - before.total_ms};
 }
 
-/* A large request counts all at once, although it may have taken several periods. */
+/*
+ * Returns how many bytes the device writes in WRITEBACK_QUEUE_MS at the rate of this period. The mean
+ * duration of a write replaces the period if it is longer, because the totals count a large request all at
+ * once, although it may have taken several periods.
+ */
 static uint64_t rate_bytes(struct request_totals before, struct request_totals after, uint64_t period_ms)
 {
 	uint64_t mean_ms = (uint32_t)(after.total_ms - before.total_ms) /
@@ -37,8 +41,9 @@ uint64_t writeback_quick_bytes(struct request_totals before, struct request_tota
 }
 
 /*
- * A high rate proves that the disks are that fast, but a low one shows their speed only if writes had to wait. An unused limit
- * decays, because the next writer may be a random one, or share the disks with others.
+ * The limit rises at once to match a high rate, which proves that the disks are that fast. A low rate shows
+ * their speed only if writes had to wait, so only then is the limit halved. An unused limit decays slowly,
+ * because the next writer may write randomly, or share the disks with others.
  */
 uint64_t writeback_next_bytes(uint64_t limit_bytes, struct request_totals before, struct request_totals after,
 			      uint64_t period_ms)

@@ -4,11 +4,14 @@
 #include "common/invariant.h"
 #include "daemon/core/timers.h"
 
-/* At first a zone reaches that many requests ahead, but at most that part of the mirror. */
+/*
+ * A new zone reaches ahead by FIRST_REQUESTS times the size of the yield request, but by at most
+ * 1/FIRST_SHARE of the mirror.
+ */
 #define FIRST_REQUESTS 256
 #define FIRST_SHARE    32
 
-/* The reach doubles if the zone has to move soon, up to that part of the mirror. */
+/* A zone's reach doubles if the zone must move again soon, up to 1/MAX_SHARE of the mirror. */
 #define MAX_SHARE 8
 
 static uint32_t at_most(uint64_t regions, uint64_t limit)
@@ -23,7 +26,10 @@ static struct window extended(const struct context *context, struct window reque
 	return request;
 }
 
-/* The zone moves before the requests reach its end, so that the resync need not wait for the table helper. */
+/*
+ * Moves the zone along with a node's yield requests. It moves before the requests reach its end, so that the
+ * resync need not wait for the table helper to change the route.
+ */
 static void follow_request(const struct context *context, struct avoided_zone *zone, struct window request)
 {
 	uint64_t now_ns = context->host->now_ns, regions = context_regions(context);

@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The parts of a mirror that stay out of the write shortcut, because a resync is there or comes there next. */
+/*
+ * Tracks the zones of a mirror that must stay out of the write shortcut, because a resync is there or will be
+ * soon. A routed region keeps its mark, and so cannot be resynced.
+ */
 #ifndef DAEMON_CORE_MANAGED_DM_AVOIDANCE_H
 #define DAEMON_CORE_MANAGED_DM_AVOIDANCE_H
 
 #include "daemon/core/managed/intent/yield.h"
 
-/* It begins at a yield request, and reaches so far ahead that it rarely moves: each move costs a swap of the route. */
+/*
+ * The zone for one node's resync. It begins at that node's yield request, and reaches far ahead so that it
+ * rarely moves: each move costs a swap of the route, which holds up all writes.
+ */
 struct avoided_zone {
 	struct window window;
-	uint32_t reach; /* in regions, beyond that request */
+	uint32_t reach; /* how many regions the zone extends beyond the yield request */
 	uint64_t moved_ns, until_ns;
 };
 
@@ -16,16 +22,16 @@ struct avoidance {
 	const struct context *context;
 	const struct yield *yield;
 
-	node_set_t nodes;		      /* that have ever had a zone */
-	struct avoided_zone zones[SLOTS_MAX]; /* node id - 1 */
+	node_set_t nodes;		      /* the nodes that have ever had a zone */
+	struct avoided_zone zones[SLOTS_MAX]; /* indexed by node ID - 1 */
 };
 
-/* Take note of the current yield requests. */
+/* Creates or moves the zones to cover the current yield requests. */
 void avoidance_update(struct avoidance *avoidance);
 
 bool avoidance_contains(const struct avoidance *avoidance, region_t region);
 
-/* The route must change. */
+/* True if a zone contains a region of `route`, which must then change. */
 bool avoidance_meets(const struct avoidance *avoidance, const struct region_set *route);
 
 void avoidance_remove_from(const struct avoidance *avoidance, struct region_set *route);

@@ -11,10 +11,13 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/timers.h"
 
-/* A second attempt avoids the tables that the kernel may have refused in the first. */
+/*
+ * The node freezes its legs once this many plans have failed in a row. A second attempt is useful because its
+ * plan avoids the tables that the kernel may have refused in the first.
+ */
 #define ATTEMPTS 2
 
-/* A plan that succeeds leads to one of these from any state. */
+/* The states with which a successful plan can end. They can be reached from any state. */
 #define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_FROZEN) | TO(DEVICES_REMOVED))
 
 static const struct machine_state DEVICE_STATES[] = {
@@ -68,7 +71,11 @@ static bool is_applying(const struct devices *devices)
 	return devices->process.now == PROCESS_APPLYING;
 }
 
-/* NAME cannot be reloaded over a suspended leg. But a member runs only on a disk that is open and has passed the heartbeat check. */
+/*
+ * Returns the legs whose suspend for the proposal must wait until NAME has its new table, because NAME cannot
+ * be reloaded over a suspended leg. A member leg is included only if its disk is open and has passed the
+ * heartbeat check, since it may not run otherwise.
+ */
 static leg_set_t legs_to_run_for_restack(const struct context *context)
 {
 	return plan_legs_to_suspend(context) &
@@ -103,7 +110,10 @@ bool devices_are_quiesced(const struct devices *devices)
 	       (!context_devices_exist(devices->context) || context_devices_are_halted(devices->context));
 }
 
-/* Each write has reached all legs or none. */
+/*
+ * True if the mirror is suspended and its last status shows no error, so that each write has reached all legs
+ * or none.
+ */
 static bool have_drained_cleanly(const struct devices *devices)
 {
 	return devices->context->devices.now == DEVICES_SUSPENDED && !is_applying(devices) &&
@@ -272,7 +282,10 @@ void devices_prepare_removal(struct devices *devices)
 
 void devices_cancel_removal(struct devices *devices)
 {
-	/* After any other error, some of the devices may be gone. */
+	/*
+	 * EBUSY means that NAME is open and nothing has changed. After any other error, some of the devices
+	 * may be gone, so reload them.
+	 */
 	if (devices->error == -EBUSY)
 		top_removal_refused(&devices->top);
 	else
@@ -283,7 +296,11 @@ void devices_cancel_removal(struct devices *devices)
 	move_process(devices, PROCESS_IDLE);
 }
 
-/* A reload waits for all writes, and those in a leg that stays suspended never end. Any inherited leg may be suspended. */
+/*
+ * True if the mirror's table can be reloaded together with this plan. A reload waits for all writes, and
+ * those in a leg that stays suspended never end. While the tables are unknown, any leg may be suspended
+ * already.
+ */
 static bool may_reload(const struct devices *devices, const struct table_plan *plan)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -293,7 +310,10 @@ static bool may_reload(const struct devices *devices, const struct table_plan *p
 	return !plan->suspended;
 }
 
-/* A mirror table keeps the errors that it has seen on its legs, so it is reloaded when a leg has changed. */
+/*
+ * True if this plan must also reload the mirror's table. In particular, it must when a leg has changed,
+ * because a mirror table keeps the errors that it has seen on its legs (hazard K5).
+ */
 static bool needs_reload(const struct devices *devices, const struct table_plan *plan)
 {
 	unsigned state = devices->context->devices.now;
@@ -306,7 +326,11 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 	       (!plan->remove && devices->preferred != devices->applied.preferred);
 }
 
-/* The table keeps its legs and their order until it is reloaded. A vote to add a leg counts only if that table lists it. */
+/*
+ * Adjusts a plan that does not reload the mirror: the live table keeps its legs and their order. A leg that
+ * is about to be added is thus not listed yet, and this node cannot vote for it before a reload. Requests
+ * that reload if the legs have changed.
+ */
 static void postpone_reload(struct devices *devices, struct table_plan *plan)
 {
 	const struct context *context = devices->context;
@@ -385,7 +409,10 @@ static bool suspends_a_leg(const struct table_plan *plan)
 	return false;
 }
 
-/* An inherited table may have to reconnect before it drains, and the reply to that waits for the disks (hazard K2). */
+/*
+ * True if a drain of the inherited table could hang. That table may need a log reconnect before it can drain,
+ * and the reply to the reconnect waits for a write to the disks, one of which does not work (hazard K2).
+ */
 static bool drain_may_hang(const struct devices *devices)
 {
 	const struct context *context = devices->context;
@@ -394,7 +421,10 @@ static bool drain_may_hang(const struct devices *devices)
 	       !disks_all_work(context);
 }
 
-/* The previous daemon may have voted to move the source, which a later round can adopt. Any plan would resume the mirror. */
+/*
+ * True if the previous daemon may have suspended the mirror and voted for a source change. A later round can
+ * still adopt that change, so the mirror must not resume, as it would with any plan.
+ */
 static bool inherits_vote_to_move(const struct devices *devices)
 {
 	const struct context *context = devices->context;
@@ -403,7 +433,11 @@ static bool inherits_vote_to_move(const struct devices *devices)
 	       plan_has_voted(context);
 }
 
-/* Other nodes wait for a stop or a vote, and the plan for that cannot be made or keeps failing. `plan` is NULL if there is none. */
+/*
+ * True if this node must suspend all legs with their present tables (LEG-CHANGES 6.2). That is needed when
+ * other nodes wait for it to halt or to vote, and the plan for that cannot be made or keeps failing. `plan`
+ * is NULL if no plan could be made.
+ */
 static bool must_freeze(const struct devices *devices, const struct table_plan *plan)
 {
 	const struct context *context = devices->context;
@@ -429,12 +463,18 @@ bool devices_remove_inherited(struct devices *devices)
 	if (devices->stop != STOP_DONE || is_applying(devices))
 		return false;
 	memcpy(plan.name, devices->context->name, sizeof(plan.name));
-	/* The kernel's thread may wait for a reply, and the removal waits for that thread. */
+	/*
+	 * Mark the table as ending, so that its queued log requests are answered. The kernel's worker may be
+	 * waiting for a reply, and the removal waits for that worker.
+	 */
 	table_presuspend(tables_inherited(devices->tables), true);
 	return apply(devices, &plan);
 }
 
-/* Only a reload releases them, so NAME could not drain. */
+/*
+ * True if the mirror's table holds writes that have failed on a leg. Only a reload releases those writes, so
+ * NAME cannot drain until then.
+ */
 static bool holds_failed_writes(const struct devices *devices)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -443,7 +483,10 @@ static bool holds_failed_writes(const struct devices *devices)
 	return false;
 }
 
-/* A reload repeats the failed writes. Only a later status shows whether they failed again (hazard S4). */
+/*
+ * True if no failed write can block a suspend of NAME. A reload repeats the failed writes, so only a status
+ * from after the last plan shows whether they have failed again (hazard S4).
+ */
 static bool top_can_drain(const struct devices *devices)
 {
 	return devices_health_is_known(devices, devices->plan_ticket) && !holds_failed_writes(devices);
@@ -457,8 +500,9 @@ static bool may_route(const struct devices *devices)
 }
 
 /*
- * Only a suspend keeps reads from a rejected disk (hazard S5). So it does not wait for the pause after an earlier failure. And after a
- * failed plan all legs are stopped, like inherited ones, unless another plan can be made.
+ * Hurries the suspend of a leg whose disk was rejected, because nothing else keeps reads from that disk
+ * (hazard S5). A new rejection ends the pause after an earlier failed plan. If a plan has failed and no other
+ * can be made, all legs are suspended, as for inherited devices.
  */
 static void track_rejections(struct devices *devices)
 {
@@ -482,7 +526,10 @@ bool devices_advance(struct devices *devices)
 
 	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
-	/* The errors of an inherited table must show even if its reload has to wait, or takes long. */
+	/*
+	 * Ask for the first status now. The errors of an inherited table must be noticed even if its reload
+	 * has to wait, or takes long.
+	 */
 	if (context_devices_exist(context) && devices->health_requests == 0 &&
 	    phase_has(context, TRAIT_JOINED))
 		(void)devices_request_health(devices);
@@ -512,7 +559,10 @@ bool devices_advance(struct devices *devices)
 	}
 	if (context_devices_are_known(context) && !plan.replace &&
 	    plans_are_equal(&plan, &devices->applied)) {
-		/* A single success does not reset the pause, because the plan after it may keep failing. */
+		/*
+		 * Reset the retry pause only now that the devices are current. One successful plan is not
+		 * enough, because the next one may keep failing.
+		 */
 		devices->pause_ns = 0;
 		return may_route(devices) && shortcut_advance(devices->shortcut, &devices->applied);
 	}
@@ -523,11 +573,11 @@ bool devices_advance(struct devices *devices)
 		yield_reload_begins(devices->yield);
 		reconnect_reload_begins(devices->reconnect);
 	}
-	devices->stop = STOP_DONE; /* this plan says which legs run */
+	devices->stop = STOP_DONE; /* this plan decides which legs are suspended */
 	return apply(devices, &plan);
 }
 
-/* All are then replaced, like inherited ones. */
+/* Treats all tables as unknown, so that the next plan replaces them, as it does inherited ones. */
 static void forget_tables(struct devices *devices, enum devices_state next)
 {
 	devices->applied = (struct table_plan){.remove = false};
@@ -550,7 +600,10 @@ static void plan_failed(struct devices *devices, const char *text)
 	move_process(devices, PROCESS_BACKING_OFF);
 	if (devices->plan.remove)
 		return;
-	/* The helper may have changed some of the devices. If it was killed, it may also have left new ones, and these may be open. */
+	/*
+	 * The table helper may have changed some of the devices. If it was killed, it may also have left new
+	 * ones, and these may be open (hazard K26).
+	 */
 	forget_tables(devices, are_new ? DEVICES_PARTIAL : DEVICES_UNVERIFIED);
 }
 
@@ -615,14 +668,20 @@ void devices_applied(struct devices *devices, const struct event *event)
 	if (devices->plan.restack_s > 0) {
 		move_process(devices, PROCESS_IDLE);
 		top_restack_ended(&devices->top, &devices->plan, error, text);
-		/* Only a reload ends the route, which the next NAME must not inherit. */
+		/*
+		 * When NAME is removed for a standby, withdraw the route by a reload. The next NAME must not
+		 * inherit the routed regions.
+		 */
 		devices->reload |= devices->plan.standby && !top_is_open(&devices->top) &&
 				   shortcut_regions(devices->shortcut) != 0;
 		return;
 	}
 	devices->error = error;
 	devices->failures = error != 0 ? devices->failures + 1 : 0;
-	/* If the plan has failed, its repetition may come when the disk works again. */
+	/*
+	 * Let the queued writes fail only once, even if this plan did not succeed. The disk may work again by
+	 * the time that the plan is repeated.
+	 */
 	if (devices->plan.fail_held) {
 		devices->errors_ns = devices->context->host->now_ns;
 		devices->fail_queued = false;
@@ -635,7 +694,10 @@ void devices_applied(struct devices *devices, const struct event *event)
 
 /* --- changes by other programs --- */
 
-/* The tables are known only between two plans, and after one that has succeeded. A writer has NAME throughout. */
+/*
+ * The tables can be compared with a plan only between two plans, and only if the last one has succeeded. At
+ * other times the inspection checks just the device NAME, which a writer has throughout.
+ */
 void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect)
 {
 	const struct context *context = devices->context;
@@ -652,7 +714,10 @@ void devices_inspect(struct devices *devices, const struct event *result, inspec
 		plan = devices->applied;
 	else if (devices->damage.kind != DAMAGE_NONE)
 		return;
-	/* The result of a restack has not reached top.c yet. */
+	/*
+	 * A plan that has just reloaded NAME says itself whether NAME should exist, because top.c does not
+	 * have its result yet. For any other plan, ask top.c.
+	 */
 	if (plan.restack_s == 0)
 		plan.standby = !top_is_expected(&devices->top);
 	devices->damage = inspect(&plan);
@@ -723,7 +788,10 @@ bool devices_have_read_error(const struct devices *devices)
 	return legs_with_letter(devices, 'R') != 0;
 }
 
-/* The kernel retries a read on a leg without errors, but only one that is in sync can complete it. */
+/*
+ * True if the status shows a leg that can complete a read. The kernel retries a read on any leg without
+ * errors, but only a leg in sync can complete it.
+ */
 static bool has_usable_leg(const struct devices *devices)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -739,7 +807,11 @@ static bool status_shows_failed_io(const struct devices *devices)
 	return (legs_in_status(devices) != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices);
 }
 
-/* The last status of a table that is ending counts, too. A suspended one only repeats its errors, unlike a frozen one. */
+/*
+ * The last status of a table that is ending also counts as evidence of failed I/O. But the status of a
+ * suspended mirror only repeats its earlier errors, so it does not advance `errors_ns`. That exception does
+ * not apply to a frozen mirror.
+ */
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
 	bool repeats = devices->context->devices.now == DEVICES_SUSPENDED && status_shows_failed_io(devices);
@@ -748,7 +820,10 @@ void devices_health_arrived(struct devices *devices, const struct mirror_health 
 	devices->health_replies += requested;
 	if (status_shows_failed_io(devices) && !repeats)
 		devices->errors_ns = devices->context->host->now_ns;
-	/* Until a reload has withdrawn it, a suspended NAME:direct shows errors of legs that may have been rebuilt since. */
+	/*
+	 * Blame no disk during the reload of a suspended mirror. Until the reload has withdrawn NAME:direct,
+	 * that device shows old errors of legs that may have been rebuilt since.
+	 */
 	if (devices->context->devices.now == DEVICES_SUSPENDED && is_applying(devices) &&
 	    devices->plan.replace)
 		return;
@@ -791,7 +866,10 @@ uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)
 	leg_set_t failed = legs_with_letter(devices, 'R') | legs_with_letter(devices, 'D') |
 			   legs_with_letter(devices, 'F');
 
-	/* The kernel reports only the first error of each leg, and fails reads until the table is reloaded. */
+	/*
+	 * If every leg has an error, I/O is still failing. The kernel reports only the first error of each
+	 * leg, and fails reads until the table is reloaded.
+	 */
 	return failed != 0 && failed == legs_in_status(devices) ? now_ns : devices->errors_ns;
 }
 
@@ -823,7 +901,10 @@ void devices_check_waits(const struct devices *devices)
 
 	INVARIANT(IMPLIES(context_devices_exist(context) && phase_has(context, TRAIT_JOINED),
 			  devices->health_requests > 0 || is_applying(devices)));
-	/* Other nodes wait for a stop, so it is under way or about to be retried. */
+	/*
+	 * Other nodes wait for this one to suspend its I/O, so that suspend is in progress or about to be
+	 * retried.
+	 */
 	if (devices->stop == STOP_FREEZING ||
 	    (context_phase(context) == PHASE_HOLDING && context_devices_exist(context) &&
 	     !context_devices_are_halted(context)))

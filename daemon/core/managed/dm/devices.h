@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Applies the plan for the mirror's device-mapper devices, and tracks the leg status that the kernel reports.
+ * Has the table helper apply the plan (plan.h) to the mirror's device-mapper devices, and tracks the leg
+ * status that the kernel reports.
  *
- * The mirror's table is reloaded when a leg or the order of the legs has changed, when it has seen an error (hazards K1, K5 and
- * K9), and when its active regions block a resync.
+ * The mirror's table is reloaded when a leg or the order of the legs has changed, when the table has seen an
+ * error (hazards K1, K5 and K9), and when its active regions block a resync.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_DEVICES_H
 #define DAEMON_CORE_MANAGED_DM_DEVICES_H
@@ -28,98 +29,132 @@ struct devices {
 	char spread_failure[SPREAD_FAILURE_BYTES];
 	uint64_t spread_failed_ns;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_FREEZING, STOP_DONE } stop;
-	unsigned failures; /* of plans, in a row */
+	unsigned failures; /* the number of plans that have failed in a row */
 	uint64_t begun_ns, retry_ns, reloaded_ns;
 	leg_set_t rejected; /* the legs whose disk the kernel must no longer use */
-	uint64_t pause_ns;  /* before the last retry; 0 once the devices are current or a disk is rejected */
+	/* The pause before the last retry; 0 once the devices are current or a disk is rejected. */
+	uint64_t pause_ns;
 	int error;
 	char error_text[256];
 	struct device_damage damage;
 
 	struct mirror_health health;
 	uint64_t health_requests, health_replies, removal_ticket;
-	uint64_t plan_ticket; /* of the first status after the last plan that succeeded */
+	uint64_t plan_ticket; /* the ticket for the first status since the last successful plan */
 	uint64_t errors_ns;
 };
 
-/* `exist` if a previous daemon has left devices. */
+/* `exist` is true if a previous daemon has left devices. */
 void dm_devices_init(struct devices *devices, struct context *context, struct yield *yield,
 		     struct tables *tables, struct reconnect *reconnect, struct shortcut *shortcut,
 		     bool exist);
 
 /* --- state --- */
 
-/* The devices match the plan, and no change is pending. */
+/* True if the devices match the plan, and no change is pending. */
 bool devices_are_current(const struct devices *devices);
 
-/* No application can write: the mirror is suspended, is frozen or has no devices. */
+/* True if no application can write: the mirror is suspended, is frozen or has no devices. */
 bool devices_are_quiesced(const struct devices *devices);
 
-/* No write completes, and none is read from a leg that the open proposal does not keep. */
+/*
+ * True if the devices let this node vote for the open proposal: no write can complete, and nothing is read
+ * from a leg that the proposal does not keep.
+ */
 bool devices_allow_vote(const struct devices *devices);
 
-/* No table, present or being loaded, has a disk that is not a member. */
+/* True if no table, whether present or being loaded, maps a disk that is not a member. */
 bool devices_map_only_members(const struct devices *devices);
 
-/* The plan that the table process is working on; NULL if it is not running. */
+/* Returns the plan that the table helper is applying, or NULL if it is applying none. */
 const struct table_plan *devices_applying(const struct devices *devices);
 
-/* Since when the table process has been trying to suspend all legs as they are; NEVER_NS if it is not. */
+/*
+ * Returns since when the table helper has been trying to suspend all legs with their present tables, or
+ * NEVER_NS if it is not trying that.
+ */
 uint64_t devices_stopping_since_ns(const struct devices *devices);
 
-/* The last plan that was handed to the table process. */
+/* Returns the last plan that was handed to the table helper, whether or not it has succeeded. */
 const struct table_plan *devices_last_plan(const struct devices *devices);
 
-/* This daemon is suspending the mirror, to reload it or to hold its I/O. */
+/* True while this daemon is suspending the mirror, to reload it or to hold its I/O. */
 bool devices_are_suspending(const struct devices *devices);
 
-/* It is reloading a running mirror, and the kernel will repeat the failed writes and flushes instead of returning their errors. */
+/*
+ * True while this daemon reloads a running mirror in such a way that the kernel will repeat the failed writes
+ * and flushes, instead of returning their errors.
+ */
 bool devices_repeat_failed_io(const struct devices *devices);
 
-/* The result of the last change: 0, or a negative errno and its message. */
+/* These return the result of the last plan: 0, or a negative errno and its message. */
 int devices_error(const struct devices *devices);
 const char *devices_error_text(const struct devices *devices);
 
-/* No plan has succeeded yet, and one has failed. It may have left devices all the same. */
+/* True if a plan has failed before any has succeeded. The failed plan may still have left devices. */
 bool devices_creation_has_failed(const struct devices *devices);
 
 /* --- changes --- */
 
-/* Reload the mirror's table. With `fail_queued`, the writes that the old table has queued fail. */
+/*
+ * Requests a reload of the mirror's table. With `fail_queued`, the writes that the old table has queued fail
+ * instead of being repeated (hazard K7).
+ */
 void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
 bool devices_reconnect_is_interrupted(const struct devices *devices);
 
-/* The table may write to the source alone, so a region could differ again after its resync (hazards K2 and K21). */
+/*
+ * True if the table may write to the source alone, without a mark (hazards K2 and K21). A region could then
+ * differ again after its resync.
+ */
 bool devices_may_write_unmarked(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
 
-/* Read from these legs, or from the source if the set is empty. The second function returns what the last reload has set up. */
+/*
+ * devices_prefer() chooses the legs to read from after the next reload; an empty set means the source.
+ * devices_preferred() returns the set that the last reload has put into effect.
+ */
 void devices_prefer(struct devices *devices, leg_set_t legs);
 leg_set_t devices_preferred(const struct devices *devices);
 
-/* Why and when the last reload for several legs has set up the source instead. The text is empty if it has not. */
+/*
+ * These return why and when the last attempt to spread reads over several legs has failed, so that the source
+ * is read instead. The text is empty if it has not failed.
+ */
 const char *devices_spread_failure(const struct devices *devices);
 uint64_t devices_spread_failed_ns(const struct devices *devices);
 void devices_forget_spread_failure(struct devices *devices);
 
-/* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
+/*
+ * Requests that the legs of inherited devices be suspended, because this daemon cannot verify their disks.
+ * Nothing else would stop reads, which do not wait for the daemon (hazard S5).
+ */
 void devices_stop_inherited(struct devices *devices);
 bool devices_are_stopped(const struct devices *devices);
 
-/* Remove them after that. Returns false if they have not been stopped yet. */
+/*
+ * Removes the inherited devices after devices_stop_inherited(). Returns false if their legs have not been
+ * suspended yet, or the table helper is still busy.
+ */
 bool devices_remove_inherited(struct devices *devices);
 
-/* Suspend all legs as they are, which needs no disk and no new table. They resume when the mirror is active without a proposal. */
+/*
+ * Requests that all legs be suspended with their present tables, which needs no working disk and no table
+ * load. The legs resume when the mirror is active and no proposal is open.
+ */
 void devices_freeze(struct devices *devices);
 
-/* A table process of the previous daemon has created the devices only now. */
+/* Call when a table helper of the previous daemon has created the devices only after this daemon started. */
 void devices_appeared(struct devices *devices);
 
-/* Read the status before the devices are removed, because the table may know of a failed flush. */
+/*
+ * Call before the devices are removed. The removal then waits for a last status of the table, which may show
+ * a failed flush (hazard K6).
+ */
 void devices_prepare_removal(struct devices *devices);
 
-/* The devices could not be removed, and stay in use. Forget that error. */
+/* Call when the devices could not be removed and stay in use. Forgets the error of that removal. */
 void devices_cancel_removal(struct devices *devices);
 
 bool devices_advance(struct devices *devices);
@@ -127,43 +162,61 @@ void devices_applied(struct devices *devices, const struct event *event);
 
 /* --- changes by other programs --- */
 
-/* `result` is the EVENT_TABLES that is about to arrive, or NULL. */
+/*
+ * Checks with `inspect` whether another program has removed, renamed or reloaded a device (hazard S8).
+ * `result` is the EVENT_TABLES that the core is about to receive, or NULL.
+ */
 void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect);
 
-/* What the last inspection has found; NULL if nothing. The text follows the name of the device in a sentence. */
+/*
+ * Returns the damage that the last inspection has found, or NULL. devices_damage_text() describes it, in
+ * words that follow the device's name in a sentence.
+ */
 const struct device_damage *devices_damage(const struct devices *devices);
 const char *devices_damage_text(const struct devices *devices);
 
-/* Give every device its name and a new table, and create those that are missing. */
+/* Requests that every device get its proper name and a new table, and that missing ones be created. */
 void devices_restore(struct devices *devices);
 
 /* --- the status of the legs --- */
 
-/* Returns the ticket for devices_health_is_known(). */
+/*
+ * Asks the kernel for the status of the legs. Returns a ticket, for which devices_health_is_known() becomes
+ * true when that status has arrived.
+ */
 uint64_t devices_request_health(struct devices *devices);
 bool devices_health_is_known(const struct devices *devices, uint64_t ticket);
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested);
 
-/* The letter of `dmsetup status`: A is alive, R a failed read, D a failed write, F a failed flush; 0 if it is not known. */
+/*
+ * Returns the leg's character in `dmsetup status`: A if it is alive, R after a failed read, D after a failed
+ * write, F after a failed flush; 0 if it is not known.
+ */
 char devices_health(const struct devices *devices, unsigned leg);
 
-/* Over all legs of the table. Both are false without a status. */
+/*
+ * These tell whether all legs of the table are alive, and whether any has had a read error. Both are false
+ * while there is no status.
+ */
 bool devices_have_no_errors(const struct devices *devices);
 bool devices_have_read_error(const struct devices *devices);
 
-/* After a read error on the source, all reads take the slow way through the logged mirror. */
+/* True if a read of the source has failed, so that all reads now take the slow path through NAME:logged. */
 bool devices_reads_are_diverted(const struct devices *devices);
 
-/* That way has failed too, so all reads fail. */
+/* True if reads through NAME:logged have failed too, so that all reads fail. */
 bool devices_reads_fail(const struct devices *devices);
 
-/* Diverted reads queue behind the writes, and none can be held in a suspended leg instead. */
+/*
+ * True if reads pass through NAME:logged, where they queue behind the writes, and no leg is suspended that
+ * could hold them up instead.
+ */
 bool devices_reads_follow_writes(const struct devices *devices);
 
-/* The leg is not out, and a write or flush of the kernel has failed on it. */
+/* True if the leg is not out, and a write or flush of the kernel has failed on it. */
 bool devices_leg_fails_writes(const struct devices *devices, unsigned leg);
 
-/* When the kernel last returned errors to applications; 0 if it never has. */
+/* Returns when the kernel last returned errors to applications, or 0 if it never has. */
 uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns);
 
 void devices_check_invariants(const struct devices *devices);

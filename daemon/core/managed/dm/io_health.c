@@ -28,22 +28,34 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 		health->suspended_ns = 0;
 	else if (health->suspended_ns == 0)
 		health->suspended_ns = now_ns;
-	/* Held writes leave the statistics before the kernel reports the device as suspended. */
+	/*
+	 * Count the device as suspended as soon as this daemon begins to suspend it. Held writes leave the
+	 * statistics before the kernel reports the device as suspended.
+	 */
 	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
 	io_wait_limit(&health->mirror, top_drained_ns(&health->devices->top));
 	io_wait_update(&health->mirror, now_ns, &counters);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		/* The daemon suspends a leg device for a leg change, which is no fault of its disk. */
+		/*
+		 * Ignore the suspend of a leg device. The daemon does that for a leg change, so it does not
+		 * show a fault of the disk.
+		 */
 		counters = sample->legs[leg];
 		counters.suspended = false;
-		/* A leg that is not in sync reads from the source, which says nothing about its own disk. */
+		/*
+		 * Ignore the reads of a leg that is not in sync. They go to the source, and so say nothing
+		 * about the leg's own disk.
+		 */
 		if (health->context->superblock.legs[leg].state != LEG_GOOD)
 			counters.queues[IO_READS].in_flight = 0;
 		io_wait_update(&health->legs[leg], now_ns, &counters);
 	}
 	worked_ns = io_flow_update(&health->flow, now_ns, sample, health->legs, LEGS);
 	io_wait_excuse(&health->mirror, IO_WRITES, worked_ns);
-	/* Reads wait for the writes only in a drain, or if they pass through NAME:logged. */
+	/*
+	 * A backlog of writes explains the wait of reads only during a drain, or if the reads pass through
+	 * NAME:logged.
+	 */
 	if ((progress_is_credible(health->context) && devices_applying(health->devices) != NULL) ||
 	    devices_reads_follow_writes(health->devices))
 		io_wait_excuse(&health->mirror, IO_READS, worked_ns);
@@ -56,7 +68,10 @@ void io_health_note_requeue(struct io_health *health, bool is_ending)
 	health->suspending = is_ending;
 }
 
-/* A suspend of NAME that has not drained it releases the I/O that it has deferred, which the statistics count as new. */
+/*
+ * If a reload of NAME fails, NAME resumes and releases the I/O that it had deferred. The statistics count
+ * those requests as new, so their earlier wait must be carried over.
+ */
 void io_health_plan_ends(struct io_health *health, int error)
 {
 	const struct table_plan *plan = devices_applying(health->devices);
@@ -78,7 +93,10 @@ bool io_health_stays_suspended(const struct io_health *health)
 
 /* --- errors --- */
 
-/* A node that halts passes I/O on until its devices are suspended, which may take long. */
+/*
+ * True if the devices pass I/O to the disks. They still do on a halting node until they are suspended, which
+ * may take long.
+ */
 static bool passes_io(const struct context *context)
 {
 	return context_is_active(context) ||
@@ -110,7 +128,10 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 
 /* --- waits --- */
 
-/* A mark passes through the queue of a disk as a write, a flush and a read. */
+/*
+ * Returns the time since `since_ns`, less what the leg's backlog explains. The backlog counts three times,
+ * because a mark passes through the disk's queue as a write, a flush and a read.
+ */
 static uint64_t unexplained_age_ns(const struct io_wait *leg, uint64_t since_ns, uint64_t now_ns)
 {
 	return age_ns(3 * io_backlog_ns(leg), age_ns(since_ns, now_ns));
@@ -131,7 +152,10 @@ uint64_t io_health_backlog_ns(const struct io_health *health)
 	return io_backlog_ns(&health->mirror);
 }
 
-/* A restarted daemon may find only a former disk, which the inherited leg device does not use. */
+/*
+ * True if a restarted daemon has found a disk for this leg that the inherited leg device does not use, such
+ * as a former one. The waits of the leg device then say nothing about that disk.
+ */
 static bool has_unused_disk(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
@@ -146,7 +170,7 @@ uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uin
 
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return 0;
-	/* The heartbeat also finds a disk that hangs while no application uses it. */
+	/* Include the daemon's own I/O, whose heartbeats reveal a hang while no application uses the disk. */
 	return longer(has_unused_disk(context, leg) ? 0 : io_wait_ns(&health->legs[leg]),
 		      unexplained_age_ns(&health->legs[leg], disk_io_stuck_since_ns(context, leg), now_ns));
 }
@@ -174,7 +198,10 @@ struct io_hang io_health_hang(const struct io_health *health, uint64_t now_ns)
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		add_if_hanging(context, leg_bit(leg), io_health_leg_wait_ns(health, leg, now_ns), &hang);
-	/* A slot write does not tell which of its disks hangs. But it is the only sign once the disk is closed for a leg failure. */
+	/*
+	 * A stuck slot write does not show which of its disks hangs, so blame those already known to hang, or
+	 * else all. It is the only sign of the hang once the disk is closed for a leg failure.
+	 */
 	add_if_hanging(context, (writing & hang.legs) != 0 ? writing & hang.legs : writing,
 		       slot_write_wait_ns(health, now_ns), &hang);
 	hang.holds_requests = hang.legs != 0 &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What applications on this node experience with a mirror, and which leg causes it. */
+/* Tracks whether the I/O of applications on this node waits or fails, and which leg is the cause. */
 #ifndef DAEMON_CORE_MANAGED_DM_IO_HEALTH_H
 #define DAEMON_CORE_MANAGED_DM_IO_HEALTH_H
 
@@ -11,44 +11,58 @@ struct io_health {
 	const struct devices *devices;
 	struct io_wait mirror, legs[LEGS];
 	struct io_flow flow;
-	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
-	uint64_t
-	    suspended_ns; /* of the first sample since which the mirror's device is suspended; 0: it is not */
+	bool suspending;       /* this daemon is suspending the mirror, and has not resumed it yet */
+	uint64_t suspended_ns; /* since when samples have shown the device suspended; 0: it is not */
 };
 
-/* Returns true if the legs have been working on a backlog of writes since the last sample. */
+/*
+ * Takes a sample of the kernel's I/O statistics. Returns true if the legs have been working on a backlog of
+ * writes since the last sample.
+ */
 bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
 
-/* The kernel suspends or resumes a table, or repeats RESUME in a reconnect. `is_ending`: this daemon is suspending it. */
+/*
+ * Call when the kernel suspends or resumes a table, or repeats RESUME in a log reconnect. The statistics may
+ * then count waiting requests as new ones. `is_ending` is true if this daemon is suspending the table.
+ */
 void io_health_note_requeue(struct io_health *health, bool is_ending);
 void io_health_plan_ends(struct io_health *health, int error);
 
-/* The last sample showed the mirror's device as suspended. */
+/* True if the last sample showed the mirror's device as suspended and open. */
 bool io_health_is_suspended(const struct io_health *health);
 
-/* The samples have shown that for 10 seconds. No I/O waits if the device is not open, but nobody could use it. */
+/*
+ * True if the samples have shown the mirror's device as suspended for 10 seconds. This holds even if the
+ * device is not open: no I/O waits then, but nobody could use it.
+ */
 bool io_health_stays_suspended(const struct io_health *health);
 
 /* True if applications got errors in the last 10 seconds, or if no leg that has the data works. */
 bool io_health_is_failing(const struct io_health *health, uint64_t now_ns);
 
-/* The longest wait of an application's I/O, or of the daemon's I/O on a leg in use. */
+/* Returns the longest current wait of an application's I/O, or of the daemon's I/O on a leg in use. */
 uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns);
 
-/* The wait of something that began then and needs I/O of the daemon, less the time that the queues of busy disks explain. */
+/*
+ * Returns the wait of an operation that began at `since_ns` and needs disk I/O by the daemon, less the time
+ * that the queues of busy disks explain.
+ */
 uint64_t io_health_own_wait_ns(const struct io_health *health, uint64_t since_ns, uint64_t now_ns);
 
-/* See io_backlog_ns(). */
+/* Returns about how long writes queue in a mirror that is busy but makes progress; otherwise 0. */
 uint64_t io_health_backlog_ns(const struct io_health *health);
 
-/* For how long the leg's disk is known not to have answered. 0 for a leg that is out. */
+/* Returns for how long the leg's disk is known not to have answered; 0 for a leg that is out. */
 uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns);
 
-/* The legs whose disks have been silent for longer than load or their pace explains, and the longest of those waits. */
+/*
+ * The legs whose disks have not answered for longer than their load or their usual heartbeat time explains,
+ * and the longest of those waits.
+ */
 struct io_hang {
 	leg_set_t legs;
 	uint64_t wait_ns;
-	bool holds_requests; /* those of applications, or a slot write */
+	bool holds_requests; /* the hang holds up I/O of applications, or a slot write */
 };
 struct io_hang io_health_hang(const struct io_health *health, uint64_t now_ns);
 

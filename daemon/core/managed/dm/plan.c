@@ -34,7 +34,9 @@ static bool matches_legs(const struct context *context, const struct table_plan 
 	return true;
 }
 
-/* A later ballot may adopt the value of that round without asking again. */
+/*
+ * Any round of the epoch counts, because a later ballot may adopt that round's proposal without a new vote.
+ */
 bool plan_has_voted(const struct context *context)
 {
 	uint64_t vote = slot_header(context->slot)->vote;
@@ -42,7 +44,11 @@ bool plan_has_voted(const struct context *context)
 	return generation_has_epoch(vote) && context_shares_epoch(context, vote);
 }
 
-/* A leg that is not in sync reads from the source's disk. It takes over failed reads while another leg is in sync. */
+/*
+ * True if reads of this leg's device could reach a rejected disk. Besides the leg's own disk, that can be the
+ * source's, from which a leg that is not in sync reads. The kernel can retry a failed read on such a leg
+ * while two legs are in sync.
+ */
 static bool reads_rejected_disk(const struct context *context, unsigned leg)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -62,12 +68,17 @@ static bool keeps_tables(const struct context *context, bool last_failed)
 }
 
 /*
- * The legs that a proposal does not keep are suspended; one that is not in sync reads from the source's disk, which may be leaving.
- * Before a leg joins or becomes in sync, they get the tables of the current superblock, and the mirror is reloaded (hazards K5 and K9).
+ * True if the plan must leave this leg's device suspended.
  *
- * A failing leg is suspended with the table that it has, because the kernel loads none for a dead disk. But inherited devices may
- * have the tables of a much older superblock, so this daemon first tries to replace those, unless its votes exclude the leg.
- * It cannot if that disk is missing, or has not passed the heartbeat check.
+ * For a vote, all legs that the proposal does not keep are suspended. That includes legs that are not in
+ * sync, because they read from the source's disk, which may be the one that fails. Before a leg joins or
+ * becomes in sync, those legs first get the tables of the current superblock, and the mirror is reloaded
+ * (hazards K5 and K9).
+ *
+ * A failing leg is suspended with the table that it has, because the kernel loads no table for a dead disk.
+ * But inherited devices may have the tables of a much older superblock. So this daemon first tries to replace
+ * those, unless its votes exclude the leg. It cannot replace them if that disk is missing, or has not passed
+ * the heartbeat check.
  */
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
@@ -79,18 +90,25 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		return true;
 	if (!proposal->wanted)
 		return false;
-	/* This node may have voted to give it up in this epoch. */
+	/* Suspend a leg in sync if this node may have voted earlier in this epoch to fail it. */
 	if (leg_set_has(superblock_in_sync(superblock) & ~voted_legs_proven(context), leg) &&
 	    context_is_redundant(context))
 		return true;
 	if (leg_set_has(superblock_kept(superblock, proposal), leg) ||
 	    (proposal->moves_source && !plan_has_voted(context)))
 		return false;
-	/* It may have voted to add it. Or it has just been removed, and its next table would read from a disk that is failing. */
+	/*
+	 * Neither the superblock nor the proposal lists this leg, but its device may have to stay suspended.
+	 * This node may have voted to add the leg. Or the leg has just been removed, and its next table would
+	 * read from a disk that is failing.
+	 */
 	if (!leg_set_has(plan_legs_to_suspend(context), leg))
 		return keeps_tables(context, last_failed) &&
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
-	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
+	/*
+	 * The source must not be failed during a log reconnect (hazard K2), and it may take a reload to end
+	 * the reconnect. So leave the source running, which means that this node does not vote yet.
+	 */
 	if (leg_set_has(leg_change_legs(proposal) & voted_legs_proven(context), superblock->source) &&
 	    slot_header(context->slot)->reconnect_open)
 		return leg != superblock->source && plan_has_voted(context);
@@ -99,10 +117,12 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 }
 
 /*
- * New devices wait for the newest superblock, and for the end of a leg change. So do suspended ones, which would write before
- * their leg is suspended, and inherited ones whose daemon had voted for the proposal.
+ * True if the tables must not change yet. No devices are created before this node has the newest superblock
+ * and no proposal is open. Suspended devices wait for that too, because they would write before the failing
+ * leg is suspended. So do inherited devices whose daemon had voted for the proposal.
  *
- * No leg resumes before its disk shows the epoch. A restarted daemon that has only that disk could decide the previous one again.
+ * Also, no leg resumes before all disks in sync have the new epoch. Otherwise a restarted daemon that finds
+ * only a disk without it could decide that epoch again (LEG-CHANGES 2, rule 6).
  */
 static bool waits_for_superblock(const struct context *context, const struct table_plan *applied)
 {
@@ -118,7 +138,10 @@ static bool waits_for_superblock(const struct context *context, const struct tab
 	return is_paused && !context->superblock.proposal.wanted && !superblock_is_spread(context);
 }
 
-/* After the mirror has grown, this node may still see its disks with the previous size. */
+/*
+ * Returns the size for the tables. After a `grow`, that stays below the mirror's size while this node still
+ * sees a disk with its previous size.
+ */
 static uint64_t usable_bytes(const struct context *context)
 {
 	uint64_t size_bytes = context->superblock.size_bytes;
@@ -134,8 +157,10 @@ static uint64_t usable_bytes(const struct context *context)
 }
 
 /*
- * Nobody writes without the leg: all have stopped, or a later ballot keeps it, whose leader knows that the proposal was not decided.
- * The kernel may be unable to open the other disk for a new table.
+ * True if no node can be writing without the leg that the proposal fails. Either no other node can serve the
+ * mirror, or a later ballot keeps the leg, and its leader knows that the proposal was not decided. A drain
+ * can then resume that leg as it is. This matters because the kernel may be unable to open the other disk for
+ * a new table.
  */
 static bool leg_stays_current(const struct context *context)
 {
@@ -149,7 +174,10 @@ static bool leg_stays_current(const struct context *context)
 	       (degraded_is_allowed(context) || nodes_waiting_to_lead(context) != 0);
 }
 
-/* No leg can have changed without this node's vote, so all legs in sync are current. */
+/*
+ * True if this node cannot have voted in this epoch. No leg changes without its vote, so all legs in sync are
+ * then current.
+ */
 static bool has_given_up_nothing(const struct context *context)
 {
 	return !plan_has_voted(context) &&
@@ -157,8 +185,9 @@ static bool has_given_up_nothing(const struct context *context)
 }
 
 /*
- * A drain resumes all legs, but other nodes may already write without one that this node has voted to fail. To redirect its reads
- * to a kept leg would fail them, and flushes too, if that disk is lost. So such a node freezes instead.
+ * True if a halting node may drain the mirror; otherwise it freezes (LEG-CHANGES 6.2). A drain resumes all
+ * legs, but other nodes may already write without a leg that this node has voted to fail. Redirecting that
+ * leg to a kept one is no remedy: if the kept disk is lost, reads and flushes would fail.
  */
 static bool may_drain(const struct context *context)
 {
@@ -167,8 +196,9 @@ static bool may_drain(const struct context *context)
 }
 
 /*
- * The kernel loads no table for a dead disk. A leg in sync on one keeps its table. A rebuilding one discards its last writes, whose
- * regions stay marked, so that it cannot become in sync before they have been resynced.
+ * Changes a drain that has failed so that it loads no table for a dead disk, which the kernel would refuse. A
+ * leg in sync on such a disk keeps its table. A rebuilding leg discards its last writes. Their regions stay
+ * marked, so the leg cannot become in sync before they have been resynced.
  */
 static void avoid_dead_disks(const struct context *context, struct table_plan *plan)
 {
@@ -189,14 +219,20 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 		plan->source = ranking_best(&context->superblock, readable, RANKING_ANY_SITE);
 }
 
-/* Another leg can serve the I/O that waits in the rejected ones. During a log reconnect only the source can (hazard K2). */
+/*
+ * True if another leg can serve the I/O that waits in the legs with rejected disks. During a log reconnect
+ * only the source can (hazard K2).
+ */
 static bool has_intact_data(const struct context *context)
 {
 	return disks_can_serve(context) && !(disks_is_rejected(context, context->superblock.source) &&
 					     peers_reconnect_open(context->peers));
 }
 
-/* The I/O that waits in such a leg must not reach its disk. It fails, so the kernel retries the reads and requeues the writes. */
+/*
+ * Gives each leg with a rejected disk a table that returns errors, so that the I/O waiting in it never
+ * reaches that disk during the drain. The kernel then retries the reads and requeues the writes.
+ */
 static void cut_off_rejected_disks(const struct context *context, struct table_plan *plan)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
@@ -210,7 +246,10 @@ static void cut_off_rejected_disks(const struct context *context, struct table_p
 		plan->source = ranking_best(&context->superblock, disks_serving(context), RANKING_ANY_SITE);
 }
 
-/* A missing leg can be suspended and then failed, but it gets no other table. */
+/*
+ * True if each leg that the plan maps to a disk has that disk open and admitted. A leg whose disk is missing
+ * can be suspended and then failed, but can get no other table.
+ */
 static bool disks_are_available(const struct context *context, const struct table_plan *plan)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -221,7 +260,10 @@ static bool disks_are_available(const struct context *context, const struct tabl
 	return true;
 }
 
-/* While the tables may not change, a rejected leg is still suspended. */
+/*
+ * Makes a plan that only suspends the legs that could read a rejected disk. That must happen even while the
+ * tables may not change. Returns false if there is nothing to suspend.
+ */
 static bool stop_rejected_legs(const struct context *context, const struct table_plan *applied,
 			       struct table_plan *ret_plan)
 {
@@ -243,8 +285,10 @@ bool plan_has_shortcut(const struct context *context)
 }
 
 /*
- * The kernel falls back in the order of the table (hazard K1). Legs that are not in sync come last: one of them could become the
- * default leg after a failed write to the source, and once it fails a read, the kernel searches backwards (hazard S9).
+ * Orders the legs for the table, best first, if any has a flaw. After an error, the kernel tries the legs in
+ * that order (hazard K1). Legs that are not in sync come last. Otherwise one of them could become the
+ * kernel's default leg after a failed write to the source, and if it then failed a read, the kernel would
+ * search the table backwards (hazard S9).
  */
 static void rank_legs(const struct superblock *superblock, struct table_plan *plan)
 {
@@ -262,7 +306,10 @@ static void rank_legs(const struct superblock *superblock, struct table_plan *pl
 	}
 }
 
-/* A drain needs all legs to run. The mirror then stays suspended until the epoch ends; see waits_for_superblock(). */
+/*
+ * True if the mirror is to be drained for the vote on a source change. A drain needs all legs to run. The
+ * mirror then stays suspended until the epoch ends; see waits_for_superblock().
+ */
 static bool drains_for_move(const struct context *context)
 {
 	return context->superblock.proposal.moves_source && context->devices.now == DEVICES_LIVE &&
@@ -357,7 +404,10 @@ static void check_leg(const struct context *context, const struct table_plan *pl
 	enum leg_state state = plan->legs[leg].state, recorded = context->superblock.legs[leg].state;
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	/* Only a leg in sync is read. While the mirror runs, each member gets the writes. */
+	/*
+	 * A leg's table matches its state in the superblock, so only legs in sync are read, and all members
+	 * are written. Only a drain may discard the writes to a rebuilding leg.
+	 */
 	INVARIANT(state == recorded || (plan->suspended && state == LEG_OUT && recorded == LEG_BUILDING));
 	if (state == LEG_OUT || table_plan_fails_io(plan, leg))
 		return;
@@ -366,7 +416,7 @@ static void check_leg(const struct context *context, const struct table_plan *pl
 	INVARIANT(plan->legs[leg].major == disk->major && plan->legs[leg].minor == disk->minor);
 }
 
-/* For a plan that is about to change the devices below NAME. */
+/* Asserts the invariants of a plan that is about to change the devices below NAME. */
 void plan_check(const struct context *context, const struct table_plan *applied,
 		const struct table_plan *plan)
 {
@@ -378,15 +428,20 @@ void plan_check(const struct context *context, const struct table_plan *applied,
 					       !plan->replace));
 	INVARIANT(plan->size_bytes <= context->superblock.size_bytes &&
 		  leg_set_has(plan->listed, plan->source));
-	/* Frozen legs resume only in a new incarnation, and halted devices only under the decided superblock. */
+	/*
+	 * Frozen legs resume only in a new incarnation, and halted devices only under the decided superblock.
+	 */
 	INVARIANT(IMPLIES(service_is_frozen(context), context_is_active(context)));
 	INVARIANT(IMPLIES(is_idle && !plan->suspended, context_is_active(context) &&
 							   !context->superblock.proposal.wanted &&
 							   !context_superblock_is_old(context)));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		/* A reload would wait for ever for the writes in such a leg. */
+		/* A reload would wait for ever for the writes in a leg that stays suspended. */
 		INVARIANT(!(plan->replace && plan->legs[leg].suspended && applied->legs[leg].suspended));
-		/* A plan that only stops a rejected leg leaves the others as they were, whatever the superblock says. */
+		/*
+		 * Skip the check for a plan that only suspends a rejected leg. It leaves the other legs as
+		 * they were, whatever the superblock says.
+		 */
 		if (!plan->legs[leg].suspended &&
 		    !(disks_any_has_rejection(context) && plans_have_same_legs(plan, applied)))
 			check_leg(context, plan, leg);

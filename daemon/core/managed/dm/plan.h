@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Derives the device-mapper tables that the mirror should have from the superblock and the activation phase. */
+/*
+ * Derives the plan, which describes the device-mapper tables that the mirror should have, from the superblock
+ * and the activation phase.
+ */
 #ifndef DAEMON_CORE_MANAGED_DM_PLAN_H
 #define DAEMON_CORE_MANAGED_DM_PLAN_H
 
@@ -7,29 +10,37 @@
 #include "protocol/local/table_plan.h"
 
 /*
- * `applied` is the last plan that succeeded, and is all zero unless the devices are known. `last_failed` if the last attempt to
- * apply one has failed. Returns false if the devices must not be changed in the current state.
+ * Fills in the plan for the present state. Returns false if the devices must not be changed now.
+ *
+ * `applied` is the last plan that succeeded, or all zero if the tables are not known. `last_failed` is true
+ * if the last attempt to apply a plan has failed.
  */
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan);
 
-/* The leg's device has the table that belongs to its state in the superblock. */
+/* True if the leg's device has the table that belongs to its state in the superblock. */
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
 
-/* The legs that a vote for the open proposal needs suspended: all that it does not keep, including one that it adds. */
+/*
+ * Returns the legs that must be suspended before this node votes for the open proposal: all that the proposal
+ * does not keep, including one that it adds.
+ */
 leg_set_t plan_legs_to_suspend(const struct context *context);
 
-/* This node has voted in this epoch. */
+/* True if this node has voted in the current epoch. */
 bool plan_has_voted(const struct context *context);
 
 bool plan_has_shortcut(const struct context *context);
 
 bool plan_rebuilds_a_leg(const struct table_plan *plan);
 
-/* The mirror's own table is the same in both, apart from the order of the legs after the source. */
+/*
+ * True if both plans have the same legs, disks, leg states, source and size. The order of the legs after the
+ * source may differ.
+ */
 bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b);
 
-/* That order is the same. */
+/* True if both plans list the legs after the source in the same order. */
 bool plans_have_same_fallbacks(const struct table_plan *a, const struct table_plan *b);
 
 bool plans_are_equal(const struct table_plan *a, const struct table_plan *b);

@@ -29,7 +29,7 @@ static void move(struct reconnect *reconnect, enum reconnect_state next)
 	context_move(reconnect->context, &reconnect->state, "reconnect", next);
 }
 
-/* Returns true if it is new. */
+/* Makes the doubt wait for the next reload. Returns true if there was no such doubt before. */
 static bool raise_doubt(struct doubt *doubt)
 {
 	bool is_new = doubt->state == DOUBT_NONE;
@@ -111,7 +111,10 @@ bool reconnect_is_suspected(const struct reconnect *reconnect)
 
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
-	/* The disks do not record that the resync must wait for a reload. */
+	/*
+	 * A suspicion never counts as stored before its table has ended, because the disks do not record that
+	 * the resync must wait for a reload.
+	 */
 	if (reconnect->suspicion.state != DOUBT_NONE ||
 	    !slot_is_durable(reconnect->context->slot, reconnect->suspicion.version))
 		return false;
@@ -120,7 +123,10 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 		slot_is_durable(reconnect->context->slot, reconnect->distrust.version));
 }
 
-/* The legs that stay while another one is being failed or given up; otherwise none. */
+/*
+ * Returns the legs that remain if another leg is being failed, or given up by an activation. Otherwise
+ * returns the empty set.
+ */
 static leg_set_t staying_legs(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
@@ -130,7 +136,11 @@ static leg_set_t staying_legs(const struct context *context)
 	return degraded_requests(context) ? evidence_legs(context) : 0;
 }
 
-/* All nodes read the kept legs by now, and the leader does not fail the source while the flag is set there. */
+/*
+ * True if the reconnect flag is durable. While a leg is being failed, the legs that remain suffice: all nodes
+ * read the slot headers from those by now, and the leader does not fail the source while the flag is set
+ * there.
+ */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
 	leg_set_t staying = staying_legs(context);
@@ -139,7 +149,7 @@ static bool flag_is_stored(const struct context *context, uint64_t version)
 	       (staying != 0 && (staying & ~slot_legs_with_header(context->slot, version)) == 0);
 }
 
-/* The flag is stored, and an earlier CTR has been answered under it. */
+/* True if an earlier CTR was answered under the stored reconnect flag, and its RESUME has not arrived. */
 static bool awaits_resume(const struct reconnect *reconnect)
 {
 	return reconnect->state.now != RECONNECT_CLOSED &&
@@ -150,13 +160,20 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 {
 	const struct context *context = reconnect->context;
 
-	/* The kernel repeats CTR if the reply came too late. The flag for that reply stays until the helper is done, and keeps the
-	 * source from being failed. So waiting for a failed disk would never end. */
+	/*
+	 * Answer a repeated CTR at once, which the kernel sends if the first reply came too late. The flag
+	 * that was stored for the first reply stays set until the table helper is done, and keeps the source
+	 * from being failed. So a wait for the failed disk would never end.
+	 */
 	if (!disks_all_work(context) && helper_runs && awaits_resume(reconnect)) {
 		table_reconnect_begin(table);
 		return true;
 	}
-	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
+	/*
+	 * The flag cannot be stored on a disk that does not work, so defer the reply until that leg has been
+	 * failed. But the failure may wait for the table helper, which may in turn wait for this reconnect.
+	 * So if the helper runs KERNEL_CALL_NS after the proposal, continue with the legs that remain.
+	 */
 	if (!disks_all_work(context) &&
 	    !(helper_runs && staying_legs(context) != 0 &&
 	      context_is_due(context, change_proposal_ns(context) + KERNEL_CALL_NS))) {
@@ -164,10 +181,13 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		reconnect_check(reconnect);
 		return false;
 	}
-	/* Storing the flag would overwrite the slot header before it is read. */
+	/* Wait until this node has read its slot header, which storing the flag would overwrite. */
 	if (!phase_has(context, TRAIT_LOADED))
 		return false;
-	/* No table owes a RESUME for this request yet, so the end of another table may have cleared the flag meanwhile. */
+	/*
+	 * Store the flag, and do so again if it was cleared while this request waited. The end of another
+	 * table can clear it, because no RESUME is expected for this request until it is answered.
+	 */
 	if (*version == 0 || reconnect->state.now == RECONNECT_CLOSED) {
 		if (!reconnect_is_interrupted(reconnect))
 			move(reconnect, RECONNECT_PERSISTING);
@@ -212,7 +232,10 @@ void reconnect_table_ended(struct reconnect *reconnect, bool is_removed)
 	if (reconnect->suspicion.state == DOUBT_NONE || (owes_reload(reconnect) && !is_removed))
 		return;
 	reconnect->suspicion.state = DOUBT_NONE;
-	/* If a leg has joined meanwhile, its leader has taken the regions over, and may have copied them too early. */
+	/*
+	 * Schedule all regions again, now that the suspected table is gone. If a leg has joined meanwhile,
+	 * the leader of that change has taken the regions over, and may have copied them too early.
+	 */
 	if (phase_has(reconnect->context, TRAIT_LOADED))
 		schedule_resync(reconnect);
 }
@@ -241,7 +264,7 @@ void reconnect_check_invariants(const struct reconnect *reconnect)
 
 	if (context->incarnation == INCARNATION_NONE)
 		return;
-	/* The flag covers each table that may write without a mark (hazards K2 and K21). */
+	/* The reconnect flag is set whenever a table may write without a mark (hazards K2 and K21). */
 	INVARIANT(slot_header(context->slot)->reconnect_open == (state != RECONNECT_CLOSED));
 	INVARIANT(IMPLIES(state == RECONNECT_CLOSED, tables_reconnected_ns(reconnect->tables) == NEVER_NS));
 	INVARIANT(IMPLIES(state == RECONNECT_OPEN, tables_reconnected_ns(reconnect->tables) != NEVER_NS));

@@ -1,67 +1,90 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A kernel that found no daemon repeats CTR and RESUME for its table. Between the two it may write to one leg without a mark
- * (hazard K2, log reconnect). A request that fails in the kernel has the same effect (hazard K21).
+ * Handles the times in which the kernel may write to one leg without a mark. That can happen in a log
+ * reconnect, between the CTR and the RESUME that the kernel repeats after it has found no daemon (hazard K2).
+ * It can also happen after a log request has failed in the kernel (hazard K21).
  *
- * So the slot header records that interval before CTR is answered, and only this module changes that flag. A daemon that finds
- * it rebuilds the other legs. If such a failure is only suspected, the flag stays clear, and the legs are resynced in place.
+ * So before CTR is answered, this module sets the reconnect flag in the slot header (`reconnect_open`), which
+ * no other module changes. A daemon that finds the flag set rebuilds all legs but the source. If a failed
+ * request is only suspected, the flag stays clear, and the legs are resynced without changing their states.
  *
- * Example: the daemon answers CTR and is killed. The kernel writes to the source alone. The next daemon finds the flag.
+ * Example: the daemon answers CTR and is killed. The kernel writes to the source alone. The next daemon finds
+ * the flag.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_RECONNECT_H
 #define DAEMON_CORE_MANAGED_DM_RECONNECT_H
 
 #include "daemon/core/managed/dm/table.h"
 
-/* About a table whose log requests have failed, or may have. */
+/* The progress of replacing a table whose log requests have failed, or may have failed. */
 struct doubt {
 	enum { DOUBT_NONE, DOUBT_AWAITS_RELOAD, DOUBT_RELOADING } state;
-	uint64_t version; /* of the slot that records it; 0 until the slot has been read */
+	uint64_t version; /* the slot version that records this; 0 until the slot has been read */
 };
 
 struct reconnect {
 	const struct context *context;
 	const struct tables *tables;
 	struct machine state;
-	struct doubt distrust;	/* ends when the other legs are rebuilding */
-	struct doubt suspicion; /* ends when the table is gone */
+	struct doubt distrust;	/* log requests have failed; ends when the other legs are rebuilding */
+	struct doubt suspicion; /* a failure cannot be ruled out; ends when the table is gone */
 };
 
 void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables);
 
-/* This node has read its slot header. A flag that is set there means that a daemon ended during a reconnect. */
+/*
+ * Call when this node has read its slot header. If the reconnect flag is set there, a daemon has ended during
+ * a log reconnect.
+ */
 void reconnect_load(struct reconnect *reconnect);
 
-/* Make the flag durable; returns true when CTR may be answered. `*version` belongs to the request, and begins as 0. */
+/*
+ * Makes the reconnect flag durable for a repeated CTR. Call it until it returns true, and then answer the
+ * CTR. The caller keeps `*version` with the request, and sets it to 0 at first.
+ */
 bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version);
 
-/* Clear the flag if no table owes a RESUME any more. */
+/* Clears the reconnect flag if no table is still expected to send a RESUME. */
 void reconnect_check(struct reconnect *reconnect);
 
-/* Requests have failed, perhaps those of this mirror. Set the flag, as soon as the slot has been read. */
+/*
+ * Call when log requests have failed in the kernel, perhaps those of this mirror. Sets the reconnect flag as
+ * soon as the slot has been read, and has the table reloaded.
+ */
 void reconnect_distrust(struct reconnect *reconnect);
 
-/* A failure cannot be ruled out. Reload the table, and resync all regions afterwards. */
+/*
+ * Call when failed log requests cannot be ruled out. Has the table reloaded, and all regions resynced
+ * afterwards.
+ */
 void reconnect_suspect(struct reconnect *reconnect);
 bool reconnect_is_suspected(const struct reconnect *reconnect);
 
-/* The next daemon need not repeat either call. */
+/*
+ * True if the disks record all effects of reconnect_distrust() and reconnect_suspect(), so that the next
+ * daemon need not repeat those calls.
+ */
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
 
 /*
- * The kernel repeats an unanswered CTR after 15 s, but sends only one RESUME (hazard B12). Only a reload ends that reconnect. A
- * distrusted table keeps writing to one leg, or holding all writes, until a reload that begins after the failure.
+ * True if the table must be reloaded, which has two causes. First, a RESUME is overdue: the kernel repeats an
+ * unanswered CTR after 15 s, but sends only one RESUME (hazard B12), so only a reload ends that reconnect.
+ * Second, log requests may have failed: such a table keeps writing to one leg, or holding all writes, until a
+ * reload that begins after the failure.
  */
 bool reconnect_needs_reload(const struct reconnect *reconnect);
 void reconnect_reload_begins(struct reconnect *reconnect);
 
-/* A reload has succeeded, or the devices were removed. */
+/* Call when a reload has succeeded, or the devices were removed. */
 void reconnect_table_ended(struct reconnect *reconnect, bool is_removed);
 
-/* A previous daemon left the flag set, or a table was distrusted, so the other leg needs a rebuild. */
+/*
+ * True if all legs but the source need a rebuild, because a previous daemon left the reconnect flag set, or
+ * log requests have failed.
+ */
 bool reconnect_is_interrupted(const struct reconnect *reconnect);
 
-/* That rebuild has begun. */
+/* Call when all legs but the source are rebuilding after an interrupted reconnect. Clears the flag. */
 void reconnect_repaired(struct reconnect *reconnect);
 
 void reconnect_check_invariants(const struct reconnect *reconnect);

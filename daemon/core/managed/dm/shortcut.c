@@ -14,7 +14,10 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/timers.h"
 
-/* Writes wait during a swap, so a longer pause follows a failure (hazard S4). */
+/*
+ * After a failed swap of the route, the pause is this many times its timeout. Writes wait during a swap, so
+ * attempts must not follow each other closely (hazard S4).
+ */
 #define RETRY_PAUSE_FACTOR 8
 
 enum shortcut_state { SHORTCUT_IDLE, SHORTCUT_ROUTING, SHORTCUT_POLLING, SHORTCUT_BROKEN };
@@ -87,7 +90,10 @@ void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *
 	for (size_t i = 0; i < ulog_region_count(write->request); i++) {
 		region_t region = (region_t)ulog_region(write->request, i);
 
-		/* Only the number of misses matters, not their regions. */
+		/*
+		 * Skip regions that may not be routed. Below, the first `misses` regions count as the misses,
+		 * because only the number of misses matters.
+		 */
 		if (avoidance_contains(&shortcut->avoidance, region))
 			continue;
 		traffic_note_write(&shortcut->traffic, region, i < write->misses);
@@ -96,7 +102,10 @@ void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *
 	}
 }
 
-/* A swap would hold up the routed writers until that write has ended, or until the swap is given up. */
+/*
+ * True if NAME:logged holds a bulk write. A swap of the route would then hold up the routed writers until
+ * that write has ended, or until the swap times out.
+ */
 static bool bulk_write_is_queued(const struct shortcut *shortcut)
 {
 	return active_logged_meets(shortcut->active, pattern_bulk_regions(shortcut->pattern));
@@ -108,7 +117,10 @@ bool shortcut_is_due(const struct shortcut *shortcut)
 	       now_ns(shortcut) >= shortcut->retry_ns && !bulk_write_is_queued(shortcut);
 }
 
-/* A resync cannot wait for a bulk write to end, but idle regions can. */
+/*
+ * True if regions must leave the route now. Those that a resync needs leave at once, but idle ones only when
+ * no bulk write is queued.
+ */
 static bool must_shrink(const struct shortcut *shortcut)
 {
 	return avoidance_meets(&shortcut->avoidance, &shortcut->routed.regions) ||
@@ -169,7 +181,10 @@ static void choose_route(struct shortcut *shortcut, struct region_set *ret_route
 
 /* --- the table helper --- */
 
-/* The helper waits for all writes in flight, so nothing may hold them up (hazard S4). */
+/*
+ * Asserts that nothing can hold up the writes in flight, because the table helper waits for all of them when
+ * it swaps the route (hazard S4).
+ */
 static void check_helper(const struct shortcut *shortcut, const struct table_plan *tables)
 {
 	const struct context *context = shortcut->context;
@@ -216,7 +231,9 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 	pays = traffic_is_heavy(&shortcut->traffic) &&
 	       traffic_justifies(&shortcut->traffic, &shortcut->adding);
 	if ((pays || must_shrink(shortcut)) && !region_set_equal(&route, &shortcut->routed.regions)) {
-		/* The kernel writes there without asking. */
+		/*
+		 * Each routed region must be marked, because the kernel writes there without a log request.
+		 */
 		assert(region_set_is_subset(&route, slot_marks(shortcut->context->slot)));
 		INVARIANT(!region_set_is_empty(&shortcut->adding) ||
 			  !region_set_is_empty(&shortcut->leaving));
@@ -241,7 +258,11 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 	return plan != NULL;
 }
 
-/* A change would wait for any write that waits, and hold up all others. A table reload or a leg change is more urgent. */
+/*
+ * True if the route may change now. It may not while any write waits for the daemon, because the swap would
+ * wait for that write and hold up all others. It also gives way to a table reload or a leg change, which are
+ * more urgent.
+ */
 static bool may_change_route(const struct shortcut *shortcut)
 {
 	const struct context *context = shortcut->context;
@@ -282,7 +303,10 @@ static void route_changed(struct shortcut *shortcut)
 	shortcut->patience_ms = QUIESCE_MIN_NS / NS_PER_MS;
 }
 
-/* A part of the mirror without a write between two polls leaves the route (hazard W5), unless a log may be about to reach it. */
+/*
+ * Finds the idle regions, which will leave the route: those in a part of the mirror that had no write between
+ * two polls (hazard W5). The extent that a log may be about to reach does not count as idle.
+ */
 static void route_polled(struct shortcut *shortcut, const struct route_runs *written)
 {
 	region_set_copy(&shortcut->idle, &shortcut->routed.regions);
@@ -310,7 +334,10 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 	bool is_clean = event->tables.error == 0 && result != NULL && result->is_clean;
 
 	INVARIANT(shortcut_is_busy(shortcut));
-	/* A swap that is given up once is normal under load. */
+	/*
+	 * Log a swap that has timed out only when the timeout is about to reach its maximum. A single timeout
+	 * is normal under load.
+	 */
 	if (event->tables.error != 0 &&
 	    (event->tables.error != -EAGAIN || 2 * shortcut->patience_ms == QUIESCE_MAX_NS / NS_PER_MS))
 		log_mirror(shortcut->context, LOG_NOTICE, "the write shortcut was not changed: %s",
@@ -332,7 +359,10 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 	move(shortcut, SHORTCUT_IDLE);
 }
 
-/* A write that has failed on all legs may have left them different (hazard W3). */
+/*
+ * Unless NAME:direct has ended without an error, all routed regions are resynced. A write that has failed on
+ * all legs may have left them different (hazard W3).
+ */
 void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result)
 {
 	if (result == NULL || !result->is_clean)
@@ -355,7 +385,10 @@ void shortcut_check_invariants(const struct shortcut *shortcut)
 
 	INVARIANT(IMPLIES(state == SHORTCUT_IDLE || state == SHORTCUT_POLLING,
 			  region_set_is_empty(&shortcut->adding)));
-	/* Regions are active from before the helper starts until it has ended. */
+	/*
+	 * Regions that join or leave the route count as routed, and so as active, from before the table
+	 * helper starts until it has ended.
+	 */
 	INVARIANT(IMPLIES(state == SHORTCUT_ROUTING,
 			  region_set_is_subset(&shortcut->adding, &shortcut->routed.regions) &&
 			      region_set_is_subset(&shortcut->leaving, &shortcut->routed.regions)));

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The writes of a routed region bypass the daemon (protocol/DATA-PATH 2.2), which therefore cannot see when they end.
+ * The write shortcut routes frequently written regions to NAME:direct, which sends no log requests
+ * (protocol/DATA-PATH 2.2). The daemon therefore cannot see when the writes to a routed region end.
  *
- * So only checked regions are routed, and they are active from before the table helper starts until it has reported that their
- * writes have ended. Each table reload withdraws the whole route. Under a new daemon the inherited table stands for it (hazard
- * W4).
+ * So a region is routed only after it was marked and checked against the range locks. It counts as active
+ * from before the table helper starts, until a helper has reported that its writes have ended. Each table
+ * reload withdraws the whole route. A restarted daemon does not know the route, and treats its regions as
+ * active in the inherited table (hazard W4).
  *
- * Example: a resync needs a routed region that has long been idle. Its mark is cleared only after the route is withdrawn.
+ * Example: a resync needs a routed region that has long been idle. The region's mark is cleared only after it
+ * has left the route.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_SHORTCUT_H
 #define DAEMON_CORE_MANAGED_DM_SHORTCUT_H
@@ -24,10 +27,10 @@ struct shortcut {
 	const struct pattern *pattern;
 
 	struct machine state;
-	struct holder routed;		   /* all that the kernel may route */
-	struct region_set adding, leaving; /* by the helper that runs */
-	struct region_set fresh;	   /* routed since the last poll */
-	struct region_set idle;		   /* according to that poll */
+	struct holder routed;		   /* all regions that the kernel may be routing */
+	struct region_set adding, leaving; /* the regions that the running table helper adds and removes */
+	struct region_set fresh;	   /* the regions routed since the last poll for idle ones */
+	struct region_set idle;		   /* the routed regions that the last poll found idle */
 
 	struct traffic traffic;
 	struct avoidance avoidance;
@@ -40,25 +43,31 @@ void shortcut_init(struct shortcut *shortcut, const struct context *context, str
 		   const struct pattern *pattern);
 void shortcut_fini(struct shortcut *shortcut);
 
-/* The daemon has admitted a write. */
+/* Call for each write that the daemon has admitted, to find the regions that are worth routing. */
 void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *write);
 
-/* Such writes are frequent or belong to a log, so shortcut_advance() may add to the route. */
+/*
+ * True if the writes through the daemon are frequent or belong to a log, so that shortcut_advance() may add
+ * to the route.
+ */
 bool shortcut_is_due(const struct shortcut *shortcut);
 
-/* Call it only while the devices are as `tables` says and show no write error. */
+/*
+ * Starts a table helper to change the route or to poll for idle regions, if either is due, and then returns
+ * true. Call it only while the devices match `tables` and show no write error.
+ */
 bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables);
 
-/* A table helper works on the route, so no other may start. */
+/* True while a table helper works on the route. No other helper may start for the mirror then. */
 bool shortcut_is_busy(const struct shortcut *shortcut);
 
-/* That helper has ended. */
+/* Takes the result of the table helper that shortcut_advance() has started. */
 void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event);
 
-/* The route is unknown, or NAME:direct has had an error. */
+/* True if the mirror must be reloaded, because the route is unknown or NAME:direct has had an error. */
 bool shortcut_needs_reload(const struct shortcut *shortcut);
 
-/* The tables were reloaded or removed. `result` may be NULL. */
+/* Call when the tables were reloaded or removed, which ends the whole route. `result` may be NULL. */
 void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result);
 
 uint64_t shortcut_regions(const struct shortcut *shortcut);

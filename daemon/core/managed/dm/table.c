@@ -8,7 +8,7 @@
 
 enum table_state { TABLE_CONSTRUCTED, TABLE_LIVE, TABLE_SUSPENDING, TABLE_SUSPENDED };
 
-/* Only a suspend by this daemon counts. A table that another program suspends stays live. */
+/* These states follow only the suspends by this daemon. A table that another program suspends stays live. */
 static const struct machine_state STATES[] = {
     [TABLE_CONSTRUCTED] = {"constructed", TO(TABLE_LIVE) | TO(TABLE_SUSPENDING)},
     [TABLE_LIVE] = {"live", TO(TABLE_SUSPENDING)},
@@ -63,7 +63,11 @@ static void move(struct table *table, enum table_state next)
 	context_move(table->context, &table->state, "kernel table", next);
 }
 
-/* The table helper is about to wait for reads that need the kernel's thread, before that table hears of a suspend (hazard S1). */
+/*
+ * Marks the live tables as ending when their successor is constructed, so that their log requests no longer
+ * wait (hazard K8). PRESUSPEND would be too late for that: the table helper first waits for reads, and those
+ * may need the worker thread of the old table (hazard S1).
+ */
 static void end_live_tables(struct tables *tables)
 {
 	struct table *table;
@@ -126,8 +130,9 @@ unsigned table_count_excess(const struct table *table)
 }
 
 /*
- * The full count makes the kernel read from any leg and forget a leg failure (hazard K3), so only a table that is not live yet
- * gets it. The mirror may have grown since the table was constructed.
+ * Only a table that is not live yet is told that all regions are in sync, and any other gets one less. The
+ * full count makes the kernel read from any leg and forget a leg failure (hazard K3). The count uses the
+ * table's own size, because the mirror may have grown since the table was constructed.
  */
 uint64_t table_sync_count(struct table *table)
 {
@@ -144,7 +149,10 @@ void table_note_status_request(struct table *table)
 
 /* --- suspend and resume --- */
 
-/* A reconnect repeats RESUME even during a suspend, so RESUME does not end one. */
+/*
+ * Only the first RESUME changes the state. A log reconnect repeats RESUME even during a suspend, so a later
+ * one does not show that the suspend is over.
+ */
 void table_resume(struct table *table)
 {
 	if (table->state.now == TABLE_CONSTRUCTED)
@@ -152,8 +160,9 @@ void table_resume(struct table *table)
 }
 
 /*
- * The inherited table stands for both NAME:flush and NAME:logged. The POSTSUSPEND of the first says nothing about the writes that
- * end in the suspend of the second, whose POSTSUSPEND may be lost. So each suspend discards the previous result.
+ * Each suspend discards the result of the previous one, because the inherited table stands for both
+ * NAME:flush and NAME:logged. A clean POSTSUSPEND of NAME:flush says nothing about the writes that end in the
+ * suspend of NAME:logged, whose own POSTSUSPEND may be lost.
  */
 void table_presuspend(struct table *table, bool by_daemon)
 {

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The kernel's tables of the mirror, by LUID, from CTR to DTR. NAME:logged and NAME:flush each have their own. They look alike to
- * the daemon, except that a table of NAME:flush never holds a region.
+ * Tracks the kernel's tables of the mirror, each by its LUID, from its construction (CTR) to its destruction
+ * (DTR). NAME:logged and NAME:flush each have their own tables. These look alike to the daemon, except that a
+ * table of NAME:flush never has an active region.
  *
- * Tables that were constructed under a previous daemon are not told apart. One inherited table stands for all of them until the
- * mirror is reloaded or removed.
+ * Tables that were constructed under a previous daemon are not told apart. One entry, the inherited table,
+ * stands for all of them until the mirror is reloaded or removed.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_TABLE_H
 #define DAEMON_CORE_MANAGED_DM_TABLE_H
@@ -15,7 +16,7 @@ struct table {
 	LIST_ENTRY(table) entry;
 	const struct context *context;
 	luid_t luid;
-	uint64_t regions; /* 0 for the inherited table */
+	uint64_t regions; /* the number of regions at CTR; 0 for the inherited table */
 	struct machine state;
 	bool without_errors;
 	unsigned resumes_owed;
@@ -37,53 +38,67 @@ void kernel_tables_init(struct tables *tables, const struct context *context, st
 			struct writes *writes);
 void kernel_tables_fini(struct tables *tables);
 
-/* Returns the inherited table for an unknown LUID. */
+/* Returns the table with this LUID, or the inherited table if the LUID is unknown. */
 struct table *tables_find(struct tables *tables, luid_t luid);
 struct table *tables_inherited(struct tables *tables);
 
-/* CTR. The live table begins to end. If the LUID is known, the kernel has lost a DTR and reused it, and that table is destroyed first. */
+/*
+ * Handles CTR: adds a table, and marks the live ones as ending. If the LUID is known already, the kernel has
+ * reused it after a lost DTR, so the old table is destroyed first.
+ */
 void tables_construct(struct tables *tables, luid_t luid, uint64_t regions);
 
 /*
- * DTR. The legs may differ in the regions that the table still holds, so these are resynced, unless it was suspended without an
- * error: its writes then continue in the next table, and the regions stay marked.
+ * Handles DTR. The table's active regions enter the resync bitmap, because the legs may differ there (hazard
+ * A7). That is not needed if the table was suspended without an error: its writes then continue in the next
+ * table, and the regions stay marked.
  */
 void tables_destroy(struct tables *tables, struct table *table);
 
-/* The regions in which the table may write. */
+/* Returns the table's active regions, in which it may write without a further log request. */
 struct holder *table_holder(struct table *table);
 
-/* True until its first RESUME is answered. */
+/* True until the table's first RESUME is answered. */
 bool table_is_new(const struct table *table);
 
 /*
- * Each status query asks for the sync count and then for the status. So an excess of the former is the kernel's own request (hazard
- * K3), or a query that is half done. Returns 0 if there is no excess; otherwise a number that stays the same for as long as it lasts.
+ * Returns 0 unless the table has sent more GET_SYNC_COUNT than STATUS_INFO requests. A status query sends one
+ * of each, so an excess is either the kernel's own request for the count (hazard K3) or a query that is half
+ * done. The number returned stays the same for as long as one excess lasts.
  */
 unsigned table_count_excess(const struct table *table);
 
-/* The answer to GET_SYNC_COUNT. */
+/* Counts a GET_SYNC_COUNT request, and returns the answer to it. */
 uint64_t table_sync_count(struct table *table);
 void table_note_status_request(struct table *table);
 
 void table_resume(struct table *table);
 
-/* PRESUSPEND; `by_daemon` if this daemon has asked for it. */
+/* Handles PRESUSPEND. `by_daemon` is true if this daemon has asked for the suspend. */
 void table_presuspend(struct table *table, bool by_daemon);
 
-/* POSTSUSPEND after such a request; `without_errors` if the last status showed both legs alive. */
+/*
+ * Handles POSTSUSPEND for a suspend that this daemon has asked for. `without_errors` is true if the last
+ * status showed all legs alive.
+ */
 void table_postsuspend(struct table *table, bool without_errors);
 
-/* This daemon has begun to replace or suspend the table, so its new writes belong to the next one (hazard K8). */
+/*
+ * True if this daemon has begun to replace or suspend the table. Its new writes are then left to the next
+ * table (hazard K8).
+ */
 bool table_is_ending(const struct table *table);
 
-/* The kernel has repeated its CTR to reconnect. One RESUME follows each. */
+/* Call for each CTR that is answered in a log reconnect. One RESUME is expected for each. */
 void table_reconnect_begin(struct table *table);
 
-/* Returns true if this RESUME was the last one that the table owed. */
+/* Counts a RESUME. Returns true if it was the last one that was expected for the table's log reconnects. */
 bool table_reconnect_resume(struct table *table);
 
-/* When the oldest of the tables that owe a RESUME last reconnected; NEVER_NS if none does. */
+/*
+ * Returns the earliest time of a last log reconnect among the tables that have yet to send its RESUME, or
+ * NEVER_NS if there is no such table.
+ */
 uint64_t tables_reconnected_ns(const struct tables *tables);
 
 #endif

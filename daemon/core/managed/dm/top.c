@@ -9,7 +9,10 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/timers.h"
 
-/* All I/O waits while NAME drains, so a longer pause follows a failure (hazard S4). */
+/*
+ * After a failed restack, the pause is this many times its timeout. All I/O waits while NAME drains, so
+ * attempts must not follow each other closely (hazard S4).
+ */
 #define RESTACK_PAUSE_FACTOR 4
 
 void top_init(struct top *top, const struct context *context, const struct table_plan *applied,
@@ -21,7 +24,7 @@ void top_init(struct top *top, const struct context *context, const struct table
 			    .presence = may_exist ? TOP_UNKNOWN : TOP_ABSENT};
 }
 
-/* What the plan makes of NAME; TOP_UNKNOWN if it leaves NAME as it is. */
+/* Returns whether NAME will exist after the plan, or TOP_UNKNOWN if the plan leaves NAME as it is. */
 static enum top_presence goal_of(const struct table_plan *plan)
 {
 	if (plan->stop || plan->suspended)
@@ -96,7 +99,10 @@ bool top_is_stale(const struct top *top)
 	       top->stacked.shortcut != plan_has_shortcut(top->context);
 }
 
-/* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
+/*
+ * A leg in sync must get flushes, which NAME may drop while it has stale queue limits (hazard S6). So NAME is
+ * reloaded before the legs are suspended for the vote, since it cannot be reloaded afterwards.
+ */
 bool top_delays_proposal(const struct top *top)
 {
 	const struct leg_change *proposal = &top->context->superblock.proposal;
@@ -105,11 +111,16 @@ bool top_delays_proposal(const struct top *top)
 	       top_is_stale(top);
 }
 
-/* The suspend of NAME waits for all writes, like that of a mirror. Failing a leg is more urgent. */
+/*
+ * A restack suspends NAME, which waits for all writes. So none begins while a leg is suspended or rejected,
+ * or while a leg failure is proposed, which is more urgent.
+ */
 bool top_may_restack(const struct top *top, const struct table_plan *next)
 {
 	const struct context *context = top->context;
-	/* Writes on the other nodes wait for a proposal, so it shortens the pause. */
+	/*
+	 * Use the shorter pause if a proposal awaits the restack, because the other nodes' writes wait too.
+	 */
 	uint64_t due_ns = top_delays_proposal(top) ? top->urgent_restack_ns : top->restack_ns;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -136,7 +147,10 @@ struct table_plan top_restack_begin(struct top *top)
 	return plan;
 }
 
-/* After an error NAME continues with its old table, and the devices below are as they were. */
+/*
+ * After an error, NAME continues with its old table and the devices below are unchanged, so the restack is
+ * simply retried later.
+ */
 void top_restack_ended(struct top *top, const struct table_plan *plan, int error, const char *text)
 {
 	if (error == 0) {

@@ -5,7 +5,10 @@
 #include "daemon/core/backoff.h"
 #include "daemon/core/timers.h"
 
-/* After a useless route, the next is computed when this part of the time since the first refusal has passed again. */
+/*
+ * When a computed route was not worth a swap, the pause before the next computation is the time since the
+ * first such refusal, divided by this number.
+ */
 #define RETRY_DIVISOR 4
 
 void traffic_fini(struct traffic *traffic)
@@ -70,7 +73,10 @@ static void begin_pause(struct traffic *traffic)
 	traffic->next_ns = now_ns(traffic) + traffic->pause_ns;
 }
 
-/* A steady writer is routed however small the gain, so that it continues without the daemon. A log is routed at once. */
+/*
+ * True if the route should grow however small the gain. That holds at once for a log. It holds for a steady
+ * writer after DISRUPTION_NS of refusals, so that its writes can continue without the daemon.
+ */
 static bool is_overdue(const struct traffic *traffic)
 {
 	return traffic->has_log ||
