@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The active regions: those that the kernel may write to without asking, or is waiting to write to. Their write-intent bits
- * must stay set.
+ * Tracks the active regions, which the kernel may write to without another log request. A region also counts
+ * as active here once a waiting write has set its mark. The marks of all these regions must stay set.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_ACTIVE_H
 #define DAEMON_CORE_MANAGED_INTENT_ACTIVE_H
@@ -9,7 +9,10 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "protocol/kernel/ulog.h"
 
-/* The regions that one kernel table has marked and not cleared yet, which write.c changes; or those of the write shortcut. */
+/*
+ * A set of active regions with one owner. The owner is either a dm-mirror table, which has marked these
+ * regions and not cleared them yet (write.c keeps that set), or the write shortcut, which routes them.
+ */
 struct holder {
 	LIST_ENTRY(holder) entry;
 	bool is_route;
@@ -18,25 +21,26 @@ struct holder {
 
 enum write_stage {
 	WRITE_ARRIVED,
-	WRITE_MARKED,	/* waiting until the write-intent bits are durable */
-	WRITE_CHECKING, /* reading the range locks after that */
-	WRITE_BLOCKED,	/* by a range lock */
+	WRITE_MARKED,	/* waiting until its marks are durable */
+	WRITE_CHECKING, /* reading the slot headers, to check for range locks */
+	WRITE_BLOCKED,	/* waiting until another node releases its range lock */
 };
 
-/* A MARK_REGION or FLUSH request on its way through write.c. */
+/* The state of a MARK_REGION or FLUSH request while write.c decides whether the kernel may write. */
 struct pending_write {
 	TAILQ_ENTRY(pending_write) entry;
 	const struct ulog_request *request;
 	struct machine stage;
-	uint64_t version, ticket; /* of the slot write and the header read that it waits for */
+	/* The slot version that must become durable, and the ticket for the read of the slot headers. */
+	uint64_t version, ticket;
 	uint64_t marked_ns, retry_ns, blocked_since_ns;
 	size_t misses;	      /* how many of its regions have needed a new mark */
-	bool is_log, is_bulk; /* see pattern.h */
+	bool is_log, is_bulk; /* the kind of writer, as pattern.h defines it */
 	node_id_t blocked_by;
-	uint64_t blocker_version;   /* of that node's slot, as it has broadcast it */
-	struct window blocker_lock; /* likewise */
-	struct window ahead;	    /* marked with it, for sequential writes that follow */
-	struct region_set widened;  /* likewise, the extents of its regions */
+	uint64_t blocker_version;   /* the slot version in the last report seen from `blocked_by` */
+	struct window blocker_lock; /* the range lock in the last report seen from `blocked_by` */
+	struct window ahead;	    /* the regions marked in advance for a sequential writer */
+	struct region_set widened;  /* the regions marked because the write was widened to extents */
 };
 
 TAILQ_HEAD(pending_writes, pending_write);
@@ -48,7 +52,10 @@ struct active {
 
 void active_init(struct active *active);
 
-/* Holders and writes belong to the caller, and must not move while they are registered. */
+/*
+ * Register and unregister holders and pending writes. Both belong to the caller, and must not move in memory
+ * while they are registered.
+ */
 void active_add_holder(struct active *active, struct holder *holder);
 void active_remove_holder(struct holder *holder);
 void active_add_write(struct active *active, struct pending_write *write);
@@ -58,20 +65,20 @@ struct pending_writes *active_writes(struct active *active);
 
 bool active_contains(const struct active *active, region_t region);
 
-/* A write waits for its turn, its mark or a range lock. */
+/* True if a MARK_REGION or FLUSH request is queued, whether or not it has set its marks yet. */
 bool active_has_waiting_write(const struct active *active);
 
-/* A write has set its marks, and waits for the disks or for another node's range lock. */
+/* True if a pending write has set its marks, and now waits for the disks or for another node's range lock. */
 bool active_has_marking_write(const struct active *active);
 
-/* The active ones among `regions`. */
+/* Set `ret_active` to the active regions among `regions`. */
 void active_among(const struct active *active, const struct region_set *regions,
 		  struct region_set *ret_active);
 
-/* Add those that a logged table has marked. */
+/* Add to `regions` the active regions of the dm-mirror tables, but not those that are only routed. */
 void active_add_logged(const struct active *active, struct region_set *regions);
 
-/* True if a logged table has marked one of these regions. */
+/* True if one of `regions` is active in a dm-mirror table. A region that is only routed does not count. */
 bool active_logged_meets(const struct active *active, const struct region_set *regions);
 
 void active_check_invariants(const struct active *active, const struct region_set *marks,

@@ -79,7 +79,10 @@ void extents_note_wait(struct extents *extents, uint64_t waited_ns)
 	choose_size(extents);
 }
 
-/* A disk that returns is given all regions that were marked meanwhile. So no extent is marked then that is not written. */
+/*
+ * Returns false while a failed leg has a disk that may return. `re-add` copies every region that was marked
+ * in the meantime, so extents that are not written should not be marked then.
+ */
 static bool may_mark_unwritten(const struct extents *extents)
 {
 	const struct superblock *superblock = &extents->context->superblock;
@@ -91,7 +94,7 @@ static bool may_mark_unwritten(const struct extents *extents)
 	return true;
 }
 
-/* Returns the span, or count 0 if it would exceed --linger-regions. */
+/* Returns `span`, or an empty window if marking it could raise the number of marks above --linger-regions. */
 static struct window within_limit(const struct context *context, struct window span)
 {
 	uint64_t limit = context->host->config.linger_regions;
@@ -177,7 +180,7 @@ void extents_adopt(struct extents *extents, struct region_set *regions)
 	}
 }
 
-/* --- giving up --- */
+/* --- ending the use of extents --- */
 
 static bool resync_goes_first(const struct extents *extents)
 {

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides when a first write marks its whole extent, and when such extents are given up again.
+ * Decides when the first write to a region marks a whole extent, which is an aligned group of regions, and
+ * when the marks of an extent may be cleared again.
  *
- * A busy writer with a large working set would need a new mark for nearly every write. So while new marks are frequent, each one
- * is widened to an aligned extent. An extent stays in use until it is idle. A resync takes only the regions that it
- * needs, and the next write marks them again all at once (hazard C1).
+ * A busy writer with a large working set would need a new mark for nearly every write. So while new marks are
+ * frequent, each one is widened to its extent. The extent is then "in use" until it has been idle for a
+ * while. For a resync, a busy node clears only the requested regions of an extent, and its next write there
+ * marks them all again at once (hazard C1).
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_EXTENTS_H
 #define DAEMON_CORE_MANAGED_INTENT_EXTENTS_H
@@ -17,49 +19,65 @@ struct extents {
 	const struct context *context;
 	const struct yield *yield;
 
-	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
+	/* The regions in an extent; 0 until the first extent is needed. A grow does not change it. */
+	uint32_t size;
 
 	struct widening widening;
 
-	struct aging_set used; /* numbers of extents */
+	struct aging_set used; /* the extents in use, by number (region / size) */
 };
 
 void extents_fini(struct extents *extents);
 
-/* That many regions need a new mark. */
+/* Record that a write needs new marks for `count` regions. Frequent misses turn widening on. */
 void extents_note_misses(struct extents *extents, size_t count);
 
-/* A write has waited this long for its marks. */
+/* Record how long a write has waited for its marks. Slow marks turn widening on sooner. */
 void extents_note_wait(struct extents *extents, uint64_t waited_ns);
 
-/* The aligned extents that a new mark in the region is widened to now; count 0 if it is not widened. */
+/*
+ * Returns the extents that should be marked when `region` needs a new mark, or an empty window if the mark
+ * should not be widened now.
+ */
 struct window extents_span(const struct extents *extents, region_t region);
 
-/* The extent of the region; the region alone until the first extent is needed. */
+/* Returns the extent that contains `region`, or the region alone if no extent size has been chosen yet. */
 struct window extents_window(const struct extents *extents, region_t region);
 
-/* The end of what a log in this region is about to write: the end of the next extent, or of the region if there are no extents. */
+/*
+ * Returns the end of the range that a log writer (pattern.h) in `region` is expected to write soon. That is
+ * the end of the following extent, or the end of the region if there are no extents.
+ */
 uint64_t extents_log_limit(const struct extents *extents, region_t region);
 
 /* Choose the size of the extents, unless that has been done. */
 void extents_enable(struct extents *extents);
 
-/* The extents that a log in this region should mark now; count 0 if they are in use already. */
+/*
+ * Returns the extents that should be marked now for a log writer (pattern.h) in `region`. The window is empty
+ * if they are in use already, if there are no extents, or if they would exceed --linger-regions.
+ */
 struct window extents_log_span(const struct extents *extents, region_t region);
 
-/* The extents that overlap this window are in use. */
+/* Record that the extents that overlap `span` are in use. */
 void extents_add(struct extents *extents, struct window span);
 
-/* The region was written. Returns true if its extent is in use, and its bit lingers with that. */
+/*
+ * Record a write to `region`, which keeps its extent in use for longer. Returns true if the extent is in use,
+ * so that the region's mark lingers with the extent and not on its own.
+ */
 bool extents_touch(struct extents *extents, region_t region);
 
-/* Add the regions of the extents that are in use to the set. */
+/* Add all regions of the extents in use to `regions`. */
 void extents_add_used(const struct extents *extents, struct region_set *regions);
 
-/* The extents that lie wholly in the set are in use, and leave it. */
+/* Record the extents that lie wholly within `regions` as in use, and remove them from that set. */
 void extents_adopt(struct extents *extents, struct region_set *regions);
 
-/* Give up the extents that are due, and add their regions to the set. */
+/*
+ * End the use of the extents that have been idle for the linger time, or of all extents if this node is idle
+ * while a resync requests a yield. Add their regions to `regions`, so that the caller clears the marks.
+ */
 void extents_take_due(struct extents *extents, struct region_set *regions);
 
 void extents_forget(struct extents *extents);

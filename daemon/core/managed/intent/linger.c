@@ -72,7 +72,7 @@ static void remove_window(struct region_set *regions, struct window window)
 	region_set_remove_range(regions, window.first, window_limit(window));
 }
 
-/* Resync keeps the regions that it has locked or requested. */
+/* Remove from `regions` what any node has locked or asked to be yielded, so that no new mark blocks it. */
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
 	remove_window(regions, slot_header(context->slot)->lock);
@@ -121,7 +121,11 @@ bool linger_is_checked(const struct linger *linger, region_t region)
 	return region_set_contains(&linger->checked, region);
 }
 
-/* With one leg left no mark is cleared, so regions stay expired. A run of them that is written again needs no new mark. */
+/*
+ * An extent in use is not added where a run of its regions has expired, unless the caller's set shows new
+ * writes in that run. This matters with one member leg: no mark is cleared then, so regions stay expired, and
+ * can be written again without a new mark.
+ */
 void linger_select_routable(const struct linger *linger, struct region_set *regions)
 {
 	struct region_set used = REGION_SET_EMPTY;
@@ -144,7 +148,7 @@ void linger_restart(struct linger *linger)
 	region_set_clear(&linger->checked);
 	region_set_clear(&linger->idle.current);
 	region_set_copy(&linger->idle.previous, slot_marks(linger->context->slot));
-	linger->recent_count = UINT64_MAX; /* over the limit, so that the previous generation is cleared */
+	linger->recent_count = UINT64_MAX; /* over the limit, so that `idle.previous` is cleared at once */
 }
 
 void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
@@ -152,7 +156,10 @@ void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
 	linger->resync_bytes_per_s = bytes_per_s;
 }
 
-/* Each of the two generations gets half of the resync time. */
+/*
+ * Returns how many regions may linger in each of the two generations of `idle`. Unless --linger-regions sets
+ * the number, it is what can be resynced in half of CRASH_RESYNC_S.
+ */
 static uint64_t generation_limit(const struct linger *linger)
 {
 	const struct context *context = linger->context;
@@ -205,8 +212,12 @@ static bool may_clear(const struct linger *linger)
 		region_set_is_subset(slot_marks(slot), slot_resync_bits(slot)));
 }
 
-/* All bits at deactivation. Otherwise those in the way of a resync, expired ones and those of extents that are given up, or else the older
- * generation if it is old or there are too many. */
+/*
+ * Choose the marks to clear. At deactivation these are all marks. Otherwise they are those in a yield
+ * request, the expired ones, and those of extents that are no longer in use. If there are none of these, the
+ * older generation of lingering marks is chosen once it is old or too many marks linger. The mark of an
+ * active region is never chosen.
+ */
 static void choose_regions(struct linger *linger)
 {
 	struct region_set active = REGION_SET_EMPTY;
@@ -220,7 +231,10 @@ static void choose_regions(struct linger *linger)
 	yield_add_marks(linger->yield, &linger->clearing);
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
 		aging_set_retire(&linger->idle, linger->context->host->now_ns, &linger->clearing);
-		/* The extents of a previous daemon arrive all at once, and must not stay until the next generation is full. */
+		/*
+		 * The extents of a previous daemon begin to linger all at once, as single regions. If they
+		 * far exceed the limit, clear them next, without waiting for another generation to fill.
+		 */
 		linger->recent_count = linger->context->inherited &&
 					       region_set_count(&linger->idle.previous) >
 						   2 * generation_limit(linger)
@@ -268,13 +282,19 @@ void linger_flushed(struct linger *linger, bool success)
 		machine_move(&linger->state, CLEARING_CONFIRMING);
 		return;
 	}
-	/* The bits stay although the regions are in the resync bitmap by now. Another node may resync them, and its flush does
-	 * not cover this node's writes (hazard B7, write caches). */
+	/*
+	 * The flush has failed, so keep the marks, although their regions are in the resync bitmap by now.
+	 * Another node may resync them, and its flush does not cover this node's writes (hazard B7, write
+	 * caches).
+	 */
 	clearing_abort(linger);
 	linger->retry_ns = backoff_retry_ns(&linger->failing_since_ns, linger->context->host->now_ns);
 }
 
-/* The third safety rule of protocol/DATA-PATH, for marks. */
+/*
+ * Check the third safety rule of protocol/DATA-PATH: a mark is cleared only after a flush of the legs. If a
+ * leg has failed or this node was declared dead, the resync bitmap must also have the region.
+ */
 static void check_clearing(const struct linger *linger)
 {
 	const struct context *context = linger->context;
@@ -323,7 +343,10 @@ static bool clearing_finish(struct linger *linger)
 
 bool linger_advance(struct linger *linger)
 {
-	/* The deferred writes and the route have had their turn already, and depend on the requests. */
+	/*
+	 * If a yield request has changed, have the step repeated before anything is cleared. The deferred
+	 * writes and the write shortcut depend on the requests, and have already run in this step.
+	 */
 	if (yield_update(linger->yield))
 		return true;
 	switch (linger->state.now) {

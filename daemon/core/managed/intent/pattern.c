@@ -17,7 +17,10 @@ void pattern_fini(struct pattern *pattern)
 	region_set_fini(&pattern->bulk);
 }
 
-/* The kernel lists the regions in the order of their writes, or in the reverse order. */
+/*
+ * Look for a run of BULK_REGIONS consecutive regions, rising or falling. The kernel lists the regions in the
+ * order of their writes, or in the reverse order.
+ */
 bool pattern_is_bulk(const struct ulog_request *request)
 {
 	unsigned rising = 1, falling = 1;

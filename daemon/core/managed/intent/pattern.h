@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Recognises two kinds of writer by the requests of the kernel, so that they do not share a worker thread (hazard R10).
+ * Recognises two kinds of writer by the kernel's log requests, so that they can be kept on different
+ * dm-mirror worker threads (hazard R10).
  *
- * A log writes to one region again and again, and waits for each write. It is routed even if it is slow. A bulk write, such as a
- * zeroing, queues many consecutive regions at once. It is not routed, because the routed writers would wait behind it.
+ * A log writer, such as a file system's journal, writes to one region again and again, and waits for each
+ * write. Its regions are routed even if it writes slowly. A bulk write, such as a zeroing, queues many
+ * consecutive regions at once. Its regions are not routed, because the routed writers would wait behind it.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_PATTERN_H
 #define DAEMON_CORE_MANAGED_INTENT_PATTERN_H
@@ -11,15 +13,16 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "protocol/kernel/ulog.h"
 
-#define PATTERN_LOG_WRITES 8 /* to one region within LOG_PERIOD_NS */
+/* A region with this many writes within LOG_PERIOD_NS belongs to a log writer. */
+#define PATTERN_LOG_WRITES 8
 
 /* All fields but the first begin as zeroes. */
 struct pattern {
 	const struct context *context;
 	uint64_t period_begun_ns;
-	struct region_set
-	    written[PATTERN_LOG_WRITES]; /* [N]: the regions with more than N writes in this period */
-	struct region_set bulk;		 /* the extents whose last write was a bulk write */
+	/* Element N holds the regions with more than N writes in this period. */
+	struct region_set written[PATTERN_LOG_WRITES];
+	struct region_set bulk; /* the regions of the extents whose last write was a bulk write */
 };
 
 void pattern_fini(struct pattern *pattern);
@@ -32,7 +35,7 @@ void pattern_count_write(struct pattern *pattern, region_t region);
 
 bool pattern_is_log(const struct pattern *pattern, region_t region);
 
-/* Record which kind of write has last used these extents. */
+/* Record whether the latest write to these extents was a bulk write. */
 void pattern_note_use(struct pattern *pattern, struct window extents, bool is_bulk);
 
 const struct region_set *pattern_bulk_regions(const struct pattern *pattern);

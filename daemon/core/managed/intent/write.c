@@ -38,9 +38,12 @@ static region_t region_of(const struct pending_write *write, size_t index)
 	return (region_t)ulog_region(write->request, index);
 }
 
-/* --- setting the bits --- */
+/* --- setting the marks --- */
 
-/* This node resyncs the region itself, or has just yielded it. */
+/*
+ * True if a new write to the region must wait before it sets its mark, because this node has a range lock on
+ * the region, or is yielding it to a resync.
+ */
 static bool is_closed(const struct writes *writes, region_t region)
 {
 	return window_contains(slot_header(writes->context->slot)->lock, region) ||
@@ -70,7 +73,10 @@ static void mark(struct writes *writes, region_t region)
 	linger_end(writes->linger, region);
 }
 
-/* A sequential writer gets more regions in advance each time. */
+/*
+ * If the write continues where the last marks ended, also mark some of the following regions. Their number
+ * roughly doubles with each sequential write, up to AHEAD_MAX.
+ */
 static void mark_ahead(struct writes *writes, struct pending_write *write)
 {
 	region_t first = region_of(write, 0), last = first;
@@ -106,7 +112,10 @@ static void mark_extents(struct writes *writes, struct pending_write *write)
 	}
 }
 
-/* Returns the extents that a log among the regions of the write still has to mark; count 0 if there are none. */
+/*
+ * Classify the write as a bulk write, a log writer's write, or neither (pattern.h). Returns the extents that
+ * still have to be marked for a log writer, or an empty window if there are none.
+ */
 static struct window recognise_pattern(struct writes *writes, struct pending_write *write)
 {
 	struct window span = {0};
@@ -125,7 +134,11 @@ static struct window recognise_pattern(struct writes *writes, struct pending_wri
 	return span;
 }
 
-/* Routed writes are invisible, so a log gets its marks, and then its route, well ahead of its position. */
+/*
+ * Mark the regions of the write, and any extents or following regions, and begin to store the marks.
+ * `log_span` has the extents for a log writer. They reach well ahead of its position, because the daemon no
+ * longer sees its writes once they are routed.
+ */
 static void mark_all(struct writes *writes, struct pending_write *write, struct window log_span)
 {
 	struct slot *slot = writes->context->slot;
@@ -176,7 +189,11 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
 }
 
-/* The back-off begins again when the blocking node broadcasts a change of its lock, which is usually on the disks soon afterwards. */
+/*
+ * True if a blocked write should read the slot headers again: its back-off has ended, or the blocking node
+ * has broadcast a new report. If that report shows a different range lock, the back-off also starts again,
+ * because the change usually reaches the disks soon afterwards.
+ */
 static bool take_poll_turn(const struct writes *writes, struct pending_write *write)
 {
 	const struct report *report = context_report(writes->context, write->blocked_by);
@@ -208,11 +225,14 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 
 	if (node == NODE_NONE)
 		return false;
-	/* Another node's brief lock must not restart the wait for one that is stuck (faults/blocker.h). */
+	/*
+	 * Keep naming the same node for as long as its lock blocks the write. Otherwise another node's brief
+	 * lock would restart the timeout for expelling a node that is stuck (faults/blocker.h).
+	 */
 	if (write->blocked_by != NODE_NONE &&
 	    blocker_among(writes, write, node_bit(write->blocked_by)) != NODE_NONE)
 		node = write->blocked_by;
-	/* A lock that has long been there is not about to go. */
+	/* Count the back-off from when the blocker's header last changed: an old lock will hardly go soon. */
 	if (write->blocked_by != node)
 		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
 	write->blocked_by = node;
@@ -224,7 +244,10 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 
 /* --- admitting and releasing --- */
 
-/* The extent may have been given up while the write waited. Its regions were active then, and so are still marked. */
+/*
+ * Record the extents that the write has marked as in use, and as checked where no node has a range lock.
+ * Their use may have ended while the write waited, but their regions counted as active and are still marked.
+ */
 static void hold_extents(struct writes *writes, const struct pending_write *write)
 {
 	for (uint64_t first = 0, end = 0; region_set_next_run(&write->widened, end, &first, &end);) {
@@ -268,7 +291,10 @@ static void note_pattern(struct writes *writes, const struct pending_write *writ
 				 write->is_bulk);
 }
 
-/* The first safety rule of protocol/DATA-PATH. A write that has needed no I/O relies on the check of an earlier one. */
+/*
+ * Check the first safety rule of protocol/DATA-PATH: the write's marks are durable, and a later read has
+ * shown no range lock on them. A write that has needed no I/O relies on that read by an earlier write.
+ */
 static void check_admission(const struct writes *writes, const struct pending_write *write)
 {
 	const struct context *context = writes->context;

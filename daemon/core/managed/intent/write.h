@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A crash during a write can leave the legs different, and a resync that meets a write can undo it.
+ * Decides when the kernel may write to a region. A crash during a write can leave the legs different, and a
+ * resync that runs beside a write can undo it.
  *
- * So a write is admitted only after its mark is durable, and a later read of the slot headers has shown no range lock on it.
- * Resync takes the opposite order (resync/range_lock.h), so at least one of the two sees the other.
+ * So a write is admitted only after its mark is durable, and a later read of the slot headers has shown no
+ * range lock on its region. Resync stores its lock first and then reads the marks (resync/range_lock.h), so
+ * at least one of the two sees the other.
  *
- * Example: node 1 stores a mark for region 7 at 0 ms, and reads the headers at 1 ms. Node 2 has locked that region at 0.5 ms,
- * so the write waits. Node 2 finds the mark at 1.5 ms, and copies nothing there.
+ * Example: node 1 stores a mark for region 7 at 0 ms, and reads the headers at 1 ms. Node 2 has locked that
+ * region at 0.5 ms, so the write waits. Node 2 finds the mark at 1.5 ms, and copies nothing there.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_WRITE_H
 #define DAEMON_CORE_MANAGED_INTENT_WRITE_H
@@ -28,19 +30,31 @@ struct writes {
 void write_init(struct pending_write *write, const struct ulog_request *request);
 void write_fini(struct pending_write *write);
 
-/* Take the next step. Returns true when the kernel may write; `holder` then has the regions. */
+/*
+ * Advance a pending write as far as possible. Returns true when the kernel may write; the write's regions
+ * have then been added to `holder`. Otherwise the caller must call again in a later step.
+ */
 bool write_admit(struct writes *writes, struct pending_write *write, struct holder *holder);
 
-/* Discard the range locks that the write has asked for, because the disk that they come from may be out. */
+/*
+ * Make a write that is checking the range locks read the slot headers again. Call it while this node's
+ * superblock is outdated, because the headers may have come from a leg that the other nodes have failed.
+ */
 void write_recheck(struct pending_write *write);
 
-/* The slot headers were read right after a write of this node's slot. */
+/*
+ * Call when the slot headers were read right after a write of this node's slot. The pending writes whose
+ * marks are durable now use those headers, and need no read of their own.
+ */
 void writes_headers_read(struct writes *writes);
 
-/* A new incarnation begins, so pending writes must set their bits again. */
+/* Make all pending writes set their marks again, because a new incarnation begins. */
 void writes_restart(struct writes *writes);
 
-/* The holder's writes to that region, or to all of its regions, have completed. */
+/*
+ * Remove one region, or all regions, from a holder whose writes there have completed. The mark of each region
+ * that is no longer active begins to linger.
+ */
 void writes_release(struct writes *writes, struct holder *holder, region_t region);
 void writes_release_all(struct writes *writes, struct holder *holder);
 

@@ -90,7 +90,10 @@ static bool has_active_region(const struct yield *yield, struct window window)
 	return has_any;
 }
 
-/* While a write waits, the kernel releases no region (hazard R10). So the first one waits only when none is active there. */
+/*
+ * Begin to defer writes to an urgent window, but only if no region in it is active. While a write waits, the
+ * kernel releases no region (hazard R10), so the window could not become free.
+ */
 void yield_note_write(struct yield *yield, region_t region)
 {
 	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++) {
@@ -130,7 +133,10 @@ bool yield_track_reload(struct yield *yield)
 			request->active_ns = context->host->now_ns;
 		needed |= context_is_due(context, request->active_ns + 2 * RESYNC_SLICE_NS);
 	}
-	/* A write that waits for a lock or a slow disk would return after each reload, and mark all its regions again. */
+	/*
+	 * Do not reload while a write waits for a range lock or a slow disk. The kernel would repeat that
+	 * write after each reload, and it would mark all its regions again.
+	 */
 	return needed && !active_has_marking_write(yield->active);
 }
 

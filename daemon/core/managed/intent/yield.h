@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Serves the yield requests of nodes whose resync is blocked by this node's write-intent bits.
+ * Serves the yield requests of nodes whose resync or verify is blocked by this node's marks.
  *
- * A request of a verify for several windows only asks to clear the idle bits there. Any other is urgent: new writes there wait for
- * a moment. In a window of the basic size, a region that stays active forces a table reload.
+ * If a verify or read repair requests several windows, this node only clears its marks of idle regions there.
+ * Any other request is urgent: new writes to its range are also deferred for a moment. If the request is no
+ * larger than the basic window (--copy-window), a region that stays active there forces a table reload.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_YIELD_H
 #define DAEMON_CORE_MANAGED_INTENT_YIELD_H
@@ -13,45 +14,59 @@
 struct yield_request {
 	struct window window;
 	bool is_urgent;
-	uint64_t active_ns; /* since when a region there has been active without a pause; 0: none is */
-	uint64_t until_ns;  /* new writes wait; 0: none has yet */
+	uint64_t active_ns; /* since when the window has always had an active region; 0: it has none */
+	uint64_t until_ns;  /* until when new writes to the window are deferred; 0: that has not begun */
 };
 
 struct yield {
 	const struct context *context;
 	const struct active *active;
-	struct yield_request requests[SLOTS_MAX]; /* node id - 1 */
-	node_set_t users;	/* of the mirror at the last update; no other node has a request */
-	unsigned request_count; /* those with a window; every write asks */
+	struct yield_request requests[SLOTS_MAX]; /* by node ID - 1 */
+	/* The nodes that used the mirror at the last update. No other node has a request. */
+	node_set_t users;
+	/* The number of requests with a window. It spares each write a search if there are none. */
+	unsigned request_count;
 };
 
-/* Take over the requests that the nodes, this one included, broadcast now. Returns true if one has changed. */
+/*
+ * Update the requests from the current reports of all nodes, including this one. Returns true if a request
+ * has changed.
+ */
 bool yield_update(struct yield *yield);
 
 bool yield_is_requested(const struct yield *yield);
 
-/* The request of that node; count 0 if it has none. */
+/* Returns the range that `node` requests, or an empty window if it has no request. */
 struct window yield_window(const struct yield *yield, node_id_t node);
 
-/* This node has a write-intent bit in a requested window. */
+/* True if this node has a mark in a requested window. */
 bool yield_is_owed(const struct yield *yield);
 
-/* Add this node's write-intent bits in the requested windows to `regions`. */
+/* Add this node's marks in the requested windows to `regions`. */
 void yield_add_marks(const struct yield *yield, struct region_set *regions);
 
-/* These write-intent bits were cleared. Resync goes first in each window that has become free. */
+/*
+ * Call after the marks of `regions` were cleared. If that has freed the window of an urgent request, new
+ * writes there are deferred for RESYNC_SLICE_NS, so that the resync can lock it first.
+ */
 void yield_cleared(struct yield *yield, const struct region_set *regions);
 
-/* A new write to the region has arrived. Call it before the next function. */
+/* Record that a new write to the region has arrived. Call it before yield_blocks(). */
 void yield_note_write(struct yield *yield, region_t region);
 
 /* True while a new write to the region must wait. */
 bool yield_blocks(const struct yield *yield, region_t region);
 
-/* True if a region has stayed active in an urgent window for so long that only a table reload will release it. */
+/*
+ * Track how long each request of at most the basic window size has had an active region. Returns true if one
+ * has had it for so long that a table reload should release the region.
+ */
 bool yield_track_reload(struct yield *yield);
 
-/* Keep new writes out of the urgent windows until the bits that the reload releases are cleared. */
+/*
+ * Call when a table reload for a yield request begins. It defers new writes to the urgent windows until the
+ * marks that the reload releases are cleared, but for at most KERNEL_CALL_NS.
+ */
 void yield_reload_begins(struct yield *yield);
 
 void yield_check_waits(const struct yield *yield);
