@@ -51,7 +51,10 @@ static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offse
 			       .count = 1};
 }
 
-/* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
+/*
+ * Returns the pause before lost regions are retried if no node writes to them. They are all retried together,
+ * so the pause grows with their number.
+ */
 static uint64_t pause_ns(const struct bad_blocks *bad)
 {
 	uint64_t others = region_set_count(&bad->lost) - 1, most = 9 * POLL_IDLE_NS / RETRY_REGION_NS;
@@ -67,7 +70,7 @@ void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t 
 	region_set_add_range(&bad->lost, window.first, window_limit(window));
 	INVARIANT(window_meets(window, &bad->regions) && window_meets(window, &bad->lost));
 	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
-	/* A region may be written all the time, but never in its bad block. */
+	/* Pause even for marked regions: a region may be written all the time, but never in its bad block. */
 	bad->written_retry_ns = bad->context->host->now_ns + RETRY_REGION_NS;
 	if (bad->lost_bytes != 0)
 		return;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The regions that a copy could not read. */
+/*
+ * Remembers the regions in which a copy has had a read error, so that resync merges them from all legs in
+ * sync. A region is "lost" if it has a block that no leg in sync can read. Resync postpones lost regions, and
+ * retries them later.
+ */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_BAD_BLOCKS_H
 #define DAEMON_CORE_MANAGED_RESYNC_BAD_BLOCKS_H
 
@@ -8,11 +12,12 @@
 struct bad_blocks {
 	const struct context *context;
 	struct region_set regions;
-	struct region_set lost; /* left alone until `retry_ns` */
+	struct region_set lost; /* the lost regions, which resync skips until `retry_ns` */
 	uint64_t retry_ns, written_retry_ns;
-	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
+	uint64_t lost_bytes; /* the disk offset of the first lost block; 0: none is known */
 	struct accepted_blocks accepted;
-	unsigned accepted_count; /* the oldest are overwritten */
+	/* How many blocks were accepted in all. When `accepted` is full, the oldest entry is overwritten. */
+	unsigned accepted_count;
 };
 
 void bad_blocks_fini(struct bad_blocks *bad);
@@ -20,31 +25,42 @@ void bad_blocks_fini(struct bad_blocks *bad);
 bool bad_blocks_meet(const struct bad_blocks *bad, struct window window);
 void bad_blocks_add(struct bad_blocks *bad, struct window window);
 
-/* Another node or another disk may take over from here. */
+/*
+ * Forget all bad regions and accepted blocks. The copier calls this while it may not copy, because another
+ * node or another disk may take over before it continues.
+ */
 void bad_blocks_reset(struct bad_blocks *bad);
 
 /*
- * No leg in sync can read a block of the window. `disk_offset_bytes` is the first unreadable place, and
- * only its region is postponed. If it is 0, the place is not known, and the whole window is.
+ * Record that no leg in sync can read a block of the window. `disk_offset_bytes` is the offset of the first
+ * such block, and only its region is postponed. If the offset is 0, the block is not known, and the whole
+ * window is postponed.
  */
 void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t disk_offset_bytes);
 
-/* The regions that are not to be tried now. */
+/* Returns the lost regions that resync should not try again yet. */
 const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad);
 
-/* The first lost place, as an offset in the mirror. Returns false if there is none. */
+/* Get the offset of the first lost block within the mirror's data. Returns false if none is known. */
 bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes);
 
-/* The window was read whole, from one leg or several. */
+/* Record that the whole window could be read, from one leg or several, so its regions are no longer bad. */
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
 
-/* `mirrorlogctl accept-block`, with a block of /dev/mapper/NAME. Returns NULL, or why it is refused. It holds until the next reset. */
+/*
+ * Handle `mirrorlogctl accept-block`: if no leg in sync can read this block of /dev/mapper/NAME, the rebuild
+ * keeps the rebuilding legs' copy. That lasts until bad_blocks_reset(). Returns NULL, or why the command is
+ * refused.
+ */
 const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block);
 bool bad_blocks_is_accepted(const struct bad_blocks *bad, uint64_t block);
 bool bad_blocks_any_is_accepted(const struct bad_blocks *bad);
 const struct accepted_blocks *bad_blocks_accepted(const struct bad_blocks *bad);
 
-/* Retry what an application may have overwritten soon, and the rest after a while. */
+/*
+ * End the postponement of lost regions when it is time. A region that a node has marked is retried soon,
+ * because the application may have overwritten the bad block. The others are retried after a longer pause.
+ */
 void bad_blocks_watch_writers(struct bad_blocks *bad);
 
 #endif

@@ -89,8 +89,10 @@ static bool unlock(struct copier *copier)
 	return true;
 }
 
-/* The source is flushed too. What was read may have been only in its cache, and a power cut would leave it on the other disk
- * alone (hazard B7, write caches). */
+/*
+ * Flush all member legs, including the source. The copied data may have been only in the source's write
+ * cache, and a power cut would then leave it on the other legs alone (hazard B7, write caches).
+ */
 static void flush(struct copier *copier)
 {
 	disk_io_flush(copier->context, FOR_COPY_FLUSH, superblock_members(&copier->context->superblock));
@@ -99,7 +101,7 @@ static void flush(struct copier *copier)
 
 static void confirm(struct copier *copier)
 {
-	/* The third safety rule, for resync bits. */
+	/* Resync bits are cleared only after a flush (the third safety rule of protocol/DATA-PATH). */
 	assert(IMPLIES(copier->job->clears_bits, copier->state.now == COPIER_FLUSHING));
 	copier->ticket = peers_ask(copier->context->peers);
 	machine_move(&copier->state, COPIER_CONFIRMING);
@@ -122,7 +124,7 @@ static struct window choose_window(struct copier *copier)
 	return copier->job == NULL ? (struct window){0} : copier->job->choose(copier->job);
 }
 
-/* No window begins, is copied or counts as done otherwise. */
+/* Check the conditions that must hold whenever a window is locked, is copied, or is counted as done. */
 static void check_conditions(const struct copier *copier)
 {
 	const struct context *context = copier->context;
@@ -177,7 +179,10 @@ static bool begin(struct copier *copier)
 
 /* --- copying it --- */
 
-/* The second safety rule of protocol/DATA-PATH. range_lock.c states what a granted lock means. */
+/*
+ * Check the second safety rule of protocol/DATA-PATH: a window is copied only after its range lock is
+ * durable, and a later read has shown no mark in it. range_lock.c grants a lock only after that read.
+ */
 static void check_copy(const struct copier *copier)
 {
 	const struct context *context = copier->context;
@@ -256,7 +261,10 @@ static void merge_ended(struct copier *copier, const struct merge_result *result
 		bad_blocks_add_lost(&copier->bad, copier->window, result->lost_bytes);
 	if (copier->job->merged != NULL)
 		copier->job->merged(copier->job, copier->window, result);
-	/* An earlier repair, which this merge has only read, may still be in a cache. */
+	/*
+	 * Flush a window with a known flaw even if this merge has written nothing. The merge may have read an
+	 * earlier repair that is still only in a disk's write cache.
+	 */
 	if (result->written != 0 || copier->job->clears_bits ||
 	    known_flaws_meet(&copier->flaws, copier->window))
 		flush(copier);
@@ -309,7 +317,10 @@ void copier_flushed(struct copier *copier, bool success)
 		confirm(copier);
 		return;
 	}
-	/* The next flush may succeed although this one has lost data. */
+	/*
+	 * Copy everything again that was copied since the last successful flush. A disk may have lost that
+	 * data, and the next flush could succeed all the same.
+	 */
 	slot_forget_copied(copier->context->slot);
 	(void)unlock(copier);
 	INVARIANT(region_set_is_empty(slot_copied(copier->context->slot)));
@@ -317,12 +328,15 @@ void copier_flushed(struct copier *copier, bool success)
 
 static bool finish(struct copier *copier)
 {
-	/* A disk may have lost the copy, or the incarnation must end although its disks do not answer. The bits stay set. */
+	/*
+	 * If copying is no longer allowed, leave the resync bits set, and do not wait for the slot headers. A
+	 * disk may have lost the copy, or the incarnation may have to end although its disks do not answer.
+	 */
 	if (!may_copy(copier))
 		return unlock(copier);
 	if (!peers_answered(copier->context->peers, copier->ticket))
 		return false;
-	/* Another flush may be the one that reports the loss of what was written. */
+	/* Wait for all other flushes. A disk reports a lost write cache only once, perhaps to one of them. */
 	if ((copier->job->merges || copier->job->clears_bits) && disk_io_is_flushing(copier->context))
 		return false;
 	check_conditions(copier);
@@ -339,7 +353,10 @@ bool copier_advance(struct copier *copier)
 
 	known_flaws_follow(&copier->flaws);
 	bad_blocks_watch_writers(&copier->bad);
-	/* A disk that has failed may come back without the contents of its write cache. */
+	/*
+	 * If copying is no longer allowed, the unflushed copies must be repeated. A disk that has failed may
+	 * come back without the contents of its write cache.
+	 */
 	if ((!copier_is_idle(copier) || !region_set_is_empty(slot_copied(slot))) && !may_copy(copier))
 		slot_forget_copied(slot);
 	if (copier->state.now == COPIER_LOCKING || copier->state.now == COPIER_COPYING)
@@ -380,13 +397,13 @@ void copier_check_waits(const struct copier *copier)
 
 	INVARIANT(IMPLIES(state == COPIER_CONFIRMING,
 			  peers_are_awaited(context->peers) || disk_io_is_flushing(context)));
-	/* Copies do not stay unflushed, and count only while the legs stay as they are. */
+	/* Unflushed copies exist only while the copier is busy, and while no leg change is proposed. */
 	if (!region_set_is_empty(slot_copied(context->slot))) {
 		INVARIANT(state != COPIER_IDLE && context_is_active(context) &&
 			  !context->superblock.proposal.wanted);
 		INVARIANT(region_set_is_subset(slot_copied(context->slot), slot_resync_bits(context->slot)));
 	}
-	/* No writer yields in vain. */
+	/* A yield request stays only while this node has work and may do it, so no writer yields in vain. */
 	if (state == COPIER_IDLE && schedule_yield_request(&copier->schedule).count > 0)
 		INVARIANT(context_is_active(context) && !context->superblock.proposal.wanted &&
 			  first_job_with_work(copier) != NULL);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Runs the three jobs that copy between the legs, one window at a time: lock, copy, flush, confirm, unlock.
+ * Runs the three jobs that copy or compare the legs: read repair, resync and verify. It works on one window
+ * at a time: lock it, copy it, flush the disks, confirm that this node was not declared dead, and unlock it.
+ * A plain resync unlocks right after the copy, and flushes later (resync.h).
  *
- * Read repair comes first, because reads take the slow way until it has ended. Verify comes last.
+ * Read repair has the highest priority, because reads take the slow path through NAME:logged until it has
+ * ended. Verify has the lowest.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_COPIER_H
 #define DAEMON_CORE_MANAGED_RESYNC_COPIER_H
@@ -19,10 +22,11 @@ struct copier {
 	const struct context *context;
 	const struct devices *devices;
 
-	/* The modules that the copier owns. Others may pass them to their functions. */
+	/* The modules that the copier owns. Other modules may call their functions directly. */
 	struct schedule schedule;
 	struct range_lock lock;
-	uint64_t lock_generation; /* a lock is not granted in a later epoch */
+	/* The superblock's generation when the lock was requested. The lock is not used in a later epoch. */
+	uint64_t lock_generation;
 	struct bad_blocks bad;
 	struct known_flaws flaws;
 	struct merger merger;
@@ -36,7 +40,8 @@ struct copier {
 	struct machine state;
 	struct job *job;
 	struct window window;
-	leg_set_t targets; /* the first one is being copied to, and the others follow */
+	/* The legs that still need the window. The copy in flight is for the first of them. */
+	leg_set_t targets;
 	uint64_t ticket;
 };
 
@@ -44,13 +49,13 @@ void copier_init(struct copier *copier, const struct context *context, struct li
 		 struct devices *devices);
 void copier_fini(struct copier *copier);
 
-/* No window is copied while the mirror grows. */
+/* Forbid or allow copying. No window may be copied while the mirror grows. */
 void copier_inhibit(struct copier *copier, bool inhibited);
 
-/* Nothing is locked and nothing is in flight. */
+/* True if the copier has no range lock and no I/O in flight. */
 bool copier_is_idle(const struct copier *copier);
 
-/* A copy or its flush is in flight. */
+/* True if a copy, or the flush after it, is in flight. */
 bool copier_is_writing(const struct copier *copier);
 
 bool copier_advance(struct copier *copier);

@@ -53,7 +53,10 @@ static bool any_node_has_resync_bits(const struct context *context)
 	return !region_set_is_empty(slot_resync_bits(context->slot));
 }
 
-/* A node that joins may bring bits for a leg that has gone. Its resync scope leaves them out. */
+/*
+ * Add the resync bits that another node reports to `resyncing`. With two or more legs in sync, only the bits
+ * in its resync scope count, because a joining node may bring bits for a leg that has gone.
+ */
 static void note_bits_of(struct findings *findings, const struct context *context, node_id_t node)
 {
 	struct region_set bits = REGION_SET_EMPTY, outside = REGION_SET_EMPTY;
@@ -66,7 +69,11 @@ static void note_bits_of(struct findings *findings, const struct context *contex
 	region_set_fini(&outside);
 }
 
-/* The bits for a further leg cause no copy between the others. They can outlast that leg, and the slot headers lag behind. */
+/*
+ * Add the resync bits of all nodes to `resyncing`, unless they may be meant only for a third or fourth leg.
+ * Such bits cause no copy between the legs that differ, and so repair nothing. They can outlast that leg, and
+ * the resync scopes in the slot headers lag behind, so no bit counts while there is any doubt.
+ */
 static void note_resync_bits(struct findings *findings, const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -76,7 +83,10 @@ static void note_resync_bits(struct findings *findings, const struct context *co
 		: leg_set_count(superblock->listed | leg_change_legs(&superblock->proposal)) > LEGS_MIN)
 		return;
 	region_set_union_with(&findings->resyncing, slot_resync_bits(context->slot));
-	/* A node that is ahead may have its bits for a leg that is about to join. */
+	/*
+	 * Skip nodes with another generation. One that is ahead may have bits for a leg that is about to
+	 * join.
+	 */
 	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
 		if (context_report(context, node)->record.generation == superblock->generation)
 			note_bits_of(findings, context, node);
@@ -94,7 +104,10 @@ void findings_drop_resynced(struct findings *findings, const struct context *con
 	if (!is_clean || context->superblock.proposal.wanted)
 		return;
 	region_set_subtract(&findings->located, &findings->resyncing);
-	/* The bits of a `grow` precede its size. */
+	/*
+	 * A resync of all regions also ends the findings whose regions are unknown. Count only the bits
+	 * within the present size, because a `grow` sets its bits before the size changes.
+	 */
 	if (region_set_count_range(&findings->resyncing, 0, context_regions(context)) ==
 	    context_regions(context))
 		findings->recorded = 0;

@@ -1,39 +1,55 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The regions in which a verify has found a fault that is not repaired yet.
+ * Tracks the regions in which a verify has found a fault that is not repaired yet.
  *
- * The superblock records only how many there are. The daemon that ran the verify also knows where they are, and so notices when
- * one of them is repaired.
+ * The superblock records only how many there are. The daemon that ran the verify also knows where they are,
+ * and so notices when one of them is repaired.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_FINDINGS_H
 #define DAEMON_CORE_MANAGED_RESYNC_FINDINGS_H
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* Begins as zeroes. */
+/* The findings of one kind: differences, or unreadable blocks. A zeroed struct is valid and empty. */
 struct findings {
+	/* The faulty regions that this daemon's own verify has found. */
 	struct region_set located;
-	struct region_set resyncing; /* seen in a resync bitmap since the last resync has ended */
-	uint64_t
-	    recorded; /* by a verify whose regions this daemon does not know; they may be among `located` */
-	bool is_newer_than_run; /* that count has risen during this daemon's verify */
-	bool bits_are_for_all;	/* the resync bitmaps have been empty since all legs are in sync */
+	/* The regions that were seen in a resync bitmap since the last resync ended. */
+	struct region_set resyncing;
+	/* The count taken from the superblock. Its regions are not known, and may be among `located`. */
+	uint64_t recorded;
+	bool is_newer_than_run; /* `recorded` has risen since this daemon began its verify */
+	/*
+	 * All legs are in sync, and the resync bitmaps have been empty at some time since that began. So no
+	 * present resync bit is left over from a rebuild.
+	 */
+	bool bits_are_for_all;
 };
 
 void findings_fini(struct findings *findings);
 uint64_t findings_count(const struct findings *findings);
 
-/* The window was compared. */
+/* Retry at once if the unreachable node that has probably blocked the windows is back or dead. */
 void findings_update(struct findings *findings, struct window window, bool is_faulty);
 
-/* This daemon begins to compare all regions, and has done so. Only a repair can end what another node has found in between. */
+/*
+ * Call when this daemon begins a verify of all regions, and when it has completed that verify. The result
+ * then replaces the recorded count. But if the count has risen in between, another node has found more, and
+ * the count stays unless this verify has repaired the legs.
+ */
 void findings_begin(struct findings *findings);
 void findings_complete(struct findings *findings, bool has_repaired);
 
-/* Take the count from the superblock. A verify that is running here needs `keep_located`. */
+/*
+ * Take over the count from the superblock. This forgets the known regions unless `keep_located` is set, which
+ * it must be while a verify runs on this node.
+ */
 void findings_adopt(struct findings *findings, uint64_t count, bool keep_located);
 
-/* Forget the regions that a resync has overwritten, once it has ended. Until then the other copy may still be needed. */
+/*
+ * Drop the findings in regions that a resync has overwritten, but only once the whole resync has ended. Until
+ * then, the other leg's copy may still be needed.
+ */
 void findings_drop_resynced(struct findings *findings, const struct context *context);
 
 #endif

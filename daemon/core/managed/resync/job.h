@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What copier.c needs to know of read repair, resync and verify. Each of them begins with a struct job. */
+/*
+ * The interface through which copier.c runs read repair, resync and verify. The struct of each of these jobs
+ * has a struct job as its first member.
+ */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_JOB_H
 #define DAEMON_CORE_MANAGED_RESYNC_JOB_H
 
@@ -7,26 +10,36 @@
 
 /* A window is either merged, or copied from the source to each target in turn. */
 struct job {
-	bool merges; /* the window that was chosen last */
+	bool merges; /* the window that choose() returned last is to be merged */
 
 	bool (*has_work)(const struct job *job);
-	/* Count 0 if no window is free. */
+	/* Returns the next window, or an empty one if no window is free. */
 	struct window (*choose)(struct job *job);
 
-	bool clears_bits; /* finish() does, so everything that was read or written must be flushed by then */
+	/* True if finish() clears resync bits, so that all that was read or written needs a flush first. */
+	bool clears_bits;
 
 	enum copy_kind kind;
 	leg_set_t (*targets)(const struct job *job, struct window window);
-	/* Returns true if finish() is to follow. */
+	/*
+	 * Called when the window was copied to, or compared with, all targets. Returns true if the copier
+	 * should call finish() before it unlocks the window.
+	 */
 	bool (*copied)(struct job *job, struct window window);
-	/* The source has had a read error, at that offset unless it is 0; or a comparison has found a difference. */
+	/*
+	 * Called instead of copied() if a comparison has found a difference, or the source has had a read
+	 * error. `unreadable_bytes` is the disk offset of that error, or 0 if it is not known.
+	 */
 	void (*needs_merge)(struct job *job, struct window window, uint64_t unreadable_bytes);
 
-	/* Either may be NULL. A plan begins without targets and votes. finish() follows each merge. */
+	/*
+	 * plan() completes the plan of a merge, which initially has no targets and takes no vote. merged()
+	 * receives the result. Either may be NULL. The copier calls finish() after each successful merge.
+	 */
 	void (*plan)(const struct job *job, struct window window, struct merge_plan *plan);
 	void (*merged)(struct job *job, struct window window, const struct merge_result *result);
 
-	/* This node has checked that it was not declared dead. */
+	/* Completes the work, once the slot headers have shown that this node was not declared dead. */
 	void (*finish)(struct job *job, struct window window);
 };
 

@@ -69,7 +69,7 @@ void known_flaws_update(struct known_flaws *known, leg_set_t legs, struct window
 	set_draft(known, &next);
 }
 
-/* Another node may have had its own changes recorded meanwhile. */
+/* Only the changed regions are carried over, because another node may have had its own flaws recorded. */
 void known_flaws_follow(struct known_flaws *known)
 {
 	const struct superblock *superblock = &known->context->superblock;

@@ -8,7 +8,10 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 
-/* A rebuild has yet to find out which legs it needs. */
+/*
+ * True if a merge must not fail the leg for slow read errors, because it may have the only good copy of a
+ * block. During a rebuild that holds for every leg, since it is not known yet which of them will be needed.
+ */
 static bool is_needed(const struct superblock *superblock, unsigned leg)
 {
 	return superblock_rebuilding(superblock) != 0 || ranking_are_needed(superblock, leg_bit(leg));
@@ -73,7 +76,10 @@ bool merger_ended(struct merger *merger, const struct merge_result *result)
 	return true;
 }
 
-/* Where a resync is pending, the minority may have the newer data. */
+/*
+ * The findings are ignored if a leg was outvoted where a resync may be pending. After an interrupted write,
+ * the outvoted leg may have the newer data.
+ */
 void merger_keep_findings(struct merger *merger, struct window window)
 {
 	if (merger->legs == 0 ||

@@ -11,7 +11,8 @@
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
-#define RIVAL_WAITS 5 /* for the lock of another node, then this one moves on */
+/* How often this node waits for another node's overlapping lock before it tries another window. */
+#define RIVAL_WAITS 5
 
 enum lock_state { LOCK_FREE, LOCK_PERSISTING, LOCK_CHECKING, LOCK_WAITING, LOCK_VERIFYING, LOCK_GRANTED };
 
@@ -61,7 +62,10 @@ void range_lock_acquire(struct range_lock *lock, struct window window, bool read
 		  window_limit(window) <= context_regions(lock->context));
 	lock->window = window;
 	lock->reads_all_legs = reads_all_legs;
-	/* A rival that has outlasted all attempts is stuck, and gets only one more each time. */
+	/*
+	 * If the last acquisition has used up all its waits, the rival is probably stuck. Wait only once
+	 * more.
+	 */
 	lock->rival_waits = lock->rival_waits > RIVAL_WAITS ? RIVAL_WAITS - 1 : 0;
 	store(lock, window);
 	machine_move(&lock->state, LOCK_PERSISTING);
@@ -82,13 +86,13 @@ static leg_set_t legs_to_read(const struct range_lock *lock)
 
 /* --- reading the other slots --- */
 
-/* According to the slot headers that were read last. */
+/* Returns the other nodes whose slot is in use, according to the slot headers that were read last. */
 static node_set_t other_nodes_in_use(const struct context *context)
 {
 	return peers_in_use(context->peers) & nodes_others(context);
 }
 
-/* The blocks of a node's write-intent bitmap that cover the window. */
+/* Returns the location on disk of those blocks of a node's write-intent bitmap that cover the window. */
 static struct extent marks_extent(const struct range_lock *lock, node_id_t node)
 {
 	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
@@ -99,7 +103,10 @@ static struct extent marks_extent(const struct range_lock *lock, node_id_t node)
 			       .size_bytes = blocks * BLOCK_BYTES};
 }
 
-/* The headers are read before the bitmaps. */
+/*
+ * Read all slot headers, and after them the other nodes' marks for the window. Also begin the heartbeat check
+ * of the legs that the copy will read.
+ */
 static void read_slots(struct range_lock *lock)
 {
 	const struct context *context = lock->context;
@@ -119,7 +126,10 @@ static void read_slots(struct range_lock *lock)
 	machine_move(&lock->state, LOCK_CHECKING);
 }
 
-/* A node with a write-intent bit in the window on the disk, preferably one outside the group; NODE_NONE if there is none. */
+/*
+ * Returns a node whose bitmap on disk, as read into `bytes`, has a mark in the window; NODE_NONE if there is
+ * none. A node without a report is preferred, because it cannot be asked to yield.
+ */
 static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *bytes)
 {
 	const struct context *context = lock->context;
@@ -145,8 +155,9 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 /* --- conflicts --- */
 
 /*
- * If a member has long been broadcasting a bit that the disk does not show, this node does not see that member's writes. A new
- * broadcast restarts the clock, because the member may just have been slow.
+ * Check whether this node and a writer see the same storage. If the writer has been broadcasting a mark for
+ * MEMBERSHIP_NS that the disk does not show, this node does not see that writer's writes. A new report
+ * restarts that time, because the writer may just have been slow.
  */
 static void check_coherence(struct range_lock *lock, node_id_t on_disk, node_id_t broadcast)
 {
@@ -172,7 +183,10 @@ static void give_way_to_writer(struct range_lock *lock, node_id_t on_disk, node_
 {
 	bool overdue = schedule_yield_is_overdue(lock->schedule);
 
-	/* Other nodes would yield in vain while a node outside the group has bits there. */
+	/*
+	 * Request no yield if a node outside the group has marks in the window. That node cannot yield, so
+	 * the others would yield in vain.
+	 */
 	if (on_disk == NODE_NONE || context_report(lock->context, on_disk) != NULL)
 		schedule_request_yield(lock->schedule, lock->window.first);
 	else if (windows_overlap(lock->window, schedule_yield_request(lock->schedule)))
@@ -183,13 +197,19 @@ static void give_way_to_writer(struct range_lock *lock, node_id_t on_disk, node_
 	range_lock_release(lock);
 }
 
-/* Of two nodes with overlapping locks, the one with the higher ID moves on at once, and the other after a few attempts. */
+/*
+ * Handle another node's overlapping lock. Of the two nodes, the one with the higher ID tries another window
+ * at once, and the other does so after a few attempts.
+ */
 static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 {
 	if (lock->context->node > rival || ++lock->rival_waits > RIVAL_WAITS ||
 	    schedule_is_blocked(lock->schedule)) {
 		schedule_window_was_busy(lock->schedule, lock->window);
-		/* On a very slow disk, the usual pause is over before the rival can see that the lock is gone. */
+		/*
+		 * On a very slow disk, pause for longer. The usual pause would be over before the rival can
+		 * see that this node's lock is gone.
+		 */
 		if (lock->context->node > rival && progress_pace_ns(lock->context) != 0)
 			schedule_delay(lock->schedule, RETRY_REGION_NS + 2 * progress_pace_ns(lock->context));
 		range_lock_release(lock);
@@ -281,7 +301,7 @@ void range_lock_check_invariants(const struct range_lock *lock)
 	INVARIANT(lock->state.now == LOCK_CHECKING || !disk_io_is_pending(context, FOR_RANGE_LOCK, ALL_LEGS));
 }
 
-/* Writers wait for a lock, so it is given up as soon as no copy can follow. */
+/* Writers wait for a range lock, so check that it is released as soon as no copy can follow. */
 void range_lock_check_waits(const struct range_lock *lock)
 {
 	const struct context *context = lock->context;

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A copy reads the source and then writes the other legs. A write of any node in between would be undone on those.
+ * The range lock keeps the writes of all nodes out of a window while it is copied. A copy reads the source
+ * and then writes the other legs, so it would undo on those legs any write that came in between.
  *
- * So the lock of a window becomes durable in this node's slot header first, and then the marks of the other nodes are read from
- * the disk. It is granted only if the window has no mark in force, on disk or broadcast, and no rival lock. Writes take the
- * opposite order (intent/write.h).
+ * The lock first becomes durable in this node's slot header, and then the marks of the other nodes are read
+ * from the disk. The lock is granted only if the window has no mark in force, on disk or broadcast, and no
+ * other node (a rival) has an overlapping lock. A write stores its mark first and then reads the locks
+ * (intent/write.h).
  *
- * Example: node 2 locks regions 0 to 7, and then finds a lingering mark of node 1 in region 3. It releases the window, and may
- * copy that region only after node 1 has cleared the mark, which a yield request asks for (intent/yield.h).
+ * Example: node 2 locks regions 0 to 7, and then finds a lingering mark of node 1 in region 3. It releases
+ * the window, and may copy that region only after node 1 has cleared the mark, which a yield request asks for
+ * (intent/yield.h).
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
 #define DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
@@ -20,39 +23,52 @@ struct range_lock {
 	struct machine state;
 	struct window window;
 	bool reads_all_legs;
-	uint64_t version;      /* of the slot */
-	node_set_t nodes_read; /* whose write-intent bits are being read */
-	unsigned read_leg;     /* from which they are read */
+	uint64_t version;      /* the slot version that stores the last acquisition or release */
+	node_set_t nodes_read; /* the nodes whose write-intent bitmaps are being read */
+	unsigned read_leg;     /* the leg from which the slots are read */
 	unsigned rival_waits;
 
 	bool incoherent;
-	uint64_t suspect_stamp; /* of the broadcast whose bits are missing on the disk; 0: none */
+	/* The slot version in a report whose marks are missing on the disk; 0: none. */
+	uint64_t suspect_stamp;
 	uint64_t suspect_ns;
 };
 
 void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule);
 
-/* Begin to lock a window that will be read from the source, or from all legs in sync. */
+/*
+ * Begin to lock a window. The caller will read it from the source or, with `reads_all_legs`, from all legs in
+ * sync, so the heartbeats of those disks are checked before the lock is granted.
+ */
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs);
 
-/* Take the next step of the acquisition. `allowed` is false when it must be given up. */
+/*
+ * Take the next step towards granting the lock, or release the lock if `allowed` is false. Returns true if
+ * the state has changed.
+ */
 bool range_lock_advance(struct range_lock *lock, bool allowed);
 
-/* The read of the other nodes' slots has ended, with an error if `bytes` is NULL. */
+/* Handle the completed read of the other nodes' slots. `bytes` is NULL if the read has failed. */
 void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t *bytes, size_t size);
 
-/* No node writes to the window, and the disk to read has passed its heartbeat check. */
+/*
+ * True if the window may be copied: no node writes to it, and the disks to read have passed their heartbeat
+ * check.
+ */
 bool range_lock_is_granted(const struct range_lock *lock);
 
-/* Neither granted nor being acquired. */
+/* True if the lock is neither granted nor being acquired. */
 bool range_lock_is_free(const struct range_lock *lock);
 
 void range_lock_release(struct range_lock *lock);
 
-/* The last acquisition or release is on all legs. */
+/* True if the slot header with the last acquisition or release is on all member legs. */
 bool range_lock_is_durable(const struct range_lock *lock);
 
-/* The disks do not show write-intent bits that another node has broadcast long ago. */
+/*
+ * True if the disks still lack marks that another node broadcast long ago. The two nodes then do not see the
+ * same storage.
+ */
 bool range_lock_is_incoherent(const struct range_lock *lock);
 
 void range_lock_check_invariants(const struct range_lock *lock);

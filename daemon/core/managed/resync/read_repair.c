@@ -10,7 +10,10 @@ void read_repair_note_read(struct read_repair *repair, region_t region)
 	region_set_add(&repair->reads.current, region);
 }
 
-/* The kernel does not ask about reads in regions with writes in flight. All marks would be too many (hazard C3). */
+/*
+ * Recently written regions are included, because the kernel sends no log request for a read in an active
+ * region. Including all marked regions would be too much work (hazard C3).
+ */
 void read_repair_schedule(struct read_repair *repair)
 {
 	aging_set_collect(&repair->reads, &repair->pending);
@@ -50,7 +53,7 @@ static struct window choose(struct job *job)
 			       context_window_regions(repair->context));
 }
 
-/* A table that has seen a read error reads from the other leg until it is reloaded. */
+/* After the last window, reload a table that has seen a read error. Until then it reads another leg. */
 static void finish(struct job *job, struct window window)
 {
 	struct read_repair *repair = (struct read_repair *)job;

@@ -28,7 +28,10 @@ void resync_flush_begins(struct resync *resync)
 	schedule_start_clock(resync->schedule);
 }
 
-/* Regions that cannot be read must not keep a verify from running. */
+/*
+ * Regions that are postponed because no leg can read them do not count as work. Otherwise they would keep a
+ * verify from running.
+ */
 static bool has_work(const struct job *job)
 {
 	const struct resync *resync = (const struct resync *)job;
@@ -39,7 +42,10 @@ static bool has_work(const struct job *job)
 		!region_set_is_subset(slot_resync_bits(slot), bad_blocks_postponed(resync->bad)));
 }
 
-/* All regions of a window must have the same targets. */
+/*
+ * Shorten the window so that either all or none of its regions are needed only by rebuilding legs, because
+ * all regions of a window are copied to the same targets.
+ */
 static struct window cut_where_targets_change(const struct slot *slot, struct window window)
 {
 	uint64_t first, end;
@@ -50,20 +56,31 @@ static struct window cut_where_targets_change(const struct slot *slot, struct wi
 	return window;
 }
 
-/* A region that has entered the scope since the window was locked is copied again (slot_note_copied()). */
+/*
+ * True if only rebuilding legs need the window. Testing for any such region is enough: if the legs in sync
+ * have come to need a region since the window was locked, the window is copied again (slot_note_copied()).
+ */
 static bool is_rebuild_only(const struct context *context, struct window window)
 {
 	return window_meets(window, slot_rebuild_only(context->slot));
 }
 
-/* A copy of a source that is odd, unnoticed so far, would outvote the sound legs later. */
+/*
+ * True if a rebuild takes each block from the majority of three legs in sync. If the source had a wrong block
+ * that no verify has found yet, a plain copy would duplicate it, and the two copies could prevail over the
+ * sound legs in a later vote.
+ */
 static bool takes_vote(const struct context *context, struct window window)
 {
 	return is_rebuild_only(context, window) &&
 	       leg_set_count(superblock_in_sync(&context->superblock)) > 2;
 }
 
-/* A plain copy would also fail a leg that is needed, if one of its bad sectors refuses the write. */
+/*
+ * True if the window needs a merge instead of a plain copy from the source. That includes a resync to a leg
+ * in sync that may have the only good copy of some block, because a plain copy would fail that leg if one of
+ * its bad sectors refused the write.
+ */
 static bool must_merge(const struct resync *resync, struct window window)
 {
 	const struct context *context = resync->context;
@@ -153,7 +170,7 @@ static void plan(const struct job *job, struct window window, struct merge_plan 
 	merge->targets = targets(job, window);
 	merge->votes = takes_vote(context, window);
 	merge->accepted = *bad_blocks_accepted(resync->bad);
-	/* A kernel may have written to the source alone (hazard K2). */
+	/* During a log reconnect, read only the source: a kernel may have written to it alone (hazard K2). */
 	if (peers_reconnect_open(context->peers))
 		merge->inputs = leg_bit(context->superblock.source);
 }
@@ -167,7 +184,10 @@ static void merged(struct job *job, struct window window, const struct merge_res
 	resync_flush_begins(resync);
 }
 
-/* If another node has recovered these regions meanwhile, it only copies them once more. */
+/*
+ * Clear the resync bits of the windows that were copied and flushed. If another node has recovered this
+ * node's slot meanwhile, that does no harm: it only copies those regions once more.
+ */
 static void finish(struct job *job, struct window window)
 {
 	const struct context *context = ((struct resync *)job)->context;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies the regions of this node's resync bitmap from the source to the other members, or merges them where a leg is flawed.
+ * The resync job: copies the regions of this node's resync bitmap from the source to the other member legs,
+ * or merges them where a leg is flawed.
  *
- * Each window is unlocked right after its copy. Its bits are cleared later, after a flush that covers several windows.
+ * Each window is unlocked right after its copy. Its resync bits are cleared later, after a flush that covers
+ * several windows.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
 #define DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
@@ -24,10 +26,16 @@ struct resync {
 struct job *resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
 			    struct bad_blocks *bad, const struct known_flaws *flaws);
 
-/* Drop the work of a rebuild that was aborted, or whose leg has failed. Call it only while copies are allowed. */
+/*
+ * If no leg is rebuilding, clear the resync bits that only a rebuilding leg needed. They remain from a
+ * rebuild that was aborted, or whose leg has failed. Call it only while copying is allowed.
+ */
 void resync_drop_needless(struct resync *resync);
 
-/* True if copied windows must be flushed now. `continues` if the next window is another one of this job. */
+/*
+ * True if the copied windows must be flushed now. `continues` says that the next window also belongs to the
+ * resync, so that the flush can wait for a few more windows.
+ */
 bool resync_needs_flush(const struct resync *resync, bool continues);
 void resync_flush_begins(struct resync *resync);
 

@@ -7,22 +7,32 @@
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
-#define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK) /* examined at a time for a free window */
+/* How many regions are examined at a time in the search for a free window. */
+#define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK)
 
-#define LARGE_WINDOWS_MIN 8 /* and the mirror has at least so many of them */
+/* A window grows only as long as the mirror has at least this many windows. */
+#define LARGE_WINDOWS_MIN 8
 
-#define YIELD_WINDOWS 8 /* requested at once by a verify */
-#define REST_FACTOR   3 /* the pause after a request of a verify, relative to its duration */
-#define REST_SHARE    32 /* the pause is shorter after a request for less than this part of the marked regions */
+#define YIELD_WINDOWS 8 /* the number of basic windows in the yield request of a verify */
+#define REST_FACTOR   3 /* the pause after a yield request of a verify, as a multiple of its duration */
+/* The pause after a yield request is shortened if it covered less than 1/REST_SHARE of all marks. */
+#define REST_SHARE 32
 
-/* A sliding request never lets up, so its windows grow only to this part of a writer's marks. */
+/*
+ * A sliding yield request leaves the writers no pause. So its windows grow only to 1/STRIDE_SHARE of the
+ * marks of the node that has most.
+ */
 #define STRIDE_SHARE 512
-/* With slow locks, most of a write's wait does not depend on the size. Two such windows still meet under 1 % of the writes. */
+/*
+ * The share that applies instead if range locks are slow. Most of a write's wait then does not depend on the
+ * window's size, and two windows of this size still meet less than 1 % of the writes.
+ */
 #define SLOW_STRIDE_SHARE 256
 
-#define BLOCKED_WINDOWS 16 /* in a row */
+#define BLOCKED_WINDOWS 16 /* after this many busy windows in a row, the schedule counts as blocked */
 
-#define SPEED_SAMPLE_BYTES (UINT64_C(64) << 20) /* the measured speed counts after this much */
+/* The measured resync speed is used only once this much has been copied. */
+#define SPEED_SAMPLE_BYTES (UINT64_C(64) << 20)
 
 static uint64_t now_ns(const struct schedule *schedule)
 {
@@ -34,7 +44,7 @@ static uint64_t rate_limit(const struct schedule *schedule)
 	return schedule->context->host->copying.rate_bytes;
 }
 
-/* How long that many regions take at the rate limit. */
+/* Returns how long the copy of that many regions takes at the rate limit; 0 if there is no limit. */
 static uint64_t rate_ns(const struct schedule *schedule, uint32_t regions)
 {
 	double bytes = (double)regions * schedule->context->superblock.region_bytes;
@@ -68,7 +78,7 @@ static struct window window_from(const struct schedule *schedule, region_t regio
 }
 
 struct mark_counts {
-	uint64_t total, largest; /* of all nodes, and of a single one */
+	uint64_t total, largest; /* the marks of all nodes together, and of the node that has most */
 };
 
 static struct mark_counts count_marks(const struct context *context)
@@ -85,7 +95,11 @@ static struct mark_counts count_marks(const struct context *context)
 	return counts;
 }
 
-/* 0 if writes would meet a sliding request too often, or if they would wait for a pause of the rate limit. */
+/*
+ * Returns the number of regions by which a yield request should slide, or 0 if it should not slide. It does
+ * not slide if the writers have so few marks that they would meet it too often, or if their writes would have
+ * to wait through a pause of the rate limit.
+ */
 static uint32_t choose_stride(const struct schedule *schedule)
 {
 	uint64_t marked = count_marks(schedule->context).largest;
@@ -107,7 +121,11 @@ static void set_yield(struct schedule *schedule, struct window window)
 	schedule_renew_yield(schedule);
 }
 
-/* A resync requests its next window, and goes first there. A verify requests several, because that takes no longer than one. */
+/*
+ * Begin a yield request at `region`. A resync requests its next window, and writes there are deferred. A
+ * verify or read repair normally requests several windows, because yielding those takes no longer than
+ * yielding one.
+ */
 static void begin_yield(struct schedule *schedule, region_t region)
 {
 	uint32_t count = choose_stride(schedule);
@@ -124,7 +142,10 @@ static void begin_yield(struct schedule *schedule, region_t region)
 	schedule->yield_begun_ns = now_ns(schedule);
 }
 
-/* The request narrows to a window of the basic size if nothing could be copied for a while. */
+/*
+ * Begin a yield request at `region`, unless there is one or the pause after the last one still lasts. If
+ * nothing of an existing request could be copied for YIELD_NARROW_NS, narrow it to the basic window size.
+ */
 void schedule_request_yield(struct schedule *schedule, region_t region)
 {
 	uint32_t basic = context_window_regions(schedule->context);
@@ -138,7 +159,10 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 	}
 }
 
-/* This window is about to be copied. If it is the last of a sliding request of a resync, the next one is yielded meanwhile. */
+/*
+ * Call for a window that is about to be copied. If it covers all that is left of a resync's sliding request,
+ * plan to add the next window to the request, so that the nodes yield that one during the copy.
+ */
 static void plan_ahead(struct schedule *schedule, const struct region_set *work, struct window window)
 {
 	uint64_t end = window_limit(window);
@@ -160,7 +184,11 @@ void schedule_look_ahead(struct schedule *schedule)
 	schedule->ahead.count = 0;
 }
 
-/* Writes to the next window wait from its request on. So that comes later each time, until the resync has to wait for the yield. */
+/*
+ * Adjust how long after the start of a window the next one is requested. Writes to the next window wait from
+ * its request on, so the delay grows with each window, and shrinks when the yield has come too late for the
+ * resync.
+ */
 static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
 {
 	if (schedule->ahead.count > 0 || nodes_marking(schedule->context, schedule->yield) != NODE_NONE)
@@ -171,7 +199,10 @@ static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
 		schedule->ahead_delay_ns = took_ns - took_ns / 4;
 }
 
-/* The request is done up to `next`. A resync gives that part back at once. A verify requests more when it is halfway. */
+/*
+ * Move a sliding request, whose regions before `next` are done. A resync drops that part from the request at
+ * once, because writes wait for it. A verify requests a new range when it is halfway through.
+ */
 static void slide_yield(struct schedule *schedule, region_t next)
 {
 	uint32_t done = next - schedule->yield.first, left = schedule->yield.count - done;
@@ -187,8 +218,11 @@ static void slide_yield(struct schedule *schedule, region_t next)
 	}
 }
 
-/* Writers get most of the time without a request of a verify, and half of it with a resync, as far as they are likely to have
- * met the request. */
+/*
+ * Returns the pause between this yield request and the next, which leaves the writers their share of the
+ * time. It is as long as the request lasted for a resync, and REST_FACTOR times as long for a verify. It is
+ * shorter if the request covered so few of the marked regions that the writers have hardly met it.
+ */
 static uint64_t rest_after_yield_ns(const struct schedule *schedule)
 {
 	uint64_t marked = count_marks(schedule->context).total;
@@ -211,7 +245,11 @@ void schedule_withdraw_yield(struct schedule *schedule)
 	schedule->rest_until_ns = now_ns(schedule) + (rest_ns < RETRY_LATER_NS ? rest_ns : RETRY_LATER_NS);
 }
 
-/* The window is then locked despite its marks. On a very slow disk, the writers must get to see it without any node's lock. */
+/*
+ * Returns when the yield request becomes overdue, so that its window is locked despite broadcast marks. On a
+ * very slow disk that is later, because the waiting writers must get to read the slot headers while no node
+ * has locked the window.
+ */
 static uint64_t overdue_ns(const struct schedule *schedule)
 {
 	return schedule->yield_renewed_ns + REACTION_NS +
@@ -225,7 +263,7 @@ bool schedule_yield_is_overdue(const struct schedule *schedule)
 
 /* --- where --- */
 
-/* The first region of `work` from `from` on that was not copied since the last flush. */
+/* Find the first region of `work` at or after `from` that was not copied since the last flush. */
 static bool next_region(const struct schedule *schedule, const struct region_set *work, uint64_t from,
 			region_t *ret_region)
 {
@@ -241,8 +279,9 @@ static bool next_region(const struct schedule *schedule, const struct region_set
 }
 
 /*
- * A small gap between marks costs a read of every node's bitmap, and splits the next yield request into more windows. So it is left
- * to that request, if only the pause delays it.
+ * True if the unmarked run from `first` to `end` - 1 is a small gap between marks, and should not be copied
+ * on its own. That would cost a read of every node's bitmap, and split the next yield request into more
+ * windows. The gap is left to that request only during the pause between two requests.
  */
 static bool is_left_to_yield(const struct schedule *schedule, const struct region_set *work, uint64_t first,
 			     uint64_t end)
@@ -252,7 +291,10 @@ static bool is_left_to_yield(const struct schedule *schedule, const struct regio
 	       region_set_contains(work, (region_t)(first - 1)) && region_set_contains(work, (region_t)end);
 }
 
-/* The first run of `work` from `first` to `end` - 1 without write-intent bits, of all nodes or of this one alone. */
+/*
+ * Returns the first run of `work` between `first` and `end` - 1 that is neither marked nor already copied.
+ * With `own_only`, only the marks of this node count.
+ */
 static struct window free_run(const struct schedule *schedule, const struct region_set *work, uint64_t first,
 			      uint64_t end, bool own_only)
 {
@@ -277,7 +319,10 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 	return window;
 }
 
-/* The request is about to be served. Writes wait for that of a resync, so it is copied as soon as it is free, and in one piece. */
+/*
+ * True while the yield request is recent and a node still has marks in its range. A resync's request defers
+ * writes, so the resync waits for it, and copies the range in one piece as soon as it is free.
+ */
 static bool awaits_yield(const struct schedule *schedule)
 {
 	return schedule->yield.count > 0 && nodes_marking(schedule->context, schedule->yield) != NODE_NONE &&
@@ -285,7 +330,7 @@ static bool awaits_yield(const struct schedule *schedule)
 						      (schedule->slides ? YIELD_SLIDING_NS : YIELD_WHOLE_NS));
 }
 
-/* The regions of the yield request come first. The search for others wraps around once. */
+/* The range of the yield request is tried first. The search for other regions wraps around once. */
 struct window schedule_choose(struct schedule *schedule, const struct region_set *work, region_t cursor,
 			      uint32_t max_regions)
 {
@@ -350,7 +395,11 @@ uint32_t schedule_window_regions(const struct schedule *schedule)
 	       << (rate_limit(schedule) == 0 ? schedule->doublings : 0);
 }
 
-/* Windows grow only after a fast copy of one that had more than half of the full size. */
+/*
+ * Adapt the window size to the time that the last copy took. A copy that took longer than RESYNC_SLICE_NS
+ * shrinks it. The size doubles if a window of twice the size would still be fast enough, judged only by a
+ * copy of more than half of the current size.
+ */
 static void adapt_windows(struct schedule *schedule, struct window window, uint64_t copy_ns)
 {
 	uint64_t regions = (uint64_t)context_window_regions(schedule->context) << schedule->doublings;
@@ -372,13 +421,13 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 {
 	uint64_t start_ns;
 
-	/* The node that has probably blocked the windows is back, or dead. */
+	/* Retry at once if the unreachable node that has probably blocked the windows is back or dead. */
 	if (schedule_is_blocked(schedule) &&
 	    schedule->unreachable != node_set_first(standing_nodes(schedule->context, STANDING_ABSENT))) {
 		schedule_window_was_free(schedule);
 		schedule->retry_ns = 0;
 	}
-	/* A pause ends with the rate limit that caused it. */
+	/* If the rate limit has changed, end the pause that the previous limit has caused. */
 	if (schedule->rate_bytes != rate_limit(schedule))
 		schedule->rate_until_ns = now_ns(schedule);
 	if (!schedule->is_working && schedule->rate_until_ns < now_ns(schedule))
@@ -429,7 +478,10 @@ void schedule_wait_for_writers(struct schedule *schedule)
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, POLL_LOCK_NS, 256 * POLL_LOCK_NS);
-	/* The marks of an unreachable node are not known in advance, and it yields none. */
+	/*
+	 * Return to small windows while a node is unreachable. Its marks show only once a window is locked,
+	 * and it yields none of them.
+	 */
 	if (standing_nodes(schedule->context, STANDING_ABSENT) != 0)
 		schedule->doublings = 0;
 	schedule_skip(schedule, window);
@@ -495,7 +547,11 @@ void schedule_count_window(struct schedule *schedule, struct window window)
 	schedule->copied_bytes += bytes;
 	schedule_limit_rate(schedule, window);
 	adapt_ahead_delay(schedule, took_ns);
-	/* Unallocated blocks are read much faster than data is copied, so they double a window at most once, for slow locks. */
+	/*
+	 * A window that was mostly skipped says little about the speed, because unallocated blocks are read
+	 * much faster than data is copied. So it doubles the basic size at most once, and only if locks are
+	 * slow.
+	 */
 	if (schedule->skipped_bytes > bytes / 2 && copy_ns <= RESYNC_SLICE_NS) {
 		if (schedule->doublings == 0 && lock_was_slow(schedule))
 			adapt_windows(schedule, window, copy_ns);

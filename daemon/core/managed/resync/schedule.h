@@ -2,7 +2,10 @@
 /*
  * Decides which window is copied next, how large it is, and when.
  *
- * Regions with write-intent bits are skipped, and their writers get a yield request (intent/yield.h).
+ * Marked regions are skipped, and their writers get a yield request (intent/yield.h). After a request, the
+ * next one normally waits for a pause, so that the writers get their share of the time. But if a writer has
+ * so many marks that few of its writes meet any one window, the request "slides": it moves on with the copy,
+ * without a pause (DATA-PATH 3.1).
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_SCHEDULE_H
 #define DAEMON_CORE_MANAGED_RESYNC_SCHEDULE_H
@@ -14,85 +17,117 @@ struct schedule {
 	struct linger *linger;
 
 	region_t cursor;
+	/* How often the basic window size is doubled for a resync. */
 	unsigned doublings;
 
 	struct window yield;
-	bool has_priority;		   /* the request is that of a resync */
-	bool slides;			   /* it moves on with the copy, without a pause */
-	struct window ahead;		   /* joins the request at `ahead_ns`; count 0: nothing does */
-	uint64_t ahead_ns, ahead_delay_ns; /* the delay counts from the start of a window */
+	bool has_priority; /* the yield request is for a resync, not a verify or read repair */
+	bool slides;	   /* the yield request moves on with the copy, without a pause */
+	/* The next window, which is added to a sliding request at `ahead_ns`; count 0: none. */
+	struct window ahead;
+	/* When `ahead` is added, and how long after the start of the current window that is. */
+	uint64_t ahead_ns, ahead_delay_ns;
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
-	unsigned busy_windows;	/* in a row */
-	uint64_t busy_pause_ns; /* after the last of them */
-	node_id_t unreachable;	/* the first such node when a window was last busy */
+	unsigned busy_windows;	/* how many locked windows in a row had a mark or another lock */
+	uint64_t busy_pause_ns; /* the pause after the last busy window */
+	node_id_t unreachable;	/* the lowest unreachable node at the time of the last busy window */
 	uint64_t retry_ns;
-	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
-	bool is_working; /* since the first window; only then do waits count towards the pause */
+	/* The rate limit in bytes per second, and the end of the pause that it demands. */
+	uint64_t rate_bytes, rate_until_ns;
+	/*
+	 * A window has begun since the last schedule_stop(). Only then does time spent waiting count towards
+	 * the pause of the rate limit.
+	 */
+	bool is_working;
 
 	uint64_t clock_ns, copied_bytes;
-	uint64_t lock_ns, skipped_bytes;     /* of the last window */
-	uint64_t measured_bytes, copying_ns; /* of the windows that were mostly written */
+	/* How long the last window took to lock, and how many of its bytes needed no write. */
+	uint64_t lock_ns, skipped_bytes;
+	/* The bytes and time from which the resync speed is computed. Mostly skipped windows are left out. */
+	uint64_t measured_bytes, copying_ns;
 };
 
 /* --- where --- */
 
-/* The next window of `work` from `cursor` on that has no write-intent bit; count 0 if there is none. */
+/*
+ * Returns the next window of `work` without a mark, searching from `cursor`; an empty window if there is
+ * none. This also starts, moves or withdraws the yield request. The range of an overdue request is returned
+ * even if other nodes still broadcast marks there.
+ */
 struct window schedule_choose(struct schedule *schedule, const struct region_set *work, region_t cursor,
 			      uint32_t max_regions);
 
-/* Where resync continues. */
+/* The cursor is the region at which resync continues. schedule_skip() moves it behind the window. */
 region_t schedule_cursor(const struct schedule *schedule);
 void schedule_skip(struct schedule *schedule, struct window window);
 
-/* The size of a resync window. It grows, because each window costs several flushes. */
+/*
+ * Returns the current size of a resync window, in regions. The size grows while copies are fast, because each
+ * window costs several flushes.
+ */
 uint32_t schedule_window_regions(const struct schedule *schedule);
 
 /* --- yield requests --- */
 
-/* The regions that other nodes are asked to yield; count 0 if there is no request. */
+/* Returns the range that the nodes are asked to yield, or an empty window if there is no request. */
 struct window schedule_yield_request(const struct schedule *schedule);
 void schedule_request_yield(struct schedule *schedule, region_t region);
 void schedule_withdraw_yield(struct schedule *schedule);
 
-/* Request the next window if it is time. Call it while a window is being locked or copied. */
+/*
+ * Extend a sliding yield request to the next window when it is time. Call it while a window is being locked
+ * or copied.
+ */
 void schedule_look_ahead(struct schedule *schedule);
 
-/* The request is so old that a bit which is still broadcast may be wrong. The disks then decide. */
+/*
+ * True if the yield request has gone unanswered for so long that a mark which is still broadcast may be
+ * outdated. The window is then locked anyway, and range_lock.c compares the broadcasts with the disks.
+ */
 bool schedule_yield_is_overdue(const struct schedule *schedule);
 void schedule_renew_yield(struct schedule *schedule);
 
 /* --- when --- */
 
-/* The earliest time for the next window. With `incoherent`, that is not before the yield request is overdue again. */
+/*
+ * Returns the earliest time for the next window. If `incoherent` is set, because the disks lack marks that
+ * were broadcast, that is not before the yield request is overdue again.
+ */
 uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent);
 
-/* No window starts for that long. */
+/* Let no window start for `delay_ns`. */
 void schedule_delay(struct schedule *schedule, uint64_t delay_ns);
 uint64_t schedule_retry_ns(const struct schedule *schedule);
 
-/* The start time has not come yet. */
+/* Wait for `start_ns`, which has not come yet. A pause for the rate limit withdraws the yield request. */
 void schedule_wait(struct schedule *schedule, uint64_t start_ns);
 
-/* There is no work, or it may not be done now. */
+/* Call when there is no work, or when it may not be done now. This withdraws the yield request. */
 void schedule_stop(struct schedule *schedule);
 
-/* All remaining regions have write-intent bits. */
+/* Call when all remaining regions are marked. This arms the timer for the next attempt. */
 void schedule_wait_for_writers(struct schedule *schedule);
 
-/* A locked window had a write-intent bit or another lock. Back off exponentially, until a window is free. */
+/*
+ * Record that a locked window had a mark or another node's lock. The next attempts back off exponentially,
+ * until a window is free.
+ */
 void schedule_window_was_busy(struct schedule *schedule, struct window window);
-bool schedule_is_blocked(const struct schedule *schedule); /* no window has been free for about 10 s */
+/* True if no window has been free for about 10 s. */
+bool schedule_is_blocked(const struct schedule *schedule);
 void schedule_window_was_free(struct schedule *schedule);
 
 /* --- accounting --- */
 
-/* A window or a flush begins. */
+/* Start to measure the time of a window or a flush. */
 void schedule_start_clock(struct schedule *schedule);
 void schedule_note_locked(struct schedule *schedule);
-void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes); /* before the next function */
+/* Record how many bytes of the window needed no write. Call it before schedule_count_window(). */
+void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes);
 void schedule_count_window(struct schedule *schedule, struct window window);
-void schedule_limit_rate(struct schedule *schedule, struct window window); /* for one that was only read */
+/* Charge a window that was only read to the rate limit. schedule_count_window() does so for a copy. */
+void schedule_limit_rate(struct schedule *schedule, struct window window);
 void schedule_count_flush(struct schedule *schedule);
 uint64_t schedule_copied_bytes(const struct schedule *schedule);
 

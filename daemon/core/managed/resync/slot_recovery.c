@@ -85,7 +85,11 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 		if (*abandoned_ns == 0)
 			*abandoned_ns = context->host->now_ns;
 		due_ns = *abandoned_ns + running_nodes_below(context) * TURN_NS;
-		/* Nodes that activate together would all resync it. A dead node's slot may hold a lock, and cannot wait. */
+		/*
+		 * Stagger the recovery of a released slot by node ID, or nodes that activate together would
+		 * all resync its regions. A dead node's slot gets no such delay, because writes may wait for
+		 * its range lock.
+		 */
 		if (peers_header(context->peers, node)->state == SLOT_LEFT)
 			due_ns += (context->node - 1) * MOMENT_NS;
 		if (context_is_due(context, due_ns))
@@ -95,8 +99,9 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 }
 
 /*
- * Not while a leg is proposed as in sync, because the nodes have already checked that it lacks nothing. And not on a node that
- * sees only a part of a disk, because it could not resync the rest.
+ * True if this node may recover a slot now. It may not while a proposal would make a leg in sync, because the
+ * voters have already checked that the leg lacks nothing. Nor may it if it sees only a part of a disk,
+ * because it could not resync the rest.
  */
 static bool may_recover(const struct context *context)
 {
@@ -120,7 +125,10 @@ static bool begin(struct slot_recovery *recovery)
 
 /* --- recovering it --- */
 
-/* A header that was read after the node's death is its last one. Another node may have recovered the slot meanwhile. */
+/*
+ * Wait for a new read of the slot headers, because only a header that was read after the node's death is its
+ * last one. Give up if the slot no longer needs recovery, for example because another node has recovered it.
+ */
 static bool check_header(struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
@@ -136,8 +144,9 @@ static bool check_header(struct slot_recovery *recovery)
 }
 
 /*
- * The node may have known a larger mirror, and its bits beyond this node's size would be lost. Any member may be the only one with
- * that size, so each must answer or be failed.
+ * Wait until the superblocks were read again. The slot's node may have known a larger mirror, and its bits
+ * beyond the size that this node knows would be lost. Any member leg may be the only one with the larger
+ * size, so each must answer or be failed.
  */
 static bool check_size(struct slot_recovery *recovery)
 {
@@ -156,7 +165,10 @@ static bool check_size(struct slot_recovery *recovery)
 	return move(recovery, RECOVERY_READING);
 }
 
-/* Its kernel may have written to one leg without a write-intent bit (hazard K2, log reconnect). */
+/*
+ * True if the slot's node died during a log reconnect. Its kernel may then have written to one leg without a
+ * mark (hazard K2).
+ */
 static bool died_in_reconnect(const struct slot_recovery *recovery)
 {
 	const struct slot_header *header = peers_header(recovery->context->peers, recovery->node);
@@ -179,7 +191,10 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 		context_wake(context, bitmaps->retry_ns);
 		return false;
 	}
-	/* Damage to the header may extend to the bitmaps, and may hide an open reconnect. */
+	/*
+	 * Resync all regions after a log reconnect, and also if the header is unreadable. Damage to the
+	 * header may extend to the bitmaps, and may hide a log reconnect.
+	 */
 	if (died_in_reconnect(recovery) || peers_unreadable(context->peers, recovery->node))
 		region_set_add_range(&bitmaps->marks, 0, context_regions(context));
 	region_set_union_with(&bitmaps->resync_bits, &bitmaps->marks);
@@ -193,7 +208,10 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	return move(recovery, RECOVERY_STORING);
 }
 
-/* No node has failed if the slot was released: `create` or a deactivation has left its regions. */
+/*
+ * Log the recovery. A released slot gets a milder message, because no node has failed: `create` or a
+ * deactivation has left its regions to resync.
+ */
 static void log_recovery(const struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
@@ -206,7 +224,7 @@ static void log_recovery(const struct slot_recovery *recovery)
 		log_mirror(context, LOG_INFO, "taking on a pending resync; regions: %llu", regions);
 }
 
-/* After the record, all nodes ignore the marks and the lock of that slot. */
+/* Check the conditions for recording a recovery, after which all nodes ignore the slot's marks and lock. */
 static void check_record(const struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
@@ -222,7 +240,11 @@ static void check_record(const struct slot_recovery *recovery)
 	INVARIANT(!(proposal->wanted && proposal->state == LEG_GOOD) && !disks_any_is_too_small(context));
 }
 
-/* A node that has come back meanwhile has already read the headers, so its slot must not be recovered any more. */
+/*
+ * Record the recovery in this node's slot header, once the slot's regions are durable in its resync bitmap.
+ * Give up if the slot's node has come back meanwhile: it has already read the headers, and would miss the
+ * record.
+ */
 static bool record(struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
@@ -242,7 +264,7 @@ static bool finish(struct slot_recovery *recovery)
 {
 	if (!slot_is_durable(recovery->context->slot, recovery->version))
 		return false;
-	/* This node, like the others, goes by the headers on the disks. */
+	/* Read the slot headers again. Like the other nodes, this one goes by the record on the disks. */
 	(void)peers_ask(recovery->context->peers);
 	INVARIANT(slot_is_durable(recovery->context->slot, recovery->version) &&
 		  peers_are_awaited(recovery->context->peers));
@@ -252,7 +274,10 @@ static bool finish(struct slot_recovery *recovery)
 
 bool slot_recovery_advance(struct slot_recovery *recovery)
 {
-	/* An incarnation must be able to end although its disks do not answer. */
+	/*
+	 * Give up if the mirror is no longer active. The incarnation must be able to end even if its disks do
+	 * not answer.
+	 */
 	if (!context_is_active(recovery->context) && !recovery->bitmaps.reading &&
 	    !slot_recovery_is_idle(recovery))
 		return move(recovery, RECOVERY_IDLE);

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A dead node's slot shows where the legs may differ, but no node ever writes to the slot of another. The same holds for a node
- * that has deactivated the mirror with regions left to resync.
+ * Takes over the bitmaps of a dead node, or of a node that has deactivated the mirror with regions left to
+ * resync. Its slot shows where the legs may differ, but no node ever writes to the slot of another.
  *
- * So both of its bitmaps first become durable in this node's resync bitmap, or all regions if its header is unreadable or
- * records a reconnect. Then this node's slot header records the recovered incarnation, and all nodes ignore that slot.
+ * So the regions of both of its bitmaps first become durable in this node's resync bitmap. All regions do if
+ * its header is unreadable or records a log reconnect. Then this node's slot header records the recovered
+ * incarnation, and all nodes ignore that slot.
  *
- * Example: node 3 dies with region 7 marked. Node 1 stores resync bit 7, and dies before it writes its header. Node 2 then
- * recovers both slots, so the region is in some bitmap at every moment.
+ * Example: node 3 dies with region 7 marked. Node 1 stores resync bit 7, and dies before it writes its
+ * header. Node 2 then recovers both slots, so the region is in some bitmap at every moment.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_SLOT_RECOVERY_H
 #define DAEMON_CORE_MANAGED_RESYNC_SLOT_RECOVERY_H
@@ -30,7 +31,7 @@ void slot_recovery_fini(struct slot_recovery *recovery);
 
 bool slot_recovery_is_idle(const struct slot_recovery *recovery);
 
-/* The slot header that records a recovery is not durable yet. */
+/* True while this node's slot header records a recovery, but is not durable yet. */
 bool slot_recovery_is_recording(const struct slot_recovery *recovery);
 
 bool slot_recovery_advance(struct slot_recovery *recovery);

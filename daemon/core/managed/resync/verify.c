@@ -71,7 +71,10 @@ uint64_t verify_unreadable_regions(const struct verify *verify)
 	return findings_count(&verify->findings.unreadable);
 }
 
-/* Another node's request to record its findings arrives before the superblock that has them. */
+/*
+ * Returns the highest count of different regions that this node knows: its own, the superblock's, or one that
+ * another node asks the leader to record. Such a request arrives before the superblock that has the count.
+ */
 static uint64_t known_differences(const struct verify *verify)
 {
 	const struct context *context = verify->context;
@@ -92,7 +95,12 @@ bool verify_knows_difference(const struct verify *verify)
 	return known_differences(verify) > 0;
 }
 
-/* Only counts are recorded, and a read finds bad blocks too. A full list has joined its ranges, and no longer gives a count. */
+/*
+ * The superblock records only the number of differences, so this compares that with the number of flawed
+ * regions. Flaws explain nothing unless a leg is outvoted, because an ordinary read finds unreadable blocks
+ * too. A full list of flaws has joined its ranges and gives no usable number, so it is taken to explain all
+ * differences.
+ */
 bool verify_source_decides(const struct verify *verify)
 {
 	const struct flaws *flaws = known_flaws_get(verify->flaws);
@@ -125,7 +133,10 @@ static bool has_work(const struct job *job)
 	return verify->progress.running && !verify->is_held && context_is_redundant(verify->context);
 }
 
-/* The windows follow each other without a gap, so one number is the progress. */
+/*
+ * Returns the window that begins at `verified_regions`, or an empty one while that region is marked. A verify
+ * skips nothing, so this one number describes its progress.
+ */
 static struct window choose(struct job *job)
 {
 	struct verify *verify = (struct verify *)job;
@@ -147,7 +158,10 @@ static struct window choose(struct job *job)
 	return window;
 }
 
-/* A run may have been stopped, or replaced by another, while a window was in flight. */
+/*
+ * True if the window is still the one that the running verify needs next. The verify may have been stopped,
+ * or replaced by another, while the window was in flight.
+ */
 static bool is_next(const struct verify *verify, struct window window)
 {
 	return verify->progress.running && window.first == verify->progress.verified_regions;
@@ -181,7 +195,10 @@ static void needs_merge(struct job *job, struct window window, uint64_t unreadab
 		verify->single_until = window_limit(window);
 }
 
-/* A repair takes a second merge, because a vote counts only after the slot headers were read (merger_keep_findings()). */
+/*
+ * The first merge of a window only compares the legs, by majority. A repair writes in a second merge, because
+ * a leg counts as outvoted only after the slot headers were read (merger_keep_findings()).
+ */
 static void plan(const struct job *job, struct window window, struct merge_plan *merge)
 {
 	const struct verify *verify = (const struct verify *)job;
@@ -190,7 +207,7 @@ static void plan(const struct job *job, struct window window, struct merge_plan 
 	merge->accepts_equal = verify->repair;
 	merge->votes = verify->step != VERIFY_OVERWRITING;
 	merge->targets = merge->votes ? 0 : superblock_members(&verify->context->superblock);
-	/* Only the administrator may have a readable block overwritten. */
+	/* A verify overwrites a readable block only if the administrator has asked for a repair. */
 	assert(merge->targets == 0 || verify->repair);
 }
 
@@ -233,7 +250,11 @@ static void merged(struct job *job, struct window window, const struct merge_res
 	}
 }
 
-/* Unless the source is known to be odd, a repair would copy it over the majority. */
+/*
+ * Begin to overwrite a different region if a repair was requested. Returns true if so. The region is
+ * postponed if the source is outvoted where a resync may be pending: that finding is then not recorded as a
+ * flaw, so the repair would copy the source over the majority.
+ */
 static bool begin_repair(struct verify *verify, struct window window)
 {
 	const struct context *context = verify->context;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Compares the legs from beginning to end, for `mirrorlogctl verify`. */
+/* The verify job: compares the legs in sync from beginning to end, for `mirrorlogctl verify`. */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_VERIFY_H
 #define DAEMON_CORE_MANAGED_RESYNC_VERIFY_H
 
@@ -11,25 +11,27 @@
 struct verify_progress {
 	bool running;
 	uint64_t verified_regions, different_regions;
-	uint64_t odd_regions[LEGS]; /* in which that leg differs from the others, which agree */
-	uint64_t postponed_regions; /* not repaired, because the source differs and may have the newer data */
-	uint64_t unreadable_regions; /* with a block that no leg can read */
-	uint64_t unreadable_bytes;   /* where the first such block is in the mirror */
+	/* For each leg, the number of regions in which the other legs have outvoted it. */
+	uint64_t odd_regions[LEGS];
+	/* The regions that were not repaired, because the source is outvoted but may have the newer data. */
+	uint64_t postponed_regions;
+	uint64_t unreadable_regions; /* the regions with a block that no leg can read */
+	uint64_t unreadable_bytes;   /* the offset of the first unreadable block in the mirror's data */
 };
 
-/* What all runs have found, and is not repaired yet. */
+/* The findings of all verify runs that are not repaired yet. */
 struct verify_findings {
 	struct findings different, unreadable;
 };
 
-/* With the next region. */
+/* The state of the comparison, or of the repair, of the window that begins at `verified_regions`. */
 enum verify_step {
 	VERIFY_COMPARING,
 	VERIFY_EQUAL,
 	VERIFY_DIFFERENT,
 	VERIFY_SOURCE_OUTVOTED,
 	VERIFY_OVERWRITING,
-	VERIFY_OVERWRITTEN_IN_PART, /* a block stays unreadable */
+	VERIFY_OVERWRITTEN_IN_PART, /* after the repair, a leg still has an unreadable block */
 };
 
 struct verify {
@@ -50,14 +52,17 @@ struct job *verify_init(struct verify *verify, const struct context *context, st
 			const struct known_flaws *flaws);
 void verify_fini(struct verify *verify);
 
-/* With `repair`, each block that differs gets its best copy. */
+/*
+ * Start a verify at the first region. With `repair`, each block that differs is overwritten with its best
+ * copy.
+ */
 void verify_start(struct verify *verify, bool repair);
 
-/* A run that is held makes no progress. Returns true if this is a change. */
+/* Pause or resume the running verify. Returns true if that changes its state. */
 bool verify_hold(struct verify *verify, bool is_held);
 void verify_stop(struct verify *verify);
 
-/* Of the current or the last run. */
+/* These return the progress, the different regions and the unreadable regions of the current or last run. */
 const struct verify_progress *verify_progress(const struct verify *verify);
 const struct region_set *verify_differences(const struct verify *verify);
 const struct region_set *verify_unreadable(const struct verify *verify);
@@ -66,19 +71,26 @@ const struct known_flaws *verify_flaws(const struct verify *verify);
 struct verify_findings *verify_findings(struct verify *verify);
 
 /*
- * The regions that are not repaired yet, of at most so many that were found. A flaw always counts, even where a resync has run,
- * since that may have had no sound copy.
+ * Returns the number of mismatched regions that are not repaired yet: the differences that a verify has
+ * found, but at most `found_max`, or the regions with a flaw if those are more. A flaw counts even where a
+ * resync has run, because the resync may have had no sound copy.
  */
 uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max);
 uint64_t verify_unreadable_regions(const struct verify *verify);
 
-/* A verify on any node has found the legs different, and that is not repaired yet. */
+/* True if a verify on any node has found the legs different, and that is not repaired yet. */
 bool verify_knows_difference(const struct verify *verify);
 
-/* No vote explains some such difference, so the choice of the source decides what a repair keeps. */
+/*
+ * True if the legs are known to differ in a region where no leg was outvoted. A repair keeps the source's
+ * data there, so the choice of the source decides which data survives.
+ */
 bool verify_source_decides(const struct verify *verify);
 
-/* On any node, until its result is recorded; and on this one. */
+/*
+ * verify_runs_anywhere() is true while a verify runs on any node, and until its result is recorded.
+ * verify_is_repairing() is true while a verify with repair runs on this node.
+ */
 bool verify_runs_anywhere(const struct verify *verify);
 bool verify_is_repairing(const struct verify *verify);
 
