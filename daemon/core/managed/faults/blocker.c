@@ -16,21 +16,30 @@
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
-/* --- who blocks --- */
+/* --- finding the blocker --- */
 
-/* The leader waits for every member's report. */
+/*
+ * Returns the node that the leader waits for before it can act, or else the leader itself. The leader needs
+ * the checkpoint of every member. A member whose release is not supported is not blamed.
+ */
 static node_id_t leader_or_its_blocker(const struct context *context)
 {
 	node_id_t node = node_set_first(replica_incomplete(&context->host->replica));
 
 	if (node != NODE_NONE)
 		return context->host->replica.nodes[node - 1].unsupported ? NODE_NONE : node;
-	/* A daemon outside the group may keep a mirror of format 1 from its first ballot. */
+	/*
+	 * A node outside the group that may run a daemon without ballots prevents the first ballot of a
+	 * mirror in format 1.
+	 */
 	return conversion_obstacle(context) != NODE_NONE ? conversion_obstacle(context)
 							 : nodes_leader(context);
 }
 
-/* Only a node that has done its own part blames another. */
+/*
+ * Returns the node that holds up a requested or proposed leg change, or NODE_NONE. This node blames another
+ * only when it has done its own part.
+ */
 static node_id_t leg_change_blocker(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
@@ -41,7 +50,10 @@ static node_id_t leg_change_blocker(const struct context *context)
 			   : NODE_NONE;
 	if (recording_is_awaited(context))
 		return NODE_NONE;
-	/* The leader aborts any other proposal that lacks a vote. */
+	/*
+	 * A missing vote blocks only the failure of a leg. The leader aborts any other proposal that lacks
+	 * one.
+	 */
 	if (proposal->state != LEG_OUT)
 		return leader_or_its_blocker(context);
 	if (!rules_has_voted(context, context->node))
@@ -57,7 +69,10 @@ static uint64_t heartbeat_count(const struct context *context, node_id_t node, u
 	return disk == NULL ? 0 : disk->nodes[node - 1].newest.count;
 }
 
-/* Without heartbeats, a slow copy of a node outside the group could not be told from a stuck one. */
+/*
+ * True if the node has a range lock in force, and could be expelled for it. A node outside the group must be
+ * known to write heartbeats, because its slow copy could otherwise not be told from a stuck one.
+ */
 static bool lock_blocks(const struct context *context, node_id_t node)
 {
 	return standing_is(context, node, STANDING_AWAITED) &&
@@ -66,7 +81,11 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 		replica_has_reported(&context->host->replica, node));
 }
 
-/* Any other disk says nothing against a node: it may take no heartbeats, or not show them here. */
+/*
+ * True if the leg is a member that no proposal changes, and its disk works here. Only on such a disk do
+ * missing heartbeats count against a node. Any other disk may take no heartbeats, or not show them to this
+ * node.
+ */
 static bool stays_and_works(const struct context *context, unsigned leg)
 {
 	return context->superblock.legs[leg].state != LEG_OUT &&
@@ -84,13 +103,16 @@ static bool heartbeats_have_advanced(const struct blocker *blocker)
 	return true;
 }
 
-/* This node's own I/O has taken so much of the timeout that it may be to blame itself. */
+/* Returns how long this node's own I/O may be pending before it could be the cause of the wait. */
 static uint64_t own_delay_ns(const struct context *context)
 {
 	return context->host->config.fence_timeout_ns / 4;
 }
 
-/* The same disk may keep the other node waiting. */
+/*
+ * True if a disk that stays in use hangs for this node. That disk may hold up the other node too, which is
+ * then not to blame.
+ */
 static bool own_disk_hangs(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -99,7 +121,10 @@ static bool own_disk_hangs(const struct context *context)
 	return false;
 }
 
-/* The other node may have voted, or released its lock, long ago. */
+/*
+ * True if this node's read of the slot headers has been pending for too long. The blocker may have voted, or
+ * released its lock, in the meantime.
+ */
 static bool headers_are_outdated(const struct context *context)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_HEADERS, leg_bit(disks_read_leg(context)));
@@ -107,28 +132,37 @@ static bool headers_are_outdated(const struct context *context)
 	return begun_ns != NEVER_NS && context->host->now_ns - begun_ns >= own_delay_ns(context);
 }
 
-/* An unreadable header does not show whether its node uses the mirror, but an announcement or a heartbeat does. */
+/*
+ * True unless the node's slot header is unreadable, and nothing else shows that the node uses the mirror. An
+ * announcement or a heartbeat does show that.
+ */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
 	return !peers_unreadable(context->peers, node) || node_set_has(nodes_announced(context), node) ||
 	       heartbeat_shows_active(context, node);
 }
 
-/* An expulsion would hit the machine or boot that has taken the blocker's node ID. */
+/*
+ * True if the slot belongs to an unreachable node whose ID another machine, or a later boot, now has. An
+ * expulsion would hit that successor instead of the blocker.
+ */
 static bool has_successor(const struct context *context, node_id_t node)
 {
 	return standing_is(context, node, STANDING_ABSENT) && !peers_unreadable(context->peers, node) &&
 	       (node_set_has(nodes_members(context), node) || liveness_is_replaced(context, node));
 }
 
-/* Each ballot leaves this node behind for a moment, which must not restart the wait for a range lock. */
+/*
+ * True if this node could continue without the blocker. If it waits for a range lock, it may lag behind the
+ * newest superblock. Each ballot causes such a lag for a moment, which must not restart the timeout.
+ */
 static bool can_go_on(const struct context *context, bool by_lock)
 {
 	return context_is_active(context) && disks_can_serve(context) &&
 	       (by_lock || !nodes_are_ahead(context));
 }
 
-/* --- fencing it --- */
+/* --- expelling the blocker --- */
 
 static void restart(struct blocker *blocker, node_id_t node)
 {
@@ -140,7 +174,11 @@ static void restart(struct blocker *blocker, node_id_t node)
 		blocker->heartbeats[leg] = heartbeat_count(blocker->context, node, leg);
 }
 
-/* The leader keeps a proposal that it could abort open for the drain of any node. A range lock waits for no drain. */
+/*
+ * Returns the nodes whose progress in draining their writes restarts the timeout (LEG-CHANGES 6.4). That is
+ * normally the blocker alone. But the leader keeps a proposal that it could abort open for the drain of any
+ * member. A range lock waits for no drain.
+ */
 static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 {
 	const struct context *context = blocker->context;
@@ -153,7 +191,10 @@ static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 	return proposal->state == LEG_OUT ? node_bit(blocker->node) : nodes_members(context);
 }
 
-/* Requests are spread out, so that each is judged by the votes that the previous one has left. */
+/*
+ * Returns when this node expels the blocker. The waiting nodes act in turn, by ID, so that each one's check
+ * of the quorum sees the membership that the previous expulsion has left.
+ */
 static uint64_t due_ns(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;
@@ -161,7 +202,10 @@ static uint64_t due_ns(const struct blocker *blocker)
 				       ~node_bit(blocker->node));
 	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns + rank * REACTION_NS;
 
-	/* A node cannot report its progress until it has loaded its slot, which takes as long as a ballot. */
+	/*
+	 * Allow more time for a blocker that was loading its slot. It cannot report progress until then, and
+	 * on a slow disk the loading takes as long as a ballot.
+	 */
 	if (blocker->was_loading)
 		at_ns += BALLOT_HEARTBEATS * progress_pace_ns(context);
 	return at_ns > context->host->expel_ns ? at_ns : context->host->expel_ns;
@@ -193,7 +237,10 @@ static const char *lock_text(const struct context *context, node_id_t node)
 						      : "does not finish resyncing a window";
 }
 
-/* A proposal that times out may be repeated, and must not restart the wait for a node that is stuck with a range lock. */
+/*
+ * True if the wait for a node that is stuck with a range lock continues although a proposal is open. A
+ * proposal that fails no member leg can time out and be repeated, and must not restart that wait each time.
+ */
 static bool outlasts_proposal(const struct blocker *blocker, node_id_t locked_by)
 {
 	const struct leg_change *proposal = &blocker->context->superblock.proposal;
@@ -234,7 +281,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 
 /* --- invariants --- */
 
-/* Only a node that could continue blames another (LEG-CHANGES 6.3). */
+/* Check that this node blames another only while it could itself continue (LEG-CHANGES 6.3). */
 void blocker_check_waits(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;

@@ -6,7 +6,10 @@
 #include "daemon/core/managed/metadata/slot_io.h"
 #include "daemon/core/timers.h"
 
-/* An error from before the present table is no reason to fail its writes. If it lasts, the next heartbeat shows it again. */
+/*
+ * True if the leg's disk works, or has had no error since the last table reload. An earlier error is no
+ * reason to fail the writes of the present table. If the fault lasts, the next heartbeat shows it again.
+ */
 static bool may_take_writes(const struct error_reload *reload, unsigned leg)
 {
 	return disks_works(reload->context, leg) ||
@@ -14,7 +17,10 @@ static bool may_take_writes(const struct error_reload *reload, unsigned leg)
 					  devices_reloaded_ns(reload->devices));
 }
 
-/* The kernel queues a failed write until the table is reloaded, even if the disk works again. */
+/*
+ * True if every leg in sync fails writes, according to its disk's state or the table's status. The status
+ * counts even if the disk works again, because the kernel queues a failed write until the table is reloaded.
+ */
 static bool all_in_sync_legs_fail(const struct error_reload *reload)
 {
 	const struct context *context = reload->context;
@@ -27,14 +33,20 @@ static bool all_in_sync_legs_fail(const struct error_reload *reload)
 	return true;
 }
 
-/* After an interrupted reconnect the source cannot be failed (hazard K2). Only a reload retries the writes that have failed there. */
+/*
+ * True if a write has failed on the source after an interrupted log reconnect. The source cannot be failed
+ * then (hazard K2), so only a table reload retries that write.
+ */
 static bool source_holds_writes(const struct error_reload *reload)
 {
 	return devices_reconnect_is_interrupted(reload->devices) &&
 	       devices_leg_fails_writes(reload->devices, reload->context->superblock.source);
 }
 
-/* A reload that is in progress discards the status, so a new error counts even then. */
+/*
+ * Request a read repair if the table's status shows a read error, and return whether it does. A new error
+ * counts even during a table reload, because the reload discards the status.
+ */
 static bool request_read_repair(struct error_reload *reload)
 {
 	const struct devices *devices = reload->devices;
@@ -57,9 +69,18 @@ static bool can_read(const struct error_reload *reload)
 }
 
 /*
- * The last in-sync leg cannot be failed. A reload returns the errors to its writers, and lets other writes continue (hazard K7).
- * Once every in-sync leg has had a read error, the kernel stops reading until a reload (hazard K1), and no longer queues a write
- * that fails on the other leg. A read that succeeded when it was retried leaves nothing to repair, but all reads diverted (S3).
+ * Reload the table, at a limited rate, in these cases:
+ *
+ * Writes fail on the last leg in sync, which cannot be failed. The reload returns the errors to the writers,
+ * and lets other writes continue (hazard K7).
+ *
+ * Every leg in sync has had a read error. Until a reload, the kernel then stops reading (hazard K1), and no
+ * longer queues a write that fails on another leg.
+ *
+ * A write has failed on the source after an interrupted log reconnect (hazard K2).
+ *
+ * A read has succeeded when it was retried. Nothing needs repair, but all reads stay on the slow path until a
+ * reload (hazard S3).
  */
 bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 {
@@ -72,14 +93,20 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
 	    devices_reload_is_pending(devices) || context->superblock.proposal.wanted)
 		return false;
-	/* A suspended table reports errors that may be over. It is replaced when it resumes, and its writes are tried again. */
+	/*
+	 * A halted mirror needs no reload. Its table may report errors that are over, but it is replaced when
+	 * the mirror resumes, and its writes are then tried again.
+	 */
 	if (context_devices_are_halted(context))
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		has_write_error |= devices_leg_fails_writes(devices, leg);
 	writes_fail = (has_write_error || (requests_wait && slot_io_fails(context))) &&
 		      all_in_sync_legs_fail(reload);
-	/* Until the reload, the kernel also fails later writes to the same regions, although the disks may have returned. */
+	/*
+	 * Reload quickly after a failed write. Until the reload, the kernel also fails later writes to the
+	 * same regions, although the disks may have returned.
+	 */
 	if (writes_fail && has_write_error)
 		pause_ns = MOMENT_NS;
 	else if (writes_fail || !can_read(reload))

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Handles the errors in the kernel's status that no leg change ends: requests read repair, and reloads the table. */
+/*
+ * Handles the errors in the kernel's table status that no leg change will resolve. It requests a read repair
+ * after a read error, and reloads the table if the kernel would otherwise keep holding or failing I/O.
+ */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_ERROR_RELOAD_H
 #define DAEMON_CORE_MANAGED_FAULTS_ERROR_RELOAD_H
 
@@ -10,10 +13,10 @@ struct error_reload {
 	const struct context *context;
 	struct devices *devices;
 	struct read_repair *read_repair;
-	bool has_read_error; /* at the previous step */
+	bool has_read_error; /* the table's status showed a read error at the previous step */
 };
 
-/* `requests_wait` if a request of the kernel is unanswered. */
+/* Returns true if it has requested a table reload. `requests_wait` says that a log request is unanswered. */
 bool error_reload_advance(struct error_reload *reload, bool requests_wait);
 
 #endif

@@ -32,12 +32,18 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 		if (!leg_set_has(sought, leg))
 			failed->diverged[leg][0] = failed->returned[leg][0] = '\0';
 	if (sought == 0) {
-		/* A disk that has just failed is not searched for at once. */
+		/*
+		 * Keep postponing the search, so that a disk that has just failed is not searched for at
+		 * once.
+		 */
 		if (failed->next_ns != NEVER_NS)
 			failed->next_ns = context->host->now_ns + POLL_IDLE_NS;
 		return;
 	}
-	/* A search cannot open a disk that the table helper is just claiming. */
+	/*
+	 * Wait until the devices exist, because a search cannot open a disk that the table helper is
+	 * claiming.
+	 */
 	if (!context_devices_exist(context) || !context_is_due(context, failed->next_ns))
 		return;
 	INVARIANT(context_is_active(context) && superblock_failed(&context->superblock) != 0);

@@ -14,7 +14,11 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
-/* The open proposal waits for a kept disk that has failed, and the table's errors would leave no leg for another proposal. */
+/*
+ * True if the open proposal to fail a leg waits for a kept disk that has failed, and the table's status shows
+ * write errors on all legs that another proposal could keep. Those errors must then be ignored. No table is
+ * reloaded while a proposal is open, so they would prevent a new proposal for ever.
+ */
 static bool status_blocks_proposal(const struct failure *failure)
 {
 	const struct context *context = failure->context;
@@ -29,13 +33,21 @@ static bool status_blocks_proposal(const struct failure *failure)
 	       (superblock_kept(superblock, &superblock->proposal) & ~disks_working(context)) != 0;
 }
 
-/* A table keeps reporting errors that are over. Its reload may have to wait until another leg is out. */
+/*
+ * True if a write error in the table's status is a reason to fail this leg. A table keeps reporting errors
+ * that are over, and the reload that clears them may have to wait until another leg has been failed. So the
+ * error does not count while another member leg is unusable, or while the mirror is halted or being
+ * suspended.
+ */
 static bool status_is_current(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
 	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
 	const struct leg_change *proposal = &context->superblock.proposal;
-	/* No table is loaded before the epoch was read from each leg in sync, nor until a leg has joined. Both need the others. */
+	/*
+	 * No table is loaded until the epoch was read from each leg in sync, nor while a proposal other than
+	 * a failure is open. Both waits need the other legs, so these must then work, and not merely be open.
+	 */
 	bool can_reload = superblock_is_spread(context) &&
 			  (!proposal->wanted || leg_change_is_failure(proposal));
 	leg_set_t usable = can_reload ? disks_present(context) : disks_working(context);
@@ -44,7 +56,11 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 	       !devices_are_suspending(failure->devices) && !status_blocks_proposal(failure);
 }
 
-/* A disk that a new superblock names is searched for first. */
+/*
+ * True if the leg is a member, and its disk does not work on this node or the kernel cannot write to it. A
+ * disk that a new superblock names does not count as failed until a search for it has ended, unless it was
+ * rejected.
+ */
 static bool leg_has_failed(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
@@ -63,7 +79,11 @@ static leg_set_t failed_legs(const struct failure *failure)
 	return legs;
 }
 
-/* This node may have lost all its disks while the others have lost none. */
+/*
+ * True if each of these legs has a request in flight that is about to show whether its disk works. A request
+ * to fail another leg waits for that, because this node may have lost all its disks while the others have
+ * lost none.
+ */
 static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -72,7 +92,11 @@ static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 	return true;
 }
 
-/* A fence agent revokes this node's reservations one disk after the other, and the first must not be failed meanwhile. */
+/*
+ * True if the leg's error may mean that this node is being fenced, so that the leg must not be failed yet. A
+ * fence agent revokes the node's SCSI reservations one disk after the other, so the first conflict looks like
+ * the fault of a single disk.
+ */
 static bool may_be_fenced(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
@@ -83,7 +107,10 @@ static bool may_be_fenced(const struct failure *failure, unsigned leg)
 	       lost_writes_awaits_conflict(failure->lost_writes);
 }
 
-/* Only a read tells a lost cache from a lost path, and the path may be lost next. */
+/*
+ * Read each disk at once after a new write error. Only a read tells a lost write cache from a lost path, and
+ * a later read could be too late, because the path may be lost next.
+ */
 static void read_after_write_error(struct failure *failure)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
@@ -95,7 +122,11 @@ static void read_after_write_error(struct failure *failure)
 	}
 }
 
-/* A leg that was given up for an unreadable block is needed after all if no other one in sync is left. */
+/*
+ * Returns the legs that have failed on this node. Those that have lost their write cache are added if another
+ * leg in sync remains. A leg that was given up only for an unreadable block is taken back if no other leg in
+ * sync is left.
+ */
 static leg_set_t legs_to_fail(const struct failure *failure)
 {
 	const struct context *context = failure->context;
@@ -108,15 +139,19 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 			disks_take_back(context, leg);
 			failed = failed_legs(failure);
 		}
-	/* The failure of a kept leg must leave one that this node may still vote for. */
+	/*
+	 * If a leg that this node has voted to keep has failed, only another such leg counts as remaining,
+	 * because this node's votes are binding.
+	 */
 	if ((in_sync & failed & voted_legs_known(context)) != 0)
 		in_sync &= voted_legs_known(context);
 	return (in_sync & ~failed & ~without_cache) != 0 ? failed | without_cache : failed;
 }
 
 /*
- * Those that may be failed now. An error counts for a while only, but a request for it stays until the epoch ends, unless no
- * other leg could be kept under this node's votes and the open proposal.
+ * Returns those of the `failed` legs whose failure may be requested now. An error counts only for a while,
+ * but a leg that this node has already requested stays in the request until the epoch ends. It is dropped
+ * only if no other leg could be kept under this node's votes and the open proposal.
  */
 static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed, leg_set_t kept)
 {
@@ -132,7 +167,11 @@ static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed
 	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
 }
 
-/* A command does not widen another failure, so it must not hide that this node cannot vote for that. */
+/*
+ * True if this node's change request already asks to fail exactly these legs. The request of a `fail` command
+ * does not count while other legs are failing, because the leader never merges a command into another
+ * failure. It must be repeated as a disk error, or the leader may keep a leg that this node has lost.
+ */
 static bool is_requested(const struct context *context, leg_set_t legs)
 {
 	leg_set_t failing = rules_failing_legs(context) | leg_change_failing(&context->superblock.proposal);
@@ -151,7 +190,10 @@ void failure_request_change(struct failure *failure)
 
 	failure->waiting_ns = 0;
 	read_after_write_error(failure);
-	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
+	/*
+	 * Withdraw this node's request while a node with a lower ID runs `activate --degraded`. That node
+	 * could mistake the request for a competing command, and each would wait for the other.
+	 */
 	if (degraded_rival(context) != NODE_NONE && degraded_rival(context) < context->node) {
 		change_abandon(context, "another node is giving up a disk");
 		return;
@@ -164,12 +206,16 @@ void failure_request_change(struct failure *failure)
 	legs = legs_to_request(failure, failed, kept);
 	if (legs == 0)
 		return;
-	/* The wait is not repeated if another ballot ends the epoch, and with it the request. The next one could overtake it too. */
+	/*
+	 * Restart the wait for the probes (all_are_being_probed()) only when a further leg fails. Any other
+	 * ballot ends the epoch and with it the request, so a series of ballots could otherwise postpone the
+	 * request for ever.
+	 */
 	if ((legs & ~failure->waiting_legs) != 0)
 		waiting_ns = context->host->now_ns;
 	failure->waiting_ns = waiting_ns;
 	failure->waiting_legs = legs;
-	/* On a slow disk, the probes can overlap for ever. */
+	/* Wait at most TURN_NS for the probes of the kept legs. On a slow disk they can overlap for ever. */
 	if (is_requested(context, legs) ||
 	    (all_are_being_probed(context, kept) && !context_is_due(context, waiting_ns + TURN_NS)))
 		return;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Requests to fail a leg after I/O errors. */
+/* Decides when this node requests the failure of a leg after I/O errors. */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_FAILURE_H
 #define DAEMON_CORE_MANAGED_FAULTS_FAILURE_H
 
@@ -10,12 +10,16 @@ struct failure {
 	const struct context *context;
 	const struct devices *devices;
 	const struct lost_writes *lost_writes;
-	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
-	leg_set_t waiting_legs;	       /* that this node wants to fail */
-	uint64_t waiting_ns;	       /* since when; 0: there are none */
+	/* The time of each leg's last write error for which a read of the disk was begun. */
+	uint64_t write_error_ns[LEGS];
+	leg_set_t waiting_legs; /* the legs that this node wants to fail */
+	uint64_t waiting_ns;	/* since when it has wanted to fail them; 0: there are none */
 };
 
-/* Request to fail the legs that do not work here, if another one in sync does. This replaces any other request. */
+/*
+ * Request the failure of the legs that do not work on this node, if another leg in sync does work. That
+ * replaces any other change request of this node.
+ */
 void failure_request_change(struct failure *failure);
 
 #endif

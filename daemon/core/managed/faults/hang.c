@@ -21,14 +21,21 @@ static bool can_do_without(const struct context *context, unsigned suspect)
 	return false;
 }
 
-/* These writes hold up all later ones of their kind. */
+/*
+ * True if a slot write or a heartbeat is in flight on the leg. Each holds up all later writes of its kind, so
+ * it must be ended even if the leg has failed.
+ */
 static bool write_is_pending(const struct context *context, unsigned leg)
 {
 	return disk_io_is_pending(context, FOR_SLOT_WRITE, leg_bit(leg)) ||
 	       disk_io_is_pending(context, FOR_HEARTBEAT, leg_bit(leg));
 }
 
-/* The kernel has kept running another leg, so that one has all data. */
+/*
+ * True if a restarted daemon's search may be hanging on the leg's inherited disk, and the mirror could do
+ * without that leg. Without a superblock, the evidence is that the kernel has kept running another leg, which
+ * therefore has all data.
+ */
 static bool search_may_hang(const struct hang *hang, unsigned leg)
 {
 	const struct context *context = hang->context;
@@ -37,7 +44,10 @@ static bool search_may_hang(const struct hang *hang, unsigned leg)
 	       context->host->quorate && search_is_pending(context, leg);
 }
 
-/* Without a superblock, this node cannot tell whether the request is still possible. */
+/*
+ * True if a group member requests the failure of the leg. The request counts whatever its epoch, unless a
+ * decision has overruled it: without a superblock, this node cannot tell whether it is still possible.
+ */
 static bool member_requests_failure(const struct context *context, unsigned leg)
 {
 	return change_nodes_failing(context, ~nodes_left_behind(context), leg_bit(leg)) != 0;
@@ -63,7 +73,11 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 	return disk_io_silence_ns(context, leg) > 0 ? SUSPICION_PENDING : SUSPICION_NONE;
 }
 
-/* Until the search has ended, only the state of its paths shows whether the other disk answers. */
+/*
+ * Make the leg's multipath map fail its queued I/O. Until the first search has ended, this daemon cannot tell
+ * whether another disk answers. The effect then names that other disk, so that the port checks its paths
+ * first.
+ */
 static void fail_queued(const struct hang *hang, unsigned leg)
 {
 	const struct context *context = hang->context;
@@ -89,11 +103,17 @@ static void watch_leg(struct hang *hang, unsigned leg)
 							       : disk_io_silence_ns(context, leg);
 
 	if (suspicion != suspect->suspicion) {
-		/* Reads that hang on a closed disk would keep the next daemon waiting (hazard R2). */
+		/*
+		 * Fail the queued I/O once more when the leg is out. Reads that hang on the closed disk would
+		 * keep the next daemon waiting (hazard R2).
+		 */
 		if (suspect->suspicion == SUSPICION_FAILING && context->superblock.legs[leg].state == LEG_OUT)
 			fail_queued(hang, leg);
 		suspect->suspicion = suspicion;
-		/* If both disks hung, this one gets some time to return after the other. */
+		/*
+		 * If all disks hung and another has just returned, this one gets a third of --hang-timeout to
+		 * return too.
+		 */
 		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING ? timeout_ns / 3 : FAIL_QUEUED_NS);
 	}
 	if (suspicion == SUSPICION_PENDING && now_ns + timeout_ns > suspect->due_ns + pending_ns)
@@ -112,14 +132,20 @@ void hang_inherit(struct hang *hang, const struct device_number disks[LEGS])
 		hang->legs[leg].inherited = disks[leg];
 }
 
-/* Another disk can get the number once no table has it open. */
+/*
+ * True while the leg's inherited device number is still needed and valid. Another disk can get that number
+ * once no table has the disk open.
+ */
 static bool keeps_inherited_disk(const struct context *context, unsigned leg)
 {
 	return context_devices_exist(context) && disks_get(context, leg)->handle == 0 &&
 	       (!context_has_superblock(context) || context->superblock.legs[leg].state != LEG_OUT);
 }
 
-/* An idle node is judged by its heartbeats. It needs no leg that is being failed. */
+/*
+ * True if this node could take over the work of a node whose I/O hangs. It needs all member legs, except
+ * those that are being failed. If it has no application I/O, only its heartbeats show whether the disks work.
+ */
 static bool could_take_over(const struct hang *hang)
 {
 	const struct context *context = hang->context;
@@ -132,7 +158,11 @@ static bool could_take_over(const struct hang *hang)
 	       !io_health_is_failing(hang->io_health, context->host->now_ns);
 }
 
-/* If a disk has hung for all nodes, the time begins again. Otherwise the last node to get it back would be fenced at once. */
+/*
+ * Publish this node's health, and compute since when its I/O has hung while another node was well. That time
+ * begins again whenever no other node is well. Otherwise, after a disk has hung for all nodes, the last node
+ * to get it back would be fenced at once.
+ */
 static void compare_with_others(struct hang *hang)
 {
 	const struct context *context = hang->context;
@@ -183,7 +213,10 @@ void hang_check_waits(const struct hang *hang)
 			  context_awaits(context, suspect->due_ns));
 		if (suspect->suspicion == SUSPICION_OUT)
 			continue;
-		/* The last leg keeps queueing (LEG-CHANGES 6.5). */
+		/*
+		 * Queued I/O is failed only with quorum and another leg, so the last leg keeps queueing
+		 * (LEG-CHANGES 6.5).
+		 */
 		INVARIANT(context->host->quorate);
 		INVARIANT(((context_has_superblock(context)
 				? superblock_in_sync(&context->superblock) & disks_working(context)

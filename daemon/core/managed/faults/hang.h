@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Turns a hang into an error when the other leg can serve (hazard K11).
+ * Turns a disk's hang into an I/O error if another leg can serve (hazard K11), and reports the hangs that
+ * cannot be ended.
  *
- * A multipath map without paths may queue I/O forever. The daemon never treats a pending request as ended. It has the map fail what
- * it has queued, which is then handled like any other error. The map queues again afterwards, so this is repeated until the leg is out.
+ * A multipath map without paths may queue I/O forever. The daemon never treats a pending request as ended.
+ * Instead it makes the map fail its queued I/O, which is then handled like any other error. The map queues
+ * again afterwards, so this is repeated until the leg has failed.
  *
- * A restarted daemon cannot open a disk that hangs, and its first search waits for the I/O of its predecessor (hazard R2). So it goes
- * by the inherited tables.
+ * A restarted daemon cannot open a disk that hangs, and its first search waits for the I/O of its predecessor
+ * (hazard R2). So it takes the disks' device numbers from the inherited tables.
  *
- * Nothing ends the hang of any other disk. So this node reports it, and counts as stranded if another node is well (LEG-CHANGES 6.6).
+ * Nothing ends the hang of any other kind of disk. So this node broadcasts the hang, and counts as stranded
+ * if another node answers that it is well, which means that it could take over (LEG-CHANGES 6.6).
  */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_HANG_H
 #define DAEMON_CORE_MANAGED_FAULTS_HANG_H
@@ -16,9 +19,10 @@
 #include "daemon/core/managed/dm/io_health.h"
 #include "daemon/core/managed/resync/copier.h"
 
+/* Why the I/O that is queued for a leg's disk may have to be failed. */
 enum suspicion {
 	SUSPICION_NONE,
-	SUSPICION_PENDING, /* its I/O is pending, and the other leg answers */
+	SUSPICION_PENDING, /* the disk has I/O pending, and another leg answers */
 	SUSPICION_FAILING,
 	SUSPICION_OUT,
 };
@@ -30,8 +34,8 @@ struct hang {
 	struct suspect {
 		enum suspicion suspicion;
 		uint64_t due_ns;
-		struct device_number
-		    inherited; /* which the leg's table keeps open, and this daemon has not opened */
+		/* The disk that the leg's inherited table keeps open, and that this daemon has not opened. */
+		struct device_number inherited;
 	} legs[LEGS];
 	uint64_t inherited_ns;
 	uint64_t shared_ns; /* when this node's I/O last hung while no other node was well */
@@ -42,7 +46,10 @@ void hang_inherit(struct hang *hang, const struct device_number disks[LEGS]);
 
 void hang_advance(struct hang *hang);
 
-/* Since when this node's I/O has hung while another node is well; 0 unless that is an outage by now. */
+/*
+ * Returns since when this node's I/O has hung while another node was well. Returns 0 if no other node is
+ * well, or if the I/O has waited for less than IO_OUTAGE_NS.
+ */
 uint64_t hang_alone_since_ns(const struct hang *hang);
 
 void hang_check_waits(const struct hang *hang);

@@ -11,7 +11,10 @@
 #include "daemon/core/managed/node/records.h"
 #include "daemon/core/timers.h"
 
-/* However wrong a clock is, later alarms must be able to outrank this one. */
+/*
+ * The limit for the wall clock time of an alarm. A later alarm needs a higher time to take precedence, so
+ * even a very wrong clock must leave room for that.
+ */
 #define WALL_MAX_S (UINT32_MAX - (UINT32_C(1) << 24))
 
 /* --- the alarm --- */
@@ -39,7 +42,10 @@ static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 		log_mirror(lost->context, LOG_NOTICE, "an administrator has accepted the loss of writes");
 }
 
-/* The only slot header with the alarm may be torn or unreadable, or may never have been written. */
+/*
+ * Search the node records of all members for an alarm, whenever the set of members has changed. The only slot
+ * header with the alarm may be torn or unreadable, or may never have been written.
+ */
 static void recall(struct lost_writes *lost)
 {
 	const struct context *context = lost->context;
@@ -73,7 +79,10 @@ static void raise_alarm(struct lost_writes *lost)
 
 /* --- errors --- */
 
-/* A transport error and write protection say nothing about the cache. */
+/*
+ * True if this error of a write or flush may mean a lost write cache. A transport error and write protection
+ * say nothing about the cache.
+ */
 static bool may_report_loss(int error)
 {
 	return error != 0 && error != -ENOLINK && error != -EROFS && error != -EPERM;
@@ -87,7 +96,10 @@ static bool others_have_used_mirror(const struct context *context)
 	return nodes_others_are_present(context);
 }
 
-/* Another node may have used the mirror, or cleared the previous alarm, since this one last read the headers. */
+/*
+ * A probe has read the slot headers, so the disk is reachable, and may have lost its cache. Use those headers
+ * too: another node may have used the mirror, or cleared the previous alarm, since this node last read them.
+ */
 static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 {
 	const struct context *context = lost->context;
@@ -105,7 +117,7 @@ static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 	if (event->io.is_write_through)
 		return;
 	lost->doubted |= lost->probed & leg;
-	/* The other legs get whatever was written to the only member. */
+	/* The only member leg needs no full resync, because the other legs get whatever was written to it. */
 	if (is_shared && superblock_members(&context->superblock) != leg)
 		lost->outdated |= leg;
 }
@@ -123,9 +135,12 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 }
 
 /*
- * The kernel shows a failed flush like any failed write, and without the cause, so a write of the slot header tests for a
- * reservation conflict. A table repeats an error until it is replaced, perhaps after the path has returned. So an error is
- * examined once, and again only if the application will not get it: it may stand for a failed flush too, whose repetition succeeds.
+ * The kernel shows a failed flush like any failed write, and without the cause. So a new error causes a write
+ * of the slot header, which would reveal a SCSI reservation conflict.
+ *
+ * A table keeps reporting an error until it is replaced, perhaps after the path has returned, so an error is
+ * normally probed only once. It is probed again if a reload repeats the failed I/O instead of returning the
+ * error to the application. The error may then also hide a failed flush, whose repetition would succeed.
  */
 void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
 				bool is_repeated)
@@ -143,14 +158,21 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 	lost->flagged = flagged;
 }
 
-/* A mark is cleared only after a flush, and an error turns the recently cleared ones into resync bits. */
+/*
+ * True if a disk's write cache may have held writes of any node. For this node's writes, its bitmaps show
+ * that: a mark is cleared only after a flush, and an error turns the recently cleared marks into resync bits.
+ */
 static bool may_have_cached_writes(const struct context *context)
 {
 	return !region_set_is_empty(slot_marks(context->slot)) ||
 	       !region_set_is_empty(slot_resync_bits(context->slot)) || others_have_used_mirror(context);
 }
 
-/* A cache may have been enabled since the last search. One that has been disabled may still have lost writes. */
+/*
+ * Read the slot headers from the leg, to see whether its disk is reachable. If the disk had no write cache at
+ * the last search, also ask whether it has one now. If it had one, that counts even if it has since been
+ * disabled, because it may still have lost writes.
+ */
 static void probe(const struct lost_writes *lost, unsigned leg)
 {
 	const struct context *context = lost->context;
@@ -162,7 +184,10 @@ static void probe(const struct lost_writes *lost, unsigned leg)
 		    ->io.checks_cache = disk->traits.is_write_through;
 }
 
-/* No leg in sync is free of doubt, or a doubted one is back in use because it could not be failed. */
+/*
+ * True if no leg change will make up for the possible loss: all legs in sync are doubted, or a doubted leg is
+ * back in use because it could not be failed.
+ */
 static bool loss_is_final(const struct lost_writes *lost)
 {
 	const struct context *context = lost->context;
@@ -172,7 +197,10 @@ static bool loss_is_final(const struct lost_writes *lost)
 	       (lost->doubted & disks_working(context) & ~leaving) != 0;
 }
 
-/* Only each writer knows the regions that it has cleared lately (cleared.h), and it may be gone before it has stored those. */
+/*
+ * Resync all regions, because a disk may have lost cached writes of other nodes. Only each writer knows the
+ * regions that it has cleared recently (metadata/cleared.h), and it may be gone before it has stored them.
+ */
 static void schedule_full_resync(struct lost_writes *lost)
 {
 	const struct context *context = lost->context;
@@ -192,7 +220,10 @@ static void judge_errors(struct lost_writes *lost)
 {
 	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
 	leg_set_t members = superblock_members(&lost->context->superblock);
-	/* A read that began before an error says nothing about its cause, so that error waits for the next one. */
+	/*
+	 * A probe that began before an error says nothing about its cause, so that error waits for a new
+	 * probe.
+	 */
 	leg_set_t reading = disk_io_legs(lost->context, FOR_LOSS_PROBE), conflicts = 0;
 	bool knows_conflicts = slot_was_tried_since(lost->context->slot, lost->flagged_ns);
 
@@ -220,7 +251,10 @@ bool lost_writes_awaits_conflict(const struct lost_writes *lost)
 
 bool lost_writes_is_busy(const struct lost_writes *lost)
 {
-	/* The flushes of a leg change may yet report a loss, and nothing else makes a deactivation wait for them. */
+	/*
+	 * Wait for the flushes of a leg change too. They may yet report a loss, and nothing else makes a
+	 * deactivation wait for them.
+	 */
 	if (disk_io_is_pending(lost->context, FOR_SURVIVOR_FLUSH, ALL_LEGS) ||
 	    disk_io_is_pending(lost->context, FOR_LEG_FLUSH, ALL_LEGS))
 		return true;
@@ -284,10 +318,16 @@ void lost_writes_advance(struct lost_writes *lost)
 		lost->false_deaths = liveness_false_deaths(context);
 		raise_alarm(lost);
 	}
-	/* A new disk gets only the slots of active nodes. */
+	/*
+	 * Every active node stores the alarm in its own slot, because a new disk gets only the slots of
+	 * active nodes.
+	 */
 	if (lost->alarm.raised_s != 0 && context_is_active(context))
 		slot_record_alarm(context->slot, lost->alarm);
-	/* A probe can hang until its leg has been failed and rebuilt. */
+	/*
+	 * Forget the probes of legs that are no longer in sync. A probe can hang until its leg has been
+	 * failed and rebuilt, and its late success must not count then.
+	 */
 	lost->probed &= superblock_in_sync(&context->superblock);
 	if ((lost->failed | lost->doubted | lost->outdated) != 0 && context_is_in_use(context))
 		judge_errors(lost);

@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A disk reports the loss of its write cache only once, by failing one flush or write (hazard K6). If the daemon gets that
- * error, or a table reload repeats the flush, the applications' next fsync succeeds.
+ * Raises an alarm if writes may have been lost with a disk's write cache (LEG-CHANGES 3.3). A disk reports
+ * that loss only once, by failing one flush or write (hazard K6). If the daemon gets that error, or a table
+ * reload repeats the flush, the applications' next fsync succeeds, and they never learn of it.
  *
- * So after such an error the node reads the disk. If that fails too, the cause was the path. Otherwise the leg is doubted,
- * unless it cannot have cached writes, or reports a transport error, write protection or a SCSI reservation conflict. Normally
- * it is failed, and another leg has the writes. Its return takes a full resync if another node has used the mirror. If it stays
- * in sync, the node raises an alarm in its slot header, which needs neither quorum nor a leader. Every active node copies that.
- * The same alarm is raised if a node writes after it has counted as dead.
+ * So after such an error the node reads the disk, which is called a probe. If the probe fails too, the cause
+ * was the path. Otherwise the leg is "doubted": it may have lost writes. That does not apply if the disk
+ * cannot have cached writes, or reports a transport error, write protection or a SCSI reservation conflict.
  *
- * Example: leg 1 is out, a flush of leg 0 fails, and the read succeeds. No other leg has the writes, so the alarm is raised.
+ * Normally a doubted leg is failed, and another leg has the writes. Its return takes a full resync if another
+ * node has used the mirror. If the leg stays in sync, the node raises the alarm in its slot header, which
+ * needs neither quorum nor a leader. Every active node copies the alarm. The same alarm is raised if a node
+ * writes after it has counted as dead.
+ *
+ * Example: leg 1 is out, a flush of leg 0 fails, and the probe succeeds. No other leg has the writes, so the
+ * alarm is raised.
  */
 #ifndef DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
 #define DAEMON_CORE_MANAGED_FAULTS_LOST_WRITES_H
@@ -18,38 +23,51 @@
 
 struct lost_writes {
 	const struct context *context;
-	leg_set_t failed;      /* a flush has failed there, and the disk is yet to be read */
-	leg_set_t probed;      /* read after such an error, and in sync ever since */
-	leg_set_t doubted;     /* that read has succeeded, so the cause was not the path */
-	leg_set_t outdated;    /* likewise, for any member: it may lack writes of other nodes */
-	leg_set_t flagged;     /* the last status of the table has shown a failed write or flush */
-	uint64_t flagged_ns;   /* when it last showed a new one */
-	unsigned false_deaths; /* of liveness.h, for which it was raised */
+	leg_set_t failed;  /* the legs with a failed write or flush that await their probe */
+	leg_set_t probed;  /* the legs that were probed, and have been in sync ever since */
+	leg_set_t doubted; /* the probed legs whose probe has succeeded: the cause was not the path */
+	/* The member legs whose probe has succeeded, and that may lack writes of other nodes. */
+	leg_set_t outdated;
+	leg_set_t flagged;   /* the legs with a failed write or flush in the table's last status */
+	uint64_t flagged_ns; /* when the status last showed such an error on a further leg */
+	/* The value of liveness_false_deaths() for which the alarm was last raised. */
+	unsigned false_deaths;
 	struct loss_alarm alarm;
-	node_set_t recalled;	      /* whose node records were last searched for it */
-	uint64_t slot_version;	      /* with which this node has last raised or cleared it */
-	uint64_t command, command_ns; /* of `accept-loss`; 0: none */
+	node_set_t recalled; /* the nodes whose records were last searched for an alarm */
+	/* The slot version with which this node has last raised or cleared the alarm. */
+	uint64_t slot_version;
+	/* The token of a pending `accept-loss` command, or 0 if there is none, and when it arrived. */
+	uint64_t command, command_ns;
 };
 
-/* For each request of the daemon, including the reads of this module. */
+/* Call for each completed disk request of the daemon, including the probes of this module. */
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
 			  const struct event *event);
 
-/* `is_repeated`: a reload is about to repeat the I/O that has failed in this table. */
+/*
+ * Call for each status of the table; `letters` has dm-mirror's health character for each leg. `is_repeated`
+ * says that a reload is about to repeat the I/O that has failed in this table.
+ */
 void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
 				bool is_repeated);
 void lost_writes_advance(struct lost_writes *lost);
 
-/* A write of the slot header has yet to show whether the table's last error was a reservation conflict. */
+/*
+ * True while a write of the slot header has yet to show whether the table's last error was a SCSI reservation
+ * conflict. The wait ends after DISK_SLOW_NS.
+ */
 bool lost_writes_awaits_conflict(const struct lost_writes *lost);
 
-/* An error is still being examined, or its alarm is not on a disk yet. */
+/* True while an error is still being examined, or the alarm is not stored on a leg in sync yet. */
 bool lost_writes_is_busy(const struct lost_writes *lost);
 
-/* The slot is about to be released. No other node knows of a doubted leg, so one that is still in sync raises the alarm. */
+/*
+ * Call before the slot is released. This raises the alarm if a doubted leg is still in sync, because no other
+ * node knows of the doubt.
+ */
 void lost_writes_conclude(struct lost_writes *lost);
 
-/* `mirrorlogctl accept-loss`. Returns NULL, or why it is refused. */
+/* Handle `mirrorlogctl accept-loss`, which clears the alarm. Returns NULL, or why the command is refused. */
 const char *lost_writes_accept(struct lost_writes *lost, uint64_t token);
 
 /* When the alarm was raised, in seconds since 1970; 0 if it never was, or has been cleared. */
