@@ -26,7 +26,7 @@
 
 static uint64_t queue_wait_ns(const struct io_queue_wait *queue, uint64_t sampled_ns)
 {
-	uint64_t counted_ns = queue->checkpoint_count == 0 ? 0 : sampled_ns - queue->checkpoints[0].at_ns;
+	uint64_t counted_ns = queue->baseline_count == 0 ? 0 : sampled_ns - queue->baselines[0].at_ns;
 
 	return counted_ns > queue->unexplained_ns ? counted_ns : queue->unexplained_ns;
 }
@@ -39,48 +39,48 @@ static void check_invariants(const struct io_wait *wait)
 	     queue++) {
 		uint64_t later_ns = wait->sampled_ns;
 
-		INVARIANT((queue->checkpoint_count > 0) == (queue->last.in_flight > 0 || wait->blocked));
-		INVARIANT(IMPLIES(queue->checkpoint_count == 0,
+		INVARIANT((queue->baseline_count > 0) == (queue->last.in_flight > 0 || wait->blocked));
+		INVARIANT(IMPLIES(queue->baseline_count == 0,
 				  queue->unexplained_ns == 0 && !queue->was_busy));
 		INVARIANT(queue->unexplained_ns <= wait->sampled_ns);
-		for (unsigned i = queue->checkpoint_count; i-- > 0; later_ns = queue->checkpoints[i].at_ns)
-			INVARIANT(queue->checkpoints[i].at_ns <= later_ns);
+		for (unsigned i = queue->baseline_count; i-- > 0; later_ns = queue->baselines[i].at_ns)
+			INVARIANT(queue->baselines[i].at_ns <= later_ns);
 	}
 }
 
-static void add_checkpoint(struct io_queue_wait *queue, uint64_t at_ns, const struct io_queue_counters *now)
+static void add_baseline(struct io_queue_wait *queue, uint64_t at_ns, const struct io_queue_counters *now)
 {
-	assert(queue->checkpoint_count < IO_CHECKPOINTS);
-	queue->checkpoints[queue->checkpoint_count++] = (struct io_checkpoint){at_ns, now->in_flight,
-									       now->requests};
+	assert(queue->baseline_count < IO_BASELINES);
+	queue->baselines[queue->baseline_count++] = (struct io_baseline){at_ns, now->in_flight,
+									 now->requests};
 }
 
 /*
- * True if a request that was in flight at the checkpoint must still be in flight. The first comparison proves
+ * True if a request that was in flight at the baseline must still be in flight. The first comparison proves
  * that if the kernel counts requests as they complete, and the second if it counts them as they start.
  */
-static bool is_outstanding(const struct io_checkpoint *checkpoint, const struct io_queue_counters *now)
+static bool is_outstanding(const struct io_baseline *baseline, const struct io_queue_counters *now)
 {
-	uint32_t passed = now->requests - checkpoint->requests;
+	uint32_t passed = now->requests - baseline->requests;
 
-	return passed < checkpoint->in_flight && passed < now->in_flight;
+	return passed < baseline->in_flight && passed < now->in_flight;
 }
 
-static void update_checkpoints(struct io_queue_wait *queue, uint64_t now_ns,
-			       const struct io_queue_counters *now)
+static void update_baselines(struct io_queue_wait *queue, uint64_t now_ns,
+			     const struct io_queue_counters *now)
 {
 	unsigned kept = 0;
 
-	for (unsigned i = 0; i < queue->checkpoint_count; i++)
-		if (is_outstanding(&queue->checkpoints[i], now))
-			queue->checkpoints[kept++] = queue->checkpoints[i];
-	queue->checkpoint_count = kept;
+	for (unsigned i = 0; i < queue->baseline_count; i++)
+		if (is_outstanding(&queue->baselines[i], now))
+			queue->baselines[kept++] = queue->baselines[i];
+	queue->baseline_count = kept;
 	/*
-	 * Add no checkpoint while the counters are unchanged, because the earlier one proves a longer wait.
+	 * Add no baseline while the counters are unchanged, because the earlier one proves a longer wait.
 	 */
-	if (kept == 0 || (kept < IO_CHECKPOINTS &&
+	if (kept == 0 || (kept < IO_BASELINES &&
 			  (now->in_flight != queue->last.in_flight || now->requests != queue->last.requests)))
-		add_checkpoint(queue, now_ns, now);
+		add_baseline(queue, now_ns, now);
 }
 
 static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
@@ -107,11 +107,11 @@ static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t now_ns,
 		       const struct io_queue_counters *now)
 {
-	queue->checkpoint_count = 0;
+	queue->baseline_count = 0;
 	queue->was_busy = true;
 	queue->unexplained_ns = now_ns - since_ns;
-	queue->inherited = (struct io_checkpoint){now_ns, now->in_flight, now->requests};
-	add_checkpoint(queue, since_ns, now);
+	queue->inherited = (struct io_baseline){now_ns, now->in_flight, now->requests};
+	add_baseline(queue, since_ns, now);
 }
 
 /*
@@ -147,8 +147,7 @@ static void end_backlog(struct io_queue_wait *queue, uint64_t previous_ns,
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters)
 {
 	bool blocked = counters->suspended && counters->open;
-	bool was_busy = wait->queues[IO_READS].checkpoint_count + wait->queues[IO_WRITES].checkpoint_count >
-			0;
+	bool was_busy = wait->queues[IO_READS].baseline_count + wait->queues[IO_WRITES].baseline_count > 0;
 	/*
 	 * Carry a wait over only if the samples are close together, or the device is still suspended. In a
 	 * long gap, all requests that a suspend had held up may have completed.
@@ -161,7 +160,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 		struct io_queue_wait *queue = &wait->queues[direction];
 
 		if (now->in_flight == 0 && !blocked) {
-			queue->checkpoint_count = 0;
+			queue->baseline_count = 0;
 			queue->unexplained_ns = 0;
 			queue->was_busy = false;
 			queue->backlog.in_flight = 0;
@@ -171,7 +170,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 			carry_over(queue, since_ns, now_ns, now);
 		} else {
 			end_inheritance(queue, wait->sampled_ns, now);
-			update_checkpoints(queue, now_ns, now);
+			update_baselines(queue, now_ns, now);
 			update_unexplained(queue, now_ns - wait->sampled_ns, now);
 		}
 		end_backlog(queue, wait->sampled_ns, now);
@@ -200,9 +199,9 @@ void io_wait_limit(struct io_wait *wait, uint64_t drained_ns)
 	for (struct io_queue_wait *queue = wait->queues; queue < wait->queues + IO_DIRECTIONS; queue++) {
 		if (queue->unexplained_ns > limit_ns)
 			queue->unexplained_ns = limit_ns;
-		for (unsigned i = 0; i < queue->checkpoint_count; i++)
-			if (queue->checkpoints[i].at_ns < wait->sampled_ns - limit_ns)
-				queue->checkpoints[i].at_ns = wait->sampled_ns - limit_ns;
+		for (unsigned i = 0; i < queue->baseline_count; i++)
+			if (queue->baselines[i].at_ns < wait->sampled_ns - limit_ns)
+				queue->baselines[i].at_ns = wait->sampled_ns - limit_ns;
 	}
 	INVARIANT(io_wait_ns(wait) <= limit_ns);
 }
@@ -214,14 +213,14 @@ void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t 
 	if (excused_ns == 0)
 		return;
 	queue->unexplained_ns -= excused_ns < queue->unexplained_ns ? excused_ns : queue->unexplained_ns;
-	for (unsigned i = 0; i < queue->checkpoint_count; i++) {
-		uint64_t at_ns = queue->checkpoints[i].at_ns + excused_ns;
+	for (unsigned i = 0; i < queue->baseline_count; i++) {
+		uint64_t at_ns = queue->baselines[i].at_ns + excused_ns;
 
-		queue->checkpoints[i].at_ns = at_ns < wait->sampled_ns ? at_ns : wait->sampled_ns;
+		queue->baselines[i].at_ns = at_ns < wait->sampled_ns ? at_ns : wait->sampled_ns;
 	}
 	if (queue->backlog.in_flight == 0)
-		queue->backlog = (struct io_checkpoint){wait->sampled_ns, queue->last.in_flight,
-							queue->last.requests};
+		queue->backlog = (struct io_baseline){wait->sampled_ns, queue->last.in_flight,
+						      queue->last.requests};
 	if (wait->sampled_ns - queue->backlog.at_ns > queue->backlog_ns)
 		queue->backlog_ns = wait->sampled_ns - queue->backlog.at_ns;
 	check_invariants(wait);

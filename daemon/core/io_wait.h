@@ -11,7 +11,7 @@
 
 #include "protocol/kernel/mirror_target.h"
 
-#define IO_CHECKPOINTS 40 /* enough to cover IO_OUTAGE_NS at the shortest sampling period */
+#define IO_BASELINES 40 /* enough to cover IO_OUTAGE_NS at the shortest sampling period */
 
 enum io_direction { IO_READS, IO_WRITES, IO_DIRECTIONS }; /* flushes and discards count as writes */
 
@@ -43,18 +43,18 @@ struct io_sample {
 struct io_queue_wait {
 	struct io_queue_counters last;
 	/* Earlier samples, oldest first. Each had a request that is known to be still in flight. */
-	struct io_checkpoint {
+	struct io_baseline {
 		uint64_t at_ns;
 		uint32_t in_flight, requests;
-	} checkpoints[IO_CHECKPOINTS];
-	unsigned checkpoint_count;
-	struct io_checkpoint inherited; /* the last sample during or just after a suspend */
-	uint64_t unexplained_ns;	/* busy time that completed requests do not account for */
+	} baselines[IO_BASELINES];
+	unsigned baseline_count;
+	struct io_baseline inherited; /* the last sample during or just after a suspend */
+	uint64_t unexplained_ns;      /* busy time that completed requests do not account for */
 	/*
 	 * The sample from which the backlog is being measured, without the deductions of io_wait_excuse();
 	 * there is none if its `in_flight` is 0.
 	 */
-	struct io_checkpoint backlog;
+	struct io_baseline backlog;
 	uint64_t backlog_ns; /* the latest measured time for writes to pass through the backlog */
 	bool was_busy;	     /* the last two samples both had requests in flight */
 };

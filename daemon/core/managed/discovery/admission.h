@@ -10,8 +10,8 @@
  * Example: node 2 is given yesterday's clone of leg 1. Node 1 writes its heartbeat to the original, so node 2
  * rejects the clone.
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
-#define DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_ADMISSION_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_ADMISSION_H
 
 #include "daemon/core/managed/condition.h"
 

@@ -11,8 +11,8 @@
  * Example: nodes 1 and 2 see opposite disks, and both run `activate --degraded`. The request of node 2 is
  * delivered first, so only that node leads a ballot.
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
-#define DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_DEGRADED_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_DEGRADED_H
 
 #include "daemon/core/managed/condition.h"
 #include "daemon/core/managed/metadata/context.h"

@@ -4,8 +4,8 @@
  * (protocol/disk/fit.h). A disk that does not fit is not opened. If it is in use already, it counts as
  * failed, so another leg takes over and the mirror's device never shrinks.
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_FITTING_H
-#define DAEMON_CORE_MANAGED_METADATA_FITTING_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_FITTING_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_FITTING_H
 
 #include "daemon/core/managed/discovery/screening.h"
 

@@ -3,8 +3,8 @@
  * Resolves a mirror's name at activation. Two mirrors can share a name, and the disks of one mirror can
  * disagree about it after a rename ("Names" in protocol/RECORDS).
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_NAMING_H
-#define DAEMON_CORE_MANAGED_METADATA_NAMING_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_NAMING_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_NAMING_H
 
 #include "daemon/core/managed/discovery/screening.h"
 

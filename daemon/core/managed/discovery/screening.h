@@ -3,8 +3,8 @@
  * Filters the disks of a search before the legs are chosen. Drops copies of a disk in use, and finds the
  * disks whose heartbeats show a fault, such as a rollback (protocol/HEARTBEAT).
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_SCREENING_H
-#define DAEMON_CORE_MANAGED_METADATA_SCREENING_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_SCREENING_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_SCREENING_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -3,8 +3,8 @@
  * Searches for the mirror's disks, and opens and closes them. A search reads all disks of the host, so the
  * pause between searches grows.
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_SEARCH_H
-#define DAEMON_CORE_MANAGED_METADATA_SEARCH_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_SEARCH_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_SEARCH_H
 
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/metadata/evidence.h"

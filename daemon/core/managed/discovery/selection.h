@@ -3,8 +3,8 @@
  * Decides from their superblocks which disks of a search belong to the mirror. A function that refuses the
  * disks returns the reason as a text, which lives as long as the effects of this step.
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_SELECTION_H
-#define DAEMON_CORE_MANAGED_METADATA_SELECTION_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_SELECTION_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_SELECTION_H
 
 #include "daemon/core/managed/discovery/screening.h"
 #include "daemon/core/managed/metadata/evidence.h"

@@ -7,8 +7,8 @@
  * lock ends when another read shows that the first one was torn, when the owner rewrites the header, or when
  * the slot is recovered (slot_recovery.c). Only the node that owns a block ever rewrites it.
  */
-#ifndef DAEMON_CORE_MANAGED_METADATA_UNREADABLE_H
-#define DAEMON_CORE_MANAGED_METADATA_UNREADABLE_H
+#ifndef DAEMON_CORE_MANAGED_DISCOVERY_UNREADABLE_H
+#define DAEMON_CORE_MANAGED_DISCOVERY_UNREADABLE_H
 
 #include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/context.h"
