@@ -60,7 +60,10 @@ static bool read_and_move(struct ballot *ballot, enum ballot_state next)
 
 /* --- ending early --- */
 
-/* A proposal that is still to be written would only disturb the next ballot. */
+/*
+ * End the ballot. If its proposal is still being stored, cancel the remaining writes, which would only
+ * disturb the next ballot.
+ */
 static bool end(struct ballot *ballot)
 {
 	if (ballot->state.now == BALLOT_PROPOSING)
@@ -69,8 +72,12 @@ static bool end(struct ballot *ballot)
 }
 
 /*
- * The pause doubles, so that a disk that keeps failing gets few requests. That also ends a duel: a leader resigns until it has read
- * a higher ballot, and the next node then begins a still higher one, until both pause for longer than a message takes.
+ * End the ballot without a decision, and pause before the next one on the same kept legs. The pause doubles
+ * each time, so that a disk that keeps failing gets few requests.
+ *
+ * The doubling also ends a duel between two leaders. A leader resigns until it has read a higher ballot, and
+ * meanwhile the next node begins a still higher one. That repeats until both nodes pause for longer than a
+ * message takes.
  */
 static bool lose(struct ballot *ballot)
 {
@@ -79,7 +86,7 @@ static bool lose(struct ballot *ballot)
 
 	if (generation_base(retry->basis) != generation_base(ballot->basis))
 		*retry = (struct ballot_retry){.basis = ballot->basis};
-	/* The node ID keeps two leaders from outbidding each other in step. */
+	/* The pause depends on the node ID, so that two leaders do not keep retrying at the same moment. */
 	retry->due_ns = context->host->now_ns + retry->pause_ns + context->node * POLL_DISK_NS;
 	retry->pause_ns = backoff_double(retry->pause_ns, POLL_DISK_NS, HEARTBEAT_NS);
 	return end(ballot);
@@ -93,7 +100,11 @@ static bool is_backing_off(const struct ballot *ballot, leg_set_t kept)
 	       !context_is_due(ballot->context, retry->due_ns);
 }
 
-/* Without a leg change, or if some kept legs still work, this node requests to fail the disk instead. */
+/*
+ * End a ballot that cannot succeed on its kept legs. If it is for a leg change, this node also stops leading
+ * for a while, so that another node can try. The exception is that only some of the kept legs work: the node
+ * then keeps the lead, and requests the failure of the others (hazard M12).
+ */
 static bool fail(struct ballot *ballot)
 {
 	leg_set_t working = ballot->kept & disks_working(ballot->context);
@@ -115,7 +126,11 @@ void ballot_resign(struct ballot *ballot)
 		(void)lose(ballot);
 }
 
-/* Voters follow the highest proposal, so one that a member has announced ends this ballot, too. */
+/*
+ * True if this ballot has been overtaken: by a new superblock before it has proposed, or by a higher
+ * generation afterwards. A higher proposal counts even if a member has only announced it, because voters
+ * follow the highest one.
+ */
 static bool is_outranked(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
@@ -129,7 +144,11 @@ static bool is_outranked(const struct ballot *ballot)
 
 /* --- beginning --- */
 
-/* Any other ballot shares a leg with one that keeps them all. */
+/*
+ * True if a ballot on the `kept` legs must be checked against this node's earlier votes
+ * (metadata/voted_legs.h). A ballot that keeps all legs in sync needs no such check, because it shares a leg
+ * with every other ballot.
+ */
 static bool needs_voted_legs(const struct context *context, leg_set_t kept)
 {
 	return kept != superblock_in_sync(&context->superblock);
@@ -175,7 +194,11 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 
 /* --- reading --- */
 
-/* Decisions may have been taken without the vote of a node that does not participate, and only the other legs can show that. */
+/*
+ * True if the ballot must read the superblocks of all member legs, which is called a survey. A node that does
+ * not participate needs one, because the others may have decided without its vote, and only the legs that
+ * this ballot does not keep would show that decision.
+ */
 static bool needs_survey(const struct ballot *ballot)
 {
 	return !context_participates(ballot->context) && !ballot->is_forced &&
@@ -195,7 +218,10 @@ static bool kept_legs_have_record(const struct ballot *ballot)
 	return (ballot->kept & ~own_blocks_legs(ballot->context, STORE_DONE)) == 0;
 }
 
-/* Rule 3: each phase ends with a read of the kept legs, which must show this ballot as the highest. */
+/*
+ * Assert rule 3 of LEG-CHANGES 2: after the proposal or the accept record is stored, a read of the kept legs
+ * must show no higher generation than that of this ballot.
+ */
 static void check_read_back(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
@@ -208,7 +234,11 @@ static void check_read_back(const struct ballot *ballot)
 	INVARIANT(IMPLIES(ballot->is_forced, degraded_is_allowed(context)));
 }
 
-/* A kept leg is awaited for as long as it takes. */
+/*
+ * Returns the result of the ballot's last read of the superblocks. A kept leg is awaited without a timeout.
+ * With `surveys`, the other member legs are needed too, and the result is a failure if one of them hangs or
+ * they show a conflicting ballot.
+ */
 static enum superblock_result read_result(const struct ballot *ballot, bool surveys)
 {
 	const struct context *context = ballot->context;
@@ -251,7 +281,10 @@ static struct superblock proposal_of(const struct ballot *ballot)
 	return proposal;
 }
 
-/* Returns the legs whose open disk is the one that the superblock names. */
+/*
+ * Begin to store the superblock on those of `legs` whose open disk is the one that the superblock names.
+ * Returns those legs.
+ */
 static leg_set_t store(const struct context *context, leg_set_t legs, const struct superblock *superblock)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -276,7 +309,11 @@ static bool propose(struct ballot *ballot)
 		ballot->blocked_until_ns = context->host->now_ns + DISK_ERROR_NS;
 		return lose(ballot);
 	}
-	/* A proposal carries the size, which no disk may get before the resync bits of a grow. */
+	/*
+	 * Propose nothing while a kept leg lacks both this epoch and the resync bits of the last grow. The
+	 * proposal contains the mirror's size, and a disk with the new size but without those bits would
+	 * count as in sync in the new regions.
+	 */
 	if ((ballot->kept & superblock_lacking(context) & ~slot_legs_with_growth(context->slot)) != 0)
 		return lose(ballot);
 	INVARIANT(context->superblock.generation == ballot->basis && superblock_newer(context) == NULL);
@@ -288,7 +325,11 @@ static bool propose(struct ballot *ballot)
 								       : fail(ballot);
 }
 
-/* A first heartbeat could bring a superblock of version 1 back to a disk that was just zeroed, and hide that from `re-add`. */
+/*
+ * Returns the legs whose disk already has a heartbeat of this node. A proposal is written together with a
+ * heartbeat. On a disk that was just zeroed, a node's first heartbeat could bring back a superblock of
+ * version 1, and so hide the zeroing from `re-add`.
+ */
 static leg_set_t legs_with_history(const struct context *context)
 {
 	leg_set_t legs = 0;
@@ -300,7 +341,11 @@ static leg_set_t legs_with_history(const struct context *context)
 	return legs;
 }
 
-/* A disk that leaves then shows that it may be out of date. It may hang, so it is not awaited. */
+/*
+ * Continue once the kept legs have stored the proposal. A leg change is also written to the other member
+ * legs, so that a disk that is being failed shows that it may be out of date. Those writes are not awaited,
+ * because such a disk may hang.
+ */
 static bool proposed(struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
@@ -318,7 +363,11 @@ static bool proposed(struct ballot *ballot)
 	return read_and_move(ballot, BALLOT_CHECKING);
 }
 
-/* An earlier `activate --degraded` has chosen the same legs. It may have published that in a block that is unreadable now. */
+/*
+ * True if the accept record that this ballot has found chooses the same epoch and the same legs in sync, as
+ * that of an earlier `activate --degraded` does. The earlier ballot may have published its decision in a
+ * block that is unreadable now, so its value must be adopted.
+ */
 static bool repeats_accepted(const struct ballot *ballot)
 {
 	const struct superblock *next = &ballot->accepted.next;
@@ -326,7 +375,11 @@ static bool repeats_accepted(const struct ballot *ballot)
 	return next->generation == ballot_next_generation(ballot) && superblock_in_sync(next) == ballot->kept;
 }
 
-/* The disks that an administrator gives up may have decided otherwise, so no other choice of legs is adopted then. */
+/*
+ * Adopt the highest accept record on the kept legs, if there is one, and begin to collect votes. A forced
+ * ballot (`activate --degraded`) does not adopt a different choice of legs, because the disks that it gives
+ * up may have decided otherwise. It takes only the size and the settings from such a record.
+ */
 static bool collect(struct ballot *ballot)
 {
 	check_read_back(ballot);
@@ -334,7 +387,10 @@ static bool collect(struct ballot *ballot)
 	ballot->next_generation = superblock_next_generation(ballot->context, ballot->generation);
 	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
-		/* A removal has renumbered the legs that they name. */
+		/*
+		 * The settings name legs by number, so they are not taken from a removal, which renumbers the
+		 * legs.
+		 */
 		if (!ballot->accepted.next.proposal.removes)
 			ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
 		ballot->accepted.ballot = 0;
@@ -344,7 +400,10 @@ static bool collect(struct ballot *ballot)
 
 /* --- deciding --- */
 
-/* Rules 2 and 5: no ballot on other legs can have been decided in this epoch. */
+/*
+ * Assert rules 2 and 5 of LEG-CHANGES 2, which ensure that no ballot on other legs can have been decided in
+ * this epoch.
+ */
 static void check_right_to_decide(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
@@ -375,7 +434,10 @@ static bool accept(struct ballot *ballot)
 
 void ballot_accept(struct ballot *ballot, const struct superblock *next)
 {
-	/* Rule 3: a value that may have been decided is the only one allowed. */
+	/*
+	 * If an earlier ballot may have decided a value, only that value may be accepted (LEG-CHANGES 2,
+	 * rule 3).
+	 */
 	assert(IMPLIES(ballot->accepted.ballot != 0,
 		       next->generation == ballot->accepted.next.generation &&
 			   superblock_in_sync(next) == superblock_in_sync(&ballot->accepted.next)));
@@ -388,7 +450,11 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next)
 	(void)(needs_survey(ballot) ? read_and_move(ballot, BALLOT_SURVEYING) : accept(ballot));
 }
 
-/* The new superblock may overwrite the last record that shows the disk in sync; see superblock_was_in_sync(). */
+/*
+ * If the decision demotes a leg from in sync to rebuilding, write the accept record to that leg together with
+ * the new superblock. The superblock may overwrite the last other record from which superblock_was_in_sync()
+ * could tell that the disk has been in sync.
+ */
 static void record_demotion(const struct ballot *ballot, const struct accept_record *decided)
 {
 	leg_set_t demoted = ballot->publishing & superblock_in_sync(&ballot->context->superblock) &
@@ -414,7 +480,11 @@ static bool publish(struct ballot *ballot)
 	return move(ballot, BALLOT_PUBLISHING);
 }
 
-/* One member is enough to enter the epoch. Devices resume only when each leg in sync has it; see ballot_spread(). */
+/*
+ * End the ballot as soon as one member leg has stored the new superblock, which is enough for this node to
+ * enter the epoch. The devices resume only when each leg in sync has the epoch; ballot_spread() copies it to
+ * the legs that lack it.
+ */
 static bool await_publication(struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
@@ -476,7 +546,10 @@ bool ballot_advance(struct ballot *ballot)
 		return await_publication(ballot);
 	if (is_outranked(ballot) || (ballot->is_forced && !degraded_forces(ballot->context)))
 		return ballot->state.now == BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
-	/* This node may have voted, or learnt of a vote, since the ballot began. */
+	/*
+	 * Check the kept legs again, because this node may have voted, or learnt of an earlier vote of its
+	 * own, since the ballot began.
+	 */
 	if (ballot->state.now <= BALLOT_SURVEYING && !may_keep(ballot->context, ballot->kept))
 		return lose(ballot);
 	switch (ballot->state.now) {
@@ -572,7 +645,7 @@ void ballot_check_invariants(const struct ballot *ballot)
 	INVARIANT(IMPLIES(ballot->is_forced, ballot->wanted.proposal.wanted));
 	if (ballot->state.now < BALLOT_PROPOSING)
 		return;
-	/* Rule 1: a proposal raises only the round, and a decision begins an epoch. */
+	/* A proposal raises only the round, and a decision begins an epoch (LEG-CHANGES 2, rule 1). */
 	INVARIANT(ballot->generation > ballot->basis &&
 		  generation_decided(ballot->generation) == generation_base(ballot->basis));
 	INVARIANT(generation_node(ballot->generation) == context->node &&

@@ -27,14 +27,20 @@ static uint64_t announced_generation(const struct context *context)
 		   : ballot;
 }
 
-/* A node that does not participate may lead a failure only when it can read all members again. */
+/*
+ * True if a leg failure is pending, but this node cannot lead it yet. A node that does not participate may
+ * lead a failure only once it can read the superblocks of all member legs.
+ */
 static bool awaits_member(const struct context *context)
 {
 	return !context_participates(context) && change_failure_is_pending(context) &&
 	       !superblock_members_are_readable(context);
 }
 
-/* A poll reads every leg, so more legs are polled less often. */
+/*
+ * Returns the time of the next poll. The interval grows while the polling lasts. It is also proportional to
+ * the number of legs, because each poll reads all of them.
+ */
 static uint64_t next_poll_ns(struct follow *follow)
 {
 	const struct context *context = follow->context;
@@ -46,7 +52,10 @@ static uint64_t next_poll_ns(struct follow *follow)
 	return now_ns + (next_ns - now_ns) * leg_set_count(context->superblock.listed) / LEGS_MIN;
 }
 
-/* All nodes take about the same time to vote. So the leader adds a few reads of the headers once its own vote is stored. */
+/*
+ * On the leader, read the slot headers a few extra times at short intervals once its own vote is stored. All
+ * nodes take about the same time to vote, so the missing votes are probably about to appear.
+ */
 static void poll_votes(struct follow *follow)
 {
 	const struct context *context = follow->context;
@@ -69,10 +78,16 @@ void follow_poll(struct follow *follow)
 	bool is_behind = announced > context->superblock.generation || !superblock_is_spread(context) ||
 			 awaits_member(context);
 
-	/* No superblock can end the wait for an upgrade. */
+	/*
+	 * Poll only while a proposal is open or this node is behind. If the mirror needs a newer release of
+	 * the daemon, polling is useless, because no superblock can end that wait.
+	 */
 	if ((!context->superblock.proposal.wanted && !is_behind) || context_needs_upgrade(context))
 		return;
-	/* It falls when a node leaves, which puts nothing new on the disks. */
+	/*
+	 * Poll sooner only if the announced generation has risen. It falls when a node leaves, but that puts
+	 * nothing new on the disks.
+	 */
 	if (announced > follow->announced) {
 		follow->polling_since_ns = 0;
 		if (announced > context->superblock.generation ||
@@ -92,7 +107,10 @@ void follow_poll(struct follow *follow)
 		poll_votes(follow);
 }
 
-/* End this node's request when the epoch ends. `late` had not voted. */
+/*
+ * End this node's change request, because the epoch of the open proposal has ended. `late` is a node whose
+ * vote was still missing, or NODE_NONE. It is named in the answer if the request was not carried out.
+ */
 static void proposal_ended(const struct context *context, node_id_t late)
 {
 	const struct leg_change *request = change_request(context);
@@ -112,7 +130,7 @@ static node_id_t requesting_node(const struct context *context, unsigned leg)
 	return node_set_first(change_nodes_failing(context, ~nodes_left_behind(context), leg_bit(leg)));
 }
 
-/* Called before the switch to `next`. */
+/* React to a leg that has another state or disk in `next`. Call this before the node switches to `next`. */
 static void leg_changed(const struct context *context, const struct superblock *next, unsigned leg)
 {
 	enum leg_state state = next->legs[leg].state;
@@ -126,8 +144,10 @@ static void leg_changed(const struct context *context, const struct superblock *
 }
 
 /*
- * The slot was loaded under the previous size, so its bits beyond that are unknown. Or a ballot to fail a leg has completed the grow,
- * and the bits of its leader may have missed a disk.
+ * True if `next` enlarges the mirror, and this node must set the resync bits of the new regions itself. There
+ * are two cases. A node that is still activating has loaded its slot under the previous size, and does not
+ * know its bits beyond that size. Or a ballot to fail a leg has completed the grow, and the bits of its
+ * leader may have missed a disk.
  */
 static bool must_schedule_growth(const struct context *context, const struct superblock *next)
 {
@@ -140,7 +160,10 @@ void follow_slot_loaded(struct follow *follow)
 	follow->base_bytes = follow->context->superblock.size_bytes;
 }
 
-/* That leg may have missed the leader's resync bits too, and slots are read from one leg only. */
+/*
+ * A leg in sync that still records a smaller size may have missed the leader's resync bits too. This node
+ * cannot tell, because it reads the slots from only one leg, so it sets the bits itself.
+ */
 void follow_earlier_growth(struct follow *follow)
 {
 	const struct context *context = follow->context;
@@ -153,8 +176,10 @@ void follow_earlier_growth(struct follow *follow)
 }
 
 /*
- * Rule 5 of LEG-CHANGES applies when a node takes up a proposal. A restarted daemon may do that before it has learned its voted legs, and
- * then votes regardless (MAY_VOTE in leg_sets.pml).
+ * For an invariant: true if `next` has a proposal that keeps none of the legs that this node's earlier votes
+ * have kept (LEG-CHANGES 2, rule 5). The rule applies at the moment when a node switches to a proposal. A
+ * restarted daemon may switch before it has learned of its earlier votes, and then votes regardless of them
+ * (MAY_VOTE in protocol/model/leg_sets.pml).
  */
 static bool breaks_votes(const struct context *context, const struct superblock *next)
 {
@@ -164,7 +189,11 @@ static bool breaks_votes(const struct context *context, const struct superblock 
 	       kept != superblock_in_sync(next) && voted != 0 && (kept & voted) == 0;
 }
 
-/* A forced ballot voids this node's earlier votes, but only once its proposal is stored. It may be abandoned before that. */
+/*
+ * True if `next` is this node's own proposal for `activate --degraded`, which releases the node from its
+ * earlier votes. The votes stay binding until that proposal is stored, because the ballot may be abandoned
+ * before.
+ */
 static bool voids_votes(const struct context *context, const struct superblock *next)
 {
 	return degraded_forces(context) && next->generation != context->superblock.generation &&
@@ -172,7 +201,11 @@ static bool voids_votes(const struct context *context, const struct superblock *
 	       generation_node(next->generation) == context->node;
 }
 
-/* A command outlasts a ballot that neither concerns its leg nor fails another: a source change, or the end of a rebuild. */
+/*
+ * True if an administrator's change request stays for the next epoch when the open proposal ends. It does if
+ * the proposal is a source change or the end of another leg's rebuild, since those neither change the state
+ * of the requested leg nor fail another one.
+ */
 static bool outlasts_proposal(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;

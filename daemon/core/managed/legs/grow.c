@@ -92,7 +92,10 @@ static bool has_misfit(const struct context *context)
 	return false;
 }
 
-/* The size is rounded down to whole regions, because only their number is broadcast. */
+/*
+ * Compute the new size from the command and the smallest disk, and request it or refuse the command. The size
+ * is rounded down to whole regions, because only the number of regions is broadcast.
+ */
 static void measure(struct grow *grow)
 {
 	const struct context *context = grow->context;
@@ -135,7 +138,10 @@ bool grow_advance(struct grow *grow)
 	if (grow->state.now == GROW_REQUESTED &&
 	    superblock->size_bytes >= grow->regions * superblock->region_bytes)
 		move(grow, GROW_RELOADING);
-	/* The administrator can use the new size on this node as soon as the command returns. */
+	/*
+	 * Answer only once this node's tables have the new size, so that the administrator can use the space
+	 * as soon as the command returns.
+	 */
 	if (grow->state.now != GROW_RELOADING || !devices_are_current(grow->devices))
 		return false;
 	if (grow->command != 0 &&
@@ -154,7 +160,10 @@ uint64_t grow_regions(const struct grow *grow)
 	return grow->regions > regions ? grow->regions : regions;
 }
 
-/* The leader schedules the new regions itself, because any other node may die first. */
+/*
+ * The leader adds the new regions to its own resync bitmap, because any other node could die before it has
+ * stored them.
+ */
 bool grow_schedule(struct grow *grow, uint64_t regions)
 {
 	const struct context *context = grow->context;
@@ -168,7 +177,10 @@ bool grow_schedule(struct grow *grow, uint64_t regions)
 		grow->slot_version = slot_hurry(context->slot);
 		move(grow, GROW_REQUESTED);
 	}
-	/* A ballot to fail a leg may have to complete a grow first. */
+	/*
+	 * The bits must normally be durable on all member legs. While a proposal is open, one leg in sync
+	 * suffices: a ballot that fails a leg may have to complete this grow, and cannot wait for that leg.
+	 */
 	return slot_is_durable(context->slot, grow->slot_version) ||
 	       (context->superblock.proposal.wanted &&
 		slot_is_on_a_leg_in_sync(context->slot, grow->slot_version));

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Grows the mirror to the size of its disks.
+ * `mirrorlogctl grow`: enlarges the mirror to a given size, or to the size of its disks.
  *
- * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes the new regions
- * durable in its resync bitmap, and then decides on the new size. The visibility check answers the command.
+ * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes
+ * the new regions durable in its resync bitmap, and then decides the new size by a ballot. Finally
+ * visibility.c checks that all nodes see the larger disks, and answers the command.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_GROW_H
 #define DAEMON_CORE_MANAGED_LEGS_GROW_H
@@ -18,9 +19,9 @@ struct grow {
 	struct visibility *visibility;
 	struct machine state;
 	uint64_t command;
-	uint64_t wanted_bytes; /* by that command; 0: as much as fits */
-	uint64_t regions;      /* the new size */
-	uint64_t slot_version; /* with the new regions in the resync bitmap; 0: not added */
+	uint64_t wanted_bytes; /* the size that the command asks for; 0: as much as fits */
+	uint64_t regions;      /* the new size in regions; 0: none is requested */
+	uint64_t slot_version; /* the version of this node's slot that has the new resync bits; 0: none yet */
 };
 
 void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,
@@ -32,13 +33,19 @@ void grow_cancel(struct grow *grow, const char *why);
 
 bool grow_advance(struct grow *grow);
 
-/* The number of regions that this node broadcasts. */
+/*
+ * Returns the number of regions that this node broadcasts: the requested size during a grow, and otherwise
+ * the mirror's present size.
+ */
 uint64_t grow_regions(const struct grow *grow);
 
-/* For the leader: true if a node has requested a larger size, which `next` then gets. */
+/* For the leader: if a node has requested a larger size, set that size in `next` and return true. */
 bool grow_prepare_superblock(const struct context *context, struct superblock *next);
 
-/* Add the regions up to that number to the resync bitmap. Returns true when a ballot may decide on that size. */
+/*
+ * For the leader: add the regions between the present size and `regions` to the resync bitmap. Returns true
+ * once those bits are stored, so that a ballot may decide that size, and also if the mirror does not grow.
+ */
 bool grow_schedule(struct grow *grow, uint64_t regions);
 
 void grow_check_invariants(const struct grow *grow);

@@ -26,7 +26,11 @@
 #include "protocol/disk/superblock_v1.h"
 #include "daemon/core/timers.h"
 
-/* In one epoch. The rival may have an objection of its own, and one of the two must stop. */
+/*
+ * How often in one epoch this node begins a ballot against the higher ballot of another node. It does so if
+ * it objects to the leg that the rival keeps (participant_objection()). The rival may have an objection of
+ * its own, so one of the two must give up.
+ */
 #define OUTBIDS_MAX 5
 
 /* --- who leads --- */
@@ -41,7 +45,11 @@ static unsigned outbids(const struct leader *leader)
 	return context_shares_epoch(leader->context, leader->outbid) ? leader->outbids : 0;
 }
 
-/* On a slow disk, the others can find this node's proposal before it has finished storing it. */
+/*
+ * True if this node's superblock is outdated, or a node that can lead follows a higher ballot. This node's
+ * own ballot does not count: on a slow disk, the others can find its proposal before it has finished storing
+ * it.
+ */
 static bool rival_is_ahead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -51,7 +59,11 @@ static bool rival_is_ahead(const struct leader *leader)
 		!ballot_is_own(leader->ballot, nodes_highest_ballot(context, nodes_able_to_lead(context))));
 }
 
-/* Of two nodes that have voted for opposite failures, the one with the lower ballot stops, unless it objects. */
+/*
+ * True if this node must not lead because another node is ahead. Of two nodes that have voted for opposite
+ * failures, the one with the lower ballot gives way. But if it objects to the leg that the higher ballot
+ * keeps, it outbids that ballot up to OUTBIDS_MAX times.
+ */
 static bool is_behind(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -61,7 +73,10 @@ static bool is_behind(const struct leader *leader)
 					  (outbids(leader) >= OUTBIDS_MAX && ballot_is_idle(leader->ballot)));
 }
 
-/* A node that has reported a stop, or whose slot was released or recovered, has no say. */
+/*
+ * True if this node's own state allows it to run a ballot. In particular, a node that has reported a halt, or
+ * whose slot was released or recovered, must not lead.
+ */
 static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -72,7 +87,11 @@ static bool may_lead(const struct leader *leader)
 	       !standing_self_is_declared_dead(context);
 }
 
-/* Each new round costs the votes so far, and the time that a blocking node has been given. */
+/*
+ * True if a proposal is open, and the other node that made it can still lead. An activating node does not
+ * take over then, because a new round would discard the votes so far and restart the timeout for a node that
+ * blocks the change.
+ */
 static bool another_leads_proposal(const struct context *context)
 {
 	return context->superblock.proposal.wanted &&
@@ -81,8 +100,13 @@ static bool another_leads_proposal(const struct context *context)
 }
 
 /*
- * One request may be slow on this node alone, and a late superblock does no harm. A leg that is to be failed is of no use. If all
- * are, any of them may be the one that is kept.
+ * True if this node should give up the lead because legs that a ballot needs have hung for HAND_OVER_NS.
+ * Another node may do better, since a request can be slow on this node alone, and a superblock write that
+ * lands late does no harm.
+ *
+ * The needed legs are those that no node requests to fail. While a failure is pending, the hang of one of
+ * them suffices; otherwise all must hang. If there is a request against every leg, any of them may be the one
+ * that is kept, so any hang counts.
  */
 static bool needed_legs_hang(const struct context *context)
 {
@@ -104,7 +128,10 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	if (!context_participates(context) &&
 	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
-	/* A node that is alone tries its disks even after an error. One that joins would take that offer for a working disk. */
+	/*
+	 * A node that is alone may lead even after a disk error, so that it tries its disks again. That ends
+	 * when another node begins to join, which would take the ability to lead as a sign of a working disk.
+	 */
 	if ((nodes_announced(context) & nodes_others(context)) == 0)
 		return may_lead(leader);
 	return may_lead(leader) && !needed_legs_hang(context) && !disks_lack_reconnecting_source(context) &&
@@ -112,7 +139,11 @@ bool leg_leader_is_eligible(const struct leader *leader)
 		ballot_is_possible(leader->ballot, disks_serving(context)));
 }
 
-/* No node reaches the legs that the proposal keeps. One that has not voted for it can still keep the others. */
+/*
+ * True if a proposal has been open for TURN_NS and no node can lead, because none reaches the legs that the
+ * proposal keeps. This node then acts as the leader: if it has not voted for the proposal, it can still keep
+ * the other legs.
+ */
 static bool proposal_is_orphaned(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -121,7 +152,10 @@ static bool proposal_is_orphaned(const struct leader *leader)
 	       may_lead(leader) && context_is_due(context, change_proposal_ns(context) + TURN_NS);
 }
 
-/* The leader first gets some time to abort its proposal, which stops no node. */
+/*
+ * True if this node takes the lead to fail a kept leg that has lost its cache (LEG-CHANGES 2, rule 10). It
+ * waits for DISK_SLOW_NS first, so that the present leader can abort its proposal, which makes no node halt.
+ */
 static bool objects(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -162,7 +196,10 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		enum failure_cause cause = rules_failure_cause(context, leg);
 
-		/* The node that knew the cause may have died with the previous leader. */
+		/*
+		 * If no member reports a cause, keep the error that the open proposal records. The node that
+		 * knew the cause may have died with the previous leader.
+		 */
 		if (cause == CAUSE_ERROR || (cause == CAUSE_NONE && leg_set_has(inherited, leg)))
 			wanted.upkeep.failed_by_error |= leg_change_failing(change) & leg_bit(leg);
 	}
@@ -179,7 +216,10 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	return true;
 }
 
-/* An abort keeps all legs, so it would wait for the very disk that is to be failed. */
+/*
+ * True if a leg that the open proposal fails is hanging. An abort is a ballot that keeps all legs in sync, so
+ * it would wait for that very disk.
+ */
 static bool abort_would_hang(const struct context *context)
 {
 	leg_set_t failing = leg_change_failing(&context->superblock.proposal);
@@ -187,7 +227,11 @@ static bool abort_would_hang(const struct context *context)
 	return disk_io_stuck_legs(context, failing, DISK_SLOW_NS + disk_io_pace_ns(context, failing)) != 0;
 }
 
-/* Ends the epoch without a change, unless an earlier ballot may have decided one. */
+/*
+ * Begin a ballot that ends the epoch without a change, unless it must adopt one that an earlier ballot may
+ * have decided. `missing` is a node that has not voted, for the log, or NODE_NONE. Returns false if the
+ * ballot cannot begin now.
+ */
 static bool abort_proposal(struct leader *leader, node_id_t missing)
 {
 	const struct context *context = leader->context;
@@ -204,7 +248,11 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 	return true;
 }
 
-/* The proposal of another ballot is open. It is run again if it can succeed, and is no move. Otherwise it is aborted or replaced. */
+/*
+ * Deal with an open proposal for which this node runs no ballot. If this node objects to it, propose the
+ * objection. Otherwise repeat it in a higher round if it can succeed and is no source change. Failing that,
+ * abort it, or replace it with the failure of a leg that does not work here.
+ */
 static bool take_over(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -277,7 +325,11 @@ static bool prepare_upkeep(const struct context *context, struct superblock *nex
 	return true;
 }
 
-/* True if a ballot that changes no leg is due. An accept record is not left for a much later ballot to adopt. */
+/*
+ * Returns true if a ballot that changes no leg is due, and puts its new values into `next`. Such a ballot
+ * also completes an accept record that an interrupted ballot has left, so that no much later ballot has to
+ * adopt it.
+ */
 static bool prepare_update(struct leader *leader, struct superblock *next)
 {
 	const struct context *context = leader->context;
@@ -298,12 +350,18 @@ static bool start_work(struct leader *leader)
 
 	INVARIANT(context_participates(context) && ballot_is_idle(leader->ballot) &&
 		  !context->superblock.proposal.wanted);
-	/* A disk that does not work is failed first. */
+	/*
+	 * An update of the superblock needs all member disks, so a disk that does not work is failed first.
+	 */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next)) {
 		leader->report_ticket = 0;
 		return ballot_begin(leader->ballot, &next);
 	}
-	/* Writes wait during a proposal. With an unreachable or frozen node that may take long, and only a failure is worth it. */
+	/*
+	 * Propose a requested change only while no node is unreachable or frozen. Writes wait during a
+	 * proposal, and such a node may not vote for a long time. Only a leg failure is worth that wait, and
+	 * urgent_failure() handles those.
+	 */
 	if (requester != NODE_NONE && standing_nodes(context, STANDING_ABSENT | STANDING_FROZEN) == 0)
 		return propose(leader, rules_request_of(context, requester));
 	if (removal.wanted && disks_all_work(context) && standing_nodes(context, STANDING_ABSENT) == 0)
@@ -336,7 +394,10 @@ static void update_upkeep(const struct context *context, const struct leg_change
 		upkeep->recent_failures++;
 	if (rules_is_new_disk(context, change))
 		upkeep->recent_failures = 0;
-	/* A failed leg that keeps its disk may bring a difference back. */
+	/*
+	 * A new disk in a mirror of two legs ends any known difference between them. With more legs the count
+	 * stays, because a failed leg that keeps its disk may bring the difference back.
+	 */
 	if (rules_is_new_disk(context, change) &&
 	    leg_set_count(context->superblock.listed | leg_bit(change->leg)) == LEGS_MIN)
 		upkeep->verify.mismatched_regions = 0;
@@ -359,7 +420,10 @@ static struct superblock own_value(const struct leader *leader)
 	return next;
 }
 
-/* Rule 4. A leg becomes in sync only with the votes of all slots in use, and a frozen node consents only to a failure. */
+/*
+ * Assert that all necessary votes are in (LEG-CHANGES 2, rule 4). A leg becomes in sync only with the votes
+ * of all slots in use, and a frozen node is excused only from the vote on a failure.
+ */
 static void check_votes(const struct context *context)
 {
 	enum leg_state proposed = context->superblock.proposal.state;
@@ -377,7 +441,7 @@ static void check_votes(const struct context *context)
 		INVARIANT(IMPLIES(proposed == LEG_GOOD, nodes_is_recovered(context, node)));
 }
 
-/* The transitions of LEG-CHANGES 1. */
+/* Assert that `next` differs from `current` only by the transitions that LEG-CHANGES 1 allows. */
 static void check_successor(const struct superblock *current, const struct superblock *next)
 {
 	leg_set_t changed = leg_change_legs(&next->proposal),
@@ -402,13 +466,16 @@ static void check_decision(const struct leader *leader, const struct superblock 
 		check_votes(context);
 	INVARIANT(context_participates(context) || phase_has(context, TRAIT_ACTIVATING));
 	INVARIANT(context_phase(context) != PHASE_STOPPED);
-	/* Hazard K2. */
+	/*
+	 * During a log reconnect the source may have the only copy of a write, so only `activate --degraded`
+	 * may fail it (hazard K2).
+	 */
 	INVARIANT(IMPLIES(leg_set_has(leg_change_failing(change), context->superblock.source) &&
 			      peers_reconnect_open(context->peers),
 			  degraded_is_allowed(context)));
 	if (!degraded_forces(context))
 		return;
-	/* Rule 8: no other node can be using the missing disk. */
+	/* For `activate --degraded`, no other node may be using the missing disk (LEG-CHANGES 2, rule 8). */
 	INVARIANT(degraded_lapse(context) == NULL && nodes_running(context) == node_bit(context->node));
 	INVARIANT(context->host->config.alone || (nodes_unaccounted(context) == 0 &&
 						  node_set_has(nodes_requesting(context), context->node)));
@@ -439,7 +506,11 @@ static bool proposal_has_timed_out(const struct context *context)
 	return progress_has_timed_out(context, change_proposal_ns(context), VOTE_NS);
 }
 
-/* An abort needs all legs, and the others that the proposal fails may not work. */
+/*
+ * Take the source out of the open proposal to fail legs. If failures of its other legs are still requested,
+ * propose those alone, because an abort needs all legs in sync and they may not work. Otherwise abort.
+ * Returns true if a ballot has begun.
+ */
 static bool spare_source(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -455,7 +526,11 @@ static bool spare_source(struct leader *leader)
 	       propose(leader, &failure);
 }
 
-/* The source may get writes that the other legs lack (hazard K2). If that lasts, they need a full resync instead. */
+/*
+ * The proposal would fail the source during a log reconnect, when the source may get writes that the other
+ * legs lack (hazard K2). Wait for the reconnect to end. At the vote timeout, keep the source instead, and
+ * schedule a full resync of the other legs.
+ */
 static bool wait_for_reconnect(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -466,7 +541,11 @@ static bool wait_for_reconnect(struct leader *leader)
 	return true;
 }
 
-/* A failure does not time out. But an administrator's leg is needed after all if a kept one fails. */
+/*
+ * Count the votes for a leg failure, and decide it when all are in. The failure of a member leg has no
+ * timeout. But a `fail` or `remove` is aborted if a node requests to fail a kept leg, because the
+ * administrator's leg is then needed after all.
+ */
 static bool collect_failure(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -476,7 +555,10 @@ static bool collect_failure(struct leader *leader)
 		return wait_for_reconnect(leader);
 	if (rules_missing_voter(context) == NODE_NONE)
 		return decide(leader);
-	/* Nothing waits for the removal of a leg that is out already. */
+	/*
+	 * Abort the removal of a leg that has already failed at the vote timeout, because no I/O depends on
+	 * that removal.
+	 */
 	if ((leg_change_legs(proposal) & superblock_members(&context->superblock)) == 0 &&
 	    rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
 	    proposal_has_timed_out(context))
@@ -486,7 +568,10 @@ static bool collect_failure(struct leader *leader)
 	       abort_proposal(leader, NODE_NONE);
 }
 
-/* All I/O waits for a move, and nothing needs it. So any doubt ends it. */
+/*
+ * Count the votes for a source change. All I/O waits during its ballot, and the mirror can do without the
+ * change. So it is aborted as soon as a node no longer wants it, or at its deadline.
+ */
 static bool collect_move(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -499,7 +584,11 @@ static bool collect_move(struct leader *leader)
 	       abort_proposal(leader, rules_missing_voter(context));
 }
 
-/* Until its proposal is written, a move costs nothing to give up. Its first read may just have shown the disk to be much slower. */
+/*
+ * True if this node has begun a ballot for a source change that is no longer wanted, and has not written the
+ * proposal yet. Until then the ballot can be abandoned at no cost. This happens, for example, if the ballot's
+ * first read shows a disk to be much slower.
+ */
 static bool move_is_needless(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -510,7 +599,12 @@ static bool move_is_needless(const struct leader *leader)
 	       !source_change_is_wanted(context, &wanted->proposal);
 }
 
-/* The writers are counted again once all nodes have this node's own request, which lasts as long as the ballot. */
+/*
+ * Decide a ballot that gives a shared mirror one writer, or abandon it if that has become impossible. This
+ * node requests the setting itself for as long as the ballot runs. Once that request has been delivered, no
+ * further node takes the writer's role, so the writers are counted again at that point (protocol/WRITER,
+ * rule 7).
+ */
 static bool collect_end_of_sharing(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -539,13 +633,19 @@ static bool collect(struct leader *leader)
 		return collect_failure(leader);
 	if (change->moves_source)
 		return collect_move(leader);
-	/* That node has left without a vote, and may have taken the last work with it. */
+	/*
+	 * Abort the end of a rebuild if a node has deactivated the mirror with resync bits. That node has not
+	 * voted, and its slot may have the last regions that the leg lacks.
+	 */
 	if (change->state == LEG_GOOD && rules_slot_awaits_recovery(context))
 		return abort_proposal(leader, NODE_NONE);
 	missing = rules_missing_voter(context);
 	if (missing == NODE_NONE)
 		return decide(leader);
-	/* Such nodes cannot vote soon, and all writes wait. */
+	/*
+	 * Abort at once if a missing voter cannot vote soon, because all writes wait meanwhile. That applies
+	 * to a dead or stopped node and, at the end of a rebuild, to a node that still has resync bits.
+	 */
 	if (standing_is(context, missing, STANDING_FINISHED) ||
 	    (change->state == LEG_GOOD && rules_have_resync_bits(context, rules_missing_voters(context))))
 		return abort_proposal(leader, missing);
@@ -570,8 +670,11 @@ static void widen_for(const struct context *context, node_id_t node, struct leg_
 }
 
 /*
- * A node that has lost a kept leg cannot vote, nor can a restarted daemon that misses a disk in rebuild. Earlier votes allow that
- * leg to be failed too, while another one stays.
+ * Returns the `open` failure, extended by the further legs whose failure is requested. Its `wanted` is false
+ * if no leg is added, or the ballot is impossible.
+ *
+ * Without this, a node that has lost a kept leg could not vote, nor could a restarted daemon that misses a
+ * rebuilding disk. The earlier votes allow the wider failure as long as one of their kept legs stays.
  */
 static struct leg_change widened(const struct leader *leader, const struct leg_change *open)
 {
@@ -588,7 +691,11 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 	return failure;
 }
 
-/* The votes of a restarted daemon may exclude the legs that a stopped node would keep. That node neither leads nor has to vote. */
+/*
+ * Returns `failure`, or only the part of it that running nodes request, if this node can run a ballot for
+ * that part but not for the whole. The votes of a restarted daemon may rule out the legs that a stopped node
+ * would keep. The stopped node's request can wait, because that node neither leads nor has to vote.
+ */
 static struct leg_change narrowed_if_impossible(const struct leader *leader, struct leg_change failure)
 {
 	const struct context *context = leader->context;
@@ -602,7 +709,11 @@ static struct leg_change narrowed_if_impossible(const struct leader *leader, str
 	return rules_failure_of(context, urgent);
 }
 
-/* The ballot for `fail` would adopt the accepted value, and so end without failing the leg. */
+/*
+ * True if all requests come from commands such as `fail`, and should wait for the ballot in progress, which
+ * has accepted its value and whose disks respond. A ballot that replaced it would have to adopt that value,
+ * and so would end without failing the leg.
+ */
 static bool commands_wait_for_ballot(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -615,7 +726,10 @@ static bool commands_wait_for_ballot(const struct leader *leader)
 	return disk_io_stuck_legs(context, superblock_members(&context->superblock), DISK_SLOW_NS) == 0;
 }
 
-/* A failure replaces any other ballot, which may be waiting for that very disk. */
+/*
+ * Returns the leg failure that the leader should propose now; its `wanted` is false if there is none. A
+ * failure replaces any other ballot in progress, because that ballot may be waiting for the failing disk.
+ */
 static struct leg_change urgent_failure(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -633,14 +747,21 @@ static struct leg_change urgent_failure(const struct leader *leader)
 		return (struct leg_change){.wanted = false};
 	failure = narrowed_if_impossible(leader, survivor_choose_failure(leader->survivor));
 	kept = superblock_kept(&context->superblock, &failure);
-	/* This node would object to its own ballot. */
+	/*
+	 * If all the kept legs have lost their caches, propose the requested failure of one of them instead.
+	 * This node would otherwise object to its own ballot.
+	 */
 	if (failure.wanted && (kept & ~suspects) == 0 &&
 	    rules_failure_request(context, leg_set_first(kept)) != NULL)
 		return *rules_failure_request(context, leg_set_first(kept));
 	return failure;
 }
 
-/* A vote to rebuild a leg that is in sync rules out the failure of the kept one. So the epoch must end first. */
+/*
+ * Propose the failure or, if this node's votes rule it out, abort the open proposal first. For example, a
+ * vote to rebuild a leg that is in sync forbids the failure of the kept leg until the epoch ends. Returns
+ * true if a ballot has begun.
+ */
 static bool pursue_failure(struct leader *leader, const struct leg_change *failure)
 {
 	const struct context *context = leader->context;
@@ -653,7 +774,10 @@ static bool pursue_failure(struct leader *leader, const struct leg_change *failu
 	return (wanted == NULL || wanted->proposal.wanted) && abort_proposal(leader, NODE_NONE);
 }
 
-/* An activating node may be the only one that has read the epoch, from a disk that has died since. */
+/*
+ * True if this node may copy the current epoch to the legs that lack it. Besides a participant, an activating
+ * node may do so, because it may be the only one that has read the epoch, from a disk that has died since.
+ */
 static bool may_spread(const struct context *context)
 {
 	return context_participates(context) ||

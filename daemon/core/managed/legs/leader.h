@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Chooses the ballots that this node runs, and counts their votes. CPG picks one leader, but only to avoid duels: the disks are
- * authoritative, and a new leader continues from them alone.
+ * The leader of leg changes: chooses the ballots that this node runs, and counts their votes.
+ *
+ * The reports in the CPG group select one leader, but only so that two nodes do not keep outbidding each
+ * other. The disks are authoritative, and a new leader continues from them alone.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_LEADER_H
 #define DAEMON_CORE_MANAGED_LEGS_LEADER_H
@@ -17,13 +19,20 @@ struct leader {
 	struct grow *grow;
 	struct rebuild_check *check;
 	const struct survivor *survivor;
-	unsigned outbids;	/* ballots that this node has begun against a higher one */
-	uint64_t outbid_ns;	/* not again before then */
-	uint64_t outbid;	/* a generation of their epoch */
-	uint64_t report_ticket; /* of a ballot that ends the shared mode; 0: none yet */
+	unsigned outbids;   /* how many ballots this node has begun against a higher one, in one epoch */
+	uint64_t outbid_ns; /* the earliest time for the next ballot against a higher one */
+	uint64_t outbid;    /* a generation of the epoch for which `outbids` counts */
+	/*
+	 * In a ballot that ends the shared mode, the ticket that shows when this node's request has been
+	 * delivered (nodes_check_view()); 0: none yet.
+	 */
+	uint64_t report_ticket;
 };
 
-/* This node could lead, if it is the lowest that can. */
+/*
+ * True if this node can lead a ballot. The node broadcasts this, and the lowest node that can lead is the
+ * leader.
+ */
 bool leg_leader_is_eligible(const struct leader *leader);
 
 bool leg_leader_advance(struct leader *leader);

@@ -20,7 +20,10 @@ static bool is_set(const struct context *context, unsigned setting)
 	return context->superblock.upkeep.settings.values[setting] != 0;
 }
 
-/* Each attempt costs a table reload. */
+/*
+ * True if `spread-reads` is set, and the device NAME:spread has not recently failed to be created. After such
+ * a failure the node waits for FLAPPING_NS, because each attempt costs a table reload.
+ */
 static bool may_spread(const struct local_reads *reads)
 {
 	return is_set(reads->context, SETTING_SPREAD_READS) &&
@@ -28,7 +31,10 @@ static bool may_spread(const struct local_reads *reads)
 		context_is_due(reads->context, devices_spread_failed_ns(reads->devices) + FLAPPING_NS));
 }
 
-/* The legs to read from, if they are in sync; 0 if that is the source anyway. */
+/*
+ * Returns the legs that this node should read by its settings, provided that the legs are equal. Returns 0 if
+ * it should read only the source.
+ */
 static leg_set_t wanted_legs(const struct local_reads *reads)
 {
 	const struct context *context = reads->context;
@@ -39,7 +45,10 @@ static leg_set_t wanted_legs(const struct local_reads *reads)
 	if ((local & candidates) != 0)
 		local = candidates = local & candidates;
 	if (may_spread(reads)) {
-		/* Each leg gets an equal share, so a slow one would hold up all readers. A slow source first loses its role. */
+		/*
+		 * Leave out slow legs: each leg gets an equal share of the reads, so a slow one would hold up
+		 * all readers. A slow source is left out only after a source change has replaced it.
+		 */
 		leg_set_t slow = latency_slow_legs(context) & leg_set_except(superblock->source);
 
 		candidates &= ~(flaws_legs(&superblock->flaws, ALL_BYTES) | slow);
@@ -53,7 +62,7 @@ static leg_set_t wanted_legs(const struct local_reads *reads)
 	return leg_bit(ranking_best(superblock, local, RANKING_ANY_SITE));
 }
 
-/* A further leg may be out. */
+/* True if `legs` are in sync, and no leg is rebuilding. Other legs may have failed. */
 static bool members_are_in_sync(const struct context *context, leg_set_t legs)
 {
 	return (legs & ~superblock_in_sync(&context->superblock)) == 0 &&
@@ -62,7 +71,10 @@ static bool members_are_in_sync(const struct context *context, leg_set_t legs)
 
 /* --- reasons to read from the source --- */
 
-/* A node that has left may have left a write on one leg. A new view begins without any users. */
+/*
+ * Returns true if a node has stopped running the mirror since the last call. Such a node may have left a
+ * write on only one leg. Each new view also counts, because it begins with an empty replicated state.
+ */
 static bool note_departures(struct local_reads *reads)
 {
 	node_set_t before = reads->users;
@@ -95,7 +107,7 @@ static bool note_leg_changes(struct local_reads *reads, leg_set_t legs)
 	       nodes_requesting(context) != 0 || !disks_all_work(context);
 }
 
-/* READ_LOCAL if there is none. */
+/* Returns the reason why this node must read the source instead of `legs`; READ_LOCAL if there is none. */
 static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
@@ -109,11 +121,18 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 		return READ_MEMBERSHIP;
 	if (is_changing)
 		return READ_LEGS;
-	/* Where the source is odd, nodes would not read the same data. */
+	/*
+	 * Do not read a leg with a flaw, or after a read error. And if the source has outvoted blocks, all
+	 * nodes must read the source, or they would get different data.
+	 */
 	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & legs) != 0 ||
 	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
-	/* An outvoted block only rules out its leg. But a running verify records just its first difference at once. */
+	/*
+	 * Read the source while the legs differ and no majority explains it. An outvoted block rules out only
+	 * its own leg. But while a verify runs, any known difference counts, because the verify records only
+	 * its first one at once.
+	 */
 	if (verify_runs_anywhere(reads->verify) ? verify_knows_difference(reads->verify)
 						: verify_source_decides(reads->verify))
 		return READ_DIFFERENCE;
@@ -122,7 +141,12 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 
 /* --- read errors --- */
 
-/* The reload has waited for the retries, which name their regions. */
+/*
+ * Note an error of a local or spread read. Once a table reload has returned the node to the source, schedule
+ * a read repair, and lengthen the stay on the source. The daemon knows the regions to repair by then, because
+ * the reload has waited for the retried reads, whose log requests name them. Returns true when it has handled
+ * an error.
+ */
 static bool repair_after_read_error(struct local_reads *reads)
 {
 	const struct context *context = reads->context;
@@ -160,12 +184,15 @@ static void read_from_source(struct local_reads *reads, enum read_reason reason)
 	reads->reason = reason;
 	reads->calm_from_ns = reads->context->host->now_ns + reads->context->host->config.calm_ns;
 	devices_prefer(reads->devices, 0);
-	/* Otherwise the leader is using it. */
+	/* Restart the check of the slots, except during a rebuild, when the leader uses the same check. */
 	if (superblock_rebuilding(&reads->context->superblock) == 0)
 		rebuild_check_restart(reads->check);
 }
 
-/* The check holds for all legs in sync, so the set can change without another. Returns true if it has. */
+/*
+ * Direct this node's reads to `legs`. Returns true if that is a change. The check of the slots has shown all
+ * legs in sync to be equal, so the node can switch among them without another check.
+ */
 static bool read_from(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
@@ -184,8 +211,12 @@ static bool read_from(struct local_reads *reads, leg_set_t legs)
 }
 
 /*
- * A reload would send the reads to a source that is dead or has wrong data, or delay the suspend of a rejected leg. The
- * failure of that leg will return the node to the source. Until then no reload is possible, so no third leg may be read.
+ * True if the node should keep its table that reads `legs`, although it has a reason to return to the source.
+ * A reload would send the reads to a source that is dead or has wrong data, or would delay the suspend of a
+ * leg that the heartbeat check has rejected.
+ *
+ * The failure of the bad leg will return the node to the source. No reload is possible until then, so in the
+ * case of a rejected leg the table must read no third leg.
  */
 static bool keeps_table(const struct context *context, leg_set_t legs)
 {
@@ -196,7 +227,11 @@ static bool keeps_table(const struct context *context, leg_set_t legs)
 		(leg_set_count(others) == 1 && disks_is_rejected(context, leg_set_first(others))));
 }
 
-/* The broadcasts do not show the slot of a dead node, and lag behind its recovery. So the disks decide. */
+/*
+ * Begin to read from `legs` once the waiting times have passed, and the slots on the disks show nothing to
+ * resync. The broadcasts are not enough, because they do not show the slot of a dead node, and lag behind its
+ * recovery.
+ */
 static bool check_legs(struct local_reads *reads, leg_set_t legs)
 {
 	const struct context *context = reads->context;
@@ -208,7 +243,10 @@ static bool check_legs(struct local_reads *reads, leg_set_t legs)
 	result = rebuild_check_advance(reads->check);
 	if (result != REBUILD_COMPLETE)
 		return result == REBUILD_STEPPED;
-	/* The bitmaps then have bits for that leg too, so the check has not read them. */
+	/*
+	 * While a leg has failed, the resync bitmaps keep bits for that leg, so the check has not read them.
+	 * Use the resync scopes in the slot headers instead, which show where the legs in sync may differ.
+	 */
 	if (superblock_failed(&context->superblock) != 0 &&
 	    nodes_may_owe_resync(context, (struct window){.count = (uint32_t)context_regions(context)}))
 		return false;

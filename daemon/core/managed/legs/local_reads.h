@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lets this node read from the leg at its site, or from several legs, while the legs are known to be equal. It returns to the source
- * before anybody can rely on a block in which they differ (protocol/DATA-PATH, "Local and spread reads").
+ * Lets this node read from the leg at its site, or from several legs, while the legs are known to be equal.
+ * The node returns to the source before any application can rely on a block in which the legs differ
+ * (protocol/DATA-PATH, "Local and spread reads").
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
 #define DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
@@ -19,10 +20,10 @@ struct local_reads {
 	const struct verify *verify;
 
 	enum read_reason reason;
-	leg_set_t legs;	       /* that are read instead of the source; otherwise 0 */
-	uint64_t calm_from_ns; /* the legs are not checked before then */
+	leg_set_t legs;	       /* the legs that this node reads; 0: it reads only the source */
+	uint64_t calm_from_ns; /* the earliest time at which the node may leave the source again */
 	uint64_t generation;
-	node_set_t users; /* of the mirror at the last step */
+	node_set_t users; /* the nodes that were running the mirror at the last step */
 	uint64_t probe_ticket, probe_ns;
 	bool has_read_error;
 	uint64_t error_pause_ns, error_ns;

@@ -77,7 +77,11 @@ static leg_set_t kept_legs(const struct context *context)
 	return superblock_kept(&context->superblock, &context->superblock.proposal);
 }
 
-/* A leader votes only once its proposal is stored, so slot headers that show its vote were read after that. */
+/*
+ * True if this node's tables and resync are in the state that a vote for the proposal needs. A leader also
+ * waits until its own proposal is stored, so that slot headers that show its vote must have been read after
+ * that store.
+ */
 static bool is_quiesced(const struct participant *participant)
 {
 	const struct context *context = participant->context;
@@ -98,9 +102,12 @@ static bool is_quiesced(const struct participant *participant)
 /* --- flushing --- */
 
 /*
- * Completed writes may still be in a disk's cache: those of a resync whose regions pass to another node (hazard B7), and those of
- * applications if the table passed no flushes on while the leg was out (hazard K9). And a leg is given up only when
- * the kept legs are known not to have lost their caches.
+ * Flush the kept legs before a vote for a failure, and all member legs before any other vote. Returns true
+ * when the flush is done or not needed.
+ *
+ * Completed writes may still be in a disk's cache: those of a resync whose regions pass to another node
+ * (hazard B7), and those of applications if the table passed no flushes on while the leg was out (hazard K9).
+ * Also, a leg may be failed only when a flush has shown that the kept legs have not lost their caches.
  */
 static bool flush_disks(struct participant *participant)
 {
@@ -111,7 +118,10 @@ static bool flush_disks(struct participant *participant)
 
 	if (participant->flushed)
 		return true;
-	/* A failing source cannot be flushed. Everything that it may have lost is already in the resync bitmap. */
+	/*
+	 * Skip the flush for a rebuild if the source does not work, and so cannot be flushed. Everything that
+	 * the source may have lost is already in the resync bitmap.
+	 */
 	if (context->superblock.proposal.state == LEG_BUILDING &&
 	    !disks_works(context, context->superblock.source))
 		return true;
@@ -126,7 +136,11 @@ static bool flush_disks(struct participant *participant)
 	return false;
 }
 
-/* An error can arrive during a flush that succeeds. Only the next read tells whether this node must object. */
+/*
+ * True if the vote for a failure must wait because a write to a kept leg has failed, which can happen even
+ * during a flush that succeeds. Only the next read of that disk tells whether it has lost its cache, in which
+ * case this node must object (participant_objection()).
+ */
 static bool kept_cache_is_in_doubt(const struct context *context)
 {
 	leg_set_t unread = disks_suspects(context) & ~disks_without_cache(context);
@@ -135,7 +149,11 @@ static bool kept_cache_is_in_doubt(const struct context *context)
 	       (kept_legs(context) & unread & ~disks_working(context)) != 0;
 }
 
-/* This node follows that ballot, or has only heard of it: it has voted for the opposite one, or has lost that disk since. */
+/*
+ * True if the open proposal is a failure that keeps one of `legs`, or a higher ballot keeps none but those
+ * legs. This node knows the higher ballot only from a broadcast, because it has voted for the opposite
+ * failure or has lost the kept disk.
+ */
 static bool ballot_relies_on(const struct context *context, leg_set_t legs)
 {
 	uint64_t rival = nodes_highest_ballot(context, nodes_able_to_lead(context));
@@ -186,8 +204,12 @@ void participant_flushed(struct participant *participant, bool success)
 /* --- persisting --- */
 
 /*
- * The rebuilt disk lacks the headers of inactive nodes. One that loads its slot from there forgets which slots it has recovered,
- * although the other disks still have them. An unreadable header is left out, because the same damage can recur.
+ * Copy the other nodes' records of slot recoveries into this node's header, before a rebuilt leg becomes in
+ * sync. The rebuilt disk lacks the headers of inactive nodes. Such a node that later loads its slot from that
+ * disk forgets which slots it has recovered, although the other disks still show those slots as in use.
+ *
+ * The recovery of a slot with an unreadable header is not copied. Such a header's incarnation is a hash of
+ * the damaged sector, so the slot would count as recovered if the same damage recurred.
  */
 static void repeat_recoveries(const struct context *context)
 {
@@ -205,7 +227,10 @@ static bool prepare_slot(struct participant *participant)
 
 	if (proposed == LEG_BUILDING && !rebuild_work_schedule(participant->work, context))
 		return false;
-	/* The leg's copy of this slot may date from before it failed (hazard M11). */
+	/*
+	 * Rewrite the whole slot, because the rebuilt leg's copy of it may date from before that leg failed
+	 * (hazard M11).
+	 */
 	if (proposed == LEG_GOOD && !context->superblock.proposal.moves_source) {
 		repeat_recoveries(context);
 		(void)slot_rewrite(context->slot, context_regions(context));
@@ -215,7 +240,9 @@ static bool prepare_slot(struct participant *participant)
 	return true;
 }
 
-/* The table of LEG-CHANGES 1, and rule 10. */
+/*
+ * Assert the conditions for a vote, which are in the table of LEG-CHANGES 1 and in rule 10 of LEG-CHANGES 2.
+ */
 static void check_vote(const struct participant *participant)
 {
 	const struct context *context = participant->context;
@@ -263,7 +290,10 @@ bool participant_advance(struct participant *participant)
 		move(participant,
 		     context->superblock.proposal.wanted ? PARTICIPANT_QUIESCING : PARTICIPANT_IDLE);
 	}
-	/* The slot header decides: a previous daemon may have voted, and a new incarnation must vote again. */
+	/*
+	 * The slot header, not the state machine, shows whether this node has voted: a previous daemon may
+	 * have done so, and a new incarnation must vote again.
+	 */
 	if (participant->state.now == PARTICIPANT_IDLE ||
 	    slot_header(context->slot)->vote == context->superblock.generation)
 		return false;

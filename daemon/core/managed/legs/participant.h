@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * No node may read a leg that another has stopped writing, even if they cannot communicate (hazards M8 to M13).
+ * Casts this node's vote on a proposed leg change.
  *
- * So each node votes, unless it has halted or is dead. When the superblock has a proposal, the node suspends the legs that this
- * does not keep, flushes the disks, brings its slot in order, and votes in its slot header. It then completes no write until
- * the epoch has ended. The disks are authoritative: the state machine restarts with each ballot, and every precondition is
- * checked again before the vote.
+ * No node may read a leg that another has stopped writing, even if they cannot communicate (hazards M8 to
+ * M13). So each node must vote, unless it has halted or is dead. When the superblock has a proposal, the node
+ * suspends the legs that the proposal does not keep, flushes the disks, updates its slot, and votes in its
+ * slot header. It then completes no write until the epoch has ended. The disks are authoritative: the state
+ * machine restarts with each ballot, and every precondition is checked again before the vote.
  *
- * Example: a write of node 1 fails on leg 1, which node 2 is reading. That write completes on leg 0 alone only after node 2 has
- * suspended leg 1 and voted. tests/sim/golden/05-leg-out shows each step.
+ * Example: a write of node 1 fails on leg 1, which node 2 is reading. That write completes on leg 0 alone
+ * only after node 2 has suspended leg 1 and voted. tests/sim/golden/05-leg-out shows each step.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H
 #define DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H
@@ -27,10 +28,10 @@ struct participant {
 	struct rebuild_work *work;
 
 	struct machine state;
-	uint64_t generation, incarnation; /* that the state belongs to */
+	uint64_t generation, incarnation; /* the superblock and the incarnation to which `state` belongs */
 	uint64_t flush_generation;
 	bool flushed;
-	uint64_t slot_version; /* must be durable before the vote */
+	uint64_t slot_version; /* the version of the slot that must be durable before the vote */
 };
 
 void participant_init(struct participant *participant, const struct context *context,
@@ -39,15 +40,16 @@ void participant_init(struct participant *participant, const struct context *con
 		      struct rebuild_work *work);
 
 /*
- * The proposal would keep a leg that has lost its cache, and this node can lead its failure. It then neither votes nor
- * stops. Returns the failure of that leg, or no change.
+ * Returns this node's objection to a ballot that would keep a leg that has lost its write cache: the change
+ * that fails that leg instead. Its `wanted` is false if there is no such ballot, or if this node cannot lead
+ * the failure. A node that objects neither votes nor halts (LEG-CHANGES 2, rule 10).
  */
 struct leg_change participant_objection(const struct context *context, const struct ballot *ballot);
 
 bool participant_advance(struct participant *participant);
 void participant_flushed(struct participant *participant, bool success);
 
-/* This node has yet to read a newer superblock, or to vote. */
+/* True if other nodes wait for this one, because it has yet to read a newer superblock or to vote. */
 bool participant_is_awaited(const struct context *context);
 
 void participant_check_invariants(const struct participant *participant);

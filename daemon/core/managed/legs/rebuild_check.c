@@ -10,7 +10,11 @@
 
 enum check_state { CHECK_IDLE, CHECK_READING_HEADERS, CHECK_READING_BITMAPS };
 
-/* The headers come first. Regions that move from a dead node's slot to another are then seen in one of the two. */
+/*
+ * The check reads the slot headers before the bitmaps. If a slot recovery meanwhile moves regions out of a
+ * dead node's slot, either the headers still show that slot in use, or the bitmaps show the regions in their
+ * new slot.
+ */
 static const struct machine_state STATES[] = {
     [CHECK_IDLE] = {"idle", TO(CHECK_READING_HEADERS)},
     [CHECK_READING_HEADERS] = {"reading the slot headers", TO(CHECK_IDLE) | TO(CHECK_READING_BITMAPS)},
@@ -83,7 +87,10 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	INVARIANT(!check->bitmaps.reading && node_set_has(nodes_with_slot(context), node));
 	if (!rules_slots_are_accounted_for(context))
 		return move(check, CHECK_IDLE);
-	/* Bits stay on the disk for a leg that is out. Then only the broadcasts and the votes show that no work is left. */
+	/*
+	 * Read the node's resync bitmap, unless a leg has failed: the bitmaps on the disks then keep bits for
+	 * that leg. In that case only the broadcasts and the votes show that nothing is left to resync.
+	 */
 	if (peers_bar(context->peers, node) && superblock_failed(&context->superblock) == 0) {
 		if (!bitmaps_advance(&check->bitmaps, context, FOR_REBUILD_CHECK))
 			return REBUILD_WAITING;
@@ -95,7 +102,10 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 		return REBUILD_STEPPED;
 	}
 	(void)move(check, CHECK_IDLE);
-	/* Regions may have moved from a slot that was still to be read to one that was read already. */
+	/*
+	 * Check the broadcasts again, because regions may have moved from a slot that was still to be read to
+	 * one that was read already.
+	 */
 	return rules_resync_is_pending(context) ? REBUILD_WAITING : REBUILD_COMPLETE;
 }
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Any slot can record regions that a leg lacks, even that of a node that has left.
+ * Reads all slots from the disks, and checks that none has a region left to resync. The check runs before a
+ * rebuilding leg becomes in sync, and before local or spread reads begin. All slots count, because even that
+ * of a node that has left can record regions that a leg lacks.
  *
- * So all slots are read from the disks, and none may have a region left to resync: before a leg becomes in sync, and before
- * local reads.
- *
- * Example: node 1 has finished its part of a rebuild, but node 2 has deactivated with resync bits. The leg keeps rebuilding
- * until that slot is recovered and its regions are copied.
+ * Example: node 1 has finished its part of a rebuild, but node 2 has deactivated with resync bits. The leg
+ * keeps rebuilding until that slot is recovered and its regions are copied.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 #define DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
@@ -17,9 +16,9 @@
 struct rebuild_check {
 	const struct context *context;
 	struct machine state;
-	uint64_t generation; /* under which the check began */
+	uint64_t generation; /* the generation of the superblock when the check began */
 	uint64_t ticket, next_ns, pause_ns;
-	struct bitmaps bitmaps; /* of one node after the other */
+	struct bitmaps bitmaps; /* the bitmaps being read, of one node at a time */
 };
 
 void rebuild_check_init(struct rebuild_check *check, const struct context *context);
@@ -27,22 +26,25 @@ void rebuild_check_fini(struct rebuild_check *check);
 
 enum rebuild_result {
 	REBUILD_WAITING,
-	REBUILD_STEPPED, /* call again */
+	REBUILD_STEPPED, /* the check has advanced, and should be called again */
 	REBUILD_COMPLETE,
 };
 
 enum rebuild_result rebuild_check_advance(struct rebuild_check *check);
 
-/* Forget what has been read so far. */
+/* Discard what has been read so far, so that the next rebuild_check_advance() starts from the beginning. */
 void rebuild_check_restart(struct rebuild_check *check);
 
-/* A node has not voted on the result. Writes wait during each proposal, so the checks become rarer until a reset. */
+/*
+ * Delay the next check, because a node has not voted in time for the end of the rebuild. Writes wait during
+ * each such proposal, so the delay doubles until rebuild_check_reset() is called.
+ */
 void rebuild_check_back_off(struct rebuild_check *check);
 void rebuild_check_reset(struct rebuild_check *check);
 
 void rebuild_check_bitmaps_read(struct rebuild_check *check, const uint8_t *bytes, size_t size);
 
-/* When to read again after an error. */
+/* Returns the time at which a failed read of the bitmaps is repeated. */
 uint64_t rebuild_check_retry_ns(const struct rebuild_check *check);
 
 #endif

@@ -18,7 +18,11 @@ static bool keeps_its_resync_bitmap(const struct context *context, node_id_t nod
 	       !nodes_is_recovered(context, node);
 }
 
-/* What the members have broadcast may be outdated. Each one keeps whatever is missing here. */
+/*
+ * On the proposer, add the marks and resync bits that the other members have broadcast to this node's resync
+ * bitmap. The broadcasts may be outdated. That is safe, because each member keeps any of its regions that the
+ * proposer has not taken.
+ */
 static void take_work_of_members(const struct context *context)
 {
 	struct region_set regions = REGION_SET_EMPTY;
@@ -34,7 +38,11 @@ static void take_work_of_members(const struct context *context)
 	region_set_fini(&regions);
 }
 
-/* Only its bitmap on the disk shows what the proposer has taken durably. */
+/*
+ * Read the proposer's resync bitmap from the disk, and drop its regions from this node's bitmap. Only the
+ * disk shows what the proposer has taken durably. If that bitmap is unreadable, nothing is dropped. Returns
+ * false while the read is pending.
+ */
 static bool leave_work_to(struct rebuild_work *work, const struct context *context, node_id_t proposer)
 {
 	if (work->proposer.reading)
@@ -59,7 +67,10 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 	return true;
 }
 
-/* A salvaged block has all bits set, which the proposer's own bitmap need not have. */
+/*
+ * A read that was salvaged counts as failed. Salvage fills an unreadable block with set bits, which the
+ * proposer's real bitmap need not have, so this node would drop regions that no node copies.
+ */
 void rebuild_work_bitmaps_read(struct rebuild_work *work, const struct context *context,
 			       const struct event *event)
 {
@@ -84,7 +95,11 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	node_id_t proposer = generation_node(superblock->generation);
 	bool is_new = rules_is_new_disk(context, &superblock->proposal);
 	bool may_leave = proposer != context->node && keeps_its_resync_bitmap(context, proposer);
-	/* Then the legs in sync get no copy for the rebuild. They do need each node's own resync bits, so that is left to no other node. */
+	/*
+	 * True if a failed or new leg joins several legs that are in sync. The rebuild then copies only to
+	 * the joining leg. The legs in sync still need this node's other resync bits, so it leaves only the
+	 * rebuild's regions to the proposer.
+	 */
 	bool is_further = context_is_redundant(context) &&
 			  superblock->legs[superblock->proposal.leg].state == LEG_OUT;
 	struct slot *slot = context->slot;
@@ -103,7 +118,10 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	if (is_new)
 		slot_resync_all(slot, context_regions(context));
 	slot_add_resync(slot, slot_marks(slot));
-	/* Under format 1, a proposer of release 0.7 takes over no resync bits, so no node may drop any. */
+	/*
+	 * Under format 1, the proposer may be of release 0.7, which takes over no resync bits. So no node may
+	 * drop any.
+	 */
 	if (!context_is_converted(context))
 		return true;
 	if (proposer == context->node)

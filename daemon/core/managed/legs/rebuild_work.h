@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Brings a node's resync bitmap in order before it votes for a leg to join.
+ * Records in this node's resync bitmap what a joining leg lacks, before the node votes for that leg to join.
  *
- * A returning disk lacks what the nodes have written since it failed (hazard M10), and a new disk lacks everything (hazard R7). Each
- * node would copy its own bitmap, and they overlap. So the proposer takes all that it knows of, and votes first. The others then
- * drop what it has taken. Nothing is copied until the last vote, so its copies also cover their writes.
+ * A returning disk lacks what the nodes have written since it failed (hazard M10), and a new disk lacks
+ * everything (hazard R7). Each node resyncs its own bitmap, so regions that are in several bitmaps would be
+ * copied repeatedly. To avoid that, the proposer takes all regions that it knows of, and votes first. The
+ * other nodes then drop the regions that it has taken. Nothing is copied before the last vote, so the
+ * proposer's copies also cover the other nodes' writes.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_WORK_H
 #define DAEMON_CORE_MANAGED_LEGS_REBUILD_WORK_H
@@ -14,13 +16,16 @@
 
 struct rebuild_work {
 	struct bitmaps proposer;
-	uint64_t generation; /* of the proposal for which they are read */
+	uint64_t generation; /* the generation of the proposal for which the proposer's bitmaps are read */
 	bool is_unreadable;
 };
 
 void rebuild_work_fini(struct rebuild_work *work);
 
-/* Returns false while it waits for the proposer's vote, or for its bitmaps. */
+/*
+ * Update this node's resync bitmap for the leg that the open proposal brings in. Returns false while it waits
+ * for the proposer's vote, or for a read of the proposer's bitmaps.
+ */
 bool rebuild_work_schedule(struct rebuild_work *work, const struct context *context);
 
 void rebuild_work_bitmaps_read(struct rebuild_work *work, const struct context *context,

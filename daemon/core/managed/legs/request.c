@@ -14,7 +14,10 @@ static bool other_leg_is_failing(const struct context *context, unsigned leg)
 	return change_nodes_failing(context, ~nodes_left_behind(context), leg_set_except(leg)) != 0;
 }
 
-/* Failing a source that works could lose data that the other legs lack. */
+/*
+ * True if the change would fail a source that works and must stay: it may have data that the other legs lack,
+ * or another leg is failing.
+ */
 static bool source_is_needed(const struct context *context, const struct leg_change *change)
 {
 	return change->state == LEG_OUT && change->leg == context->superblock.source &&
@@ -22,7 +25,7 @@ static bool source_is_needed(const struct context *context, const struct leg_cha
 		(disks_works(context, change->leg) && other_leg_is_failing(context, change->leg)));
 }
 
-/* For messages. */
+/* Returns another leg than `leg` to name in a message, preferably one that is in sync. */
 static unsigned first_besides(const struct context *context, unsigned leg)
 {
 	leg_set_t others = context->superblock.listed & ~leg_bit(leg);
@@ -39,7 +42,7 @@ static const char *source_is_needed_text(const struct context *context, const st
 			   context_number(context, first_besides(context, change->leg)), context->name);
 }
 
-/* Why rules_allow() is false. */
+/* Returns the message for the administrator about a change that rules_allow() has refused. */
 static const char *impossible_text(const struct context *context, const struct leg_change *change)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -74,7 +77,10 @@ static const char *refusal(const struct context *context, const struct leg_chang
 
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
-	/* A source change gives way to the request. */
+	/*
+	 * Refuse the command during another leg change. An open source change does not count, because the
+	 * leader aborts it for this request.
+	 */
 	if (leg_change_legs(&context->superblock.proposal) != 0 || change_request(context)->wanted)
 		return effect_text(effects, "another leg change of %s is in progress", context->name);
 	if (is_out_already && upkeep_heals(&context->superblock.upkeep) &&
@@ -113,7 +119,11 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	return NULL;
 }
 
-/* A failure has no timeout, and a node with stuck I/O can neither vote nor halt (LEG-CHANGES 6.6). */
+/*
+ * Returns why a command must not fail a member leg while a node's I/O is stuck; NULL if there is no such
+ * obstacle. That node could neither vote nor halt, and a leg failure has no timeout, so all writes would wait
+ * (LEG-CHANGES 6.6).
+ */
 static const char *refusal_for_hang(const struct context *context, const struct leg_change *change)
 {
 	leg_set_t members = superblock_members(&context->superblock);
@@ -138,7 +148,10 @@ static const char *refusal_for_hang(const struct context *context, const struct 
 			   is_expelled ? ", and that node would be fenced" : " until the disk answers");
 }
 
-/* A command has the numbers of the legs. */
+/*
+ * Translate the leg numbers in a command, as users know them, to indexes into the superblock's legs. Returns
+ * false if there is no such leg, or the fields of the change contradict each other.
+ */
 static bool resolve_numbers(const struct superblock *superblock, struct leg_change *change)
 {
 	unsigned replaced = change->replaces != 0
@@ -183,7 +196,11 @@ void leg_request_check(const struct context *context)
 {
 	const struct leg_change *request = change_request(context);
 
-	/* A log reconnect may end before the leader gives up its proposal. */
+	/*
+	 * Withdraw a request to fail the source during a log reconnect (hazard K2). The command's result
+	 * stays undecided: the leader may have proposed the failure, and the reconnect may end before it
+	 * gives up that proposal.
+	 */
 	if (request->wanted && (leg_change_legs(request) & ~rules_failable_legs(context)) != 0)
 		change_abandon(
 		    context,

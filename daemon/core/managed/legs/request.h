@@ -5,7 +5,10 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* Returns NULL if `token` will be answered when the change is decided or aborted, or why it is refused. */
+/*
+ * Request the leg change of a command. Returns why it is refused, or NULL if `token` will be answered when
+ * the change is decided or aborted.
+ */
 const char *leg_request_start(const struct context *context, const struct control_request *command,
 			      uint64_t token);
 

@@ -95,8 +95,9 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
 }
 
 /*
- * The first writes of an activation may be in flight before any member's disk shows that node. Only its DLM lock does, which it
- * has taken before.
+ * Returns the nodes outside the group that may be activating the mirror, among those that DLM can probe. The
+ * first writes of an activation can be in flight before any member disk shows that node. Only the node's DLM
+ * lock shows it then, because it takes that lock first.
  */
 static node_set_t possibly_activating(const struct context *context)
 {
@@ -107,7 +108,7 @@ static node_set_t possibly_activating(const struct context *context)
 	return nodes;
 }
 
-/* NULL if mirrorlogctl may write now. */
+/* Returns what mirrorlogctl must still wait for, as a message; NULL if it may write to the disk now. */
 static const char *obstacle(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
@@ -135,7 +136,10 @@ static const char *obstacle(const struct reservation *reservation)
 
 /* --- for mirrorlogctl on this node --- */
 
-/* Rule 9: mirrorlogctl writes to the disk as soon as it has this answer. */
+/*
+ * Assert that this node holds the reservation, and that all earlier writes to the disk have ended
+ * (LEG-CHANGES 2, rule 9). mirrorlogctl writes to the disk as soon as it has the answer.
+ */
 static void check_grant(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
@@ -174,7 +178,10 @@ const char *reservation_start(struct reservation *reservation, const struct uuid
 		return "without quorum no leg can be changed";
 	if (host_old_member_text(context->host) != NULL)
 		return host_old_member_text(context->host);
-	/* Only the process that has the lock sends this command, so the sender of an earlier one has exited. */
+	/*
+	 * Cancel any earlier command. Its sender has exited, because only the mirrorlogctl that holds the
+	 * local file lock sends this command.
+	 */
 	(void)answer(reservation, -ECANCELED, "this command was superseded by another one",
 		     RESULT(RESULT_NONE));
 	if (reservation->record.request == 0)
@@ -192,7 +199,11 @@ bool reservation_is_awaited(const struct reservation *reservation)
 	return reservation->command != 0;
 }
 
-/* A drain covers the disks that are not members in its epoch, so each new epoch restarts it. */
+/*
+ * Begin a new wait for in-flight writes (a drain) when this node gets the reservation, and again in each new
+ * epoch, because a drain covers only the disks that are not members in its own epoch. Returns true if the
+ * drain has changed.
+ */
 static bool restart_drain(struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
@@ -250,7 +261,11 @@ bool reservation_has_tool(const struct reservation *reservation)
 	return reservation->record.request != 0 || reservation->inherits_tool;
 }
 
-/* mirrorlogctl names legs by the numbers that they had when it got its answer. After a removal these can mean other legs. */
+/*
+ * Returns why this node's request to bring in a disk may name the wrong leg; NULL if it is valid.
+ * mirrorlogctl names legs by the numbers that they had when it got the reservation. A removal renumbers the
+ * legs, and a restarted daemon cannot tell whether there was one.
+ */
 static const char *outdated_text(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
@@ -274,7 +289,10 @@ bool reservation_advance(struct reservation *reservation)
 	}
 	if (reservation->command != 0)
 		return serve_command(reservation);
-	/* Another node gets the reservation while this one is outside its group. The command here may still write. */
+	/*
+	 * Another node can get the reservation while this one is outside the group. Withdraw the request
+	 * then, but keep watching the local mirrorlogctl, which may still write.
+	 */
 	if (!is_held(reservation) && reservation->record.request != 0) {
 		reservation->record.request = 0;
 		reservation_inherit(reservation);
@@ -307,13 +325,16 @@ struct record_reservation reservation_record(const struct reservation *reservati
 	return record;
 }
 
-/* --- for a drain --- */
+/* --- for another command's wait for in-flight writes --- */
 
 enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation)
 {
 	const struct context *context = reservation->context;
 
-	/* The request of a mirrorlogctl outlives that process. */
+	/*
+	 * A request or proposal to bring in a disk also counts as an unfinished leg change, because it
+	 * outlives the mirrorlogctl that has made it.
+	 */
 	if (context->superblock.generation < generation || brings_in_disk(context, change_request(context)) ||
 	    brings_in_disk(context, &context->superblock.proposal))
 		return DRAIN_SUPERBLOCK;

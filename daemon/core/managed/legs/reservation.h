@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * mirrorlogctl writes the metadata of a disk that is to join. Another command or a late write could overwrite that.
+ * The disk-preparation lock, here called the reservation. mirrorlogctl needs it to write the metadata of a
+ * disk that is to join, because another command or a late write could overwrite that metadata.
  *
- * So it needs the disk-preparation lock, here called the reservation. The node broadcasts a request, and a ballot records it in
- * the superblock. The node then starts a drain (../drain.h), and answers mirrorlogctl when all members of the group have
- * completed it and no node is unreachable. It withdraws the request when that process has exited.
+ * The node broadcasts a request, and a ballot records it in the superblock. The node then asks all members of
+ * the group to wait for their in-flight writes to the disk, which is called a drain (node/drain.h). It
+ * answers mirrorlogctl when all have done so and no node is unreachable. It withdraws the request when that
+ * process has exited.
  *
- * Example: a heartbeat of node 2 hangs on a disk that is then failed. `re-add` on node 1 waits until that write has ended.
+ * Example: a heartbeat of node 2 hangs on a disk that is then failed. `re-add` on node 1 waits until that
+ * write has ended.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_RESERVATION_H
 #define DAEMON_CORE_MANAGED_LEGS_RESERVATION_H
 
 #include "daemon/core/managed/dm/devices.h"
 
-/* With the ID of the node. */
+/* A format string, whose argument is the ID of the node that holds the reservation. */
 #define RESERVATION_HELD_TEXT "node %u runs a mirrorlogctl that is preparing a disk. Repeat the command"
 
 struct reservation {
@@ -21,15 +24,21 @@ struct reservation {
 	const struct devices *devices;
 	struct record_reservation record;
 
-	uint64_t command; /* that waits for the reservation; 0: none */
+	uint64_t command; /* the command that waits for the reservation; 0: none */
 	uint64_t begun_ns, headers_ticket;
-	leg_set_t listed; /* when this daemon last granted it; 0: never */
+	leg_set_t listed; /* the mirror's legs when this daemon last granted the reservation; 0: never */
 
-	/* The poll for the exit of mirrorlogctl. Another command makes its result obsolete. */
+	/*
+	 * The state of the poll that detects the exit of mirrorlogctl. A new command makes the result of a
+	 * pending poll obsolete.
+	 */
 	enum { POLL_NONE, POLL_PENDING, POLL_OBSOLETE } poll;
 	uint64_t poll_ns, polling_since_ns;
-	bool
-	    inherits_tool; /* one that had the reservation earlier, or under the previous daemon, may still run */
+	/*
+	 * A mirrorlogctl may still run that had the reservation before this node lost it, or under the
+	 * previous daemon.
+	 */
+	bool inherits_tool;
 };
 
 /* --- for the leader --- */
@@ -40,20 +49,31 @@ node_id_t reservation_holder(const struct context *context);
 /* False if the node's request would bring in a disk while another node may write to it. */
 bool reservation_allows(const struct context *context, node_id_t node, const struct leg_change *change);
 
-/* Returns true if `next` gives the reservation to a node that waits for it. */
+/*
+ * If no node holds the reservation and one has requested it, record that request in `next` and return true.
+ */
 bool reservation_prepare_superblock(const struct context *context, struct superblock *next);
 
 /* --- for mirrorlogctl on this node --- */
 
-/* Returns NULL if the command will be answered, or why it is refused. A holder keeps its reservation, and drains again. */
+/*
+ * Request the reservation for the local mirrorlogctl. Returns NULL if the command will be answered, or why it
+ * is refused. If this node already holds the reservation, it keeps it, and waits for in-flight writes again.
+ */
 const char *reservation_start(struct reservation *reservation, const struct uuid *target, uint64_t command);
 
-/* The mirrorlogctl that has the lock on this node waits for its reservation, so it does not write. */
+/*
+ * True if the mirrorlogctl that holds the local file lock is still waiting for the reservation, and so is not
+ * writing.
+ */
 bool reservation_is_awaited(const struct reservation *reservation);
 
 void reservation_inherit(struct reservation *reservation);
 
-/* It may be preparing a disk. The node keeps its slot meanwhile, because only that makes other commands wait if the daemon ends. */
+/*
+ * True if a mirrorlogctl on this node may be preparing a disk. The node keeps its slot in use meanwhile,
+ * because only the slot makes commands on other nodes wait if this daemon ends.
+ */
 bool reservation_has_tool(const struct reservation *reservation);
 
 bool reservation_advance(struct reservation *reservation);
@@ -61,9 +81,12 @@ void reservation_polled(struct reservation *reservation, bool tool_runs);
 
 struct record_reservation reservation_record(const struct reservation *reservation);
 
-/* --- for a drain --- */
+/* --- for another command's wait for in-flight writes --- */
 
-/* DRAIN_DONE if this node will start no more I/O to a disk that is not a member at that generation. */
+/*
+ * Returns DRAIN_DONE if this node will start no more I/O to a disk that is not a member at that generation.
+ * Any other value says what the node still waits for.
+ */
 enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation);
 
 void reservation_check_waits(const struct reservation *reservation);

@@ -15,7 +15,10 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 	return !uuid_equal(&change->disk, &context->superblock.legs[change->leg].disk);
 }
 
-/* A leg has one replacement at most, and is not one itself. */
+/*
+ * True if a new leg may replace the leg in `replaced`. That leg must be listed, must have no replacement yet,
+ * and must not be a replacement itself.
+ */
 static bool may_be_replaced(const struct superblock *superblock, leg_set_t replaced)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -50,7 +53,7 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	bool same_disk = !rules_is_new_disk(context, change);
 	bool is_listed = leg_set_has(superblock->listed, change->leg);
 
-	/* A kept leg must have all data. */
+	/* The change must keep at least one leg in sync, and that leg must have all data. */
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
 	    (leg_change_legs(change) & ~rules_failable_legs(context)) != 0)
 		return false;
@@ -104,7 +107,10 @@ bool rules_slots_are_accounted_for(const struct context *context)
 	return peers_released(context->peers) == 0 && !peers_reconnect_open(context->peers);
 }
 
-/* A source that hangs would hold up the recovery of such a slot, and `fail` is the remedy for that. */
+/*
+ * True if the source must stay until the slot of a dead node is recovered. A source that hangs need not stay:
+ * it would hold up that recovery, and `fail` is the remedy for it.
+ */
 static bool dead_node_needs_source(const struct context *context)
 {
 	return standing_nodes(context, STANDING_DEAD) != 0 &&
@@ -210,7 +216,10 @@ bool rules_has_voted(const struct context *context, node_id_t node)
 	       peers_header(context->peers, node)->vote == context->superblock.generation;
 }
 
-/* The leader always votes itself: that binds it, and some resync bitmap then covers all that a joining disk lacks. */
+/*
+ * The leader always needs its own vote. The vote binds it to the kept legs, and ensures that some resync
+ * bitmap covers all that a joining disk lacks.
+ */
 node_set_t rules_missing_voters(const struct context *context)
 {
 	node_set_t nodes = standing_voters(context, context->superblock.proposal.state);

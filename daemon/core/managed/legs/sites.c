@@ -5,7 +5,10 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 
-/* A site keeps the tie for as long as it has a leg in sync. */
+/*
+ * Returns all legs at the site of the leg that the setting `tie-leg` names; 0 if it names none. So that site
+ * wins a tie for as long as any of its legs is in sync.
+ */
 static leg_set_t tie_legs(const struct context *context)
 {
 	uint32_t value = context->superblock.upkeep.settings.values[SETTING_TIE_LEG];
@@ -36,7 +39,11 @@ node_set_t sites_nodes_without_data(const struct context *context)
 	return without & ~with;
 }
 
-/* As a quorum device ranks partitions: by their size, then by `mirrorlogctl check-site`, then by the lowest node ID. */
+/*
+ * Returns the rank of the leg's site, where higher is better; 0 if no member is there. Sites are ranked as a
+ * quorum device ranks partitions: by their size, then by what `mirrorlogctl check-site` tests, then by the
+ * lowest node ID.
+ */
 static unsigned site_rank(const struct context *context, unsigned leg, node_set_t without_data)
 {
 	unsigned merit = 2 * ((superblock_site(&context->superblock, leg) & without_data) == 0) +
@@ -82,7 +89,10 @@ void sites_note_reports(struct sites *sites, const struct context *context)
 	sites->inactive = (sites->inactive | reported) & ~nodes_able_to_lead(context);
 }
 
-/* The legs at sites where the mirror is active, or was when contact was lost. Any other site fails `check-site` itself. */
+/*
+ * Returns the legs at sites where the mirror is active, or was when contact was lost. Any other site cannot
+ * win a tie, because `check-site` fails there.
+ */
 static leg_set_t legs_at_active_sites(const struct sites *sites, const struct context *context)
 {
 	leg_set_t legs = 0;
@@ -101,7 +111,10 @@ enum site_state sites_state(const struct sites *sites, const struct context *con
 
 	if (local == 0)
 		return SITE_NONE;
-	/* The source cannot be failed during a log reconnect (hazard K2). */
+	/*
+	 * During a log reconnect only the source counts as having all data, and it cannot be failed
+	 * (hazard K2).
+	 */
 	if (peers_reconnect_open(context->peers))
 		complete &= leg_bit(superblock->source);
 	if (!context_is_active(context) || (local & complete & disks_serving(context) & ~hung) == 0)

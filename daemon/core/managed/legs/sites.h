@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which legs are local to which nodes, and which site should continue when the sites lose each other. Safety depends on neither. */
+/*
+ * Which legs are local to which nodes, and which site should continue when the sites lose contact with each
+ * other. The safety of the data depends on neither answer.
+ */
 #ifndef DAEMON_CORE_MANAGED_LEGS_SITES_H
 #define DAEMON_CORE_MANAGED_LEGS_SITES_H
 
@@ -7,7 +10,10 @@
 #include "daemon/core/managed/status.h"
 
 struct sites {
-	/* Unable to serve the mirror, by their last complete report. The replica forgets that in a partition. */
+	/*
+	 * The nodes that could not serve the mirror, by their last complete report. They are kept here
+	 * because the replicated state forgets a node's report in a partition.
+	 */
 	node_set_t inactive;
 };
 
@@ -19,15 +25,21 @@ leg_set_t sites_local_legs(const struct context *context, node_id_t node);
 node_set_t sites_nodes_without_data(const struct context *context);
 
 /*
- * The leg in sync whose site would win the quorum now; LEGS if no member is at the site of one. `without_data` is the result of the
- * previous function for the other mirrors.
+ * Returns the leg in sync whose site would win the quorum now; LEGS if no member is at the site of a leg in
+ * sync. `without_data` is the result of sites_nodes_without_data() for the other mirrors.
  */
 unsigned sites_favoured_leg(const struct context *context, node_set_t without_data);
 
-/* The source does not leave the site that wins a tie, nor one with active nodes for one without. */
+/*
+ * Returns the legs to which a slow source may pass its role. The source does not leave the site that wins a
+ * tie, and does not move from a site with active nodes to a site without any.
+ */
 leg_set_t sites_possible_sources(const struct context *context);
 
-/* What this node's site could do alone. The disks of the `hung` legs do not answer. */
+/*
+ * Returns whether this node's site could continue without the other sites. `hung` has the legs whose disks do
+ * not answer.
+ */
 enum site_state sites_state(const struct sites *sites, const struct context *context, leg_set_t hung);
 
 #endif

@@ -17,7 +17,7 @@
 
 /* --- what stands in the way of any change --- */
 
-/* NULL if there is nothing. */
+/* Returns why the source cannot be changed now, for whatever cause; NULL if it can. */
 static const char *obstacle(const struct context *context)
 {
 	if (!context_is_active(context) || context->host->is_stopping)
@@ -59,7 +59,10 @@ static leg_set_t chosen_legs(const struct context *context)
 	return legs;
 }
 
-/* Applications must go on reading what a repair keeps. */
+/*
+ * Returns why `set-source` cannot make that leg the source now; NULL if it can. Where the legs differ,
+ * applications must go on reading the data that a repair will keep.
+ */
 static const char *obstacle_to_choice(const struct source_change *move, unsigned leg)
 {
 	const struct superblock *superblock = &move->context->superblock;
@@ -99,7 +102,10 @@ const char *source_change_start(struct source_change *move, const struct leg_cha
 	return NULL;
 }
 
-/* NULL while the command can still succeed. An open proposal may have been decided, so it is awaited. */
+/*
+ * Returns why the waiting `set-source` has failed; NULL while it can still succeed. An open proposal may
+ * already have been decided, so the command waits for its end while the mirror is active and quorate.
+ */
 static const char *command_failure(const struct source_change *move)
 {
 	const struct context *context = move->context;
@@ -142,7 +148,10 @@ static void serve_command(struct source_change *move)
 
 /* --- automatic changes --- */
 
-/* A repair keeps the majority, so applications must read a leg that has it. */
+/*
+ * Returns the best leg without outvoted blocks, as a set, to replace an outvoted source; 0 if none may do so
+ * now. A repair keeps the majority's data, so applications must read a leg that has it.
+ */
 static leg_set_t successor_of_outvoted(const struct source_change *move)
 {
 	const struct superblock *superblock = &move->context->superblock;
@@ -153,7 +162,10 @@ static leg_set_t successor_of_outvoted(const struct source_change *move)
 	return leg_bit(ranking_best(superblock, sound, superblock_site(superblock, superblock->source)));
 }
 
-/* `re-add` refuses a disk that has failed before the source was in sync. */
+/*
+ * Returns the legs that, as the source, would make `re-add` refuse a failed disk. `re-add` needs a source
+ * that has been in sync since before that disk failed.
+ */
 static leg_set_t legs_that_prevent_re_add(const struct superblock *superblock)
 {
 	struct superblock moved = *superblock;
@@ -166,7 +178,10 @@ static leg_set_t legs_that_prevent_re_add(const struct superblock *superblock)
 	return legs;
 }
 
-/* Where the legs differ, a move would change what applications read and what a repair keeps. */
+/*
+ * Returns the legs that may replace a slow source. There are none while a verify runs or the legs are known
+ * to differ, because a source change would then alter what applications read and what a repair keeps.
+ */
 static leg_set_t successors_of_slow(const struct source_change *move)
 {
 	const struct context *context = move->context;
@@ -181,7 +196,10 @@ static leg_set_t successors_of_slow(const struct source_change *move)
 		 legs_that_prevent_re_add(superblock));
 }
 
-/* Once it has begun, giving it up saves no time. */
+/*
+ * True if a disk is so slow that an automatic source change would hold I/O for too long. That no longer
+ * counts once the proposal is open, because an abort would save no time.
+ */
 static bool may_hold_io_for_long(const struct source_change *move)
 {
 	const struct context *context = move->context;
@@ -192,7 +210,11 @@ static bool may_hold_io_for_long(const struct source_change *move)
 				   MOVE_HEARTBEAT_MAX_NS) != 0);
 }
 
-/* Applications read wrong data from an outvoted source, so only the attempts to replace that one prolong its pause. */
+/*
+ * True if the last attempt was to replace an outvoted source, and was given up. Only such an attempt delays
+ * the next one for an outvoted source. The pause after any other attempt does not apply, because applications
+ * read wrong data meanwhile.
+ */
 static bool has_failed_for_data(const struct source_change *move)
 {
 	return move->attempt.state == ATTEMPT_GIVEN_UP && move->attempt.is_for_data;
@@ -220,7 +242,10 @@ static leg_set_t successors(const struct source_change *move)
 
 /* --- attempts, and the pause between them --- */
 
-/* Mirrors may share an array. If they moved together, they would take their queue along. */
+/*
+ * Mirrors with a slow source take turns, because they may share an array. If they all changed their source
+ * together, they would only take their queue of I/O to the other array.
+ */
 void source_change_take_turn(const struct context *context)
 {
 	context->host->move_ns = context->host->now_ns + LEG_CHANGE_NS;
@@ -271,7 +296,7 @@ static void attempt_ends(struct source_change *move)
 		   attempt->cause);
 }
 
-/* An automatic change needs no timer, because each heartbeat steps the mirror. */
+/* An automatic change needs no timer, because each heartbeat of the mirror calls this function. */
 void source_change_advance(struct source_change *move)
 {
 	const struct context *context = move->context;
@@ -339,7 +364,10 @@ struct leg_change source_change_due(const struct context *context)
 		if (leg_set_has(legs, leg) &&
 		    latency_lasting_ns(context, leg) < latency_lasting_ns(context, best))
 			best = leg;
-	/* A source whose writes alone are slow may still be the better one to read. */
+	/*
+	 * Replace a slow source only when it is this mirror's turn, and if the new leg reads faster. A source
+	 * whose writes alone are slow may still be the better leg to read.
+	 */
 	if (is_for_speed && (context->host->now_ns < context->host->move_ns ||
 			     !latency_reads_faster(context, best, superblock->source)))
 		return (struct leg_change){.wanted = false};
@@ -363,7 +391,10 @@ bool source_change_is_confirmed(const struct context *context)
 	return true;
 }
 
-/* For a command, an abort would take as long as the decision, so a slow disk gets its time. */
+/*
+ * A change by `set-source` gets the full vote timeout, so that a slow disk has time: an abort would take as
+ * long as the decision. An automatic change gets only MOVE_VOTE_NS.
+ */
 uint64_t source_change_deadline_ns(const struct context *context)
 {
 	return leg_set_has(chosen_legs(context), context->superblock.proposal.leg)

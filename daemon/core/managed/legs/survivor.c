@@ -38,14 +38,20 @@ static bool move(struct survivor *survivor, unsigned leg, enum check_state next)
 	return changes;
 }
 
-/* The legs in sync that a requested failure would keep, unless it is proposed already or gives up no complete copy. */
+/*
+ * Returns the legs that this node should flush and read: those in sync that a requested failure would keep.
+ * Nothing is checked once a failure is proposed, or for a request that fails no leg in sync.
+ */
 static leg_set_t legs_to_check(const struct context *context)
 {
 	leg_set_t in_sync = superblock_in_sync(&context->superblock), legs = 0;
 
 	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
 		return 0;
-	/* A disk reports a lost cache only once, and this node would leave with that report. */
+	/*
+	 * Check nothing after this node has released its slot. A disk reports a lost cache only once, and
+	 * this node's flush could consume that report just before the node leaves.
+	 */
 	if (context->incarnation == INCARNATION_RELEASED)
 		return 0;
 	NODE_FOREACH (node, nodes_requesting(context))
@@ -63,7 +69,10 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 	if (survivor->checks[leg].now == CHECK_NONE &&
 	    !disk_io_is_pending(context, FOR_SURVIVOR_FLUSH, leg_bit(leg))) {
 		disk_io_flush(context, FOR_SURVIVOR_FLUSH, leg_bit(leg));
-		/* The kernel does not pass a flush on to a disk without a write cache. */
+		/*
+		 * Read the disk too, because the kernel does not pass a flush on to a disk without a write
+		 * cache.
+		 */
 		heartbeat_verify(context, leg);
 		return move(survivor, leg, CHECK_FLUSHING);
 	}
@@ -111,7 +120,11 @@ static bool works_on(const struct context *context, const struct report *report,
 
 /* --- choosing --- */
 
-/* A node that cannot lead under this superblock reaches neither leg, or has just failed to write to one. */
+/*
+ * True if the leader should still wait for the node's check of that leg: the node has neither reported that
+ * the leg works nor requested its failure. No result is expected from a node that cannot lead under this
+ * superblock, because it reaches no leg in sync or has just failed to write to one.
+ */
 static bool check_is_expected(const struct context *context, node_id_t node, unsigned leg)
 {
 	const struct report *report = context_report(context, node);
@@ -122,7 +135,11 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 	return !works_on(context, report, leg) && !leg_set_has(rules_legs_failed_by(context, node), leg);
 }
 
-/* What the running nodes at the site of a leg have found, since its failure was requested. */
+/*
+ * What the running nodes at the site of a leg have found since its failure was requested. The site gives up
+ * the leg if one of them has lost it too, or if all can use another. It needs the leg if one of them can use
+ * it and has lost another. Otherwise the site is undecided.
+ */
 enum site_verdict { SITE_GIVES_UP, SITE_UNDECIDED, SITE_NEEDS_LEG };
 
 static enum site_verdict site_verdict(const struct context *context, unsigned leg)
@@ -160,7 +177,11 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 	return false;
 }
 
-/* The leader can only keep a leg that it reaches. */
+/*
+ * True if `challenger` should be kept instead of `best`, when both work on equally many nodes. The leader can
+ * keep only a leg that it reaches. If it reaches both, it prefers the better data, or a source that may have
+ * the only good copy of a block.
+ */
 static bool wins_tie(const struct context *context, unsigned challenger, unsigned best)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -171,7 +192,10 @@ static bool wins_tie(const struct context *context, unsigned challenger, unsigne
 		 (challenger == superblock->source && ranking_source_is_irreplaceable(superblock))));
 }
 
-/* One that no node wants to fail, or else the one that works on most nodes that can lead. */
+/*
+ * Returns the leg to keep: a leg in sync that no node requests to fail, or else the one that works on most of
+ * the nodes that can lead.
+ */
 static unsigned best_leg(const struct context *context)
 {
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
@@ -190,7 +214,10 @@ static unsigned best_leg(const struct context *context)
 	return best;
 }
 
-/* All requests that spare the leg, in one change. That of a command waits if it would add to the failure of a disk. */
+/*
+ * Returns one change that combines all requested failures that spare the `kept` leg. A command's request is
+ * not combined with others: it is returned alone, and only if there is no failure by an error to serve.
+ */
 static struct leg_change failure_besides(const struct context *context, unsigned kept)
 {
 	struct leg_change failure = {.wanted = false}, command = {.wanted = false};

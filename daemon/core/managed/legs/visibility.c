@@ -10,7 +10,10 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/timers.h"
 
-/* One search can miss a disk that responds slowly, or that another program has opened for a moment. */
+/*
+ * How often a node searches before it reports a problem. One search can miss a disk that responds slowly, or
+ * that another program has opened for a moment.
+ */
 #define SEARCHES_MAX 3
 
 static bool is_asking(const struct visibility *visibility)
@@ -25,7 +28,10 @@ static bool is_about_size(const struct context *context, const struct uuid *disk
 
 /* --- replying --- */
 
-/* Concurrent requests are served one at a time, in the order of the node IDs. NULL: there is none. */
+/*
+ * Returns the report of the node whose request is to be served; NULL if there is no request. Concurrent
+ * requests are served one at a time, in the order of the node IDs.
+ */
 static const struct report *requester(const struct context *context)
 {
 	node_id_t node = node_set_first(context->reports->visibility_requests);
@@ -46,7 +52,10 @@ static bool result_is_final(const struct visibility *visibility)
 	       (visibility->searches > 0 && visibility->result == MISFIT_NONE);
 }
 
-/* The search is separate from that for missing legs, so its result cannot affect the mirror. */
+/*
+ * Begin a search of this node's disks for the current request, if one is due. Returns true if it has begun.
+ * The search is separate from the mirror's search for missing legs, so its result cannot affect the mirror.
+ */
 static bool search_begin(struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
@@ -102,7 +111,10 @@ static enum misfit judge_disk(const struct context *context, const struct uuid *
 	return result;
 }
 
-/* Only the devices in use count, because a snapshot keeps the old size. */
+/*
+ * Check that the search has found each member disk, with room for `regions`. Only the devices that are in use
+ * count, because a snapshot of a disk has the same UUID but keeps the old size.
+ */
 static enum misfit judge_size(const struct context *context, uint64_t regions, const struct found_disk *disks,
 			      size_t count)
 {
@@ -161,7 +173,10 @@ static void check_begin(struct visibility *visibility, const struct uuid *disk)
 {
 	visibility->request = host_random(visibility->context->host);
 	visibility->disk = *disk;
-	/* A node may first have to end its search for an earlier request. */
+	/*
+	 * Allow time for two searches, because a node may first have to end its search for an earlier
+	 * request.
+	 */
 	visibility->deadline_ns = visibility->context->host->now_ns + 2 * COMMAND_NS;
 }
 
@@ -225,7 +240,10 @@ void visibility_end(struct visibility *visibility)
 		effect_answer(effects, &visibility->command, -ECANCELED, "the mirror was deactivated");
 }
 
-/* A node that has stopped using the mirror does not have to vote on a leg change. */
+/*
+ * True if the node must see the disk. A node that has stopped need not, because it does not have to vote on a
+ * leg change.
+ */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
 	return !node_set_has(standing_void_marks(context), node);
@@ -274,7 +292,10 @@ static struct obstacle obstacle_on(const struct visibility *visibility, node_id_
 	return (struct obstacle){problems[result], misfit_remedy(result)};
 }
 
-/* Names every node with an obstacle, and the remedy for the first one. NULL: the disk can join. */
+/*
+ * Returns why the disk cannot join, naming every node with an obstacle and the remedy for the first one; NULL
+ * if the disk can join.
+ */
 static const char *refusal(const struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
@@ -329,7 +350,10 @@ static enum outcome outcome_on(const struct visibility *visibility, node_id_t no
 	}
 }
 
-/* Among the nodes that use the mirror, or could activate it now. */
+/*
+ * Returns the nodes on which the check has that outcome, among those that use the mirror or could activate it
+ * now.
+ */
 static node_set_t nodes_with_outcome(const struct visibility *visibility, enum outcome outcome)
 {
 	const struct context *context = visibility->context;
@@ -367,7 +391,11 @@ static const char *unchecked_note(const struct visibility *visibility, const cha
 	return *list == '\0' ? "" : effect_text(effects, "%s was not checked on %s", subject, list);
 }
 
-/* No refusal: such a node keeps its device at the old size, and enlarges it after the rescan. */
+/*
+ * Returns the warning with which `grow` succeeds; empty if there is none. A node that does not see the new
+ * size is no reason to refuse: it keeps its device at the old size, and enlarges it after a rescan of the
+ * disk.
+ */
 static const char *size_warning(const struct visibility *visibility)
 {
 	struct effect_list *effects = &visibility->context->host->effects;
