@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Lets one node of the cluster run a task. A node broadcasts its claim, and the total order decides (protocol/model/claim.pml). */
+/*
+ * Ensures that only one node of the cluster runs a task: healing, or a scheduled verify. A node broadcasts a
+ * claim to the task, and the total order of CPG decides between claims (protocol/model/claim.pml).
+ */
 #ifndef DAEMON_CORE_MANAGED_UPKEEP_CLAIM_H
 #define DAEMON_CORE_MANAGED_UPKEEP_CLAIM_H
 
@@ -11,7 +14,10 @@ const char *claim_refusal(const struct context *context);
 /* Another member that claims the task; NODE_NONE if there is none. */
 node_id_t claim_other_node(const struct context *context, enum upkeep_task task);
 
-/* The group has a claim of this node. A new one must wait until that is gone, because its withdrawal may be in flight. */
+/*
+ * True if the replicated state has this node's claim to the task. A new claim must wait until the previous
+ * one is gone from there, because its withdrawal may be in flight.
+ */
 bool claim_is_delivered(const struct context *context, enum upkeep_task task);
 
 enum claim_verdict { CLAIM_PENDING, CLAIM_WON, CLAIM_LOST };

@@ -15,7 +15,10 @@
 #include "daemon/core/managed/upkeep/claim.h"
 #include "daemon/core/timers.h"
 
-/* Each probe reads the start of all disks on all nodes. */
+/*
+ * How many probes look for a failed disk within the delay of `re-add-after`. They are few, because each probe
+ * reads the start of all disks on all nodes.
+ */
 #define PROBES_PER_DELAY 8
 
 enum heal_state { HEAL_IDLE, HEAL_CLAIMING, HEAL_RUNNING, HEAL_STOPPING };
@@ -27,13 +30,13 @@ static const struct machine_state STATES[] = {
     [HEAL_STOPPING] = {"stopping", TO(HEAL_IDLE)},
 };
 
-/* The time for which one leg is out. */
+/* The state of healing for one leg, from its failure by an error until it has a disk again. */
 struct outage {
-	uint64_t since_s;  /* as in the superblock */
-	uint64_t begun_ns; /* when this daemon learnt of it; 0: there is none */
-	uint64_t seen_ns;  /* all probes since then have found the disk; 0: the last one has not */
-	uint64_t probe_ns; /* when the next one is due */
-	bool is_steady;	   /* the last probe came a whole delay after seen_ns */
+	uint64_t since_s;  /* when the leg failed, as the superblock records it */
+	uint64_t begun_ns; /* when this daemon learnt of the failure; 0: there is none to heal */
+	uint64_t seen_ns;  /* since when all probes have found the disk; 0: the last one has not */
+	uint64_t probe_ns; /* when the next probe is due */
+	bool is_steady;	   /* the probes have found the disk for all of upkeep_re_add_delay_s() */
 	node_set_t running;
 	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
 	unsigned failures[HEAL_METHODS_END];
@@ -47,9 +50,9 @@ struct heal {
 	enum heal_method method;
 	uint64_t token, begun_ns, headers_ticket;
 	struct outage outages[LEGS];
-	unsigned leg;	       /* whose turn it is */
-	struct outage *outage; /* of that leg */
-	bool is_probing;       /* for that leg */
+	unsigned leg;	       /* the leg that is being probed or healed; the legs take turns */
+	struct outage *outage; /* the entry of `outages` for `leg` */
+	bool is_probing;       /* a probe for the disk of `leg` is in progress */
 };
 
 struct heal *heal_new(const struct context *context, struct visibility *visibility)
@@ -91,7 +94,10 @@ static void follow_outage(struct heal *heal, unsigned leg)
 					  .begun_ns = heal->context->host->now_ns};
 }
 
-/* Attempts often fail because of one node, so the pauses begin again when a node has stopped, left or returned. */
+/*
+ * When the set of running nodes changes, reset the pauses between attempts to heal. An attempt often fails
+ * because of one node, which may now have stopped, left or returned.
+ */
 static void follow_nodes(const struct context *context, struct outage *outage)
 {
 	node_set_t running = nodes_running(context);
@@ -106,7 +112,10 @@ static void follow_nodes(const struct context *context, struct outage *outage)
 	}
 }
 
-/* A node that is unreachable may still be healing. */
+/*
+ * True if this node may heal the leg whose turn it is. Only the leader heals, and not while a node is
+ * unreachable, because that node may still be healing.
+ */
 static bool may_heal(const struct heal *heal)
 {
 	const struct context *context = heal->context;
@@ -118,7 +127,7 @@ static bool may_heal(const struct heal *heal)
 	       disks_all_work(context);
 }
 
-/* --- when --- */
+/* --- when to heal --- */
 
 static void forget_probes(struct heal *heal)
 {
@@ -140,7 +149,10 @@ static void take_probe(struct heal *heal, bool is_seen, uint64_t delay_ns)
 	outage->probe_ns = now_ns + (pause_ns < POLL_IDLE_NS ? pause_ns : POLL_IDLE_NS);
 }
 
-/* Returns true if a probe has begun. */
+/*
+ * Take the result of the last probe for the failed disk, and begin the next probe if it is due. Returns true
+ * if a probe has begun.
+ */
 static bool probe(struct heal *heal)
 {
 	const struct context *context = heal->context;
@@ -194,7 +206,10 @@ static bool watch_leg(struct heal *heal)
 	return false;
 }
 
-/* A leg keeps its turn until its probe has ended. */
+/*
+ * Look at each leg in turn for a probe or an attempt that is due. A leg keeps its turn until its probe has
+ * ended.
+ */
 static bool watch(struct heal *heal)
 {
 	for (unsigned turn = 0; turn < LEGS; turn++) {
@@ -210,7 +225,10 @@ static bool watch(struct heal *heal)
 
 /* --- one attempt --- */
 
-/* One node at a time heals, only if the administrator has allowed it, and never a leg that was failed by a command. */
+/*
+ * Assert that no other node heals, that the settings allow this method, and that the leg has failed by an
+ * error and not by a command.
+ */
 static void check_attempt(const struct heal *heal)
 {
 	const struct context *context = heal->context;
@@ -240,7 +258,10 @@ static bool start(struct heal *heal)
 
 	if (verdict == CLAIM_LOST || !may_heal(heal) || !is_due(heal, heal->method))
 		return move(heal, HEAL_IDLE);
-	/* Older slot headers may not show a node that has activated the mirror and is unreachable now. */
+	/*
+	 * Wait for the claim, and for a new read of the slot headers. Older headers may not show a node that
+	 * has activated the mirror and is unreachable now.
+	 */
 	if (verdict == CLAIM_PENDING || !peers_answered(context->peers, heal->headers_ticket))
 		return false;
 	check_attempt(heal);
@@ -257,7 +278,10 @@ static bool start(struct heal *heal)
 	return move(heal, HEAL_RUNNING);
 }
 
-/* Without quorum or the mirror, other nodes may soon stop honouring this node's claim. */
+/*
+ * Stop the attempt if it has stalled, or if this node has lost quorum or the mirror is no longer active here.
+ * In the last two cases, the other nodes may soon stop honouring this node's claim.
+ */
 static bool stop_if_needed(struct heal *heal)
 {
 	const struct context *context = heal->context;

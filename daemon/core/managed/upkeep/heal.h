@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Healing gives a leg that has failed with an error a disk again, without an administrator: its own disk once all nodes have
- * reached that for a while, or a spare. This module decides when, and on which node. EFFECT_HEAL then runs the same checks and
- * the same leg change as `re-add` and `replace`.
+ * Healing restores a leg that has failed with an error, without an administrator. It re-adds the leg's own
+ * disk once all nodes have reached that disk for a while, or replaces it with a spare. This module decides
+ * when to heal, and on which node. EFFECT_HEAL then runs the same checks and the same leg change as `re-add`
+ * and `replace`.
  */
 #ifndef DAEMON_CORE_MANAGED_UPKEEP_HEAL_H
 #define DAEMON_CORE_MANAGED_UPKEEP_HEAL_H
@@ -14,7 +15,10 @@ void heal_free(struct heal *heal);
 
 bool heal_claims(const struct heal *heal);
 
-/* A sentence, if this node's last attempt by that method has failed and is to be repeated; otherwise NULL. */
+/*
+ * Returns a sentence that says why this node's last attempt by that method has failed, if the attempt will be
+ * repeated; otherwise NULL.
+ */
 const char *heal_failure(const struct heal *heal, enum heal_method method);
 
 bool heal_advance(struct heal *heal);

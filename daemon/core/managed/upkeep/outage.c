@@ -36,7 +36,11 @@ uint64_t outage_mail_mark(const struct outage_memory *memory)
 	return memory->mailed;
 }
 
-/* Readers make the text printable. If that changed it, the record would be sent again for ever. */
+/*
+ * Copy `text`, which may be NULL, into a field of the record in printable form. Receivers make the text
+ * printable too. If that changed it, the replicated state would never match this node's record, which would
+ * be sent again for ever.
+ */
 static void set_text(char *field, size_t size_bytes, const char *text)
 {
 	field[0] = '\0';
@@ -44,7 +48,11 @@ static void set_text(char *field, size_t size_bytes, const char *text)
 		(void)printable(text, field, size_bytes);
 }
 
-/* The report of another node that has a cause for that leg, preferably of the one that failed it; NULL if there is none. */
+/*
+ * Returns the report of another node that says why the leg has failed, preferably of the node that requested
+ * the failure; NULL if there is none. With `takes_hearsay`, a node that only relays another node's cause
+ * counts too.
+ */
 static const struct report *find_witness(const struct context *context, unsigned leg, bool takes_hearsay)
 {
 	const struct report *witness = NULL;
@@ -100,7 +108,10 @@ void outage_note_mail(struct outage_memory *memory, uint64_t mark)
 void outage_record(const struct outage_memory *memory, const struct context *context, const struct heal *heal,
 		   struct record_outage *ret_record)
 {
-	/* The cause travels with the request, so all nodes have it when the leg goes out. */
+	/*
+	 * Broadcast the cause as soon as this node requests the failure, so that all nodes have it when the
+	 * leg is failed.
+	 */
 	leg_set_t out = superblock_failed(&context->superblock);
 	leg_set_t legs = out | leg_change_failing(change_request(context));
 

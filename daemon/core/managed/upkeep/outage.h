@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lets every node show what only one has seen: why a leg is out, why its healing fails, and whether that was mailed. The others keep
- * a cause when its witness leaves. No decision depends on it.
+ * Lets the status on every node show what only one node has seen: why a leg has failed, why its healing
+ * fails, and whether mirrorlog-notify has mailed that. The other nodes keep and relay the cause of a failure
+ * when the node that saw it leaves. No decision depends on any of this.
  */
 #ifndef DAEMON_CORE_MANAGED_UPKEEP_OUTAGE_H
 #define DAEMON_CORE_MANAGED_UPKEEP_OUTAGE_H
@@ -9,9 +10,13 @@
 #include "daemon/core/managed/upkeep/heal.h"
 
 struct hearsay {
-	char text[OUTAGE_CAUSE_BYTES]; /* "node 2 reports: ..."; empty: nothing was heard */
+	/*
+	 * The cause of the leg's failure as another node has reported it ("node 2 reports: ..."); empty if
+	 * none has.
+	 */
+	char text[OUTAGE_CAUSE_BYTES];
 	bool is_rejected;
-	uint64_t since_s; /* of the leg, once it is out */
+	uint64_t since_s; /* when the leg failed, as the superblock records it; 0: it has not yet */
 };
 
 struct outage_memory;
@@ -25,11 +30,17 @@ void outage_record(const struct outage_memory *memory, const struct context *con
 
 const struct hearsay *outage_hearsay(const struct outage_memory *memory, unsigned leg);
 
-/* The greatest mark that a notifier has left on any node. Only they know its meaning. */
+/*
+ * Returns the greatest number that mirrorlog-notify has left on any node to record what it has mailed. The
+ * daemon only distributes that number, and does not interpret it.
+ */
 uint64_t outage_mail_mark(const struct outage_memory *memory);
 void outage_note_mail(struct outage_memory *memory, uint64_t mark);
 
-/* What heal_failure() gives on any node; empty if nothing. */
+/*
+ * Returns why some node's last attempt to heal by that method has failed, if it will retry; otherwise an
+ * empty string.
+ */
 const char *outage_healing_failure(const struct context *context, enum heal_method method);
 
 #endif

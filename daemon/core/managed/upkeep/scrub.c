@@ -33,19 +33,32 @@ struct scrub {
 	struct machine state;
 	uint64_t command, recording_ns;
 	bool repair;
-	uint64_t age_s;				  /* of a scheduled run; otherwise 0 */
-	uint64_t verified_regions, dirty_regions; /* when they last changed: */
+	/* For a scheduled run, the age of the last run below which it is skipped; otherwise 0. */
+	uint64_t age_s;
+	/*
+	 * The regions that are compared so far, and those that await a resync on any node. The two times
+	 * below record the last progress of the run and of the resync.
+	 */
+	uint64_t verified_regions, dirty_regions;
 	uint64_t verified_ns, resynced_ns;
 	bool has_stalled;
-	uint64_t damaged_bytes; /* known_flaws_find_damage() when the run began; UINT64_MAX: none */
-	leg_set_t compared;	/* the legs that have been in sync since the run began */
-	bool takes_vote;	/* there were more than two then, or a vote had gone against the source */
+	/*
+	 * The first offset at which every leg in sync may have been flawed when the run began; UINT64_MAX:
+	 * none.
+	 */
+	uint64_t damaged_bytes;
+	leg_set_t compared; /* the legs that have been in sync since the run began */
+	/*
+	 * A repair keeps the majority: when the run began, more than two legs were in sync, or the source had
+	 * outvoted blocks.
+	 */
+	bool takes_vote;
 
 	uint64_t cancel_command, cancel_begun_ns;
 
-	struct verify_result last; /* of this daemon */
+	struct verify_result last; /* the result of this daemon's last run */
 	bool is_unrecorded;
-	struct verify_result seen; /* in the superblock */
+	struct verify_result seen; /* the result that the superblock had at the last step */
 };
 
 struct scrub *scrub_new(const struct context *context, struct verify *verify)
@@ -95,7 +108,11 @@ static uint64_t lower(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-/* A count that has fallen since it was recorded is recorded again, but not after each region of a repair. */
+/*
+ * A repair or resync can lower the counts of different and unreadable regions after they were recorded. The
+ * result then has the lower counts, so that they are recorded too. That waits while a run is in progress, or
+ * each repaired region would cost a ballot.
+ */
 struct verify_result scrub_result(const struct scrub *scrub)
 {
 	const struct verify_findings *findings = verify_findings(scrub->verify);
@@ -133,7 +150,11 @@ static bool has_repaired(const struct verify_result *result)
 	return result->outcome == VERIFY_REPAIRED && result->different_regions > 0;
 }
 
-/* Two runs have overlapped. Only a repair can have ended a difference that the other one has found. */
+/*
+ * True if `result` should be recorded instead of `other`, when two runs have overlapped. The later result
+ * wins if the counts are equal or either run has repaired something. Otherwise the higher count wins, because
+ * only a repair can have ended a difference that the other run has found.
+ */
 static bool supersedes(const struct verify_result *result, const struct verify_result *other)
 {
 	if (result->mismatched_regions == other->mismatched_regions || has_repaired(result) ||
@@ -142,7 +163,10 @@ static bool supersedes(const struct verify_result *result, const struct verify_r
 	return result->mismatched_regions > other->mismatched_regions;
 }
 
-/* The counts follow the superblock, unless this node knows more. */
+/*
+ * Take the counts of different and unreadable regions from the superblock when they change there, unless this
+ * node has a result of its own that is still to be recorded.
+ */
 static void follow_superblock(struct scrub *scrub)
 {
 	const struct verify_result *recorded = &scrub->context->superblock.upkeep.verify;
@@ -255,7 +279,10 @@ static const char *summary(const struct scrub *scrub)
 	return effect_text(effects, "%s%s%s", text, kept_copy_text(scrub), odd_legs_text(scrub));
 }
 
-/* The request stays after the answer, until a leader has recorded it. */
+/*
+ * Answer the command once the result and the flaws are in the superblock, or when that has timed out or is
+ * impossible. Even after the answer, this node keeps requesting the record until a leader has stored it.
+ */
 static bool await_record(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
@@ -279,7 +306,10 @@ static bool await_record(struct scrub *scrub)
 
 /* --- starting --- */
 
-/* A clock that was far ahead must not put off all further runs. */
+/*
+ * True if `at_s` is less than `age_s` away from now. A time far in the future is not recent, so that a clock
+ * that was once far ahead does not put off all further runs.
+ */
 static bool is_recent(const struct scrub *scrub, uint64_t at_s)
 {
 	uint64_t now_s = scrub->context->host->wall_s;
@@ -287,7 +317,7 @@ static bool is_recent(const struct scrub *scrub, uint64_t at_s)
 	return at_s != 0 && (at_s > now_s ? at_s - now_s : now_s - at_s) < scrub->age_s;
 }
 
-/* Why no scheduled run is due; NULL if one is. */
+/* Returns why a scheduled run is skipped; NULL if it is due. */
 static const char *reason_to_skip(const struct scrub *scrub)
 {
 	const struct verify_result last = scrub_result(scrub);
@@ -345,7 +375,11 @@ const char *scrub_start(struct scrub *scrub, const struct control_request *comma
 	return NULL;
 }
 
-/* A node keeps its claim until its result is recorded, so the winner finds that result in the newest superblock. */
+/*
+ * Claim a scheduled run, and start it once the claim has won and this node has the newest superblock. A node
+ * keeps its claim until its result is recorded, so the next winner finds that result there, and does not
+ * repeat the run.
+ */
 static bool claim(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
@@ -371,7 +405,10 @@ static bool is_cancelled(const struct scrub *scrub)
 	return scrub_cancels(scrub);
 }
 
-/* A pause is the administrator's choice, and counts as progress. */
+/*
+ * Record when the verify and the resync have last made progress. A pause of the copying counts as progress,
+ * because the administrator has chosen it.
+ */
 static void note_progress(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
@@ -388,7 +425,10 @@ static void note_progress(struct scrub *scrub)
 	scrub->dirty_regions = dirty;
 }
 
-/* A rate limit adds the pause after one window. */
+/*
+ * True if `timeout_ns` has passed since `since_ns`. Under a rate limit, the timeout is extended by the pause
+ * that follows one window.
+ */
 static bool is_overdue(const struct context *context, uint64_t since_ns, uint64_t timeout_ns)
 {
 	uint64_t rate = context->host->copying.rate_bytes;
@@ -415,7 +455,10 @@ static bool watch(struct scrub *scrub)
 		return finish(scrub, VERIFY_INTERRUPTED);
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);
-	/* All nodes must know of the first difference at once, and still if this daemon ends before the run does. */
+	/*
+	 * Have the first difference recorded at once, as the result of an interrupted run. All nodes must
+	 * know of it now, and it must be kept if this daemon ends before the run does (DATA-PATH 3.3).
+	 */
 	if (scrub_result(scrub).mismatched_regions == 0 &&
 	    findings_count(&verify_findings(scrub->verify)->different) > 0)
 		request_record(scrub, VERIFY_INTERRUPTED);
@@ -423,7 +466,11 @@ static bool watch(struct scrub *scrub)
 	scrub->has_stalled = is_overdue(context, scrub->verified_ns, STALL_NS);
 	if (scrub->has_stalled)
 		return finish(scrub, VERIFY_INTERRUPTED);
-	/* Regions that await a resync would raise a false alarm, and nobody watches a scheduled run. */
+	/*
+	 * Hold a scheduled run while copying is paused, or a resync is making progress. Regions that await a
+	 * resync would be reported as different, and no administrator watches a scheduled run to recognise
+	 * the false alarm.
+	 */
 	awaits_resync = scrub->dirty_regions > 0 &&
 			!is_overdue(context, scrub->resynced_ns, 2 * POLL_IDLE_NS);
 	return verify_hold(scrub->verify,

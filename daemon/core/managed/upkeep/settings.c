@@ -15,11 +15,11 @@
 
 struct settings {
 	const struct context *context;
-	uint64_t command; /* 0: none */
+	uint64_t command; /* the command that waits for the settings to be recorded; 0: none */
 	uint64_t begun_ns;
 	struct settings_change change;
 	int32_t spares;
-	bool has_differed; /* the superblock has had other values during the command */
+	bool has_differed; /* the superblock has had other than the wanted values during the command */
 };
 
 struct settings *settings_new(const struct context *context)
@@ -76,7 +76,11 @@ struct upkeep_settings settings_wanted(const struct settings *settings)
 	return wanted;
 }
 
-/* No refusal, because a script may give all mirrors the same sites. */
+/*
+ * Returns a warning if the command assigns a node to a site although the mirror has no slot for that node;
+ * otherwise an empty string. The command is not refused, because a script may give all mirrors the same
+ * sites.
+ */
 static const char *slot_warning(const struct settings *settings)
 {
 	const struct context *context = settings->context;

@@ -11,7 +11,10 @@ void settings_free(struct settings *settings);
 /* Returns NULL if the command will be answered, or why it is refused. */
 const char *settings_start(struct settings *settings, const struct control_request *command, uint64_t token);
 
-/* What the superblock should record. */
+/*
+ * Returns the settings that the superblock should record: its present ones, with the changes of a waiting
+ * command.
+ */
 struct upkeep_settings settings_wanted(const struct settings *settings);
 
 bool settings_advance(struct settings *settings);

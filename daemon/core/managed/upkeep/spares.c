@@ -16,9 +16,9 @@ struct spare {
 	uint32_t major, minor;
 	char path[128], wwid[WWID_BYTES];
 	struct disk_traits traits;
-	enum misfit misfit; /* that its traits do not show */
+	enum misfit misfit; /* why the spare is unusable, if `traits` do not show the reason */
 	bool is_gone;
-	uint64_t since_ns; /* of the first search in a row that has found it */
+	uint64_t since_ns; /* since when every search has found the spare */
 };
 
 struct spares {
@@ -27,9 +27,9 @@ struct spares {
 	size_t count;
 	bool searching, hurried;
 	uint64_t next_ns;
-	uint64_t generation; /* when this module's last search began */
-	uint8_t expected;    /* likewise */
-	uint8_t steady;	     /* at its end */
+	uint64_t generation; /* the superblock's generation when this module's last search began */
+	uint8_t expected;    /* the superblock's count of spares when this module's last search began */
+	uint8_t steady;	     /* the number of spares that had been seen for a while when that search ended */
 };
 
 struct spares *spares_new(const struct context *context)
@@ -107,7 +107,10 @@ static void add(struct spares *spares, const struct superblock *superblock, cons
 	spares->count++;
 }
 
-/* `spare use` gives a spare a new UUID, after the last search that has seen it. */
+/*
+ * True if the spare has become a leg. Its device number is compared as well as its UUID, because `spare use`
+ * gives the disk a new UUID after the last search that has seen it as a spare.
+ */
 static bool has_joined(const struct context *context, const struct spare *spare)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
@@ -134,7 +137,10 @@ static void own_search_ended(struct spares *spares)
 
 	INVARIANT(spares->searching && spares->steady == 0);
 	spares->searching = false;
-	/* A refused `spare add` leaves its superblock on the disk for a while. */
+	/*
+	 * Count only the spares that have been seen for a while, because a refused `spare add` leaves its
+	 * superblock on the disk for some time.
+	 */
 	for (size_t i = 0; i < spares->count && spares->steady < UINT8_MAX; i++)
 		if (context->host->now_ns >= spares->items[i].since_ns + 2 * COMMAND_NS &&
 		    !has_joined(context, &spares->items[i]))
@@ -159,7 +165,10 @@ void spares_found(struct spares *spares, const struct event *event)
 	free(previous);
 	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
 		own_search_ended(spares);
-	/* A search misses a spare that mirrorlogctl has open, so a loss is checked soon. */
+	/*
+	 * If a spare has disappeared, search again soon, because a search also misses a spare that
+	 * mirrorlogctl has open.
+	 */
 	spares->next_ns = context->host->now_ns +
 			  (spares->count < previous_count ? 2 * RETRY_LATER_NS : REFRESH_NS);
 }
@@ -184,7 +193,7 @@ void spares_refresh(struct spares *spares, disk_is_gone_fn *is_gone, traits_refr
 
 static struct fit judge(const struct context *context, const struct spare *spare)
 {
-	/* A device without a medium has no size. */
+	/* A size of zero means that the device has no medium, so the spare counts as missing. */
 	if (spare->is_gone || spare->traits.size_bytes == 0)
 		return (struct fit){.misfit = MISFIT_MISSING};
 	if (spare->misfit != MISFIT_NONE)
@@ -200,7 +209,7 @@ static void explain(const struct context *context, const struct spare *spare, st
 	(void)snprintf(status->text, sizeof(status->text), "the spare %.240s %s",
 		       disk_name_text((struct disk_name){spare->path, spare->wwid}, name),
 		       fit_text(fit, &context->superblock, &spare->traits, text));
-	/* `spare remove` writes to the disk, so it helps only if that can be written. */
+	/* Advise `spare remove` only for a disk that can be written, because that command writes to it. */
 	if (fit.misfit == MISFIT_TOO_SMALL || fit.misfit == MISFIT_SECTOR_SIZE)
 		(void)snprintf(status->help, sizeof(status->help),
 			       "%s%s, or: mirrorlogctl spare remove %s %.400s",

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Watches whether this node could use the mirror's spares now. Only the status depends on it: `spare use` makes its own checks.
- * Every search of the mirror updates the list. While there is a spare, or the superblock counts one, the module also searches.
+ * Watches whether this node could use the mirror's spares now. Only the status depends on the result, because
+ * `spare use` makes its own checks. Every search for the mirror's disks updates the list of spares. While the
+ * list has a spare, or the superblock counts one, this module also starts searches of its own.
  */
 #ifndef DAEMON_CORE_MANAGED_UPKEEP_SPARES_H
 #define DAEMON_CORE_MANAGED_UPKEEP_SPARES_H
@@ -14,19 +15,26 @@ void spares_free(struct spares *spares);
 
 bool spares_advance(struct spares *spares);
 
-/* A spare may have been removed, so the next search is due now. */
+/* Make the next search due now, because a command has added or removed a spare. */
 void spares_hurry(struct spares *spares);
 
-/* A search of the mirror has ended, for whatever purpose. Takes none of its disks. */
+/*
+ * Update the list of spares when any search for the mirror's disks has ended, whatever its purpose. The
+ * caller keeps ownership of the disks that were found.
+ */
 void spares_found(struct spares *spares, const struct event *event);
 
 /*
- * How many spares this node has seen for a while, and again under the current superblock. That should count at least as many,
- * but it lacks the spares that were added before it had a count.
+ * Returns how many spares this node has seen for a while, and has found again under the current superblock.
+ * The superblock's count of spares is raised to this number, because it omits any that were added before
+ * superblocks had a count.
  */
 uint8_t spares_steady(const struct spares *spares);
 
-/* See core_refresh_spares(). */
+/*
+ * Update the spares of the last search from what can be read without I/O: whether each device is gone, and
+ * its traits. If one is gone, the next search is due at once.
+ */
 void spares_refresh(struct spares *spares, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh);
 
 void spares_describe(const struct spares *spares, struct status_spares *ret_status);

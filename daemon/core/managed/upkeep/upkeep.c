@@ -44,7 +44,11 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 	     .claims = {[TASK_HEAL] = heal_claims(parts->heal), [TASK_VERIFY] = scrub_claims(parts->scrub)},
 	     .cancels_verify = scrub_cancels(parts->scrub)};
 
-	/* The command may fail or lose its daemon while the ballot goes on (protocol/WRITER, rule 7). */
+	/*
+	 * While this node's ballot would give a shared mirror one writer, request that setting here too. The
+	 * command that asked for it may fail or lose its daemon before the ballot ends (protocol/WRITER,
+	 * rule 7).
+	 */
 	if (ballot_ends_sharing(parts->ballot))
 		settings.values[SETTING_ONE_WRITER] = 1;
 	if (!rules_all_know_one_writer(context) && !superblock_has_one_writer(&context->superblock))
