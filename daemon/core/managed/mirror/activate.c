@@ -68,7 +68,10 @@ static bool wait_if_degraded(struct mirror *mirror)
 	return true;
 }
 
-/* What an administrator can do about a disk that this node lacks. */
+/*
+ * Chooses the advice for a disk that this node lacks. It names `activate --degraded` only if that command
+ * could succeed.
+ */
 static enum advice missing_disk_advice(const struct context *context)
 {
 	if (!degraded_is_possible(context) || disks_lack_data(context))
@@ -90,7 +93,7 @@ static bool begin_incarnation(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	/* Hazard A9: the others must be able to learn of this node's death. */
+	/* Other nodes must be able to learn of this node's death before it writes (hazard A9). */
 	assert(context->host->quorate && context->host->fence_held);
 	INVARIANT(devices_are_quiesced(&mirror->devices) && copier_is_idle(&mirror->copier));
 	INVARIANT(IMPLIES(context_is_in_use(context), !context_superblock_is_old(context)));
@@ -107,7 +110,11 @@ static bool begin_incarnation(struct mirror *mirror)
 	return lifecycle_move_with(mirror, PHASE_ENTERING, INCARNATION_NEW);
 }
 
-/* The disks do not show an activation that waits, so `release` or `destroy` may have given them to another use meanwhile. */
+/*
+ * Repeats the heartbeat check of the member disks after a first activation has waited for the cluster, and
+ * returns true once they have passed. The disks do not show an activation that waits, so `release` or
+ * `destroy` may have given them to another use meanwhile.
+ */
 static bool refresh_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -131,7 +138,10 @@ static bool others_are_failing_a_leg(const struct context *context)
 	return leg_change_is_failure(&context->superblock.proposal) && nodes_others_can_serve(context);
 }
 
-/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
+/*
+ * True if a halted node may begin a new incarnation. The removal of its old range lock must be durable first.
+ * Other nodes ignore that lock only while they know that the incarnation in the header has halted.
+ */
 static bool may_resume(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -172,7 +182,11 @@ static bool settle(struct mirror *mirror)
 
 /* --- entering --- */
 
-/* Only a participant can fail a leg that cannot be read, and a rejected disk does not return. So the command need not wait. */
+/*
+ * Records that the activation waits for a rejected disk. Unless the activation may give up a disk, its
+ * command fails after COMMAND_NS. A longer wait would not help: a rejected disk does not return, and only a
+ * node that already votes can fail a leg that cannot be read.
+ */
 static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 {
 	const struct context *context = &mirror->context;
@@ -188,7 +202,10 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	return false;
 }
 
-/* A member that has had an error, or else one whose superblocks could not be read in time. */
+/*
+ * Returns the leg that holds up the activation: a member leg whose disk does not work, or else one whose
+ * superblocks could not be read in time, or else the source.
+ */
 static unsigned failing_leg(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -235,13 +252,19 @@ static bool enter(struct mirror *mirror)
 
 	if (wait_if_degraded(mirror))
 		return false;
-	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
+	/*
+	 * Wait until the new slot header is durable. The other nodes know of this node by now, so a leg that
+	 * refuses the header can be failed during this wait.
+	 */
 	if (!slot_is_durable(context->slot, mirror->lifecycle.slot_version)) {
 		if (!disks_all_work(context))
 			return wait_for_failing_disk(mirror);
 		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
 	}
-	/* They may know of a newer superblock that this node's disks do not show. */
+	/*
+	 * Wait for the reports of all members, and for the delivery of this node's own. Another member may
+	 * know of a newer superblock that this node's disks do not show.
+	 */
 	if (!lifecycle_group_is_complete(context) || !standing_self_is_announced(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	INVARIANT(slot_is_durable(context->slot, mirror->lifecycle.slot_version));
@@ -250,7 +273,11 @@ static bool enter(struct mirror *mirror)
 	INVARIANT(context_report(context, context->node)->record.life == slot_header(context->slot)->life);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
-	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again, unlike those in frozen legs. */
+	/*
+	 * The previous incarnation's marks are in the resync bitmap by now, so its active regions can be
+	 * forgotten. Queued writes will mark their regions again. Writes that wait in frozen leg devices will
+	 * not, so a frozen node keeps its active regions.
+	 */
 	if (!service_is_frozen(context))
 		region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
 	linger_restart(&mirror->linger);
@@ -260,7 +287,10 @@ static bool enter(struct mirror *mirror)
 
 /* --- surveying --- */
 
-/* Every open disk has passed the heartbeat check, and a new incarnation has begun with its two heartbeats. */
+/*
+ * True once every working member disk has passed the heartbeat check, and a new incarnation has written its
+ * first two heartbeats.
+ */
 static bool require_proven_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -275,7 +305,11 @@ static bool require_proven_disks(struct mirror *mirror)
 	return context->incarnation == INCARNATION_CONTINUED || heartbeat_is_settled(context);
 }
 
-/* The disks are read again after the other command is over, because its decision may have landed last. */
+/*
+ * Returns true while this activation must wait for a rival: another node whose `activate --degraded` may
+ * still publish a decision. When the rival has finished, the superblocks are read again, because its decision
+ * may have reached the disks after the last read.
+ */
 static bool wait_if_rival(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -295,7 +329,11 @@ static bool wait_if_rival(struct mirror *mirror)
 	return true;
 }
 
-/* Two clusters that start together each find the other's slot. The higher node withdraws first, so that the lower one can serve. */
+/*
+ * Returns true while a host outside the CPG group may be using the disks. If that host keeps writing, the
+ * activation fails after a timeout. Two clusters that start together each find the other's slot. The node
+ * with the higher ID times out first, so that the other one can serve the mirror.
+ */
 static bool wait_if_outsider(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -314,7 +352,10 @@ static bool wait_if_outsider(struct mirror *mirror)
 	return true;
 }
 
-/* Rule 7 of LEG-CHANGES: the slot is on every member, and all of them were read after that. */
+/*
+ * Asserts that the activation has written its slot to every member leg, and has read all of those legs
+ * afterwards (rule 7 of LEG-CHANGES 2).
+ */
 static void check_survey(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -337,7 +378,11 @@ static void check_survey(const struct mirror *mirror)
 								 slot_header(context->slot)->life));
 }
 
-/* A disk that a newer superblock has brought in may have an old copy of this node's slot (hazard M11), so it is written again. */
+/*
+ * Makes the mirror active once the last checks have passed. If the legs have changed since the slot was
+ * written, it writes the whole slot again and returns to PHASE_ENTERING, because a disk that has joined may
+ * have an old copy of the slot (hazard M11).
+ */
 static bool become_active(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -346,7 +391,7 @@ static bool become_active(struct mirror *mirror)
 	if (context->role_is_lost && context->incarnation == INCARNATION_NEW)
 		return halt_now(mirror);
 	if (superblock_newer(context) != NULL)
-		return false; /* legs/follow.c switches to it first */
+		return false; /* legs/follow.c must switch to the newer superblock first */
 	if (!require_proven_disks(mirror))
 		return false;
 	if (wait_if_degraded(mirror) || wait_if_rival(mirror))
@@ -365,7 +410,11 @@ static bool become_active(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
 
-/* From now on each leg change waits for this node, and every earlier one is in a superblock on at least one disk. */
+/*
+ * Waits for the slot headers and superblocks that enter() has requested, and repeats a failed read of the
+ * superblocks. These reads miss no leg change: a new change must wait for this node's vote, and every earlier
+ * one is in a superblock on at least one disk.
+ */
 static bool survey(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -389,7 +438,10 @@ static bool survey(struct mirror *mirror)
 	return false;
 }
 
-/* For messages: the source, unless the activation has done without it. */
+/*
+ * Returns the leg that an error message should name: the source, or another open leg in sync if the source's
+ * disk is not open.
+ */
 static unsigned leg_relied_on(const struct context *context)
 {
 	leg_set_t open = superblock_in_sync(&context->superblock) & disks_present(context);
@@ -398,7 +450,10 @@ static unsigned leg_relied_on(const struct context *context)
 									  : leg_set_first(open);
 }
 
-/* The kernel may not know that an array has write-protected a disk, so only the failed writes show it. */
+/*
+ * Fails and undoes a new activation whose slot cannot be written to any leg in sync for COMMAND_NS. The
+ * kernel may not know that an array has write-protected a disk, so only the failed writes show that.
+ */
 static bool give_up_if_unwritable(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -423,14 +478,21 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	return true;
 }
 
-/* Other nodes cannot recover the slot of a node that is joining, and may have to wait until its header is rewritten. */
+/*
+ * Fails a new activation that has been unable to read the slot headers or its own bitmaps for some time. To
+ * keep waiting could block other nodes: they cannot recover the slot of a node that is joining, and may have
+ * to wait until its header is rewritten.
+ */
 static bool give_up_if_unreadable(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	uint64_t since_ns = peers_failing_since_ns(context->peers) != 0
 				? peers_failing_since_ns(context->peers)
 				: mirror->lifecycle.own_bitmaps.failing_since_ns;
-	/* The leg that takes over may be very slow, and its pace still unknown. */
+	/*
+	 * Allow extra time for a read from another leg. That leg may be very slow, and its latency may not
+	 * have been measured yet.
+	 */
 	uint64_t slow_ns = 3 * disk_io_pace_ns(context, ALL_LEGS) +
 			   (mirror->lifecycle.own_bitmaps.reading ? DISK_HUNG_NS : 0);
 
@@ -446,7 +508,10 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
-/* A ballot that has accepted its value ends first, and then nothing is left to refuse. */
+/*
+ * A running ballot is allowed to end first. If it has stored its accept record, the start without the disk is
+ * committed, and nothing is left to refuse.
+ */
 bool activate_refuse_if_lapsed(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -467,7 +532,10 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 		lifecycle_fail(mirror, -EBUSY, why);
 	if (context_phase(context) == PHASE_SETTLING)
 		return lifecycle_move(mirror, PHASE_LEAVING);
-	/* Only a new activation gathers the evidence for a safe start again. */
+	/*
+	 * A safe start is deactivated instead of halted, because only a new activation gathers the evidence
+	 * for it again.
+	 */
 	if (is_safe_start && context_is_in_use(context))
 		lifecycle_begin_removal(mirror);
 	else
@@ -489,7 +557,10 @@ bool activate_advance(struct mirror *mirror)
 	}
 }
 
-/* A suspended mirror stays in PHASE_STOPPED, where other nodes know that it has stopped. */
+/*
+ * Once its I/O is suspended, the mirror stays in PHASE_STOPPED, so that this node keeps reporting its halt to
+ * the others.
+ */
 bool activate_halt(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -505,7 +576,10 @@ bool activate_halt(struct mirror *mirror)
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
 	devices_stop_inherited(&mirror->devices);
-	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
+	/*
+	 * Only a node that has begun a new incarnation is sure that its inherited devices are suspended. Any
+	 * other must not enter PHASE_STOPPED, which would report a halt.
+	 */
 	if (context->incarnation != INCARNATION_NEW)
 		return lifecycle_wait_refused(mirror, why);
 	return lifecycle_move(mirror, PHASE_STOPPED);

@@ -1,23 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases before the mirror is active: finding (finding.h), loading (loading.h), settling, stopped, entering and surveying. */
+/*
+ * The phases before a mirror is active: finding (finding.h), loading (loading.h), settling, stopped, entering
+ * and surveying. metadata/phase.h describes them.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_ACTIVATE_H
 #define DAEMON_CORE_MANAGED_MIRROR_ACTIVATE_H
 
 #include "daemon/core/managed/mirror/mirror.h"
 
-/* Take the next step of one of these phases. */
+/* Takes the next step of the activation. Returns true if it has made progress. */
 bool activate_advance(struct mirror *mirror);
 
-/* Ends an activation without a disk whose consent has lapsed. Only a plain activation remains. */
+/*
+ * Ends an attempt to activate without a disk, if the consent to give up that disk has lapsed (ACTIVATION 2).
+ * At most a plain activation continues. Returns true if it has made progress.
+ */
 bool activate_refuse_if_lapsed(struct mirror *mirror);
 
 /*
- * Let `command` wait for the activation in place of an earlier one. With `degraded` it continues without a disk that is missing
- * or fails. Returns false if the mirror is being deactivated.
+ * Handles `activate` for a mirror that this node already has. `command` supersedes any earlier command that
+ * waits for the activation. With `degraded`, the activation continues without a disk that is missing or
+ * failing. Returns false if the mirror is being deactivated.
  */
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 
-/* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
+/*
+ * Call this when a disk has a superblock that needs a newer release. It refuses the activation, or suspends
+ * the mirror's I/O permanently. Returns true if it has made progress.
+ */
 bool activate_halt(struct mirror *mirror);
 
 #endif

@@ -20,8 +20,9 @@
 #define DEACTIVATED "the mirror was deactivated"
 
 /*
- * An inherited slot must be read first, because other nodes wait until it is released. A node without a cluster skips that if it
- * cannot read it.
+ * True if `deactivate` may cancel an activation that has no devices yet. A mirror inherited from the previous
+ * daemon must load its slot first, because other nodes wait until that slot is released. A node without a
+ * cluster skips this if the activation is blocked.
  */
 static bool activation_can_be_cancelled(const struct mirror *mirror)
 {
@@ -49,14 +50,20 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 
 	if (context_phase(context) == PHASE_ABANDONING)
 		return "the mirror is already being deactivated";
-	/* The devices are gone, and a disk may be missing for the rest. */
+	/*
+	 * An earlier `deactivate` has removed the devices, and may be waiting for a missing disk. The new
+	 * command takes its place, and can add --force.
+	 */
 	if (phase_has(context, TRAIT_PAST_REMOVAL)) {
 		lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `deactivate`");
 		lifecycle->command = command;
 		lifecycle->is_forced = force;
 		return NULL;
 	}
-	/* A restarted daemon has no disk left from which it could load its slot, so that stays as after a crash. */
+	/*
+	 * If all legs in sync were rejected, a restarted daemon cannot load its slot. It then only removes
+	 * the devices, and the slot stays in use as after a crash.
+	 */
 	abandons = !phase_has(context, TRAIT_LOADED) && disks_data_is_rejected(context) &&
 		   context_has_superblock(context) && devices_remove_inherited(&mirror->devices);
 	if (!abandons && !activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
@@ -121,7 +128,11 @@ static bool remove_devices(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_DROPPING);
 }
 
-/* No node can fail the leg that this one lacks. So its slot is released on the others, and stays in use there (departure.h). */
+/*
+ * True if a node that has halted, or was still activating, may deactivate although it lacks a disk, because
+ * no other node is running that could fail that leg. The slot is then released on the working legs, and stays
+ * in use on the missing disk (metadata/departure.h).
+ */
 static bool leaves_disk_behind(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -130,7 +141,11 @@ static bool leaves_disk_behind(const struct mirror *mirror)
 	       !nodes_others_are_running(context) && context_is_due(context, mirror->lifecycle.retry_ns);
 }
 
-/* No bit is cleared during a proposal, and only a participant can end that. The marks then stay in the released slot. */
+/*
+ * True if a node that has halted, or was still activating, may deactivate although a proposal is open,
+ * because no node can lead a ballot to end that proposal. No mark is cleared during a proposal, so the marks
+ * then stay in the released slot.
+ */
 static bool leaves_proposal_behind(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -147,15 +162,20 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 					       context_superblock_is_old(&mirror->context)));
 }
 
-/* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
+/*
+ * True while the deactivation must wait for the failure of a leg that may have lost its write cache. Such a
+ * leg must not become the only copy of the data, and only this node knows of the loss.
+ */
 static bool awaits_failure(const struct context *context)
 {
 	return context_participates(context) && (disks_suspects(context) & rules_failable_legs(context)) != 0;
 }
 
 /*
- * A heartbeat carries a superblock, and would overwrite the one that mirrorlogctl gives that disk next. If this node leaves the
- * group, only its slot makes the reservation wait.
+ * True while a heartbeat is being written to a disk that is no longer a member. The slot must stay in use
+ * until then. A heartbeat carries a superblock, and could overwrite the one that mirrorlogctl writes when it
+ * prepares that disk again. If this node leaves the CPG group, only its slot makes mirrorlogctl wait for it
+ * (LEG-CHANGES 4).
  */
 static bool writes_to_former_disk(const struct context *context)
 {
@@ -169,7 +189,10 @@ void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
 			mirror->lifecycle.flushed &= ~leg_bit(leg);
 }
 
-/* The node that resyncs the marks of a released slot could not flush this node's writes (hazard B7). */
+/*
+ * Flushes the member disks before a slot that still has marks is released, and returns true when that is
+ * done. The node that will resync those regions cannot flush this node's writes (hazard B7).
+ */
 static bool flush_marked_writes(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -180,13 +203,16 @@ static bool flush_marked_writes(struct mirror *mirror)
 	if (region_set_is_empty(slot_marks(context->slot)) ||
 	    (open & disks_working(context) & ~mirror->lifecycle.flushed) == 0)
 		return true;
-	/* A disk that has failed lately may take the slot all the same. */
+	/* Also flush the disks that have had a recent error, because the slot write may succeed on them. */
 	mirror->lifecycle.flushed = open;
 	disk_io_flush(context, FOR_RELEASE_FLUSH, open);
 	return false;
 }
 
-/* Another host has written with this node's ID. A node that has never had devices can find that, too. */
+/*
+ * True if no leg in sync works, and one was rejected because another host has written to it with this node's
+ * ID. Unlike disks_data_is_rejected(), this can also hold on a node that has never had the mirror's devices.
+ */
 static bool data_is_contended(const struct context *context)
 {
 	for (leg_set_t legs = superblock_in_sync(&context->superblock); legs != 0; legs &= legs - 1)
@@ -200,7 +226,10 @@ bool deactivate_if_contended(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	const char *why;
 
-	/* Admission refuses a new activation. An inherited one could never read its slot. */
+	/*
+	 * A new activation whose slot is not in use yet is left to discovery/admission.c, which refuses it.
+	 * An inherited mirror must be ended here, because it could never read its slot.
+	 */
 	if (!(context_is_in_use(context) || context->inherited) || context_devices_exist(context) ||
 	    !data_is_contended(context))
 		return false;
@@ -215,7 +244,10 @@ bool deactivate_if_contended(struct mirror *mirror)
 	return true;
 }
 
-/* No disk is left that could record the deactivation, so the slot stays as after a crash. */
+/*
+ * True if the deactivation gives up releasing the slot, because no disk is left that could record the
+ * release. The slot then stays in use, as after a crash.
+ */
 static bool leaves_slot_in_use(const struct mirror *mirror)
 {
 	return disks_data_is_rejected(&mirror->context) || data_is_contended(&mirror->context) ||
@@ -227,7 +259,7 @@ static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	/* Other nodes no longer wait for this one, so it must have stopped writing. */
+	/* After the release other nodes no longer wait for this node, so it must have stopped writing. */
 	assert(copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot));
 	INVARIANT(!context_devices_exist(context) && slot_recovery_is_idle(&mirror->recovery));
 	INVARIANT(!reservation_has_tool(&mirror->reservation) &&
@@ -244,8 +276,9 @@ static bool release_slot(struct mirror *mirror)
 }
 
 /*
- * Write-intent bits are cleared only after a flush, even in regions that are also in the resync bitmap. The node that resyncs them
- * could not flush this node's writes (hazard B7, write caches).
+ * Waits until this node's marks are cleared and its other work has ended, and then releases the slot. A mark
+ * is cleared only after a flush, even if its region is also in the resync bitmap, because the node that will
+ * resync the region cannot flush this node's writes (hazard B7).
  */
 static bool drop_marks(struct mirror *mirror)
 {
@@ -283,13 +316,16 @@ static bool leave(struct mirror *mirror)
 
 	if (leaves_slot_in_use(mirror))
 		lifecycle_end_incarnation(mirror);
-	/* No write may land after the next activation has read the slot. */
+	/* Wait for all slot writes, because none may land after the next activation has read the slot. */
 	if (disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS) ||
 	    (context->incarnation == INCARNATION_RELEASED &&
 	     (!slot_is_stored(mirror, lifecycle->slot_version) ||
 	      !slot_is_stored(mirror, slot_resync_version(slot)))))
 		return false;
-	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
+	/*
+	 * A disk error has added resync bits since the release. Other nodes may have recovered the slot
+	 * without those bits, so the slot must be released again.
+	 */
 	if (context->incarnation == INCARNATION_RELEASED &&
 	    slot_resync_version(slot) > lifecycle->slot_version)
 		return lifecycle_move(mirror, PHASE_DROPPING);
@@ -320,7 +356,11 @@ static bool has_conflict(const struct context *context)
 	return false;
 }
 
-/* The devices are gone, and the slot is released when a disk takes writes again. A fenced node may never see that. */
+/*
+ * Lets `deactivate` succeed after a timeout if the devices are gone, but the release of the slot still waits
+ * for a disk or for mirrorlogctl. The release continues in the background. The command must not wait for it,
+ * because a fenced node may never be able to write again.
+ */
 static void answer_without_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -332,7 +372,10 @@ static void answer_without_disks(struct mirror *mirror)
 		lifecycle_answer(mirror, 0, "");
 }
 
-/* The deactivation waits for a mirrorlogctl, which must not wait for its leg change in turn. */
+/*
+ * Cancels a command's request to bring in a disk, unless a proposal is open. The deactivation waits until
+ * that mirrorlogctl has exited, so both would deadlock if mirrorlogctl kept waiting for its leg change.
+ */
 static void cancel_request_of_tool(const struct context *context)
 {
 	if (change_has_command(context) && change_request(context)->state == LEG_BUILDING &&

@@ -1,18 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases after the mirror was active: abandoning, removing, dropping, leaving and finishing. */
+/*
+ * The phases of a deactivation: abandoning, removing, dropping, leaving and finishing. metadata/phase.h
+ * describes them.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_DEACTIVATE_H
 #define DAEMON_CORE_MANAGED_MIRROR_DEACTIVATE_H
 
 #include "daemon/core/managed/mirror/mirror.h"
 
-/* Returns NULL if `command` will be answered, or why it is refused. */
+/*
+ * Begins `deactivate`. Returns NULL if `command` has been or will be answered; otherwise the reason why it is
+ * refused.
+ */
 const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command);
 
-/* Take the next step of one of these phases. */
+/* Takes the next step of the deactivation. Returns true if it has made progress. */
 bool deactivate_advance(struct mirror *mirror);
 void deactivate_flushed(struct mirror *mirror, const int errors[LEGS]);
 
-/* End an activation that has no devices yet, and has lost its disks for good to another host with this node's ID. */
+/*
+ * Ends an activation that has no devices yet, if it has permanently lost its disks to another host with this
+ * node's ID. Returns true if it has done so.
+ */
 bool deactivate_if_contended(struct mirror *mirror);
 
 #endif

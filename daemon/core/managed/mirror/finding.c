@@ -13,8 +13,9 @@
 #include "daemon/core/managed/node/refusals.h"
 
 /*
- * The UUIDs and names of this node's mirrors are unique. A command gives only one of the two, so a clash shows when the disks have
- * been found. Before the mirror has a UUID: returns a refusal if these disks belong to a mirror that this node has already.
+ * Returns a refusal if the disks that were found belong to a mirror that this node already has; otherwise
+ * NULL. Call it before `mirror` gets its UUID. The UUIDs and names of a node's mirrors must be unique, but a
+ * command gives only one of the two, so a clash shows only when the disks have been found.
  */
 static const char *rival_has_disks(const struct mirror *mirror, const struct found_disk *disks, size_t count)
 {
@@ -35,7 +36,10 @@ static const char *rival_has_disks(const struct mirror *mirror, const struct fou
 	return NULL;
 }
 
-/* After the mirror has got its superblock: returns a refusal if another one has the name in it. */
+/*
+ * Returns a refusal if another mirror on this node has the name in this mirror's superblock; otherwise NULL.
+ * Call it after the superblock has been chosen.
+ */
 static const char *rival_has_name(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -124,7 +128,10 @@ static bool judge_missing_disk(struct mirror *mirror)
 	return true;
 }
 
-/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
+/*
+ * A new activation searches for its disks only once the cluster is ready. A disk that was read earlier could
+ * change, or be given to another use, while the activation waits.
+ */
 bool finding_advance(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -134,7 +141,7 @@ bool finding_advance(struct mirror *mirror)
 	if (!context->inherited) {
 		if (!lifecycle_require_cluster(mirror))
 			return false;
-		/* Their records may reject a disk. */
+		/* Wait for the checkpoint, because the node records of other members may reject a disk. */
 		if (!replica_is_complete(&context->host->replica))
 			return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 		if (mirror->lifecycle.wait.code != WAIT_START_DELAY)

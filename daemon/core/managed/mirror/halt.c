@@ -10,9 +10,13 @@
 #include "daemon/core/managed/mirror/private.h"
 #include "daemon/core/timers.h"
 
-/* --- when --- */
+/* --- when to halt --- */
 
-/* A kept leg that this node lacks is failed too, unless it is the source during a log reconnect (hazard K2). */
+/*
+ * True if this node can use a leg that the open proposal keeps. One such leg suffices, because any other kept
+ * leg that this node lacks will be failed too. The exception is the source during a log reconnect, which is
+ * not failed (hazard K2).
+ */
 static bool reaches_kept_leg(const struct context *context)
 {
 	leg_set_t kept = superblock_kept(&context->superblock, &context->superblock.proposal);
@@ -21,7 +25,10 @@ static bool reaches_kept_leg(const struct context *context)
 	       !(leg_set_has(kept, context->superblock.source) && disks_lack_reconnecting_source(context));
 }
 
-/* The others have gone on without this node, or it is in the way of `activate --degraded`. */
+/*
+ * True if other nodes follow a newer superblock than this node, or if this node lacks a disk, cannot lead,
+ * and so blocks another node's `activate --degraded`.
+ */
 static bool is_left_out(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -31,7 +38,11 @@ static bool is_left_out(const struct mirror *mirror)
 		!leg_leader_is_eligible(&mirror->leader));
 }
 
-/* Its vote or the removal of its range lock. It withholds the vote on purpose if it objects (rule 10). */
+/*
+ * True if this node has yet to store its vote, or the removal of its range lock, in its slot header. A vote
+ * does not count as owed if the node withholds it on purpose, because a kept leg has lost its write cache
+ * (rule 10 of LEG-CHANGES 2).
+ */
 static bool owes_slot_write(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -45,7 +56,11 @@ static bool owes_slot_write(const struct mirror *mirror)
 	       !participant_objection(context, &mirror->ballot).wanted;
 }
 
-/* A cause that is common to all nodes must not halt them all. And only the flush tells whether this node must object. */
+/*
+ * True if the lack of this node's vote for a leg failure counts towards its halt. Another node that can lead
+ * must have voted already, because a cause that delays all nodes must not halt them all. This node's flush of
+ * the legs must also have ended, because only its result tells whether the node has to withhold its vote.
+ */
 static bool is_last_to_vote(const struct context *context)
 {
 	return leg_change_is_failure(&context->superblock.proposal) &&
@@ -53,7 +68,11 @@ static bool is_last_to_vote(const struct context *context)
 	       !disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS);
 }
 
-/* The clock stands while the node is excused. To restart it would let a disk that fails at each retry keep the node for ever. */
+/*
+ * Returns true once this node has owed a slot write for HALT_NS without making progress. While `is_excused`
+ * is set, the timer is paused, but not reset. Otherwise a disk that fails every retry would postpone the halt
+ * for ever.
+ */
 static bool track_lateness(struct mirror *mirror, bool owes, bool is_excused)
 {
 	const struct context *context = &mirror->context;
@@ -80,7 +99,7 @@ static bool track_wait(struct mirror *mirror)
 	return track_lateness(mirror, owes, !lacks_leg && !is_last_to_vote(context)) || is_isolated;
 }
 
-/* --- how --- */
+/* --- how to halt --- */
 
 static bool has_running_devices(const struct context *context)
 {
@@ -107,7 +126,11 @@ bool halt_now(struct mirror *mirror)
 	       lifecycle_move(mirror, PHASE_STOPPED);
 }
 
-/* Until a restarted daemon has loaded its slot, it can neither see who waits for it, nor check its view. */
+/*
+ * Handles a restarted daemon that has not loaded its slot yet. Such a daemon can neither see who waits for
+ * it, nor check that its view is current. So it freezes the devices if other nodes appear to have waited for
+ * HALT_NS. It also repeats the search for the disks if it has no usable leg.
+ */
 static bool halt_takeover(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node that cannot vote holds up the writes of all others (LEG-CHANGES 6.1).
+ * Decides when this node halts. A node that cannot vote for a leg failure holds up the writes of all others
+ * (LEG-CHANGES 6.1).
  *
- * So it halts, in any phase, and thereby consents to every change. But no leg changes without the vote of an active node, so
- * only that node knows that its legs are current. A node with running devices therefore halts only for a member that can
- * continue.
+ * So such a node halts, in any phase: it ends its I/O, and the others continue without its vote. But a halted
+ * node no longer knows that its legs are current, because they can now change without it. A node whose
+ * devices are running therefore halts only if that lets another member continue.
  *
- * Example: node 2 loses leg 0, and the others propose to keep only that leg. After 5 s node 2 suspends its I/O and reports
- * that. Alone in the group, it would wait for the disk.
+ * Example: node 2 loses leg 0, and the others propose to keep only that leg. After 5 s node 2 suspends its
+ * I/O and reports that. If it were alone in the group, it would wait for the disk instead.
  */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_HALT_H
 #define DAEMON_CORE_MANAGED_MIRROR_HALT_H
@@ -16,7 +17,10 @@
 
 bool halt_advance(struct mirror *mirror);
 
-/* Ends the incarnation, whether or not another node gains by that. Returns false if the phase leaves nothing to do now. */
+/*
+ * Halts this node, whether or not that lets another node continue. Returns true if the mirror has entered
+ * another phase.
+ */
 bool halt_now(struct mirror *mirror);
 
 #endif

@@ -126,7 +126,10 @@ bool lifecycle_require_cluster(struct mirror *mirror)
 	return true;
 }
 
-/* An inherited mirror is retried and never refused: it has devices, or other nodes may be waiting for its slot. */
+/*
+ * A mirror inherited from the previous daemon is retried instead of refused, because it has devices, or other
+ * nodes may be waiting for its slot.
+ */
 void lifecycle_refuse(struct mirror *mirror, const char *why)
 {
 	const struct context *context = &mirror->context;
@@ -140,7 +143,10 @@ void lifecycle_refuse(struct mirror *mirror, const char *why)
 	}
 	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
 	lifecycle_fail(mirror, -EINVAL, why);
-	/* The next activation would write the same block (hazard R8). */
+	/*
+	 * Let a heartbeat in flight end first. The next activation would write the same block, and the two
+	 * writes could land in either order (hazard R8).
+	 */
 	if (disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS))
 		(void)lifecycle_move(mirror, PHASE_LEAVING);
 	else
@@ -165,7 +171,7 @@ void lifecycle_check_invariants(const struct mirror *mirror)
 	case INCARNATION_RELEASED: INVARIANT(header->state != SLOT_IN_USE && header->lock.count == 0); break;
 	case INCARNATION_ENDED: break;
 	}
-	/* The others ignore the marks and the range lock of a stopped node. */
+	/* Other nodes ignore the marks and the range lock of a stopped node, so it must do no data I/O. */
 	INVARIANT(IMPLIES(context->phase == PHASE_STOPPED || context->incarnation == INCARNATION_NEW,
 			  copier_is_idle(&mirror->copier) && slot_recovery_is_idle(&mirror->recovery) &&
 			      context->devices.now != DEVICES_LIVE));

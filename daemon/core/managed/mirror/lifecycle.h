@@ -1,44 +1,71 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Moves a mirror through its phases (metadata/phase.h), and has what their files share. */
+/*
+ * Moves a mirror through its phases (metadata/phase.h), and has the helpers that the files for those phases
+ * share.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_LIFECYCLE_H
 #define DAEMON_CORE_MANAGED_MIRROR_LIFECYCLE_H
 
 #include "daemon/core/managed/mirror/private.h"
 
-/* Enter the next phase. That ends an incarnation whose state it does not permit. Both always return true (progress). */
+/*
+ * Enter the phase `next`. lifecycle_move() ends the incarnation if that phase does not permit its present
+ * state, and lifecycle_move_with() sets the given state. Both always return true (progress).
+ */
 bool lifecycle_move(struct mirror *mirror, enum phase next);
 bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnation incarnation);
 
-/* During a deactivation: neither vote any more, nor wait until the release of the slot is stored. */
+/*
+ * Ends the incarnation during a deactivation. This node then no longer votes, and does not wait until the
+ * release of its slot is stored.
+ */
 void lifecycle_end_incarnation(struct mirror *mirror);
 
-/* Record why the phase cannot end, for the status. Its texts must be static. Always returns false (no progress). */
+/*
+ * Records why the current phase cannot end, for the status. The texts in `wait` must be static. Always
+ * returns false (no progress).
+ */
 bool lifecycle_wait(struct mirror *mirror, struct condition wait);
 
-/* The same with a refusal that would have ended a new activation. It is copied, since it may name disks that are not kept. */
+/*
+ * Like lifecycle_wait(), where the reason is a refusal that would have ended a new activation. The text is
+ * copied, because it may name disks that the mirror does not keep.
+ */
 bool lifecycle_wait_refused(struct mirror *mirror, const char *refusal);
 
-/* The activation waits, and not for one of its routine steps. */
+/* True if the activation waits because of a problem, and not just for one of its routine steps. */
 bool lifecycle_is_blocked(const struct mirror *mirror);
 
-/* Answer the command that waits, if there is one. */
+/* Answers the `activate` or `deactivate` command that waits, if there is one. */
 void lifecycle_answer(struct mirror *mirror, int error, const char *text);
 
-/* The same for an activation that has failed. The status keeps the cause, unless the mirror has devices. */
+/*
+ * Answers the waiting command of an activation that has failed. Unless the mirror has devices, the cause is
+ * also kept for the status.
+ */
 void lifecycle_fail(struct mirror *mirror, int error, const char *why);
 
-/* An activation needs quorum and fencing. Records the wait if one is missing. */
+/*
+ * True if this node has quorum and is ready to be fenced, as an activation requires. Otherwise it records the
+ * wait for the status.
+ */
 bool lifecycle_require_cluster(struct mirror *mirror);
 
-/* Before the slot is loaded: end the activation, or let an inherited mirror try again. */
+/*
+ * Refuses an activation that has not loaded its slot yet. A new activation ends, but an inherited mirror
+ * tries again later.
+ */
 void lifecycle_refuse(struct mirror *mirror, const char *why);
 
 void lifecycle_begin_removal(struct mirror *mirror);
 
-/* The mirror can be freed after this. */
+/* Enters PHASE_ENDED, after which the mirror can be freed. */
 void lifecycle_end(struct mirror *mirror);
 
-/* Every member has broadcast its whole state, so each slot recovery that it has recorded is on the disks (reporter.c). */
+/*
+ * True once every member has broadcast its whole state. Each slot recovery that a member has recorded is then
+ * on the disks, because node/reporter.c completes a report only after that write.
+ */
 bool lifecycle_group_is_complete(const struct context *context);
 
 void lifecycle_check_invariants(const struct mirror *mirror);

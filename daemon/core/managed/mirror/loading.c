@@ -15,7 +15,10 @@
 #include "daemon/core/managed/metadata/service.h"
 #include "daemon/core/timers.h"
 
-/* Another machine that uses the mirror under this node's ID, or under any ID if this node has no cluster. */
+/*
+ * Returns the node ID under which another machine uses the mirror, if that conflicts with this node;
+ * otherwise NODE_NONE. In a cluster only this node's own ID conflicts. Without a cluster, any ID does.
+ */
 static node_id_t foreign_user(const struct context *context)
 {
 	const struct core_config *config = &context->host->config;
@@ -23,7 +26,10 @@ static node_id_t foreign_user(const struct context *context)
 	NODE_FOREACH (node, peers_in_use(context->peers)) {
 		const struct slot_header *header = peers_header(context->peers, node);
 
-		/* The devices show that the slot is this machine's. */
+		/*
+		 * Although the header is unreadable, the existing devices show that this machine owns the
+		 * slot.
+		 */
 		if (node == context->node && context_devices_exist(context) &&
 		    peers_unreadable(context->peers, node))
 			continue;
@@ -71,7 +77,7 @@ static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 static void search_again(struct mirror *mirror)
 {
 	admission_reset(&mirror->context);
-	/* The proof for a safe start holds only for the disks that were found. */
+	/* Drop the consent of a safe start, because its proof holds only for the disks that were found. */
 	if (!degraded_is_commanded(&mirror->context))
 		degraded_allow(&mirror->context, CONSENT_NONE);
 	(void)lifecycle_move(mirror, PHASE_FINDING);
@@ -86,14 +92,20 @@ bool loading_restart(struct mirror *mirror)
 	return true;
 }
 
-/* No read of the slots can end if the only disk that has them was rejected. The next search gives the reason. */
+/*
+ * Restarts the search if the only disk from which the slots could be read was rejected, because the read
+ * could then never succeed. That search reports the reason for the rejection.
+ */
 static bool abandon_slot_read(struct mirror *mirror)
 {
 	return disks_any_has_rejection(&mirror->context) && disks_read_handle(&mirror->context) == 0 &&
 	       loading_restart(mirror);
 }
 
-/* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
+/*
+ * Returns true once this node is admitted to write to the disks. If it returns false, the activation is
+ * waiting, has been refused, or has restarted its search.
+ */
 static bool request_admission(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -126,8 +138,10 @@ static bool request_admission(struct mirror *mirror)
 }
 
 /*
- * The inherited devices belong to an incarnation of this boot that no other node has recovered. If they are suspended, the previous daemon
- * may have reported a stop, and other nodes then ignore the marks of that incarnation.
+ * True if a restarted daemon may continue the incarnation in its slot. The inherited devices must belong to
+ * an incarnation of this boot that no other node has recovered. They must not be suspended or frozen, because
+ * the previous daemon may then have reported a halt, after which other nodes may ignore the marks of that
+ * incarnation.
  */
 static bool incarnation_continues(const struct context *context, const struct slot_header *header)
 {
@@ -137,7 +151,11 @@ static bool incarnation_continues(const struct context *context, const struct sl
 	if (!context_devices_exist(context) || context->was_suspended || service_is_frozen(context) ||
 	    peers_is_recovered(context->peers, context->node))
 		return false;
-	/* The devices prove what the header said, except for a vote. The voted legs cover only votes for a failure. */
+	/*
+	 * If the header is unreadable, the devices prove that the slot was in use by this boot. But the
+	 * header may hide a vote for the open proposal, and metadata/voted_legs.h can make up for a lost vote
+	 * only if the proposal is a leg failure.
+	 */
 	if (peers_unreadable(context->peers, context->node))
 		return !proposal->wanted || leg_change_is_failure(proposal);
 	return header->state == SLOT_IN_USE && header->machine == config->machine &&
@@ -156,7 +174,10 @@ static bool take_over_slot(struct mirror *mirror)
 	role_load(&mirror->role, &header);
 	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
 				 context_devices_exist(context);
-	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
+	/*
+	 * Drop the resync bits of a released slot that another node has recovered. That node has resynced
+	 * those regions, or has them in its own slot.
+	 */
 	if (header.state == SLOT_LEFT && peers_is_recovered(context->peers, context->node))
 		region_set_clear(&own->resync_bits);
 	if (context_devices_exist(context))
@@ -166,7 +187,11 @@ static bool take_over_slot(struct mirror *mirror)
 	region_set_clear(&own->resync_bits);
 	follow_slot_loaded(&mirror->follow);
 	reconnect_load(&mirror->reconnect);
-	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
+	/*
+	 * Resync all marked regions, unless the previous daemon has handed this incarnation over. Only that
+	 * daemon knew whether the last writes had failed, and which marks it had cleared recently
+	 * (hazard C2).
+	 */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
 		slot_add_resync(context->slot, slot_marks(context->slot));
 	unreadable_reclaim(context);
@@ -204,7 +229,10 @@ bool loading_advance(struct mirror *mirror)
 		refuse_foreign_user(mirror, foreign);
 		return phase_has(context, TRAIT_DEACTIVATING);
 	}
-	/* That record has arrived since the search. The next one gives the refusal. */
+	/*
+	 * A node record that has arrived since the search forbids a start on these disks. Search again, so
+	 * that the search reports the refusal.
+	 */
 	if (search_is_refuted(context))
 		return loading_restart(mirror);
 	if (!request_admission(mirror))

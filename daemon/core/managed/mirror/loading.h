@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The second phase of an activation: proves that no other machine uses this node's slot, and takes it over. */
+/*
+ * The second phase of an activation. It proves that no other machine uses this node's slot, and then loads
+ * the slot.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_LOADING_H
 #define DAEMON_CORE_MANAGED_MIRROR_LOADING_H
 
@@ -7,7 +10,10 @@
 
 bool loading_advance(struct mirror *mirror);
 
-/* Starts again from the search. Returns false in another phase, and while I/O of this one is in flight. */
+/*
+ * Restarts the activation from the search for its disks. Returns false, and does nothing, if the mirror is
+ * not in PHASE_LOADING or while I/O of that phase is in flight.
+ */
 bool loading_restart(struct mirror *mirror);
 
 #endif

@@ -27,7 +27,9 @@
 #include "daemon/core/managed/mirror/requests.h"
 #include "daemon/core/managed/mirror/serve.h"
 
-/* No chain of steps without waiting is longer. */
+/*
+ * The limit on the steps in one mirror_advance(). To reach it means that the modules are in an endless loop.
+ */
 #define STEPS_MAX 10000
 
 /* --- creating and finding mirrors --- */
@@ -153,7 +155,7 @@ void mirror_activate(struct mirror_list *list, struct host *host, uint32_t numbe
 	struct mirror *mirror = create(host, number, command->name, false);
 
 	mirror->list = list;
-	context_identify(&mirror->context, &(struct uuid){0}); /* until its disks are found */
+	context_identify(&mirror->context, &(struct uuid){0}); /* no UUID until the disks are found */
 	degraded_allow(&mirror->context, command->degraded ? CONSENT_COMMAND : CONSENT_NONE);
 	mirror->lifecycle.command = token;
 	(void)activate_advance(mirror);
@@ -180,12 +182,15 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	disks_inherit(&mirror->context, standing->leg_disks);
 	hang_inherit(&mirror->hang, standing->leg_disks);
 	reservation_inherit(&mirror->reservation);
-	/* The slot may still be in use, and leg changes would wait for it. */
+	/*
+	 * A mirror without devices is activated again, because its slot may still be in use, and leg changes
+	 * would wait for this node.
+	 */
 	if (!standing->stands)
 		log_mirror(&mirror->context, LOG_NOTICE,
 			   "the previous daemon exited while activating or deactivating this mirror. "
 			   "Activating it again");
-	/* The table may have been made for other legs (hazards K5 and K9). */
+	/* Reload the inherited table, because it may predate a leg change (hazards K5 and K9). */
 	devices_reload(&mirror->devices, false);
 	(void)activate_advance(mirror);
 	LIST_INSERT_HEAD(list, mirror, entry);
@@ -331,7 +336,10 @@ static bool step_lifecycle(struct mirror *mirror)
 	return serve_advance(mirror);
 }
 
-/* All mirrors should keep the legs of one site. */
+/*
+ * While a leg failure is pending, returns the nodes at sites where another mirror keeps no leg in sync. The
+ * choice of the kept leg uses this set, because all mirrors should keep their legs at the same site.
+ */
 static node_set_t nodes_without_other_data(const struct mirror *mirror)
 {
 	const struct mirror *other;
@@ -344,7 +352,10 @@ static node_set_t nodes_without_other_data(const struct mirror *mirror)
 	return nodes;
 }
 
-/* The superblock is brought up to date, and its disks are opened, before this node votes or leads under it. */
+/*
+ * Steps the modules that handle leg changes. Their order ensures that this node switches to the newest
+ * superblock, and opens its disks, before it votes or leads under that superblock.
+ */
 static bool step_legs(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -374,8 +385,10 @@ static bool step_legs(struct mirror *mirror)
 }
 
 /*
- * Leg changes do not wait for a node that does not participate. So a disk that it has open may have left the mirror, and hold other
- * data by now. The node reads the newer superblock before it writes. One that is stopping must first release its range lock.
+ * True if this node must read a newer superblock before it writes its slot. Leg changes do not wait for a
+ * node that is activating or has halted, so a disk that it has open may have left the mirror, and hold other
+ * data by now. A node that is still suspending or removing its devices does write, because it must first
+ * release its range lock.
  */
 static bool defers_slot(const struct context *context)
 {
@@ -396,8 +409,9 @@ static bool step_slot_io(struct mirror *mirror)
 }
 
 /*
- * The first module that can take a step takes it, and the next round begins at the top. So requests of the kernel come first,
- * and every module sees the effects of those before it. The slot is written last, so that one write carries all changes.
+ * Lets the first module that can take a step take it, and returns false if none can. The next call begins at
+ * the top again. So the kernel's requests come first, and every module sees the effects of those before it.
+ * The slot is written last, so that one write carries all changes.
  */
 static bool step(struct mirror *mirror)
 {
@@ -434,7 +448,7 @@ void mirror_advance(struct mirror *mirror)
 		if (invariants_are_checked())
 			mirror_check_invariants(mirror);
 	}
-	/* After the steps, which begin the I/O that these watch. */
+	/* The modules below watch I/O in flight, so they run after the steps, which start that I/O. */
 	if (context_phase(&mirror->context) == PHASE_ENDED)
 		return;
 	hang_advance(&mirror->hang);
@@ -461,7 +475,7 @@ void mirror_wake_now(struct mirror *mirror)
 	mirror->wake_ns = 0;
 }
 
-/* A new effect and an earlier timer both raise the sum. */
+/* The result grows with each new effect, and also when the timer is set to an earlier time. */
 uint64_t mirror_side_effects(const struct mirror *mirror)
 {
 	return mirror->context.host->effects.count - mirror->wake_ns;
@@ -479,7 +493,10 @@ uint64_t mirror_list_side_effects(const struct mirror_list *list)
 
 /* --- I/O completions --- */
 
-/* Nothing on a disk in a newer format is interpreted. */
+/*
+ * Returns the bytes of the superblock area that the event delivers. Returns NULL if the read has failed, or
+ * if the disk has a newer format, because nothing on such a disk may be interpreted.
+ */
 static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
 {
 	const char *path = disks_get(context, TOKEN_LEG(event->token))->path;
@@ -815,7 +832,10 @@ bool mirror_is_blocked(const struct mirror *mirror)
 	return lifecycle_is_blocked(mirror);
 }
 
-/* An error that this daemon has not seen yet stays in the status of the table, unless that is being replaced. */
+/*
+ * A disk error that this daemon has not seen yet does not prevent the handover, because the next daemon finds
+ * it in the table's status. But a reload would erase that error, so the tables must be current.
+ */
 bool mirror_can_hand_over(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;

@@ -8,7 +8,10 @@
 
 /* --- deciding --- */
 
-/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
+/*
+ * True if a deactivation has ended all I/O, but may take long: it lacks a disk, or its earlier vote keeps it
+ * from following a ballot. The node then reports a halt, so that the others need not wait for its vote.
+ */
 static bool deactivation_is_stuck(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -24,13 +27,19 @@ static enum standing decide(const struct mirror *mirror)
 
 	if (context_participates(context))
 		return STANDING_VOTING;
-	/* The I/O of a previous daemon may be in flight until the first search has ended (hazard R2). */
+	/*
+	 * A restarted daemon reports frozen devices only after its first search for the disks has ended,
+	 * because I/O of the previous daemon may be in flight until then (hazard R2).
+	 */
 	if (is_frozen && !phase_has(context, TRAIT_LOADED) &&
 	    (context_has_superblock(context) || lifecycle_is_blocked(mirror)))
 		return STANDING_FROZEN;
 	if (!context_is_in_use(context))
 		return STANDING_NONE;
-	/* While frozen devices are being changed, neither kind of halt is certain. */
+	/*
+	 * While frozen devices are being changed, the node is neither surely frozen nor surely drained, so it
+	 * reports no halt.
+	 */
 	if (service_is_frozen(context) && !is_frozen)
 		return STANDING_JOINING;
 	if (context_phase(context) == PHASE_STOPPED)
@@ -50,7 +59,10 @@ void own_standing_update(struct mirror *mirror)
 		own->would_lead = own->standing != STANDING_NONE && leg_leader_is_eligible(&mirror->leader);
 }
 
-/* Other nodes fail legs without the vote of a node that reports a halt, and ignore its range lock. */
+/*
+ * Checks that a node which reports a halt has really ended its I/O. Other nodes fail legs without its vote,
+ * and ignore its range lock.
+ */
 static void check_halt(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -95,7 +107,10 @@ struct record_mirror own_standing_mirror_record(const struct mirror *mirror)
 	    .role = role(mirror),
 	};
 
-	/* The others would ignore the marks of a stopped incarnation that is named here. */
+	/*
+	 * A frozen node omits its incarnation here. Other nodes would take that incarnation for drained and
+	 * ignore its marks, which must stay in force (hazard K25).
+	 */
 	if (own_standing(mirror) == STANDING_FROZEN)
 		record.life = 0;
 	if (change_request(context)->wanted)
@@ -103,7 +118,11 @@ struct record_mirror own_standing_mirror_record(const struct mirror *mirror)
 	return record;
 }
 
-/* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
+/*
+ * Lists the earlier incarnations that the legs in sync still show in a stopped node's slot header. A node
+ * that has tried to resume may have stored its latest incarnation on only one leg, or on none, and its halt
+ * counts only for the incarnation in the header (LEG-CHANGES 6.1).
+ */
 struct record_ended own_standing_ended_record(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's own standing, and the records that tell it to the group. metadata/standing.c decodes them. */
+/*
+ * Decides this node's standing (joining, running, stopped or frozen), and builds the records that report it
+ * to the CPG group. metadata/standing.c interprets those records.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_OWN_STANDING_H
 #define DAEMON_CORE_MANAGED_MIRROR_OWN_STANDING_H
 
@@ -7,16 +10,22 @@
 
 struct mirror;
 
-/* Call when no step is left. The other functions give this result, so they are not for use within a step. */
+/*
+ * Computes and stores the standing. Call it when the mirror has no step left. The other functions here use
+ * the stored result, so they must not be called within a step.
+ */
 void own_standing_update(struct mirror *mirror);
 
 enum standing own_standing(const struct mirror *mirror);
 
-/* Without its stamp. */
+/* Builds this node's report of the mirror, except for the field `stamp`, which node/reporter.c sets. */
 struct record_mirror own_standing_mirror_record(const struct mirror *mirror);
 struct record_ended own_standing_ended_record(const struct mirror *mirror);
 
-/* A frozen node has SERVICE_INCARNATIONS of them. Those with incarnation 0 are not sent. */
+/*
+ * Builds the FROZEN record for one of a frozen node's last incarnations. `index` must be below
+ * SERVICE_INCARNATIONS. A record with incarnation 0 is not sent.
+ */
 struct record_frozen own_standing_frozen_record(const struct mirror *mirror, unsigned index);
 
 #endif

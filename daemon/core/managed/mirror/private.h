@@ -2,8 +2,8 @@
 /*
  * The parts of a mirror. Only the files directly in this folder include this header.
  *
- * The state of each module is embedded here and begins as zeroes. mirror.c connects the modules. After that, only a module's own
- * file uses its fields; tests/lint/layers checks that.
+ * The state of each module is embedded here and begins as zeroes. mirror.c connects the modules. After that,
+ * only a module's own file uses its fields; tests/lint/layers checks that.
  */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_PRIVATE_H
 #define DAEMON_CORE_MANAGED_MIRROR_PRIVATE_H
@@ -50,42 +50,62 @@
 
 /* Shared by lifecycle.c and the files that handle the phases. */
 struct lifecycle {
-	uint64_t command; /* that waits for the activation or deactivation; 0: none */
+	uint64_t command; /* the token of the waiting `activate` or `deactivate`; 0: none */
 	struct condition wait;
-	uint64_t wait_ns;		 /* when that began */
-	char refusal[STATUS_TEXT_BYTES]; /* the detail of WAIT_REFUSED */
-	char loss[STATUS_TEXT_BYTES];	 /* what the activation has given up, for its answer */
+	uint64_t wait_ns;		 /* when the condition in `wait` began */
+	char refusal[STATUS_TEXT_BYTES]; /* the text of a WAIT_REFUSED condition */
+	/* The text for the answer to `activate` that says what a start without a disk has given up. */
+	char loss[STATUS_TEXT_BYTES];
 
-	bool is_plain;	/* that command has superseded `activate --degraded`, and outlasts its consent */
-	bool is_forced; /* that command does not wait for the last leg in sync */
-	enum phase abandoned; /* which PHASE_ABANDONING has interrupted */
-	leg_set_t flushed;    /* since the devices were removed, unless that flush is pending */
-	bool handed_over;     /* see core_hand_over() */
-	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness; /* see disks_are_fresh() */
+	/*
+	 * `command` is a plain `activate` that has superseded `activate --degraded`. It keeps waiting when
+	 * the consent to give up a disk lapses.
+	 */
+	bool is_plain;
+	/* `command` is `deactivate --force`, which does not wait for the last leg in sync to return. */
+	bool is_forced;
+	enum phase abandoned; /* the phase that PHASE_ABANDONING has interrupted */
+	/* The legs that were flushed after the removal of the devices, or are being flushed now. */
+	leg_set_t flushed;
+	bool handed_over; /* the previous daemon has handed the mirror over; see core_hand_over() */
+	/* Whether the disks must be checked again because the activation has waited; see refresh_disks(). */
+	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness;
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
-	uint64_t slot_version;	  /* that must become durable, for an incarnation that is new or released */
-	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
-	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
+	/* The version of the slot that begins or releases the incarnation, and that must become durable. */
+	uint64_t slot_version;
+	/* The generation of the superblock under which the whole slot was last written. */
+	uint64_t slot_generation;
+	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were reread */
 	uint64_t retry_ns, poll_ns, give_up_ns;
-	uint64_t deferred_token; /* of a `deactivate` that waits until this node has stopped; 0: none */
+	/* The token of a `deactivate` that waits until this node has halted; 0: none. */
+	uint64_t deferred_token;
 	struct control_request deferred;
-	uint64_t stranded_ns; /* since when it has been stopped or hung while another serves; 0: it is not */
-	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
+	/*
+	 * Since when this node has been halted or hung while another node can serve the mirror; 0: it is not.
+	 */
+	uint64_t stranded_ns;
+	/*
+	 * The number of nodes that used the mirror at the last check; 0 if one of them was unreachable, or
+	 * its report was incomplete.
+	 */
+	unsigned members;
 };
 
-/* See halt.h. */
+/* The state of halt.c, which decides when this node halts. */
 struct halt {
-	uint64_t awaited_ns;  /* since when other nodes may be waiting for this one; 0: they are not */
-	uint64_t excused_ns;  /* the last step, if the time since then does not count; otherwise 0 */
-	uint64_t isolated_ns; /* the same, while it knows that it cannot do its part */
+	/* Since when other nodes may have been waiting for this one; 0: they are not. */
+	uint64_t awaited_ns;
+	uint64_t excused_ns; /* the time of the last step if the halt timer is paused; otherwise 0 */
+	/* Since when this node has known that it cannot do its part in a leg change; 0: it can. */
+	uint64_t isolated_ns;
 	bool is_overdue;
-	uint64_t view_ticket; /* 0: none */
+	uint64_t view_ticket; /* the ticket from nodes_check_view(); 0: no check has begun */
 };
 
 /* The state of own_standing.c. */
 struct own_standing {
-	enum standing standing; /* never absent or dead */
+	enum standing standing; /* never STANDING_ABSENT or STANDING_DEAD */
 	bool would_lead;
 };
 
@@ -95,7 +115,10 @@ struct mirror {
 	uint64_t wake_ns;
 	struct context context;
 
-	/* Reached through the context, whose pointers let the modules of metadata/ and discovery/ change their own state. */
+	/*
+	 * The modules of metadata/ and discovery/. They get only a const context, and change their own state
+	 * through the context's pointers to these fields.
+	 */
 	struct slot slot;
 	struct peers peers;
 	struct standings standings;

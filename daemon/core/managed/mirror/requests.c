@@ -20,10 +20,10 @@ struct queued_request {
 	TAILQ_ENTRY(queued_request) entry;
 	struct ulog_request request;
 	uint64_t arrived_ns, repeated_ns;
-	struct pending_write write; /* MARK_REGION, FLUSH */
-	uint64_t reconnect_version; /* CTR */
-	uint64_t health_ticket;	    /* RESUME, POSTSUSPEND */
-	unsigned count_excess;	    /* RESUME: that of its table when the status was requested */
+	struct pending_write write; /* for MARK_REGION and FLUSH */
+	uint64_t reconnect_version; /* for CTR: the slot version that records the log reconnect */
+	uint64_t health_ticket;	    /* for RESUME and POSTSUSPEND: the ticket of the status query */
+	unsigned count_excess;	    /* for RESUME: table_count_excess() when that query began */
 	uint8_t data[];
 };
 
@@ -77,7 +77,10 @@ static bool reply_numbers(struct mirror *mirror, const struct ulog_request *requ
 
 void requests_refuse(struct host *host, const struct ulog_request *request, int error)
 {
-	/* -ESRCH makes the kernel reconnect and repeat the request, which then needs its room for data (hazard A1). */
+	/*
+	 * -ESRCH makes the kernel reconnect and repeat the request, with a reply buffer only as large as this
+	 * reply. So this reply must be as long as a successful one (hazard A1).
+	 */
 	reply_data(host, request, error, NULL, error == -ESRCH ? ulog_reply_room(request->type) : 0);
 }
 
@@ -88,7 +91,7 @@ static uint32_t region_sectors(const struct context *context)
 	return context->superblock.region_bytes / SECTOR_BYTES;
 }
 
-/* Only a table that this daemon has planned is accepted. */
+/* Answers the CTR of a new table. Only a table that this daemon has planned and is loading is accepted. */
 static bool construct(struct mirror *mirror, const struct ulog_request *request,
 		      const struct constructor *arguments)
 {
@@ -106,7 +109,10 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 			   context->name);
 		return reply(mirror, request, -EINVAL);
 	}
-	/* The table process of a previous daemon may still be running, with an outdated plan. */
+	/*
+	 * Refuse a table that this daemon is not loading. The table helper of a previous daemon may still be
+	 * running, with an outdated plan.
+	 */
 	if (devices_applying(&mirror->devices) == NULL) {
 		log_mirror(context, LOG_NOTICE,
 			   "a table was refused, because this daemon did not load it; use `mirrorlogctl "
@@ -118,14 +124,21 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 	tables_construct(&mirror->tables, request->luid,
 			 (size_bytes + context->superblock.region_bytes - 1) /
 			     context->superblock.region_bytes);
-	/* The old table is ending now, and its writes get another attempt before they fail. */
+	/*
+	 * The old table is about to end. Retry failed slot I/O at once, so that the writes which wait for a
+	 * mark get another attempt before they fail (hazard K8).
+	 */
 	mirror->requests.reload_ns = context->host->now_ns;
 	slot_io_retry(context);
-	/* The kernel takes held writes out of its statistics before it sends PRESUSPEND. */
+	/*
+	 * Tell the I/O monitor of the coming requeue now, because the kernel removes held writes from its
+	 * statistics before it sends PRESUSPEND.
+	 */
 	if (context_devices_exist(context))
 		io_health_note_requeue(&mirror->io_health, true);
-	reconnect_check(&mirror->reconnect); /* a table with the same LUID may have ended */
-	/* The kernel holds the device in this reply open for as long as the table exists. */
+	/* The new table may have replaced one with the same LUID, whose log reconnect is then over. */
+	reconnect_check(&mirror->reconnect);
+	/* Reply with the source's device number. The kernel keeps that device open while the table exists. */
 	(void)snprintf(device, sizeof(device), "%u:%u", source->major, source->minor);
 	return reply_text(mirror, request, device);
 }
@@ -163,8 +176,11 @@ static bool read_status(struct devices *devices, struct queued_request *queued)
 }
 
 /*
- * A new table has just reset its in-sync hint, and the full sync count of a status query restores it (hazard K22). The kernel's own
- * request for that count must also have arrived (hazard K3). An excess is that request only if it outlasts a whole query.
+ * True once a new table's first RESUME may be answered, which has two conditions. A status query must have
+ * completed, because its full sync count restores the in-sync hint that the resume has reset (hazard K22).
+ * And the kernel's own GET_SYNC_COUNT must have arrived (hazard K3). That request shows as an excess of
+ * GET_SYNC_COUNT over status requests. So does a query that is half done, so an excess counts only if it
+ * outlasts a whole query.
  */
 static bool is_ready_to_resume(struct devices *devices, struct queued_request *queued,
 			       const struct table *table)
@@ -183,12 +199,14 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 {
 	const struct context *context = &mirror->context;
 
-	/* The kernel's repeated requests break the count in table_count_excess(), so the wait is limited. */
+	/* Limit the wait, because requests that the kernel repeats can falsify table_count_excess(). */
 	if (table_is_new(table) && !is_ready_to_resume(&mirror->devices, queued, table) &&
 	    !context_is_due(context, queued->arrived_ns + KERNEL_REQUEST_NS))
 		return false;
-	/* A previous daemon has accepted this table, and its table process resumes it only now. Like any new devices, it waits for
-	 * the end of a leg change. It is then reloaded. */
+	/*
+	 * A previous daemon has accepted this table, and its table helper resumes the table only now. Like
+	 * any new devices, these must wait until no proposal is open. The table is then reloaded.
+	 */
 	if (table == tables_inherited(&mirror->tables) && !context_devices_exist(context) &&
 	    devices_applying(&mirror->devices) == NULL) {
 		if (context->superblock.proposal.wanted)
@@ -210,7 +228,10 @@ static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *
 	return reply(mirror, request, 0);
 }
 
-/* All I/O of the table has ended. Whoever suspends it, this may be the last chance to read its status. */
+/*
+ * Reads the table's status, and then answers POSTSUSPEND. All I/O of the table has ended by now. Whichever
+ * program has suspended the table, this may be the last chance to learn of its errors.
+ */
 static bool handle_postsuspend(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
 	struct devices *devices = &mirror->devices;
@@ -220,7 +241,10 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 	INVARIANT(queued->health_ticket != 0 && devices_health_is_known(devices, queued->health_ticket));
 	if (table_is_ending(table))
 		table_postsuspend(table, devices_have_no_errors(devices));
-	/* PRESUSPEND may have gone to the previous daemon, and RESUME is lost if the log is not connected. */
+	/*
+	 * Update the I/O monitor here too, because it may have missed a request: PRESUSPEND may have gone to
+	 * the previous daemon, and RESUME is lost if the log is not connected.
+	 */
 	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
 }
@@ -248,8 +272,9 @@ static bool handle_status(struct mirror *mirror, const struct ulog_request *requ
 /* --- regions --- */
 
 /*
- * After a failed FLUSH the kernel queues the write only if some leg has had no error at all. Otherwise the application gets the
- * error. One bad sector on the only in-sync leg is enough for that, because the other leg's device reads from the same disk.
+ * True if an error reply to FLUSH would fail the application's write. The kernel queues such a write only if
+ * some leg has had no error at all. One bad sector on the only leg in sync gives every leg an error, because
+ * the devices of the other legs read from the same disk.
  */
 static bool error_reaches_writer(const struct mirror *mirror)
 {
@@ -263,8 +288,10 @@ static bool error_reaches_writer(const struct mirror *mirror)
 }
 
 /*
- * A suspend waits for the kernel's thread, and that for this reply (hazard K8). So the write is deferred to the next table, unless
- * that would fail it and the disks can still take its write-intent bit. After an error only a new attempt shows that.
+ * True if a write must be deferred to the next table, by replying without a mark. A suspend waits for the
+ * kernel's worker thread, which waits for this reply (hazard K8). The write is not deferred if that would
+ * fail it and the disks can still store its mark. After a disk error, only a new attempt to write the slot
+ * shows whether they can.
  */
 static bool defers_write(const struct mirror *mirror, const struct table *table)
 {
@@ -282,7 +309,10 @@ static bool defers_write(const struct mirror *mirror, const struct table *table)
 	return slot_io_fails(context) || context_is_due(context, mirror->requests.reload_ns + DISK_SLOW_NS);
 }
 
-/* This daemon's table helper waits for the previous daemon's, which may be waiting for this request (hazard S1). */
+/*
+ * True if this request of the inherited table may be causing a deadlock. This daemon's table helper waits for
+ * the helper of the previous daemon, whose suspend may be waiting for the reply (hazard S1).
+ */
 static bool may_block_previous_helper(struct mirror *mirror, const struct queued_request *queued,
 				      const struct table *table)
 {
@@ -295,10 +325,16 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 {
 	if (may_block_previous_helper(mirror, queued, table))
 		table_presuspend(table, true);
-	/* An error to FLUSH makes the kernel queue the write. An error to MARK_REGION would drop it. */
+	/*
+	 * To defer the write, only FLUSH gets an error, which makes the kernel queue the write. An error to
+	 * MARK_REGION would make the kernel drop the write.
+	 */
 	if (defers_write(mirror, table))
 		return reply(mirror, &queued->request, queued->request.type == ULOG_FLUSH ? -EIO : 0);
-	/* Other nodes may have continued with the other disk. */
+	/*
+	 * Admit no write under an outdated superblock, because other nodes may have continued on another
+	 * disk.
+	 */
 	if (context_superblock_is_old(&mirror->context)) {
 		write_recheck(&queued->write);
 		return false;
@@ -316,8 +352,10 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 }
 
 /*
- * After a failed FLUSH the kernel also clears regions that it has not written. So a table that is ending keeps its regions until
- * its status shows whether all writes have succeeded. An inherited one keeps them until its reload, because they may be routed.
+ * Handles CLEAR_REGION, which normally makes the regions inactive. A table that is ending keeps its regions
+ * active until its status shows whether all writes have succeeded, because after a failed FLUSH the kernel
+ * also clears regions that it has not written. An inherited table keeps them until its reload, because they
+ * may be routed through the write shortcut.
  */
 static bool handle_clear(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
@@ -334,8 +372,9 @@ static region_t first_region(const struct ulog_request *request)
 }
 
 /*
- * For the kernel every region is in sync, because only the daemon resyncs. A write sends this request twice, and then FLUSH. Reads
- * send it only while they are diverted.
+ * Answers IN_SYNC, always with yes, because only the daemon resyncs. For a write, the kernel sends this
+ * request twice, and then FLUSH. For a read, it sends the request only while a read error has diverted reads
+ * through NAME:logged, so the region is noted for read repair.
  */
 static bool handle_in_sync(struct mirror *mirror, const struct ulog_request *request)
 {
@@ -377,7 +416,10 @@ static bool is_remote_recovering(const struct context *context, region_t region)
 
 /* --- dispatch --- */
 
-/* Until an incarnation is active, only the requests that end a table are answered. */
+/*
+ * True if the request may be answered in the current phase. Until the mirror is active, only the requests
+ * that are needed to end a table or to query its status are answered.
+ */
 static bool may_reply(const struct context *context, const struct ulog_request *request,
 		      const struct table *table)
 {
@@ -389,7 +431,10 @@ static bool may_reply(const struct context *context, const struct ulog_request *
 	case ULOG_POSTSUSPEND:
 	case ULOG_STATUS_INFO:
 	case ULOG_GET_SYNC_COUNT: return context_has_superblock(context);
-	/* A suspend waits for the kernel's thread, and that for its reply. */
+	/*
+	 * Answer all requests of an ending table, because its suspend waits for the kernel's worker thread,
+	 * which waits for the reply.
+	 */
 	default: return context_has_superblock(context) && table_is_ending(table);
 	}
 }
@@ -422,7 +467,10 @@ static bool handle(struct mirror *mirror, struct queued_request *queued, struct 
 	case ULOG_MARK_REGION: return handle_write(mirror, queued, table);
 	case ULOG_CLEAR_REGION: return handle_clear(mirror, request, table);
 	case ULOG_GET_RESYNC_WORK: return reply_numbers(mirror, request, 0, 0);
-	/* The region stays active until the table is reloaded, and the table's status shows which leg has failed. */
+	/*
+	 * SET_REGION_SYNC reports a failed write, and needs no action. The region stays active until the
+	 * table is reloaded, and the table's status shows which leg has failed.
+	 */
 	case ULOG_SET_REGION_SYNC: return reply(mirror, request, 0);
 	case ULOG_GET_SYNC_COUNT: return reply_number(mirror, request, table_sync_count(table));
 	case ULOG_STATUS_INFO:
@@ -435,7 +483,11 @@ static bool handle(struct mirror *mirror, struct queued_request *queued, struct 
 	return reply(mirror, request, -EINVAL);
 }
 
-/* This daemon cannot serve, and its stop of the legs waits for a reload that the previous one has begun. */
+/*
+ * True if the inherited table appears to block this daemon's attempt to suspend the leg devices. A daemon
+ * that cannot serve the mirror suspends them, but has to wait for any table reload that the previous daemon
+ * has begun.
+ */
 static bool holds_up_stop(struct mirror *mirror, const struct table *table)
 {
 	uint64_t since_ns = devices_stopping_since_ns(&mirror->devices);
@@ -444,7 +496,11 @@ static bool holds_up_stop(struct mirror *mirror, const struct table *table)
 	       context_is_due(&mirror->context, since_ns + REACTION_NS);
 }
 
-/* Lets that reload end. It needs no superblock, and admits no write. Only a reconnect must be recorded first (hazard K2). */
+/*
+ * Answers the requests that a table reload of the previous daemon needs in order to end. This needs no
+ * superblock, and admits no write and no new table. The CTR of a log reconnect stays unanswered, because it
+ * would have to be recorded in the slot header first (hazard K2).
+ */
 static bool end_previous_reload(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
 	const struct ulog_request *request = &queued->request;
@@ -483,7 +539,10 @@ static bool dispatch(struct mirror *mirror, struct queued_request *queued)
 
 	if (!may_reply(context, request, table))
 		return holds_up_stop(mirror, table) && end_previous_reload(mirror, queued, table);
-	/* Until then, the superblock may be from before a `grow`. */
+	/*
+	 * Check the region numbers only once the mirror has become active. Until then, this node's superblock
+	 * may predate a `grow`.
+	 */
 	if (phase_has(context, TRAIT_JOINED) && !regions_exist(context, request))
 		return reply(mirror, request, -EINVAL);
 	return handle(mirror, queued, table);
@@ -497,7 +556,8 @@ static bool changes_table(const struct ulog_request *request)
 }
 
 /*
- * The requests that change a table have room beyond the limit, and do not count towards it. Other requests may wait for a reconnect,
+ * True if the queue has room for the request. CTR, RESUME and POSTSUSPEND do not count towards the limit, and
+ * have room beyond it, because queued requests may depend on them. Those may be waiting for a log reconnect,
  * and NAME:flush is suspended and resumed while a write of NAME:logged waits.
  */
 static bool has_room(const struct mirror *mirror, const struct ulog_request *request)
@@ -510,7 +570,10 @@ static bool has_room(const struct mirror *mirror, const struct ulog_request *req
 	return mirror->requests.count < 2 * limit && (changes_table(request) || counted < limit);
 }
 
-/* Without room the request is dropped, and the kernel repeats it. */
+/*
+ * Queues a request that cannot be answered yet. If the queue is full, the request is dropped, and the kernel
+ * repeats it later.
+ */
 static void enqueue(struct mirror *mirror, struct queued_request *tried)
 {
 	struct requests *requests = &mirror->requests;
@@ -552,8 +615,9 @@ void requests_fini(struct mirror *mirror)
 }
 
 /*
- * The kernel repeats an unanswered request with a new sequence number, and forgets the old one. An equal request that comes
- * sooner is from another thread, and needs its own reply (hazard B12).
+ * If the request repeats a queued one, gives the queued one the new sequence number and returns true. After
+ * 15 s the kernel repeats an unanswered request with a new number, and forgets the old one (hazard B12). An
+ * equal request that comes sooner is from another thread, and needs its own reply.
  */
 static bool merge_repeated(struct mirror *mirror, const struct ulog_request *request)
 {
@@ -655,7 +719,10 @@ static void check_wait(const struct mirror *mirror, const struct queued_request 
 	switch (queued->request.type) {
 	case ULOG_FLUSH:
 	case ULOG_MARK_REGION:
-		/* The suspend would wait for it (hazard K8). */
+		/*
+		 * No write may wait while the mirror is being suspended, or the suspend would hang
+		 * (hazard K8).
+		 */
 		INVARIANT(context_phase(context) != PHASE_HOLDING);
 		if (!context_superblock_is_old(context))
 			write_check_waits(&mirror->writes, &queued->write);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Answers the 17 requests of dm-log-userspace. Most are answered at once, and the others are queued and retried. */
+/*
+ * Answers the 17 requests of dm-log-userspace. Most are answered at once, and the others are queued and
+ * retried.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_REQUESTS_H
 #define DAEMON_CORE_MANAGED_MIRROR_REQUESTS_H
 
@@ -8,19 +11,22 @@
 struct requests {
 	TAILQ_HEAD(, queued_request) queue;
 	unsigned count;
-	uint64_t data_request_ns; /* the arrival of the last one that affects data */
+	uint64_t data_request_ns; /* when the last request that affects data arrived */
 	uint64_t reload_ns;	  /* when the last new table was constructed */
 };
 
 void requests_fini(struct mirror *mirror);
 
-/* Returns true if the request was answered, and nothing else can have changed. */
+/*
+ * Answers or queues a new request. Returns true if the request was answered and nothing else can have
+ * changed, so that the mirror need not be stepped.
+ */
 bool requests_submit(struct mirror *mirror, const struct ulog_request *request);
 
 /* Retry the queued requests. Returns true if any was answered. */
 bool requests_advance(struct mirror *mirror);
 
-/* A new incarnation begins, so queued requests must make their changes to the slot again. */
+/* Call this when a new incarnation begins. It makes the queued requests repeat their changes to the slot. */
 void requests_restart(struct mirror *mirror);
 
 struct request_summary requests_summary(const struct requests *requests);

@@ -14,16 +14,25 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
-/* A claim makes four disk requests in sequence, and each may have to wait for an earlier one or two. */
+/*
+ * The number of disk requests for which the timeout of `promote` allows. Claiming the writer's role takes
+ * four requests in sequence, and each may have to wait for one or two earlier ones.
+ */
 #define CLAIM_REQUESTS 12
 
-/* A host without a cluster activates no mirror that another host uses, so it needs no role. */
+/*
+ * True if the mirror is limited to one writer. The limit is ignored on a host without a cluster, because such
+ * a host activates no mirror that another host uses.
+ */
 static bool has_one_writer(const struct context *context)
 {
 	return superblock_has_one_writer(&context->superblock) && !context->host->config.alone;
 }
 
-/* The next leader completes that change, even if no node requests it any more. */
+/*
+ * True if an accept record on the disks limits the mirror to one writer. The next leader will complete that
+ * change, even if no node requests it any more.
+ */
 static bool one_writer_is_accepted(const struct context *context)
 {
 	const struct ballots ballots = superblock_ballots(context, superblock_members(&context->superblock));
@@ -31,7 +40,11 @@ static bool one_writer_is_accepted(const struct context *context)
 	return ballots.accepted.ballot != 0 && superblock_has_one_writer(&ballots.accepted.next);
 }
 
-/* The leader may have counted the writers for a requested change already, so a further one must be checked. */
+/*
+ * True if this node must check for other writers before it takes the role. That already applies while the
+ * change to one writer is only requested, because the leader may have counted the writers by now (rule 7 of
+ * WRITER).
+ */
 static bool needs_check(const struct context *context)
 {
 	return !context->host->config.alone &&
@@ -59,13 +72,19 @@ void role_load(struct role_change *change, struct slot_header *header)
 
 	if (!context_devices_exist(context))
 		header->is_standby = has_one_writer(context);
-	/* Without NAME, the previous daemon may have made a claim that it had not checked yet. */
+	/*
+	 * A restarted daemon stays the only writer only if the device NAME exists. Otherwise the header may
+	 * show a claim that the previous daemon had not yet checked against the other nodes.
+	 */
 	context->role = header->is_standby || (has_one_writer(context) && !change->inherits_device)
 			    ? ROLE_STANDBY
 			    : ROLE_WRITER;
 }
 
-/* A halted node begins its next incarnation before it reads the headers, so the earlier ones count too. */
+/*
+ * True if another node has recovered this node's slot in its current or a recent incarnation. Earlier
+ * incarnations count because a halted node begins its next one before it reads the slot headers.
+ */
 static bool was_declared_dead(const struct context *context)
 {
 	for (unsigned i = 0; i < SERVICE_INCARNATIONS; i++)
@@ -84,7 +103,11 @@ void role_watch(struct role_change *change)
 		context->role_is_lost = true;
 }
 
-/* The shared mode may have ended during this activation. The node still counts as a writer, but must not raise an alarm as one. */
+/*
+ * True if this node began to activate as a writer of a shared mirror, has no devices yet, and the shared mode
+ * may have ended meanwhile. It then reports only a claim. Other nodes still count that as a writer, but the
+ * real writer raises no false alarm about a second one.
+ */
 static bool is_overtaken(const struct context *context)
 {
 	return context->devices.now == DEVICES_NONE && context_is_in_use(context) &&
@@ -95,7 +118,10 @@ struct record_role role_record(const struct context *context)
 {
 	struct record_role record = {.mirror = context->id, .role = context->role};
 
-	/* A deactivation that has lost all disks cannot release its slot. */
+	/*
+	 * Report the end of the role as soon as the devices are gone, because a deactivation that has lost
+	 * all disks cannot release its slot.
+	 */
 	if (has_one_writer(context) && phase_has(context, TRAIT_PAST_REMOVAL))
 		record.role = ROLE_ENDED;
 	else if (is_overtaken(context))
@@ -114,7 +140,10 @@ bool role_is_standby(const struct role_change *change)
 
 /* --- commands --- */
 
-/* The standby of a shared mirror takes the role by itself, unless a command has demoted it. */
+/*
+ * True if this node already has `role`, so that a command for it changes nothing. The standby of a shared
+ * mirror counts only if a command has demoted it, because it would otherwise become a writer by itself.
+ */
 static bool has_role(const struct role_change *change, enum role role)
 {
 	const struct context *context = change->context;
@@ -156,7 +185,10 @@ static bool answer(struct role_change *change, int error, const char *text)
 	return true;
 }
 
-/* A command that fails leaves the role as it was. The header of a failed `demote` has never shown a standby. */
+/*
+ * Fails the command, and restores the role that this node had before. That is safe for a failed `demote`,
+ * because the slot header has never shown this node as a standby.
+ */
 static bool fail(struct role_change *change, int error, const char *text)
 {
 	assert(change->previous == ROLE_STANDBY || !header_is_standby(change->context));
@@ -204,7 +236,10 @@ static bool await_demotion(struct role_change *change)
 		    "mirrorlogctl status");
 }
 
-/* A disk that was just rolled back could show an earlier header of the writer, so its report counts too. */
+/*
+ * Returns the other nodes that are or claim to be the writer. Their reports count as well as their slot
+ * headers, because a disk that was just rolled back could show an earlier header.
+ */
 static node_set_t rivals(const struct context *context)
 {
 	if (!needs_check(context))
@@ -258,7 +293,10 @@ static bool await_promotion(struct role_change *change)
 		return false;
 	if (change->previous == ROLE_WRITER || top_is_absent(top) || phase_has(context, TRAIT_DEACTIVATING))
 		return fail(change, -EBUSY, rival_text(context, node_set_first(rivals(context))));
-	/* A helper that has failed or still runs may have created NAME, so the command fails only after its removal. */
+	/*
+	 * A table helper that has failed or still runs may have created NAME. So remove NAME first, and fail
+	 * the command only after that.
+	 */
 	if (change->is_undoing)
 		return false;
 	change->is_undoing = true;
@@ -278,7 +316,7 @@ static bool wants_role(const struct role_change *change)
 	return !change->is_demoted && !needs_check(context);
 }
 
-/* The claim is on all member legs, and in the total order. */
+/* True once this node's claim is durable on all member legs, and its broadcast has been delivered. */
 static bool claim_is_known(const struct role_change *change)
 {
 	const struct context *context = change->context;
@@ -287,7 +325,10 @@ static bool claim_is_known(const struct role_change *change)
 	       node_set_has(nodes_reporting_role(context, ROLE_CLAIMING), context->node);
 }
 
-/* After a leg change, the headers may have been read from a leg that has missed the other node's claim. */
+/*
+ * True if no leg has changed since this node began its claim, and no change is pending. After a leg change,
+ * the slot headers may have been read from a leg that has missed another node's claim.
+ */
 static bool legs_are_unchanged(const struct role_change *change, enum superblock_result result)
 {
 	const struct context *context = change->context;
@@ -297,7 +338,11 @@ static bool legs_are_unchanged(const struct role_change *change, enum superblock
 	       !superblock_legs_changed_since(&context->superblock, change->generation);
 }
 
-/* A disk that was rolled back shows earlier headers, and a writer without a daemon sends no report. */
+/*
+ * True once the disk from which the slot headers were read has passed a heartbeat check after that read. A
+ * disk that was rolled back could hide a writer, and a writer whose daemon is not running sends no report
+ * that would reveal it.
+ */
 static bool headers_are_current(struct role_change *change)
 {
 	const struct context *context = change->context;
@@ -309,7 +354,10 @@ static bool headers_are_current(struct role_change *change)
 	return heartbeat_is_verified(context, change->verified_leg);
 }
 
-/* The node ID keeps two nodes from claiming in step. */
+/*
+ * Withdraws this node's claim. If another node is a running writer, the command fails. Otherwise this node
+ * tries again after a pause, which depends on its ID so that two nodes do not keep claiming at the same time.
+ */
 static bool withdraw(struct role_change *change)
 {
 	const struct context *context = change->context;
@@ -322,7 +370,10 @@ static bool withdraw(struct role_change *change)
 	return move(change, ROLE_STANDBY);
 }
 
-/* The headers are read before the claim too, so that a node which waits for the role does not disturb another's claim. */
+/*
+ * Takes the next step towards the writer's role: read the slot headers, store the claim, and read them again.
+ * The first read keeps a node that waits for the role from disturbing another node's claim.
+ */
 static bool take_role(struct role_change *change)
 {
 	const struct context *context = change->context;
@@ -357,7 +408,7 @@ static bool take_role(struct role_change *change)
 	return move(change, ROLE_WRITER);
 }
 
-/* --- giving it up --- */
+/* --- giving up the role --- */
 
 static bool stand_by(struct role_change *change)
 {
@@ -372,7 +423,10 @@ static bool stand_by(struct role_change *change)
 	}
 	if (!top_is_open(top))
 		return false;
-	/* NAME was created under a checked claim, which the header has shown ever since. */
+	/*
+	 * A promotion that timed out cannot be undone, because NAME is open, so let it succeed. That is safe:
+	 * NAME was created under a checked claim, which the slot header has shown ever since.
+	 */
 	if (change->command != 0 && change->wanted == ROLE_WRITER) {
 		change->is_undoing = false;
 		change->begun_ns = context->host->now_ns;
@@ -388,7 +442,10 @@ bool role_advance(struct role_change *change)
 
 	change->is_demoted &= !has_one_writer(context);
 	if (context->role == ROLE_WRITER) {
-		/* The shared mode has ended during this activation, or is about to. */
+		/*
+		 * Become a standby if the shared mode has ended, or is about to end, before this activation
+		 * has created its devices.
+		 */
 		if (context_is_active(context) && context->devices.now == DEVICES_NONE &&
 		    devices_applying(change->devices) == NULL && needs_check(context)) {
 			change->previous = ROLE_STANDBY;

@@ -12,7 +12,7 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
-/* How many nodes use the mirror; 0 unless all of them are members. */
+/* Returns how many nodes use the mirror; 0 if one of them is unreachable, or a report is incomplete. */
 static unsigned count_members(const struct context *context)
 {
 	if (standing_nodes(context, STANDING_ABSENT) != 0 || !lifecycle_group_is_complete(context))
@@ -20,7 +20,10 @@ static unsigned count_members(const struct context *context)
 	return node_set_count(nodes_using(context));
 }
 
-/* A slot write goes to both disks at once, so only a read shows which of them hangs. */
+/*
+ * True if a slot write has been in flight for too long. Such a write goes to all member disks at once, so the
+ * caller must read each disk to learn which one hangs.
+ */
 static bool slot_write_hangs(const struct context *context)
 {
 	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SLOT_WRITE, ALL_LEGS);
@@ -29,8 +32,10 @@ static bool slot_write_hangs(const struct context *context)
 }
 
 /*
- * The slot headers show whether a slot was recovered during a partition, this node's included, and whether a node has left regions
- * to resync. They are read once more when all nodes are together again, because all their writes have landed by then.
+ * Reads the slot headers and superblocks periodically, and more often while a node is unreachable or a slot
+ * write hangs. The headers show whether a slot, even this node's, was recovered during a partition, and
+ * whether a node has left regions to resync. They are read once more when all nodes are members again,
+ * because all writes of those nodes have landed by then.
  */
 static void poll_metadata(struct mirror *mirror)
 {
@@ -52,7 +57,11 @@ static void poll_metadata(struct mirror *mirror)
 	INVARIANT(lifecycle->poll_ns <= now_ns + (often ? RETRY_LATER_NS : POLL_IDLE_NS));
 }
 
-/* The kernel may have written to the source alone. The flag is cleared once its table is gone and the other leg is rebuilding. */
+/*
+ * Rebuilds the other legs after an interrupted log reconnect, during which the kernel may have written to the
+ * source alone (hazard K2). The reconnect flag in the slot header is cleared once the affected table is gone
+ * and only the source is still in sync.
+ */
 static bool repair_interrupted_reconnect(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -62,7 +71,10 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	slot_resync_all(context->slot, context_regions(context));
 	if (!slot_resync_is_durable(context->slot))
 		return false;
-	/* This node may have voted for the end of a rebuild before the failure. */
+	/*
+	 * Wait for the table reload, and for the end of any proposal that would put a rebuilt leg in sync.
+	 * This node may have voted for that proposal before the kernel wrote to the source alone.
+	 */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
 	    (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD))
 		return false;
@@ -75,7 +87,9 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	return true;
 }
 
-/* `activate` succeeds only if the devices are there. */
+/*
+ * Answers `activate` once the state of the devices is known. It succeeds only if they exist and are intact.
+ */
 static void answer_activation(struct mirror *mirror)
 {
 	const struct devices *devices = &mirror->devices;
@@ -121,9 +135,12 @@ static bool hold(struct mirror *mirror)
 	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(&mirror->copier) ||
 	    !slot_recovery_is_idle(&mirror->recovery))
 		return false;
-	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
+	/*
+	 * Resync all marked regions, because the last writes may have missed a leg that has joined meanwhile.
+	 * Do it now, because a deactivation may follow and clear the marks.
+	 */
 	slot_add_resync(mirror->context.slot, slot_marks(mirror->context.slot));
-	/* Other nodes now continue without this one. */
+	/* In PHASE_STOPPED other nodes continue without this one, so all its writes must have ended. */
 	assert(devices_applying(&mirror->devices) == NULL && mirror->context.devices.now != DEVICES_LIVE &&
 	       !copier_is_writing(&mirror->copier));
 	INVARIANT(region_set_is_subset(slot_marks(mirror->context.slot),

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases active and holding: watching for events that end the incarnation, and suspending the mirror for the next one. */
+/*
+ * Handles two phases. In PHASE_ACTIVE it watches for events that end the incarnation. In PHASE_HOLDING it
+ * waits until the mirror is suspended, so that a new incarnation can begin.
+ */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_SERVE_H
 #define DAEMON_CORE_MANAGED_MIRROR_SERVE_H
 
