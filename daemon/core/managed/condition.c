@@ -29,7 +29,8 @@
 	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
 
 /*
- * write_value() replaces the names in braces. MIRROR_GOOD means that the condition does not change the state: status.c derives that
+ * The state, keyword, sentence and advice of each condition. write_value() replaces the names in braces.
+ * MIRROR_GOOD means that the condition does not affect the mirror's state. status.c then derives the state
  * from the legs, and from how long I/O has waited.
  */
 static const struct {
@@ -354,7 +355,10 @@ static int write_value(const struct context *context, const struct condition *co
 	abort();
 }
 
-/* Braces within a value stay text. */
+/*
+ * Copies `pattern` to `ret_text`, and replaces each {name} with its value. Braces within a value are not
+ * expanded.
+ */
 static void expand(const struct context *context, const struct condition *condition, const char *pattern,
 		   char ret_text[STATUS_TEXT_BYTES])
 {

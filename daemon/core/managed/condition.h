@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Why a mirror waits, or is not healthy. A module reports a code and its values. The table in condition.c gives each code its
- * state, keyword, sentence and advice.
+ * A condition says why a mirror waits, or why it is not healthy. A module reports a condition as a code and
+ * its values. The table in condition.c gives each code its mirror state, keyword, sentence and advice.
  */
 #ifndef DAEMON_CORE_MANAGED_CONDITION_H
 #define DAEMON_CORE_MANAGED_CONDITION_H
@@ -47,7 +47,7 @@ enum condition_code {
 	WAIT_MISFIT,
 	WAIT_ROLE_LOST,
 
-	/* This node's devices and I/O. */
+	/* Problems with this node's devices and I/O. */
 	CONDITION_PHASE,
 	CONDITION_TABLES,
 	CONDITION_MODULE,
@@ -56,7 +56,7 @@ enum condition_code {
 	CONDITION_SUSPENDED,
 	CONDITION_STALLED,
 
-	/* Other nodes. */
+	/* Waits for the cluster, and problems with other nodes. */
 	CONDITION_SECOND_WRITER,
 	CONDITION_DAMAGED_HEADER,
 	CONDITION_DISCONNECTED,
@@ -71,7 +71,7 @@ enum condition_code {
 	CONDITION_LATE_VOTER,
 	CONDITION_HUNG_VOTER,
 
-	/* Disks of legs that have not failed. */
+	/* Problems with the disks of legs that have not failed. */
 	CONDITION_RESERVATION_CONFLICT,
 	CONDITION_ISOLATED,
 	CONDITION_POSSIBLY_NEWER_DISK,
@@ -102,7 +102,7 @@ enum condition_code {
 	CONDITIONS_END
 };
 
-/* Replaces the advice of a condition where the situation calls for another command. */
+/* Advice that replaces the default advice of a condition, where the situation calls for another command. */
 enum advice {
 	ADVICE_DEFAULT,
 	ADVICE_DEGRADED,
@@ -139,31 +139,37 @@ enum advice {
 struct condition {
 	enum condition_code code;
 	enum advice advice;
-	node_id_t node;		     /* that is waited for; NODE_NONE: none */
-	unsigned leg;		     /* its index, if the sentence names one */
+	node_id_t node;		     /* the node that the condition concerns; NODE_NONE: none */
+	unsigned leg;		     /* the index of the leg, if the sentence names one */
 	uint64_t count;		     /* any other number in the sentence or the advice */
-	const char *detail, *remedy; /* borrowed parts of the sentence and of the advice */
+	const char *detail, *remedy; /* borrowed texts for {detail} and {remedy} */
 };
 
-/* For example: CONDITION(WAIT_RIVAL, .node = 2). */
+/* Builds a condition from its code and values, for example CONDITION(WAIT_RIVAL, .node = 2). */
 #define CONDITION(...) ((struct condition){.code = __VA_ARGS__})
 
 #define LEG_NAME_BYTES (128 + WWID_BYTES + 32)
 
-/* "leg 1 (/dev/sdc, WWID naa.6001405...)", without what is not known. */
+/*
+ * Writes a name such as "leg 1 (/dev/sdc, WWID naa.6001405...)" to `ret_name`, and returns it. A path or WWID
+ * that is not known is omitted.
+ */
 const char *condition_leg_name(const struct context *context, unsigned leg, char ret_name[LEG_NAME_BYTES]);
 
-/* The best state that a mirror can have in that condition. */
+/* Returns the best state that a mirror can have while the condition holds. */
 enum mirror_state condition_state(enum condition_code code);
 
-/* True if it says what to do, in its advice or in its sentence. */
+/* True if the condition tells the administrator what to do, in its advice or in its sentence. */
 bool condition_has_advice(struct condition condition);
 
 /* Sets the keyword, node, sentence and advice of `trouble`. */
 void condition_describe(const struct context *context, struct condition condition,
 			struct status_trouble *trouble);
 
-/* The sentence and the advice as the answer to a command. It lives as long as the effects of this step. */
+/*
+ * Returns the condition's sentence and advice as one text, for the answer to a command. The text is valid as
+ * long as the effects of the current step.
+ */
 const char *condition_text(const struct context *context, struct condition condition);
 
 #endif

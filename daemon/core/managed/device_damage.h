@@ -9,17 +9,20 @@ enum damage_kind {
 	DAMAGE_NONE,
 	DAMAGE_REMOVED,
 	DAMAGE_RENAMED,
-	DAMAGE_DISPLACED, /* removed or renamed, and another device has its name */
+	DAMAGE_DISPLACED, /* the device was removed or renamed, and another one has its name */
 	DAMAGE_TABLE,
-	DAMAGE_NODE, /* the file in /dev/mapper */
+	DAMAGE_NODE, /* the device's file in /dev/mapper is missing */
 };
 
 struct device_damage {
 	enum damage_kind kind;
-	char device[MIRROR_NAME_BYTES + 16]; /* the name that it should have */
+	char device[MIRROR_NAME_BYTES + 16]; /* the name that the damaged device should have */
 };
 
-/* Compares the devices with the plan, and must not block. If the plan has no size, it only looks for NAME. */
+/*
+ * Compares the mirror's devices with the plan, and returns any damage. It must not block. If the plan's size
+ * is 0, it only checks that the top device NAME exists.
+ */
 typedef struct device_damage inspect_fn(const struct table_plan *plan);
 
 #endif

@@ -20,7 +20,10 @@ static bool explain_tables(const struct mirror *mirror, struct status_mirror *st
 				 .detail = devices_error_text(mirror_devices(mirror))));
 }
 
-/* A deactivation finishes the leg change that it leads, and so waits for the same nodes as an active mirror. */
+/*
+ * Explains a deactivation that waits for other nodes during a leg change. A node finishes the ballot that it
+ * leads before it deactivates, and so waits for the same nodes as an active mirror would.
+ */
 static bool explain_last_ballot(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -33,7 +36,10 @@ static bool explain_last_ballot(const struct mirror *mirror, struct status_mirro
 	return true;
 }
 
-/* A halt or an activation that waits for a disk would otherwise show only its phase. */
+/*
+ * Explains a hanging disk of a mirror that is not active. A halt or an activation that waits for such a disk
+ * would otherwise show only the name of its phase.
+ */
 static bool explain_hang_of_inactive(const struct mirror *mirror, uint64_t now_ns,
 				     struct status_mirror *status)
 {
@@ -60,7 +66,10 @@ static bool explain_start(const struct mirror *mirror, uint64_t now_ns, struct s
 	return explain(mirror, status, condition);
 }
 
-/* `activate` needs the disks, and waits for a leg change. So these are explained first. */
+/*
+ * Explains a device that another program has changed. The remedy is `activate`, which needs the disks and
+ * waits for any leg change. So this reports nothing while a disk fails or a proposal is open.
+ */
 static bool explain_damage(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);

@@ -1,16 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Explains why a mirror or the node is not healthy, and names the command that helps. The first reason that applies is reported. */
+/*
+ * Explains why a mirror or the node is not healthy, and names the command that helps. The first reason that
+ * applies is reported.
+ */
 #ifndef DAEMON_CORE_MANAGED_DIAGNOSIS_H
 #define DAEMON_CORE_MANAGED_DIAGNOSIS_H
 
 #include "daemon/core/managed/mirror/mirror.h"
 #include "daemon/core/managed/status.h"
 
-/* Fills in `status->trouble`, and the best state that this allows. The other fields of `status` must be set. */
+/*
+ * Fills in `status->trouble`, and sets `status->state` to the best state that this problem allows. The other
+ * fields of `status` must be set already.
+ */
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);
 void diagnose_node(const struct host *host, struct core_status *status);
 
-/* A mirror is active, and a node is its writer, before the table helper has created the device and udev has seen it. */
+/*
+ * True until the table helper has created the devices that this node should have, and udev has seen them. A
+ * mirror counts as active, and a node as its writer, before that.
+ */
 bool diagnosis_awaits_device(const struct mirror *mirror);
 
 #endif

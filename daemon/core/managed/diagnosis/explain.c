@@ -35,7 +35,11 @@ void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)
 	va_end(arguments);
 }
 
-/* A routine wait has no advice, but needs some once I/O waits or fails. That for corosync and quorum is in the node's status. */
+/*
+ * True if the status needs general advice, because I/O has waited long or fails, and the condition has no
+ * advice of its own. None is needed without corosync or quorum, because the node's status has the advice for
+ * those.
+ */
 static bool lacks_advice(const struct host *host, const struct status_mirror *status,
 			 struct condition condition)
 {

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Puts a condition into the status. Each function in explain_*.c looks for some conditions, and returns true if it has found one. */
+/*
+ * Puts a condition into the status. Each function in explain_*.c looks for certain conditions. If it finds
+ * one, it puts that condition into the status and returns true.
+ */
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_H
 
 #include "daemon/core/managed/mirror/mirror.h"
 
-/* Always returns true. */
+/* Sets the problem and the state in `status` from the condition. Always returns true. */
 bool explain(const struct mirror *mirror, struct status_mirror *status, struct condition condition);
 
 void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)

@@ -51,7 +51,10 @@ bool explain_doubt(const struct mirror *mirror, struct status_mirror *status)
 									 : ADVICE_DEFAULT));
 }
 
-/* Failing the queued I/O helps only if another leg can take over. Otherwise applications would get the errors. */
+/*
+ * Reports a disk that hangs. It advises making the queued I/O fail only if another leg can take over, because
+ * applications would otherwise get the errors.
+ */
 static bool explain_hang(const struct mirror *mirror, struct status_mirror *status, leg_set_t hanging,
 			 struct condition condition)
 {
@@ -91,7 +94,10 @@ bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
 				      .detail = hanging == leg_bit(slowest->index) ? "" : others));
 }
 
-/* The kernel's writes may wait for that disk, too, and it tells nobody. Superblocks are read now and then. */
+/*
+ * Reports a disk that has not answered the daemon's periodic read of its superblocks. The kernel's writes may
+ * be waiting for that disk too, but the kernel does not report that.
+ */
 static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -110,7 +116,10 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 	return false;
 }
 
-/* Neither done nor failed: nobody can tell what a disk will make of it. */
+/*
+ * Reports a disk on which a slot write or a superblock read has neither completed nor failed for
+ * DISK_SLOW_NS. Nobody can tell whether such a write will still reach the disk.
+ */
 bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -121,7 +130,7 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 	if (writing == 0 || now_ns < begun_ns + DISK_SLOW_NS)
 		return explain_hanging_read(mirror, now_ns, status);
 	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, status))
-		return true; /* that names one of them */
+		return true; /* the read shows which of these disks hangs */
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(writing, leg))
 			explain_append(names, "%s%s", *names == '\0' ? "" : " or ",
@@ -131,7 +140,10 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 				      .count = (now_ns - begun_ns) / CORE_NS_PER_S));
 }
 
-/* Nothing but an administrator's decision ends this, so it comes before all other reasons. */
+/*
+ * Reports that all legs in sync were rejected. Only an administrator's decision ends this condition, so it
+ * takes precedence over almost all others.
+ */
 bool explain_rejected_data(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -209,7 +221,10 @@ bool explain_disk(const struct mirror *mirror, struct status_mirror *status)
 	return false;
 }
 
-/* New regions are copied by the nodes that see all of them. */
+/*
+ * Reports a disk that this node still sees with its size from before a `grow`. The resync of the new regions
+ * is left to the nodes that see the full size.
+ */
 bool explain_small_disk(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);

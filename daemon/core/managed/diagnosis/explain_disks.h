@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Conditions of the disks of legs that have not failed. */
+/* Finds the conditions that concern the disks of legs that have not failed. */
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_DISKS_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_DISKS_H
 

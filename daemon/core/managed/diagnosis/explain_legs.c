@@ -10,7 +10,10 @@
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
-/* Once all daemons that knew the cause have ended, only the superblock's flag remains. */
+/*
+ * Writes why the leg has failed, as a suffix for "leg N is out"; empty if that is not known. Once all daemons
+ * that knew the cause have exited, only the superblock's `failed_by_error` remains.
+ */
 static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160])
 {
 	const struct context *context = mirror_context(mirror);
@@ -32,7 +35,10 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 		(void)snprintf(ret_why, 160, ": node %u took it out", disk->failed_by);
 }
 
-/* A node whose vote a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
+/*
+ * Returns another node whose vote is needed to bring in a disk, and that cannot vote now; NODE_NONE if there
+ * is none.
+ */
 static node_id_t unready_node(const struct context *context)
 {
 	node_set_t ready = nodes_able_to_lead(context) & ~standing_nodes(context, STANDING_FROZEN);
@@ -48,7 +54,7 @@ static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
 	return superblock_source_saw_failure(&of_source, leg);
 }
 
-/* The disk has failed the heartbeat check on some node. */
+/* True if the leg's disk has failed the heartbeat check on this or another node. */
 static bool was_rejected(const struct mirror *mirror, unsigned leg)
 {
 	const struct hearsay *heard = outage_hearsay(mirror_upkeep(mirror)->outage, leg);
@@ -166,7 +172,10 @@ bool explain_copying(const struct mirror *mirror, struct status_mirror *status)
 	return explain(mirror, status, CONDITION(CONDITION_RESYNC, .count = status->dirty_regions));
 }
 
-/* Everything is copied, and the daemons check that before the leg counts as good. */
+/*
+ * Reports a leg that is still rebuilding although nothing is left to resync. The daemons verify that in a
+ * ballot before the leg counts as in sync.
+ */
 bool explain_building(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -179,7 +188,10 @@ bool explain_building(const struct mirror *mirror, struct status_mirror *status)
 	return false;
 }
 
-/* Adds to the explanation of the rebuild, if there is one. */
+/*
+ * Reports each leg that replaces another one. If the status already has a problem, such as the rebuild, this
+ * only adds a sentence to it.
+ */
 void explain_replacement(const struct mirror *mirror, struct status_mirror *status)
 {
 	leg_set_t due = ranking_due_for_removal(&mirror_context(mirror)->superblock);

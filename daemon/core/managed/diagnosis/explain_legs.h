@@ -10,7 +10,7 @@ bool explain_copying(const struct mirror *mirror, struct status_mirror *status);
 bool explain_building(const struct mirror *mirror, struct status_mirror *status);
 void explain_replacement(const struct mirror *mirror, struct status_mirror *status);
 
-/* Sets `out_text` of the legs. */
+/* Sets `out_text` and `returned_path` of each failed leg in the status. */
 void explain_each_leg_out(const struct mirror *mirror, struct status_mirror *status);
 
 #endif

@@ -12,7 +12,11 @@
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
-/* confirm-dead of a member concerns only the unreadable header: the boot that the member has reported stays alive. */
+/*
+ * Chooses the advice for the unreadable slot header of `node`. It may advise `confirm-dead` even for a
+ * member, because that command then concerns only the header: the boot that the member has reported still
+ * counts as alive.
+ */
 static enum advice advice_for_header(const struct context *context, node_id_t node)
 {
 	if (peers_awaits_rewrite(context->peers, node) && !node_set_has(nodes_running(context), node))
@@ -40,7 +44,10 @@ bool explain_unreadable_header(const struct mirror *mirror, struct status_mirror
 									       : "Leg changes wait"));
 }
 
-/* A change of the mode that had failed was completed by a later ballot, and a node has activated in between. */
+/*
+ * Reports a second writer of a mirror that is no longer shared. That can happen if a ballot to end the shared
+ * mode had failed, a later ballot has completed it, and a node has activated in between (WRITER 2).
+ */
 bool explain_second_writer(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -58,7 +65,11 @@ static bool leg_change_is_due(const struct mirror *mirror)
 	       !disks_all_work(context) || change_failure_is_pending(context);
 }
 
-/* A node that is cut off cannot tell whether the others are: then its own state is the trouble, not theirs. */
+/*
+ * Reports a wait for a node that is unreachable, or that has written after it was declared dead. If this node
+ * lacks corosync or quorum, it reports that instead, because it cannot tell whether the other node has a
+ * problem.
+ */
 bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -84,7 +95,10 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 		       liveness_explain(context, CONDITION(CONDITION_UNREACHABLE_NODE, .node = node)));
 }
 
-/* A healthy node may need seconds to drain its writes for a planned change. Advice would count as a warning. */
+/*
+ * True while a planned leg change is too recent to report a late voter. A healthy node may need seconds to
+ * drain its writes, and a condition with advice would count as a warning.
+ */
 static bool is_routine(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
@@ -101,7 +115,10 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	const struct leg_change *proposal = &context->superblock.proposal;
 	node_id_t late;
 
-	/* The disk that this node lacks explains more than the vote that it cannot give. */
+	/*
+	 * If this node lacks a kept leg, leave the report to a later check. The missing disk explains more
+	 * than the vote that this node cannot give.
+	 */
 	if (!proposal->wanted ||
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
@@ -117,7 +134,10 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 				 .node = late));
 }
 
-/* A new disk is complete when each node has copied what it had marked. A node that has stopped cannot do that. */
+/*
+ * Reports another node that has halted. A rebuild ends only when the regions that each node had marked are
+ * resynced, and a halted node cannot resync its own.
+ */
 bool explain_stopped_node(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);

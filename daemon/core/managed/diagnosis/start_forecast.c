@@ -5,7 +5,10 @@
 
 #include "daemon/core/managed/metadata/evidence.h"
 
-/* The nodes follow the text. If there is a `help_end`, the mirror's name precedes it. */
+/*
+ * The texts for each obstacle to a safe start. The list of the nodes concerned is appended to `text`. If
+ * `help_end` is set, the advice consists of `help`, the mirror's name and `help_end`.
+ */
 static const struct wording {
 	const char *name, *text, *help, *help_end;
 } WORDINGS[] = {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether a safe start would succeed after a power cut that any one disk does not survive (protocol/RECORDS). */
+/*
+ * Predicts whether the mirror would start by itself if any one of its disks did not return after a power cut
+ * (the safe start, see protocol/RECORDS).
+ */
 #ifndef DAEMON_CORE_MANAGED_DIAGNOSIS_START_FORECAST_H
 #define DAEMON_CORE_MANAGED_DIAGNOSIS_START_FORECAST_H
 

@@ -49,7 +49,10 @@ static void activate(struct core *core, const struct control_request *command, u
 		answer(core, token, -EINVAL, why);
 		return;
 	}
-	/* By the time quorum returns, the lost disk may be back and the other one gone. */
+	/*
+	 * Refuse `activate --degraded` instead of letting it wait for quorum. By the time quorum returns, the
+	 * lost disk may be back and the other one gone, so the command would give up the wrong disk.
+	 */
 	if (command->degraded && !core->host.quorate) {
 		answer(core, token, -EAGAIN,
 		       "a degraded activation requires quorum. Next: mirrorlogctl status, and try again when "
@@ -84,8 +87,10 @@ static void set_resync_limits(struct core *core, const struct event *event)
 }
 
 /*
- * A node that cannot get the reservation checks that no other has it. The sender already has its lock, so a reservation that this
- * node does not know yet waits for it.
+ * Requests the mirror's disk-preparation lock (the reservation) for mirrorlogctl. If this node cannot request
+ * it, the command succeeds unless another node is known to want it. That check suffices because mirrorlogctl
+ * already holds its local file lock: a request that this node has not heard of yet will wait until
+ * mirrorlogctl has exited (LEG-CHANGES 4).
  */
 static void reserve_if_possible(struct core *core, const struct event *event)
 {
@@ -104,7 +109,11 @@ static void reserve_if_possible(struct core *core, const struct event *event)
 		       effect_text(&core->host.effects, RESERVATION_HELD_TEXT, node));
 }
 
-/* A node announces itself before its last check of the disks, and until its last write has ended. A new view has to hear that again. */
+/*
+ * Answers whether any member uses the mirror. A node reports its use from before its last check of the disks
+ * until its last write has ended. After a new view it has to report that again, so a member whose checkpoint
+ * is incomplete counts as a user.
+ */
 static void check_unused(struct core *core, const struct event *event)
 {
 	const struct replica *replica = &core->host.replica;
@@ -124,7 +133,10 @@ static void check_unused(struct core *core, const struct event *event)
 				     RESULT(RESULT_IN_USE, .node = node));
 }
 
-/* A mirror that is in use has continued since an interrupted release. */
+/*
+ * Records that `destroy` or `release` is ending the mirror. Nothing is recorded if a member uses the mirror,
+ * because the mirror has then continued after an interrupted `release`.
+ */
 static void note_end(struct core *core, const struct event *event)
 {
 	struct uuid id;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands of an administrator for managed mirrors. */
+/* Handles the administrator's commands for managed mirrors. */
 #ifndef DAEMON_CORE_MANAGED_NODE_COMMANDS_H
 #define DAEMON_CORE_MANAGED_NODE_COMMANDS_H
 

@@ -71,7 +71,11 @@ void confirmation_cancel(struct core *core, uint64_t token)
 		node_set_put(&host->confirming, node, host->confirmations[node - 1].token != token);
 }
 
-/* The worst result of the mirrors that can read a disk. */
+/*
+ * Combines the liveness checks of `node` in all mirrors. A mirror that sees the node writing takes
+ * precedence, and then one that is undecided. A mirror without a readable disk counts only if no other mirror
+ * has a result.
+ */
 static enum liveness_result worst_result(const struct core *core, node_id_t node)
 {
 	const struct mirror *mirror;
@@ -88,7 +92,11 @@ static enum liveness_result worst_result(const struct core *core, node_id_t node
 									     : LIVENESS_SILENT;
 }
 
-/* A node that has outlived one proof may be writing until each mirror has read its silence. Returns one that cannot, or NULL. */
+/*
+ * Returns a mirror that cannot read the heartbeats of `node`, if that node has already written after an
+ * earlier proof of its death; otherwise NULL. Such a node may still be writing until every mirror has seen
+ * its heartbeats stop.
+ */
 static const struct context *find_unread_mirror(const struct core *core, node_id_t node)
 {
 	const struct mirror *mirror;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `confirm-dead`. Unless it is forced, it waits for the liveness check in each mirror, whose refusal is -ETXTBSY. */
+/*
+ * Handles `confirm-dead`. Unless the command is forced, it waits until each mirror has checked that the
+ * node's heartbeats have stopped, and fails with -ETXTBSY if the node may still be writing.
+ */
 #ifndef DAEMON_CORE_MANAGED_NODE_CONFIRMATION_H
 #define DAEMON_CORE_MANAGED_NODE_CONFIRMATION_H
 
@@ -8,7 +11,10 @@
 void confirmation_begin(struct core *core, const struct event *event);
 void confirmation_cancel(struct core *core, uint64_t token);
 
-/* Returns true if a command has ended, which concerns all mirrors. */
+/*
+ * Answers the commands whose checks have finished. Returns true if it has answered one. All mirrors must then
+ * be stepped, because a node may now count as dead.
+ */
 bool confirmation_advance(struct core *core);
 
 #endif

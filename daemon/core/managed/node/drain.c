@@ -38,7 +38,11 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 	LIST_INSERT_HEAD(&drains->list, drain, entry);
 }
 
-/* A multipath map without paths queues again once its leg is out, so a late request would hold up every command (hazard K11). */
+/*
+ * Makes a multipath map fail its queued I/O, if the last check has found a request in flight on it. A map
+ * without paths queues again once its leg has failed, so one late request would otherwise hold up every
+ * command that prepares a disk (hazard K11).
+ */
 static void fail_queued(struct drain *drain, struct host *host, const struct mirror *mirror)
 {
 	char id[UUID_TEXT_BYTES];
@@ -54,7 +58,10 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 	drain->fail_queued_ns = host->now_ns + DISK_SLOW_NS;
 }
 
-/* The I/O in flight is checked last, when no more can begin. */
+/*
+ * Advances one drain, and returns the time of its next poll or NEVER_NS. It checks for I/O in flight last,
+ * when the mirror can no longer start new I/O to the disk.
+ */
 static uint64_t advance(struct drains *drains, struct drain *drain, struct host *host,
 			const struct mirror_list *mirrors)
 {

@@ -1,29 +1,43 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Probes of nodes outside the group: is such a node idle, that is, dead or without any managed mirror (hazard A11, a
- * user of the missing disk)?
+ * A probe asks fencing whether a node outside the CPG group is idle, which means dead or without any managed
+ * mirror. An activation without a disk needs that proof, because such a node could be using the missing disk
+ * (hazard A11).
  *
- * A node can only activate a mirror as a member of the quorate group. A result therefore holds until the node joins, or
- * until this node loses quorum and could miss that.
+ * A node can activate a mirror only as a member of the quorate group. A result therefore holds until the node
+ * joins, or until this node loses quorum and could miss that join.
  */
 #ifndef DAEMON_CORE_MANAGED_NODE_PROBES_H
 #define DAEMON_CORE_MANAGED_NODE_PROBES_H
 
 #include "daemon/core/managed/node/host.h"
 
-/* Does nothing without quorum, for a member, or if the node is being probed or known to be idle. */
+/*
+ * Starts a probe of the node. It does nothing without quorum, for a member of the group, or if the node is
+ * already being probed or known to be idle.
+ */
 void probes_start(struct host *host, node_id_t node);
 
-/* The result of the probe with this serial number: the node is idle. Cancelled probes are ignored. */
+/*
+ * Records that the probe with this serial number has found the node idle. The answer to a cancelled probe is
+ * ignored.
+ */
 void probes_answer(struct host *host, node_id_t node, uint64_t serial);
 
-/* An administrator confirms that a node outside the group is idle. */
+/* Records that an administrator has confirmed that a node outside the group is idle. */
 void probes_confirm(struct host *host, node_id_t node);
 
-/* Call after each EVENT_VIEW. */
+/*
+ * Discards the probes and results for nodes that have joined the group, or for all nodes if quorum is lost.
+ * Call it after each EVENT_VIEW.
+ */
 void probes_invalidate(struct host *host);
 
-/* A member's announcement replaces what is known of its fencing mode. Heartbeats add to that, which can void a probe. */
+/*
+ * probes_set_modes() replaces what is known of a member's fencing mode with the mode that it has broadcast.
+ * probes_add_modes() adds modes that were found otherwise, such as in heartbeats. It discards the node's
+ * probe if that changes whether fencing can prove the node idle.
+ */
 void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced);
 void probes_add_modes(struct host *host, node_id_t node, struct known_modes found);
 

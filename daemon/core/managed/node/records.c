@@ -12,10 +12,10 @@ struct own_record {
 	LIST_ENTRY(own_record) entry;
 	struct node_record record;
 	struct last_names names;
-	bool is_changed;  /* since the last store began, or that has failed */
-	bool was_written; /* by this daemon */
+	bool is_changed;  /* the record has changed since the last store began, or that store has failed */
+	bool was_written; /* this daemon has begun at least one store of the record */
 	bool is_unsent;
-	uint64_t token; /* of the store in progress; 0: none */
+	uint64_t token; /* the token of the store in progress; 0: none */
 	uint64_t retry_ns, unwritable_ns;
 };
 
@@ -128,7 +128,10 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 	if (heard.generation == 0)
 		return;
 	own = records_open(host, &other->mirror);
-	/* A user knows best: a start may have been given up, or an administrator may have gone back to older disks. */
+	/*
+	 * The horizon of a node that is using the mirror replaces this node's, even if it is earlier. A start
+	 * without a disk may have been given up, or an administrator may have gone back to older disks.
+	 */
 	set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
 }
 
@@ -219,7 +222,7 @@ static void store(struct host *host, struct own_record *own)
 	uint8_t *sector = effect_memory(&host->effects, SECTOR_BYTES);
 	struct effect *effect;
 
-	/* Two stores could land in either order. */
+	/* Only one store of a record may be in flight, because two could land in either order. */
 	assert(own->token == 0);
 	INVARIANT(own->is_changed && host->now_ns >= own->retry_ns);
 	node_record_encode(&own->record, host->config.node, host->config.machine, sector);
@@ -296,7 +299,10 @@ struct record_remembered records_take_unsent(struct host *host)
 		own = LIST_NEXT(own, entry);
 	own->is_unsent = false;
 	host->records.unsent--;
-	/* The previous daemon may have died before its flush, so a record that was only loaded does not count as stored. */
+	/*
+	 * A record that was only loaded is not reported as stored, because the previous daemon may have died
+	 * before it flushed the file.
+	 */
 	return (struct record_remembered){.is_stored = records_is_stored(own) && own->was_written,
 					  .record = own->record};
 }

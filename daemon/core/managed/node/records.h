@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's records, also of inactive mirrors. Each change is stored and broadcast in the background (protocol/RECORDS). */
+/*
+ * The node records that this node keeps, one for each mirror that it knows, even an inactive one. Each change
+ * is stored and broadcast in the background (protocol/RECORDS).
+ */
 #ifndef DAEMON_CORE_MANAGED_NODE_RECORDS_H
 #define DAEMON_CORE_MANAGED_NODE_RECORDS_H
 
@@ -8,58 +11,94 @@
 
 void records_fini(struct host *host);
 
-/* Returns false if the file does not decode. */
+/*
+ * Loads a record that an earlier daemon has stored. Returns false if it is damaged, or belongs to another
+ * node or machine.
+ */
 bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES], const struct last_names *names);
 
-/* The record of that mirror, which is added if necessary. It lives as long as the host. */
+/*
+ * Returns this node's record of the mirror, and adds an empty one if there is none. The record lives as long
+ * as `host`.
+ */
 struct own_record *records_open(struct host *host, const struct uuid *mirror);
 const struct node_record *records_read(const struct own_record *own);
 struct node_record *records_change(struct host *host, struct own_record *own);
 
-/* The record of this node, or of another member; NULL if it has none. */
+/*
+ * Returns the record of the mirror that `node` has, which is this node or another member; NULL if it has
+ * none.
+ */
 const struct node_record *records_of(const struct host *host, node_id_t node, const struct uuid *mirror);
 
-/* --- the horizon --- */
+/* --- the horizon: the latest epoch that a node has heard of, with the disks in sync --- */
 
-/* A record of release 0.5 has none, so its own epoch counts. */
+/*
+ * Returns the record's horizon. A record of release 0.5 has none, so its own epoch and disks are used
+ * instead.
+ */
 struct horizon records_horizon(const struct node_record *record);
 
-/* The node has just stamped this record, so it uses the mirror. Ask before the replica has the record. */
+/*
+ * True if `node` has just given this record a new stamp, which shows that it is using the mirror. Call this
+ * before the record is applied to the replicated state.
+ */
 bool records_is_renewal(const struct host *host, node_id_t node, const struct node_record *record);
 
-/* Keeps what another node knows, in case that node is removed. */
+/*
+ * Merges the horizon of another node's record into this node's record, so that this knowledge survives if the
+ * other node is removed from the cluster.
+ */
 void records_learn(struct host *host, const struct node_record *other, bool is_renewal);
 
-/* The mirror is being destroyed or released. Returns true once that is stored. */
+/* Records that the mirror is being destroyed or released. Returns true once that is stored. */
 bool records_end(struct host *host, const struct uuid *mirror);
 
 /* --- names --- */
 
-/* This node uses that mirror under the name, so every other mirror loses it. */
+/*
+ * Records that this node uses the mirror of `own` under `name`, and takes that name from all other records.
+ * `disks` is the hash of the WWIDs of the member disks.
+ */
 void records_take_name(struct host *host, struct own_record *own, const char *name, uint32_t disks);
 
-/* The mirror that this node has last used under that name, unless it has ended; otherwise NULL. */
+/*
+ * Returns the record of the mirror that has `name` on this node; NULL if there is none, or if that mirror was
+ * destroyed or released.
+ */
 const struct node_record *records_named(const struct host *host, const char *name);
 
-/* It is stored with the next change of the record. The result is empty if this node has not used that disk. */
+/*
+ * records_name_disk() notes the path and WWID of a leg's disk, which are stored with the next change of the
+ * record. records_disk_name() returns them as a text, which is empty if this node has not used that disk.
+ */
 void records_name_disk(struct own_record *own, unsigned leg, struct last_name name);
 const char *records_disk_name(const struct host *host, const struct uuid *mirror, const struct uuid *disk);
 
-/* A record of this node that conflicts with that mirror, or NULL. */
+/*
+ * Returns this node's record of another mirror that may still own the name under which a search has found a
+ * mirror; NULL if there is none.
+ */
 const struct node_record *records_conflict(const struct host *host, const struct namesake *found);
 
 /* --- storing --- */
 
 bool records_is_stored(const struct own_record *own);
 
-/* From when it counts as unwritable, because a store has failed or hangs; NEVER_NS while it is stored. */
+/*
+ * Returns the time from which the record counts as unwritable, because a store has failed or hangs; NEVER_NS
+ * while the record is stored.
+ */
 uint64_t records_unwritable_ns(const struct own_record *own);
 bool records_any_is_unwritable(const struct host *host, uint64_t now_ns);
 
-/* Call it after each event. Returns when to call it again at the latest. */
+/*
+ * Starts to store the records that have changed. Call it after each event. Returns the time by which it must
+ * be called again.
+ */
 uint64_t records_advance(struct host *host);
 
-/* EVENT_STORED. Returns the mirror. */
+/* Handles EVENT_STORED. Returns the UUID of the mirror whose record the event concerns. */
 const struct uuid *records_stored(struct host *host, const struct event *event);
 
 /* --- broadcasting --- */
@@ -67,7 +106,7 @@ const struct uuid *records_stored(struct host *host, const struct event *event);
 void records_send_again(struct host *host);
 bool records_are_sent(const struct host *host);
 
-/* The next one to send, which then counts as sent. There must be one. */
+/* Returns the next record to broadcast, which then counts as sent. records_are_sent() must be false. */
 struct record_remembered records_take_unsent(struct host *host);
 
 void records_check_invariants(const struct host *host);

@@ -11,11 +11,12 @@
 
 struct refusal {
 	LIST_ENTRY(refusal) entry;
-	leg_set_t missing; /* between these times; 0: the mirror was used later */
+	/* The legs that were missing from `since_ns` to `until_ns`; 0 if a node has used the mirror since. */
+	leg_set_t missing;
 	uint64_t since_ns, until_ns;
 	uint64_t failed_ns;
-	uint64_t current_in;	      /* the generation that was judged as current; 0: none */
-	struct status_refusal status; /* without a text until the first attempt has ended */
+	uint64_t current_in;	      /* the generation of visible disks that had all writes; 0: none */
+	struct status_refusal status; /* its text is empty until the first attempt has ended */
 };
 
 void refusals_fini(struct host *host)
@@ -32,7 +33,10 @@ static bool is_shown(const struct refusal *refusal, uint64_t now_ns)
 	       (!uuid_is_zero(&refusal->status.mirror) || now_ns < refusal->failed_ns + STALL_NS);
 }
 
-/* Each unknown name has an entry of its own, with a zero UUID. */
+/*
+ * Returns the entry for the mirror, and adds one if necessary. Each name without a known mirror needs its own
+ * entry, with a zero UUID. So such an entry is reused only when the status no longer shows it.
+ */
 static struct refusal *find_or_add(struct host *host, const struct uuid *mirror)
 {
 	struct refusal *refusal;
@@ -89,7 +93,11 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 	(void)snprintf(status.text, sizeof(status.text), "%s", why);
 	if (uuid_is_zero(mirror) && !uuid_from_text(name, &status.mirror) && known != NULL)
 		status.mirror = known->mirror;
-	/* Nobody may ever start a mistyped UUID or a namesake here, so these expire like an unknown name. */
+	/*
+	 * Drop the UUID if this node has no record of that mirror, or knows another mirror by its name. The
+	 * entry then expires like that of an unknown name. Otherwise it could stay for ever, because a
+	 * mistyped UUID or a namesake may never be activated here.
+	 */
 	if (known != NULL ? !uuid_equal(&known->mirror, &status.mirror)
 			  : records_of(host, host->config.node, &status.mirror) == NULL)
 		status.mirror = (struct uuid){0};
