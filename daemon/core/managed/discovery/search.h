@@ -71,8 +71,9 @@ void search_check_inherited(const struct context *context, const struct event *e
 bool search_disk_is_missing(const struct context *context, unsigned leg);
 
 /*
- * True if the leg's disk is not open, and no search has ended since search_hurry() last reset the pause. It
- * is then too early to call the disk missing.
+ * True if the leg's disk is not open, and no search has ended since the pause between searches was last
+ * reset. It is then too early to call the disk missing. The pause is reset by search_hurry(), and by a search
+ * that finds a missing disk fit for use.
  */
 bool search_is_first(const struct context *context, unsigned leg);
 
