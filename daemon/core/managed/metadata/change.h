@@ -10,29 +10,33 @@
 
 struct change {
 	struct leg_change request;
-	uint64_t command; /* the token of the command that waits for the request; 0: none */
+	uint64_t command; /* the token of the command that waits for the leg change; 0: none */
 	uint64_t proposal_ns, first_round_ns;
 };
 
-/* This node's request. Its field `wanted` is false if there is none. */
+/* This node's request for a leg change. Its field `wanted` is false if there is none. */
 const struct leg_change *change_request(const struct context *context);
 
-/* Set this node's request. Any previous request must have been withdrawn. */
+/* Set this node's request for a leg change. Any previous request must have been withdrawn. */
 void change_set(const struct context *context, const struct leg_change *request);
 
-/* Make an administrator's command wait for the request. It is answered when the request is withdrawn. */
+/*
+ * Make an administrator's command wait for the leg change that this node requests. The command is answered
+ * when the request is withdrawn.
+ */
 void change_set_command(const struct context *context, uint64_t command);
 bool change_has_command(const struct context *context);
 
 /*
- * Withdraw a request that no ballot can decide any more. A waiting command succeeds if the change has
- * happened, and otherwise fails with the message `why`.
+ * Withdraw this node's request for a leg change, which no ballot can decide any more. A waiting command
+ * succeeds if the change has happened, and otherwise fails with the message `why`.
  */
 void change_end(const struct context *context, const char *why);
 
 /*
- * Withdraw a request that a ballot may still decide: a leader may have proposed it, even if this node has not
- * read the proposal yet. Unless the change has happened, a waiting command ends as undecided.
+ * Withdraw this node's request for a leg change, although a ballot may still decide it: a leader may have
+ * proposed it, even if this node has not read the proposal yet. Unless the change has happened, a waiting
+ * command ends as undecided.
  */
 void change_abandon(const struct context *context, const char *why);
 
@@ -65,11 +69,17 @@ bool change_failure_is_pending(const struct context *context);
 /* The legs whose failure is requested or proposed in this epoch, except a leg that is being removed. */
 leg_set_t change_pending_failures(const struct context *context);
 
-/* Record, and return, when this node switched to its superblock, and so first saw any proposal in it. */
+/*
+ * Record, and return, the time at which this node switched to its present superblock. That is when it first
+ * saw the leg change, if any, that this superblock proposes.
+ */
 void change_note_proposal(const struct context *context, bool is_further_round);
 uint64_t change_proposal_ns(const struct context *context);
 
-/* When this node first saw a proposal of this epoch. Further rounds do not change this time. */
+/*
+ * When this node first saw a proposed leg change in this epoch. Further ballots in the same epoch do not
+ * change this time.
+ */
 uint64_t change_first_round_ns(const struct context *context);
 
 void change_check_invariants(const struct context *context);

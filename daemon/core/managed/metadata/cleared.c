@@ -11,8 +11,8 @@ void cleared_fini(struct cleared *cleared)
 }
 
 /*
- * Cleared regions do not expire until this daemon has replaced the tables of its predecessor, because such a
- * table can still report a failed flush.
+ * True if recently cleared regions may be forgotten as they age. They are kept until this daemon has replaced
+ * the tables of its predecessor, because such a table can still report a failed flush.
  */
 static bool may_age(const struct context *context)
 {
@@ -60,8 +60,8 @@ void cleared_read_note(const struct context *context, struct handover_note note)
 }
 
 /*
- * The inherited regions are remembered for a whole period again, because no daemon could learn of a disk
- * error during the restart.
+ * The inherited regions are remembered for the whole of ERROR_KNOWN_NS again, because no daemon could learn
+ * of a disk error during the restart.
  */
 void cleared_inherit(const struct context *context, uint64_t incarnation)
 {

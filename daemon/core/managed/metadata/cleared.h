@@ -16,8 +16,12 @@
 
 struct cleared {
 	struct aging_set regions;
-	struct region_set noted;    /* the regions in the previous daemon's handover note */
-	uint64_t noted_incarnation; /* the incarnation in that note; 0: there is no note */
+	/* The recently cleared regions that the previous daemon has handed over at its exit. */
+	struct region_set noted;
+	/*
+	 * The ID of the activation that `noted` belongs to; 0: the previous daemon has handed nothing over.
+	 */
+	uint64_t noted_incarnation;
 };
 
 void cleared_fini(struct cleared *cleared);
@@ -25,17 +29,21 @@ void cleared_fini(struct cleared *cleared);
 void cleared_add(const struct context *context, const struct region_set *regions);
 
 /*
- * Write the handover note for the next daemon: the incarnation (8 bytes) and the recently cleared regions, as
- * in protocol/FORMATS.
+ * Write the note that this daemon hands over to the next one at its exit. The note has the ID of this
+ * activation (its incarnation, 8 bytes) and the regions whose bits were recently cleared (protocol/FORMATS).
  */
 void cleared_write_note(const struct context *context, struct bytes_writer *writer);
 
-/* Keep the previous daemon's handover note for cleared_inherit(). An empty or malformed note is ignored. */
+/*
+ * Keep the previous daemon's note of recently cleared regions for cleared_inherit(). An empty or malformed
+ * note is ignored.
+ */
 void cleared_read_note(const struct context *context, struct handover_note note);
 
 /*
- * Take over the regions that the previous daemon has cleared recently. Unless it has left a note for this
- * incarnation, every region counts as recently cleared.
+ * Take over the regions whose marks or resync bits the previous daemon has cleared recently. Unless that
+ * daemon has left a note of them for this activation (`incarnation`), every region counts as recently
+ * cleared.
  */
 void cleared_inherit(const struct context *context, uint64_t incarnation);
 

@@ -6,8 +6,9 @@
 #include <syslog.h>
 
 /*
- * A resync window covers at most 1/WINDOWS_MIN of the mirror, so that a write seldom meets it. A write that
- * waits for the window delays all other writes of its node (hazard R10).
+ * A window, the run of regions that is resynced at a time, covers at most 1/WINDOWS_MIN of the mirror, so
+ * that a write seldom meets it. A write that waits for the window delays all other writes of its node (hazard
+ * R10).
  */
 #define WINDOWS_MIN 256
 
@@ -18,8 +19,8 @@ void context_identify(struct context *context, const struct uuid *id)
 	const struct mirror_reports *previous = context->reports;
 
 	/*
-	 * Acquire the new replicated state before releasing the old, so that it survives if the UUID is
-	 * unchanged.
+	 * Take a reference to the nodes' reports for the new UUID before dropping the old reference, so that
+	 * the reports survive if the UUID is unchanged.
 	 */
 	context->reports = replica_mirror(&context->host->replica, id);
 	peers_set_reports(context->peers, context->reports);

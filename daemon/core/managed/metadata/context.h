@@ -16,9 +16,12 @@
 
 /* The mirror's device-mapper devices on this node. */
 enum devices_state {
-	DEVICES_NONE,	    /* not created yet */
-	DEVICES_PARTIAL,    /* creating the devices has failed, and may have left some */
-	DEVICES_UNVERIFIED, /* the tables are unknown: inherited, or after a failed change */
+	DEVICES_NONE,	 /* not created yet */
+	DEVICES_PARTIAL, /* creating the devices has failed, and may have left some */
+	/*
+	 * The tables are unknown, because a previous daemon has loaded them or a change of them has failed.
+	 */
+	DEVICES_UNVERIFIED,
 	DEVICES_LIVE,
 	DEVICES_SUSPENDED,
 	DEVICES_FROZEN, /* all legs are suspended, with unknown tables and whatever I/O they hold */
@@ -33,9 +36,15 @@ struct context {
 	bool inherited;	 /* this daemon has taken the mirror over from a previous daemon */
 	/* The legs that the kernel ran as in sync when this daemon took over (struct standing_mirror). */
 	leg_set_t legs_ran;
-	/* This daemon inherited the mirror suspended, and the previous daemon may have begun to halt. */
+	/*
+	 * The mirror was suspended when this daemon took it over, and the previous daemon may have begun to
+	 * halt it, that is, to end all writes until the mirror is activated anew.
+	 */
 	bool was_suspended;
-	/* This daemon inherited the mirror suspended, but only for a table reload or a source change. */
+	/*
+	 * The mirror was suspended when this daemon took it over, but only to reload a table or to make
+	 * another leg the source.
+	 */
 	bool was_paused;
 	/* Points to the time of the mirror's next step; see context_wake(). */
 	uint64_t *wake_ns;
@@ -44,7 +53,7 @@ struct context {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid id;
 	char id_text[UUID_TEXT_BYTES];	      /* the UUID in the kernel's table */
-	const struct mirror_reports *reports; /* the replicated state of this mirror */
+	const struct mirror_reports *reports; /* what all nodes have broadcast about this mirror */
 
 	/* The superblock that this node uses. Owners: search.c, then legs/follow.c. */
 	struct superblock superblock;
@@ -52,8 +61,8 @@ struct context {
 	char newer_disk[128];
 
 	/*
-	 * An activation without one of the disks disregards the epochs up to this generation, which only the
-	 * missing disk may have. Owner: degraded.c.
+	 * An activation without one of the disks disregards the epochs up to this superblock generation
+	 * (sequence number), because only the missing disk may have them. Owner: degraded.c.
 	 */
 	uint64_t discarded;
 
@@ -61,7 +70,7 @@ struct context {
 	enum phase phase;
 	enum incarnation incarnation;
 
-	/* Only a node in the writer role has the mirror's top device, NAME. Owner: mirror/role.c. */
+	/* Only a node in the writer role has the device /dev/mapper/NAME. Owner: mirror/role.c. */
 	enum role role;
 	/* Another node may have been the writer meanwhile, so this node must not resume as the writer. */
 	bool role_is_lost;
@@ -95,10 +104,10 @@ struct context {
 	struct recording *recording;
 };
 
-/* Set the mirror's UUID, and point `reports` to the replicated state for that UUID. */
+/* Set the mirror's UUID, and point `reports` to what the nodes have broadcast about that UUID. */
 void context_identify(struct context *context, const struct uuid *id);
 
-/* Arm the timer to run the mirror's step again at `at_ns`, if that time is in the future. */
+/* Arm the timer to run the mirror's state machines again at `at_ns`, if that time is in the future. */
 static inline void context_wake(const struct context *context, uint64_t at_ns)
 {
 	if (at_ns > context->host->now_ns && at_ns < *context->wake_ns)
@@ -163,7 +172,7 @@ static inline bool phase_has(const struct context *context, enum phase_trait tra
 
 /*
  * True if no leg can change without this node's vote: the node has activated the mirror, and has neither
- * halted nor released its slot.
+ * ended this activation's writes (halted) nor released its slot.
  */
 static inline bool context_participates(const struct context *context)
 {
@@ -177,8 +186,8 @@ static inline bool context_has_superblock(const struct context *context)
 }
 
 /*
- * True if the superblock has version 2, either since the mirror's creation or since the first ballot
- * converted it (legs/conversion.h).
+ * True if the superblock has the on-disk format version 2, which has epochs and ballots, either since the
+ * mirror's creation or since the first ballot converted it (legs/conversion.h).
  */
 static inline bool context_is_converted(const struct context *context)
 {
@@ -186,8 +195,8 @@ static inline bool context_is_converted(const struct context *context)
 }
 
 /*
- * False until the first search for the disks has ended. Until then, `name` is the argument of the command,
- * which may be a UUID.
+ * True if the mirror's UUID is known, which needs the first search for its disks to have ended. Until then,
+ * `name` is the argument of the command, which may be a UUID.
  */
 static inline bool context_is_identified(const struct context *context)
 {
@@ -201,8 +210,8 @@ static inline bool context_is_active(const struct context *context)
 }
 
 /*
- * True if other nodes must take this node into account: its slot is in use, or it is between two
- * incarnations.
+ * True if other nodes must take this node into account: its slot is in use, or it has ended one activation
+ * (incarnation) and waits to begin the next.
  */
 static inline bool context_is_in_use(const struct context *context)
 {
@@ -214,7 +223,10 @@ static inline bool context_devices_exist(const struct context *context)
 	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_REMOVED;
 }
 
-/* True if the mirror's devices are suspended or frozen, and so do no I/O until their tables are replaced. */
+/*
+ * True if the mirror is suspended, or all its leg devices are (frozen), so that the devices do no I/O until
+ * their tables are replaced.
+ */
 bool context_devices_are_halted(const struct context *context);
 
 /* True if this daemon has set up or removed the mirror's devices, and so knows their tables. */
@@ -226,21 +238,22 @@ static inline bool context_needs_upgrade(const struct context *context)
 }
 
 /*
- * The first generation of the latest epoch that any node has reported. If this node has discarded that epoch
- * (see `discarded`), only its own epoch and those of running nodes count.
+ * The latest epoch that any node has reported, as the generation (sequence number) of that epoch's first
+ * superblock. If an activation without a disk disregards that epoch (see `discarded`), only this node's own
+ * epoch and those of running nodes count.
  */
 uint64_t context_newest_epoch(const struct context *context);
 
 /*
  * True if this node's superblock is outdated: another member uses a later epoch, or a disk has a superblock
- * that needs a newer release. Unless this node participates (context_participates()), a later epoch also
- * counts if the node that reported it has left since.
+ * that needs a newer release. While legs can change without this node's vote (see context_participates()), a
+ * later epoch also counts if the node that reported it has left since.
  */
 bool context_superblock_is_old(const struct context *context);
 
 /*
- * True if `generation` belongs to this node's epoch. In version 1, which has no epochs, it must equal the
- * generation of this node's superblock.
+ * True if the superblock with the sequence number `generation` belongs to this node's epoch. The on-disk
+ * format version 1 has no epochs, so there the number must equal that of this node's superblock.
  */
 static inline bool context_shares_epoch(const struct context *context, uint64_t generation)
 {
@@ -257,8 +270,9 @@ static inline bool context_is_redundant(const struct context *context)
 }
 
 /*
- * True if a leg has failed, and at least two member legs remain. The members still resync each other, but the
- * resync bits then stay on the disks, because the failed leg needs them if it returns (slot.h).
+ * True if a leg has failed, and at least two other legs remain in use. Those legs are still resynced with
+ * each other, but the resync bits then stay on the disks, because the failed leg needs them if it returns
+ * (slot.h).
  */
 static inline bool context_retains_bits(const struct context *context)
 {
@@ -274,7 +288,7 @@ static inline unsigned context_number(const struct context *context, unsigned le
 
 uint64_t context_regions(const struct context *context);
 
-/* The basic size of a resync window, in regions. */
+/* The basic number of consecutive regions that are resynced together, as one window. */
 uint32_t context_window_regions(const struct context *context);
 
 /* --- windows --- */

@@ -14,8 +14,9 @@ bool departure_is_blocked(const struct record_standing *standing, const struct u
 }
 
 /*
- * Call only for a member that has not announced the mirror. True if that silence proves that the member has
- * left the mirror: its report is complete, and it has no inherited devices of the mirror either.
+ * True if a group member has provably left the mirror: its broadcast list of mirrors is complete, and it has
+ * no devices of the mirror from a previous daemon either. Call this only for a member whose broadcasts do not
+ * name the mirror.
  */
 static bool has_left_mirror(const struct context *context, node_id_t node)
 {
@@ -28,8 +29,9 @@ static bool has_left_mirror(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the slot may belong to the member's present boot, the only one for which its report counts. An
- * unreadable header names no boot, and the liveness check then shows whether another boot writes.
+ * True if the node's slot may have been written since that node's last reboot. Only then do the node's
+ * broadcasts say anything about the slot. An unreadable slot header names no boot ID, so the heartbeats must
+ * then show whether a host with another boot ID writes.
  */
 static bool may_own_slot(const struct context *context, node_id_t node)
 {
@@ -38,10 +40,11 @@ static bool may_own_slot(const struct context *context, node_id_t node)
 }
 
 /*
- * Record the incarnation in a departed member's slot header as over, once a view check confirms the
- * departure. A node writes its slot only after its join was announced to the group. So if the member has not
- * announced the mirror in a view that was checked after the header was read, that incarnation is over. This
- * also holds for an unreadable header, whatever it contains.
+ * Record that the activation (incarnation) in a group member's slot header is over, because the member has
+ * left the mirror. A node writes its slot only after it has told the group that it joins the mirror. So it
+ * suffices that the member does not announce the mirror, provided that this node has confirmed its view of
+ * the group to be current after it read the header. This also holds for an unreadable header, whatever it
+ * contains.
  */
 static void watch_node(const struct context *context, node_id_t node)
 {
@@ -49,8 +52,8 @@ static void watch_node(const struct context *context, node_id_t node)
 	uint64_t incarnation = peers_header(context->peers, node)->life;
 
 	/*
-	 * A view check broadcasts that this node uses the mirror, so it must wait until this node's
-	 * incarnation has begun.
+	 * nodes_check_view() broadcasts that this node uses the mirror, so wait until this node has begun to
+	 * use its slot.
 	 */
 	if (context_phase(context) == PHASE_STOPPED || !context_is_in_use(context))
 		return;
@@ -79,8 +82,9 @@ void departure_advance(const struct context *context)
 	NODE_FOREACH (node, unannounced & peers_in_use(context->peers))
 		node_set_put(&departed, node, may_own_slot(context, node) && has_left_mirror(context, node));
 	/*
-	 * Forget the departure of a node that uses the mirror again. If its header is damaged in the same way
-	 * later, it shows the same incarnation (a hash), which then needs a new view check.
+	 * Forget the departure of a node that uses the mirror again. For a damaged slot header, a hash of the
+	 * sector stands in for the activation's ID. The same damage at a later time would give the same ID,
+	 * and must not pass as a departure that is already confirmed.
 	 */
 	NODE_FOREACH (node, nodes_using(context))
 		context->departures[node - 1].incarnation = 0;

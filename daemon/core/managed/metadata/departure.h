@@ -3,7 +3,8 @@
  * Detects group members that have left the mirror without releasing their slot.
  *
  * A node that deactivates the mirror while it lacks one of the disks leaves its slot in use on that disk, and
- * will never vote. So the incarnation of a member that no longer has the mirror counts as dead.
+ * will never vote. So if a member no longer has the mirror, the activation (incarnation) that its slot names
+ * counts as dead.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_DEPARTURE_H
 #define DAEMON_CORE_MANAGED_METADATA_DEPARTURE_H
@@ -17,7 +18,8 @@ struct departure {
 void departure_advance(const struct context *context);
 
 /*
- * True if the member that sent this record may have devices of the mirror that its daemon cannot take over.
+ * True if the node that has broadcast `standing` may have devices of the mirror that its daemon cannot take
+ * over.
  */
 bool departure_is_blocked(const struct record_standing *standing, const struct uuid *mirror);
 

@@ -23,8 +23,8 @@ enum disk_fault_kind disk_health_rejection(const struct disk_health *health)
 }
 
 /*
- * Another disk starts with a clean history, except that a recent error still counts. The kernel may have
- * reported that error on the leg before this daemon first found its disk.
+ * If the leg gets a different disk, that disk starts with a clean history, except that a recent error still
+ * counts. The kernel may have reported that error on the leg before this daemon first found its disk.
  */
 void disk_health_found(struct disk_health *health, bool is_same)
 {

@@ -17,7 +17,10 @@ enum disk_access {
 	ACCESS_FAILED,
 	/* Like ACCESS_FAILED, but only for an unreadable block, so disks_take_back() can undo it. */
 	ACCESS_GIVEN_UP,
-	/* The heartbeat check has rejected the disk. Only a new search can end this state. */
+	/*
+	 * The heartbeats have shown that the disk was rolled back, cloned or overwritten. Only a new search
+	 * for the mirror's disks can end this state.
+	 */
 	ACCESS_REJECTED,
 };
 
@@ -34,19 +37,20 @@ enum disk_cache {
 /* All zeroes is the initial state. */
 struct disk_health {
 	enum disk_access access;
-	uint64_t failed_until_ns; /* when the last error expires; kept if the disk is closed */
-	uint64_t error_ns;	  /* the time of the last error */
+	/* When the disk's last error stops counting against it; kept if the disk is closed. */
+	uint64_t failed_until_ns;
+	uint64_t error_ns; /* the time of the last error */
 	enum disk_fault_kind rejection;
 
 	enum disk_cache cache;
 	uint64_t suspect_since_ns;
 	/*
-	 * Until this time, a disk that has lost its cache is no better than a suspect one, even if its cache
-	 * is trusted again.
+	 * Until this time, the disk counts as having lost its write cache recently, even if that cache is
+	 * trusted again. It is then no better than another disk that has just failed a write.
 	 */
 	uint64_t lost_until_ns;
 
-	/* The times of the first and last reservation conflict of a series; 0: there was none. */
+	/* The times of the first and last SCSI reservation conflict of a series; 0: there was none. */
 	uint64_t conflict_since_ns, conflict_ns;
 };
 
@@ -68,8 +72,8 @@ bool disk_health_is_clean_since(const struct disk_health *health, uint64_t since
 enum disk_fault_kind disk_health_rejection(const struct disk_health *health);
 
 /*
- * Record that a search has found a disk for the leg. `is_same` is true if it is the disk that the leg had
- * before. The disk counts as closed until disk_health_open().
+ * Record that a search of the block devices has found a disk for the leg. `is_same` is true if it is the disk
+ * that the leg had before. The disk counts as closed until disk_health_open().
  */
 void disk_health_found(struct disk_health *health, bool is_same);
 void disk_health_open(struct disk_health *health);

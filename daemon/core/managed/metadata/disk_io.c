@@ -96,8 +96,8 @@ int disk_io_error(const struct disk_request *request, const int errors[LEGS], un
 }
 
 /*
- * Record the reservation conflicts (EBADE) among a request's errors. A resync copy is not covered, because
- * its errors name no leg, but the slot write that releases its range lock meets the same conflict.
+ * Record the SCSI reservation conflicts (EBADE) among a request's errors. The errors of a resync copy name no
+ * leg, and so are not recorded. But the slot write that unlocks the copied regions meets the same conflict.
  */
 static void note_conflicts(const struct context *context, const struct disk_request *request,
 			   const int errors[LEGS])
@@ -117,8 +117,8 @@ static void note_pace(const struct context *context, const struct disk_request *
 	if (TOKEN_PURPOSE(request->token) != FOR_HEARTBEATS)
 		return;
 	/*
-	 * If no heartbeat was written since the previous read, estimate the write from this read. A disk may
-	 * get no heartbeats for a long time, and one slow write must not count for ever.
+	 * If no heartbeat was written since the previous read, estimate the duration of a write from this
+	 * read. A disk may get no heartbeats for a long time, and one slow write must not count for ever.
 	 */
 	*pace = (struct pace){.read_ns = taken_ns,
 			      .write_ns = pace->has_written ? pace->write_ns : 2 * taken_ns};

@@ -36,8 +36,8 @@ struct effect *disk_io_read(const struct context *context, enum purpose purpose,
 
 /*
  * Begin the write of a heartbeat or of this node's slot. The caller fills in the extents and data of the
- * returned effect. A slot write has one completion with an error for each leg, and its token names
- * `read_leg`, from which the slot headers may be read afterwards.
+ * returned effect. A slot write goes to several legs, and its single completion has an error code for each.
+ * Its token names `read_leg`, from which the slot headers may be read afterwards.
  */
 struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg);
 struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs, unsigned read_leg);
@@ -54,7 +54,10 @@ int disk_io_error(const struct disk_request *request, const int errors[LEGS], un
  */
 struct disk_request disk_io_ended(const struct context *context, const struct event *event);
 
-/* Record each error of an ended flush against its disk. Returns true if there was no error. */
+/*
+ * Handle the end of a flush: record a write error for each disk on which it has failed. Returns true if there
+ * was no error.
+ */
 bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
 			 const int errors[LEGS]);
 
@@ -87,12 +90,12 @@ static inline bool disk_io_is_pending(const struct context *context, enum purpos
  */
 bool disk_io_is_flushing(const struct context *context);
 
-/* --- does the disk hang? It is slow, silent or hung after the times in timers.h --- */
+/* --- does the disk hang? timers.h has the waits after which it counts as slow, silent or hung --- */
 
 /*
- * The pace of the slowest of `legs`: the duration of its last heartbeat, which takes about three requests. A
- * wait no longer than the pace indicates neither a hanging disk nor a stuck node. A disk counts as 0 if its
- * pace is below PACE_MIN_NS, or if it has not answered for more than twice its pace.
+ * The longest pace among `legs`. A disk's pace is the duration of its last heartbeat, which takes about three
+ * requests. A wait no longer than the pace indicates neither a hanging disk nor a stuck node. A disk counts
+ * as 0 if its pace is below PACE_MIN_NS, or if it has not answered for more than twice its pace.
  */
 uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs);
 
@@ -102,13 +105,16 @@ uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs);
  */
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
 
-/* True if the disk has left a heartbeat request unanswered for `for_ns`, and for longer than its pace. */
+/*
+ * True if the disk has left a heartbeat request unanswered for `for_ns`, and for longer than its last
+ * heartbeat took (disk_io_pace_ns()).
+ */
 bool disk_io_is_silent(const struct context *context, unsigned leg, uint64_t for_ns);
 
 /*
- * When the oldest request in flight to this open disk alone began; NEVER_NS if there is none. Only the
- * requests that a ballot needs count: heartbeats, superblocks, slot headers and slot writes. One request can
- * be stuck while the disk answers others.
+ * The start time of the oldest request in flight that goes only to this leg's open disk; NEVER_NS if there is
+ * none. Only the requests that a ballot needs count: heartbeats, superblocks, slot headers and slot writes.
+ * One request can be stuck while the disk answers others.
  */
 uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
 

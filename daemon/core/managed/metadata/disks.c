@@ -248,8 +248,8 @@ bool disks_data_is_rejected(const struct context *context)
 static const char BY_COMMAND[] = "an administrator took it out";
 
 /*
- * Clear the recorded cause if it is a `fail` command that has not taken effect, so that the status does not
- * blame that command for a later failure.
+ * Clear the recorded cause of the leg's failure if it is a `mirrorlogctl fail` that has not taken effect, so
+ * that the status does not blame that command for a later failure.
  */
 static void forget_aborted_command(const struct context *context, unsigned leg)
 {
@@ -309,8 +309,9 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
 
 	/*
-	 * If no sound leg would remain, use the legs again that were given up for an unreadable block. That
-	 * is a smaller fault than a failed write.
+	 * If no other working leg in sync with a trusted write cache would remain, go back to the legs that
+	 * were given up for an unreadable metadata block. Such a block is a smaller fault than a failed
+	 * write.
 	 */
 	for (unsigned other = 0; other < LEGS; other++)
 		if (leg_set_has(others, other) && !has_sound_leg_besides(context, leg))
@@ -443,8 +444,8 @@ void disks_note_requester(const struct context *context, unsigned leg, node_id_t
 /* --- where metadata I/O goes --- */
 
 /*
- * A leg that a proposal would fail does not serve. The proposal may already be decided without this node's
- * knowledge, and other nodes then write their slots only to the kept legs.
+ * Omit a leg that the proposed leg change would fail. The change may already be decided without this node's
+ * knowledge, and other nodes then write their slots only to the remaining legs.
  */
 leg_set_t disks_serving(const struct context *context)
 {
@@ -458,8 +459,9 @@ bool disks_can_serve(const struct context *context)
 }
 
 /*
- * The source is indispensable during a log reconnect, when only it has all data (hazard K2). A leg with a
- * write error is no substitute for this one, because its disk may have lost its cache.
+ * The source is indispensable while a kernel is reconnecting to its daemon, because that kernel may write to
+ * the source alone (hazard K2). A leg with a write error is no substitute for `leg`, because its disk may
+ * have lost its cache.
  */
 bool disks_is_dispensable(const struct context *context, unsigned leg)
 {
@@ -495,8 +497,9 @@ void disks_keep_read_leg(const struct context *context, leg_set_t among)
 }
 
 /*
- * The legs in sync whose slot headers show every range lock. With more than two member legs, other nodes may
- * be resyncing without a leg that this node has voted to fail, so that leg is omitted (guarantee 2).
+ * The legs in sync whose slot headers show the resync locks of all nodes. If more than two legs are in use,
+ * other nodes may be resyncing without a leg that this node has voted to fail, so that leg is omitted
+ * (guarantee 2 of protocol/GUARANTEES).
  */
 static leg_set_t legs_with_all_locks(const struct context *context)
 {

@@ -11,12 +11,15 @@ struct leg_disk {
 	uint32_t handle; /* 0: not open */
 	uint32_t major, minor;
 	/*
-	 * The disk that an inherited leg device maps. It is cleared when the disk is found or the leg
-	 * changes.
+	 * The disk to which the leg's device-mapper device pointed when this daemon took over from the
+	 * previous one. The field is cleared when the disk is found or the leg changes.
 	 */
 	struct device_number inherited;
-	struct disk_traits traits; /* the disk's properties, as the last search has found them */
-	/* Whether the disk fits the mirror; a misfit stays until the disk is opened again. */
+	struct disk_traits traits; /* the disk's properties, from the last search for the mirror's disks */
+	/*
+	 * Whether the disk suits the mirror, for example in its size. A mismatch stays recorded until the
+	 * disk is opened again.
+	 */
 	struct fit fit;
 	struct uuid id;
 	char path[128];	       /* empty: not known, or the device is gone */
@@ -24,7 +27,10 @@ struct leg_disk {
 	struct disk_health health;
 	/* The kernel may use the disk: it has passed the heartbeat check, or a leg device maps it. */
 	bool mapped;
-	/* For a rebuilding leg: the disk was in sync, and was only demoted (superblock_was_in_sync()). */
+	/*
+	 * For a rebuilding leg: its disk is not a new or returning one, but went straight from in sync to
+	 * rebuilding (superblock_was_in_sync()).
+	 */
 	bool was_in_sync;
 	/* A block of the disk's slots was unreadable while the mirror was not active. */
 	bool has_bad_slot;
@@ -50,8 +56,9 @@ static inline const struct leg_disk *disks_get(const struct context *context, un
 void disks_inherit(const struct context *context, const struct device_number devices[LEGS]);
 
 /*
- * Record a disk that a search has found. The disk stays closed if it has a fault, or if it does not fit the
- * mirror and no leg device maps it. With `forgives`, a recent error of the leg no longer counts.
+ * Record the disk that a search of the block devices has found for the leg. The disk stays closed if its
+ * heartbeats show a fault, or if it does not fit the mirror and no leg device maps it. With `forgives`, a
+ * recent error of the leg no longer counts.
  */
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
 		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit, bool forgives);
@@ -110,24 +117,25 @@ bool disks_lack_data(const struct context *context);
 bool disks_lack_usable_data(const struct context *context);
 
 /*
- * If no leg in sync works, return a working disk that was only demoted to rebuilding, and that the `keep`
- * command therefore accepts. Otherwise return NULL.
+ * If no leg in sync works, return a working disk whose leg went straight from in sync to rebuilding. Such a
+ * disk is almost complete, so `mirrorlogctl keep` accepts it. Otherwise return NULL.
  */
 const struct leg_disk *disks_last_resort(const struct context *context);
 
 /*
- * The legs that can serve: they are in sync and work, and neither the open proposal nor a vote of this node
- * gives them up. disks_can_serve() is true if there is one.
+ * The legs that can serve I/O: they are in sync and work, and neither the proposed leg change nor an earlier
+ * vote of this node would take them out of sync. disks_can_serve() is true if there is such a leg.
  */
 leg_set_t disks_serving(const struct context *context);
 bool disks_can_serve(const struct context *context);
 
-/* True if another leg that can serve has all data that this leg has. */
+/* True if another working leg that stays in sync (disks_serving()) has all data that this leg has. */
 bool disks_is_dispensable(const struct context *context, unsigned leg);
 
 /*
- * True if the source does not work while a slot header records a log reconnect. The source may then have
- * writes that no other leg has (hazard K2).
+ * True if the source does not work while a slot header records that a kernel is reconnecting to its daemon.
+ * Such a kernel may write to the source alone, so the source may have writes that no other leg has (hazard
+ * K2).
  */
 bool disks_lack_reconnecting_source(const struct context *context);
 
@@ -149,8 +157,8 @@ enum disk_fault_kind disks_rejection(const struct context *context, unsigned leg
 bool disks_any_has_rejection(const struct context *context);
 
 /*
- * True if the disk of this member leg was rejected, and the kernel may be using it. The leg then stays
- * suspended until it has been failed.
+ * True if the heartbeat check has rejected the leg's disk, the leg has not been failed yet, and the kernel
+ * may be using the disk. The leg then stays suspended until it has been failed.
  */
 bool disks_is_rejected(const struct context *context, unsigned leg);
 
@@ -172,7 +180,10 @@ void disks_fail_data_write(const struct context *context, unsigned leg, const ch
 /* Stop using a disk in which the heartbeat check has found the fault `kind`. */
 void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
 
-/* Reject the disk under an inherited leg device as overwritten, because it has lost its superblock. */
+/*
+ * Reject as overwritten the disk to which a leg device of the previous daemon points, because that disk has
+ * lost its superblock.
+ */
 void disks_reject_inherited(const struct context *context, unsigned leg);
 
 /* Treat a disk as failed although its only fault is an unreadable metadata block. */
@@ -189,17 +200,20 @@ void disks_note_command(const struct context *context, unsigned leg);
 void disks_note_requester(const struct context *context, unsigned leg, node_id_t node);
 
 /*
- * Record a failed write or flush; a write with FUA includes a flush. This also makes the disk's write cache
- * suspect, if another leg in sync could take over.
+ * Record a failed write or flush; a write with FUA includes a flush. The disk is then also suspected of
+ * having lost its write cache, if another leg in sync could take over.
  */
 void disks_fail_write(const struct context *context, unsigned leg, const char *what);
 
-/* Record a successful read. If it began after the disk's cache became suspect, the cache counts as lost. */
+/*
+ * Record a successful read. If it began after a failed write had made the disk's write cache suspect, the
+ * path to the disk evidently works, so the cache counts as lost.
+ */
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns);
 
 /*
  * The legs whose disk has lost its write cache (CACHE_LOST). A cache is distrusted only while its leg is in
- * sync, and a sound leg could take over.
+ * sync, and another working leg in sync, whose cache is trusted, could take over.
  */
 leg_set_t disks_without_cache(const struct context *context);
 
@@ -210,8 +224,8 @@ leg_set_t disks_suspects(const struct context *context);
 uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg);
 
 /*
- * Trust a leg's write cache again if the leg changes in `next`, or if `next` has no leg in sync with a
- * trusted cache. disks_follow() calls this.
+ * Trust a leg's write cache again if the superblock `next` changes that leg, or if it leaves no leg in sync
+ * whose cache is trusted. disks_follow() calls this.
  */
 void disks_end_suspicions(const struct context *context, const struct superblock *next);
 
@@ -225,24 +239,25 @@ unsigned disks_read_leg(const struct context *context);
 uint32_t disks_read_handle(const struct context *context);
 
 /*
- * Keep reading the slots from one leg for as long as it can serve, even if the source returns. If possible,
- * that leg is one of `among`. Passing 0 restores the normal choice.
+ * Keep reading the slots from one leg for as long as that leg works and stays in sync, even if the source,
+ * which is normally read, works again. If possible, that leg is one of `among`. Passing 0 restores the normal
+ * choice.
  */
 void disks_keep_read_leg(const struct context *context, leg_set_t among);
 
 /*
  * Record that this leg has an unreadable slot block, so that other legs are preferred until the mirror is
- * active. Returns false if every leg that can serve has such a block.
+ * active. Returns false if every usable leg (disks_serving()) has such a block.
  */
 bool disks_avoid_slots(const struct context *context, unsigned leg);
 
 /*
- * The legs to which this node's slot can be written: the member legs whose open disk has passed the heartbeat
- * check. The slot is not durable until the remaining member legs have it, too.
+ * The legs to which this node's slot can be written: those that have not failed, and whose open disk has
+ * passed the heartbeat check. The slot is not durable until all other legs that have not failed have it, too.
  */
 leg_set_t disks_for_slot(const struct context *context);
 
-/* --- tokens, which match the completion of an effect to its mirror, disk, leg and purpose --- */
+/* --- tokens, which match the completion of a request to its mirror, disk, leg and purpose --- */
 
 enum purpose {
 	FOR_SEARCH = 1,

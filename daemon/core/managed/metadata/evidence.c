@@ -23,9 +23,10 @@ leg_set_t evidence_legs(const struct context *context)
 /* --- records against a disk --- */
 
 /*
- * Judge the leg's disk by one node's record. A record of an earlier epoch than the superblock's cannot show
- * that the disk is outdated. Nor does a later epoch alone: a disk in sync can have missed one epoch, but then
- * no node has written in that epoch.
+ * Judge whether the leg's disk has all writes, by the record of the mirror that one node keeps on its local
+ * disk. A record of an earlier epoch than the superblock's cannot show that the disk is outdated. Nor is the
+ * disk outdated merely because the record has a later epoch: a disk in sync can have missed one epoch, but
+ * then no node has written in that epoch.
  */
 static enum evidence_kind judge_by(const struct context *context, node_id_t node,
 				   const struct node_record *record, unsigned leg)
@@ -129,18 +130,26 @@ bool evidence_is_leftover(const struct context *context)
 
 /* --- whether the records are complete --- */
 
-/* What the heartbeats on the judged disks show. */
+/* What the heartbeats on the available disks show about the nodes that have used the mirror. */
 struct traces {
 	node_set_t users;
-	node_set_t unstamped; /* the nodes without a readable, nonzero stamp on some disk */
-	node_set_t forgetful; /* the users whose node record does not cover their last heartbeat */
-	bool has_visitor;     /* a node of another cluster may have been the last user */
+	/*
+	 * The nodes whose last heartbeat on some disk is unreadable, or names no version (stamp) of the
+	 * node's local record of the mirror.
+	 */
+	node_set_t unstamped;
+	/*
+	 * The nodes whose local record of the mirror is missing, or is older or from another boot than their
+	 * last heartbeat requires.
+	 */
+	node_set_t forgetful;
+	bool has_visitor; /* a node of another cluster may have been the last user */
 };
 
 /*
- * True if a member's record shows that this cluster was the last to use the disk. A record does not count if
- * its cluster included a user of the disk that has been removed since. That node may have given up this disk
- * while no other member ran.
+ * True if some group member's local record of the mirror shows that this cluster was the last to use the
+ * disk. A record does not count if, when it was made, the cluster had a node that used the disk and has been
+ * removed since. That node may have given up this disk while no other member ran.
  */
 static bool was_last_used_here(const struct context *context, const struct heartbeats *disk, node_set_t users)
 {
@@ -174,9 +183,9 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 }
 
 /*
- * The nodes among `nodes` whose slot header has a boot that neither their record nor a member has. A disk
- * that has just had an error gets a slot header but no heartbeat, so the header may be the only trace of
- * another machine with that node ID.
+ * The nodes among `nodes` whose slot header has an unknown boot ID: it is neither in the node's local record
+ * of the mirror, nor that of a group member. A disk that has just had an error gets a slot header but no
+ * heartbeat, so the header may be the only trace of another machine with that node ID.
  */
 static node_set_t unrecorded_boots(const struct context *context, node_set_t nodes)
 {
@@ -194,8 +203,9 @@ static node_set_t unrecorded_boots(const struct context *context, node_set_t nod
 }
 
 /*
- * True if `start-after` is set, which makes nodes record a leg's failure before it is decided. An accept
- * record that turns the setting off counts too, because it may have been published on the missing disk.
+ * True if `start-after` is set, which makes nodes record a leg's failure on their local disks before it is
+ * decided. The result is false if a ballot has chosen to turn the setting off, even if these disks do not
+ * show that change in force yet, because the missing disk may.
  */
 static bool leg_changes_were_recorded(const struct context *context, leg_set_t judged)
 {
@@ -207,8 +217,8 @@ static bool leg_changes_were_recorded(const struct context *context, leg_set_t j
 }
 
 /*
- * The nodes that may have led a ballot without the judged disks: those whose slot is in use. A node that is
- * no longer in corosync's node list counts only until its slot is recovered.
+ * The nodes that may have led a ballot without the disks that are available now: those whose slot is in use.
+ * A node that is no longer in corosync's node list counts only until its slot is recovered.
  */
 static node_set_t participants(const struct context *context)
 {
@@ -221,9 +231,10 @@ static node_set_t participants(const struct context *context)
 }
 
 /*
- * True if the metadata shows that a missing disk may have better data than the judged legs. One case is a
- * missing source during a log reconnect, when only the source has all data (hazard K2). An unreadable slot
- * header counts as a reconnect, because it may record one.
+ * True if the metadata shows that a missing disk may have better data than the legs in `judged`. For example,
+ * the source may be missing while a slot header records that a kernel is reconnecting to its daemon, and such
+ * a kernel may write to the source alone (hazard K2). An unreadable slot header counts as a reconnect,
+ * because it may record one.
  */
 static bool is_flawed(const struct context *context, leg_set_t judged)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Judges by the node records whether the legs that this node can use have all writes, while another disk is
- * missing (protocol/RECORDS).
+ * Judges whether the legs that this node can use have all writes, while another disk is missing. The evidence
+ * is the node records: what each node has noted on its local disk about the mirror's legs (protocol/RECORDS).
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_EVIDENCE_H
 #define DAEMON_CORE_MANAGED_METADATA_EVIDENCE_H
@@ -18,7 +18,8 @@ enum evidence_kind {
 	EVIDENCE_NO_ANSWER,
 	EVIDENCE_OUTSIDER,
 	EVIDENCE_NO_RECORD,
-	EVIDENCE_UNREAD, /* the slot headers, which would decide, have not been read */
+	/* Only the slot headers could still show a missing write, but they have not been read. */
+	EVIDENCE_UNREAD,
 	EVIDENCE_INCOMPLETE,
 	EVIDENCE_FLAWED,
 };
@@ -40,8 +41,8 @@ struct evidence_text {
 };
 
 /*
- * The legs to judge: the working legs in sync that the proposal keeps, or all working legs in sync if it
- * keeps none of them.
+ * The legs to check for missing writes: the working legs in sync that would stay in sync after any proposed
+ * leg change. If there are none, all working legs in sync.
  */
 leg_set_t evidence_legs(const struct context *context);
 
@@ -52,20 +53,21 @@ leg_set_t evidence_legs(const struct context *context);
 struct evidence evidence_judge(const struct context *context, leg_set_t judged, bool has_headers);
 
 /*
- * Judge evidence_legs() only by the records that speak against them, without asking whether the records are
- * complete. Returns EVIDENCE_CURRENT if there is no such record.
+ * Check whether some node's local record of the mirror shows that one of evidence_legs() may lack writes.
+ * Returns EVIDENCE_CURRENT if none does, without asking whether a record is missing or outdated.
  */
 struct evidence evidence_against(const struct context *context);
 
 /*
- * True if a member's record shows that the mirror was used without all the disks that this superblock has in
- * sync.
+ * True if some node's local record of the mirror shows that the mirror was later used with none of the disks
+ * that this superblock lists as in sync.
  */
 bool evidence_is_discarded(const struct context *context);
 
 /*
- * True if a node record shows that the mirror was destroyed or released, and the superblock has a failed leg.
- * A full set of disks is no leftover, because it counts as restored on purpose.
+ * True if the disks are left over from a mirror that no longer exists: some node has recorded on its local
+ * disk that the mirror was destroyed or released, and the superblock has a failed leg. A full set of disks is
+ * no leftover, because it counts as restored on purpose.
  */
 bool evidence_is_leftover(const struct context *context);
 
@@ -76,8 +78,8 @@ struct evidence_text evidence_text(struct evidence evidence);
 const char *evidence_keyword(struct evidence evidence);
 
 /*
- * The text that precedes any advice to give up a disk: to wait for the nodes that have not answered. Empty
- * for any other evidence.
+ * The advice to wait for the nodes that have not answered, which a message puts before any advice to give up
+ * a disk. The text is empty unless the evidence is EVIDENCE_NO_ANSWER.
  */
 struct evidence_text evidence_first_step(struct evidence evidence);
 

@@ -15,7 +15,7 @@
 #include "daemon/core/timers.h"
 #include "protocol/disk/superblock_v1.h"
 
-/* --- receipts --- */
+/* --- receipts: the heartbeat counts that the disks have acknowledged --- */
 
 void heartbeat_inherit(const struct context *context, const struct standing_mirror *standing)
 {
@@ -142,7 +142,7 @@ void heartbeat_poll(const struct context *context, unsigned leg)
 	context->heartbeat->legs[leg].is_polled = true;
 }
 
-/* --- rounds --- */
+/* --- rounds: one heartbeat on every leg --- */
 
 static bool is_out_or_leaving(const struct superblock *superblock, unsigned leg)
 {
@@ -152,8 +152,9 @@ static bool is_out_or_leaving(const struct superblock *superblock, unsigned leg)
 
 /*
  * True if the leg may have left the mirror without this node's knowledge: another disk shows a newer epoch
- * than both this leg's disk and this node's superblock. Legs can change without a node that does not
- * participate, and outside the group only the remaining disks show that.
+ * than both this leg's disk and this node's superblock. While the mirror is not fully activated on this node,
+ * legs can change without its vote. If this node is also outside the group, only the remaining disks show
+ * such a change.
  */
 static bool may_have_left(const struct context *context, unsigned leg)
 {
@@ -171,7 +172,8 @@ static bool may_have_left(const struct context *context, unsigned leg)
 
 /*
  * True if heartbeats may be written to the leg's disk. They must not reach a disk that has left the mirror,
- * even by a superblock that this node has yet to read, because it may be prepared for another use.
+ * because it may be being prepared for another use. That holds even if this node has yet to read the
+ * superblock that removes the disk.
  */
 static bool takes_heartbeats(const struct context *context, unsigned leg)
 {
@@ -217,9 +219,9 @@ static bool has_unknown_leg(const struct context *context)
 }
 
 /*
- * Schedule the two consecutive heartbeat rounds of an activation or deactivation. One more precedes them if
- * this node does not know its last heartbeat on some leg yet, because the other legs may not advance their
- * `shared` count for that leg until then.
+ * Schedule the two consecutive heartbeats that each leg gets at an activation or deactivation. One more
+ * precedes them if this node does not know its last heartbeat on some leg yet. Until it does, the heartbeats
+ * on the other legs may not advance the counter (`shared`) by which they are compared with that leg.
  */
 static void owe_two_rounds(const struct context *context)
 {
@@ -335,9 +337,10 @@ static bool read_is_due(const struct context *context, unsigned leg)
 }
 
 /*
- * Save the receipts that the other legs have for this leg, as a read is repeated to confirm a stale disk.
- * That read is judged only against these. Otherwise a slow disk could never pass, because its answer is
- * always older than the receipts that have arrived meanwhile.
+ * Save the heartbeat counts that this leg must have reached according to the other legs (their receipts), as
+ * a second read begins to confirm a rollback. That read is compared only with the saved counts. Otherwise a
+ * slow disk could never pass, because its answer is always older than the receipts that have arrived
+ * meanwhile.
  */
 static void note_receipts(const struct context *context, unsigned leg)
 {
@@ -360,8 +363,8 @@ static void read_begin(const struct context *context, unsigned leg)
 	node_id_t nodes = context->superblock.slots;
 
 	/*
-	 * Omit the blocks of the highest nodes if they are unused, unless this read is to confirm a fault.
-	 * That needs all blocks, because the newest superblock may be in those of an unknown node.
+	 * Omit the blocks of the highest node IDs if they are unused. But a read that is to confirm a fault
+	 * of the disk needs all blocks, because the newest superblock may be in those of an unknown node.
 	 */
 	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
 		nodes--;
@@ -417,9 +420,10 @@ static enum disk_fault_kind judge_own(const struct context *context, const struc
 }
 
 /*
- * True if `re-add` of release 0.2 may have erased the disk's heartbeats, and the superblock that admits the
- * disk is not on it yet. That command keeps the disk's generation. So if the disk had failed during a
- * rebuild, heartbeats_were_erased() cannot recognise the erasure yet.
+ * True if `re-add` of release 0.2 may have erased the disk's heartbeats, and the superblock that makes the
+ * disk a leg again is not on it yet. That command does not raise the generation (sequence number) of the
+ * disk's superblock. So if the disk had failed during a rebuild, heartbeats_were_erased() cannot recognise
+ * the erasure yet.
  */
 static bool awaits_superblock(const struct context *context, unsigned leg)
 {
@@ -445,7 +449,10 @@ static struct disk_fault judge_by_witness(const struct leg_cycle *cycle, const s
 	return disk->fault;
 }
 
-/* Judge the disk by the receipts on the other legs, in the run directory and in other nodes' broadcasts. */
+/*
+ * Check that the disk still has the heartbeat counts that it is known to have acknowledged. Those counts
+ * (receipts) are kept on the other legs, in the run directory and in other nodes' broadcasts.
+ */
 static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg,
 					   const struct heartbeats *disk)
 {
@@ -467,10 +474,11 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 }
 
 /*
- * Judge a disk for which awaits_superblock() holds, as if it already had the superblock that admits it. That
- * superblock is no newer than this node's, or than the last one of version 1, so it does not excuse the loss
- * of heartbeats that were begun under it. This holds even if other nodes have converted the mirror since this
- * node's search.
+ * Check the heartbeats of a re-added disk that lacks its new superblock (awaits_superblock()) as if it
+ * already had that superblock. Missing heartbeats are excused only if they are older than the superblock,
+ * because release 0.2 erased them when it wrote one. The awaited superblock is no newer than this node's, or
+ * than the last one of format version 1, so heartbeats that were begun under that one must be present. This
+ * holds even if other nodes have converted the mirror to version 2 since this node found the disks.
  */
 static struct disk_fault judge_as_admitted(const struct context *context, unsigned leg)
 {
@@ -483,7 +491,7 @@ static struct disk_fault judge_as_admitted(const struct context *context, unsign
 
 /*
  * True if this node's last heartbeat may have landed after a rollback, and only an unreadable block could
- * show that. The disk then counts as stale, but only if another leg can replace it.
+ * show that. The disk then counts as rolled back, but only if another leg can replace it.
  */
 static bool is_unproven(const struct context *context, unsigned leg)
 {
@@ -511,8 +519,9 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 }
 
 /*
- * Forget this node's heartbeats on the disk if release 0.2 may have erased them. As with receipts, only a
- * newer superblock excuses missing heartbeats, and it must also be newer than this node's last check.
+ * Forget this node's heartbeats on the disk if release 0.2, which erased heartbeats when it wrote a
+ * superblock, may have done so here. Missing heartbeats are excused only by a superblock that is newer both
+ * than they are and than this node's last check of the disk.
  */
 static void forget_erased(const struct context *context, struct leg_cycle *cycle, unsigned leg)
 {
@@ -520,8 +529,9 @@ static void forget_erased(const struct context *context, struct leg_cycle *cycle
 		       heartbeats_were_erased(&cycle->disk, context->node, cycle->own.last.count);
 
 	/*
-	 * Keep the history of a disk that shows a fault, because raise_receipts() needs it. A late heartbeat
-	 * can bring a newer superblock to a rolled-back disk, which then looks erased.
+	 * Keep what this node knows of its heartbeats on a disk that shows a fault, because raise_receipts()
+	 * needs it. A late heartbeat can bring a newer superblock to a rolled-back disk, which then looks
+	 * erased.
 	 */
 	if (cycle->disk.fault.kind != DISK_INTACT)
 		return;
@@ -538,8 +548,9 @@ static void reject_leg(const struct context *context, unsigned leg, enum disk_fa
 }
 
 /*
- * Raise this node's receipts for a rejected disk above what the disk shows. The other legs then get a receipt
- * that the disk cannot satisfy, even if one of its blocks becomes unreadable.
+ * Raise the heartbeat counts that this node expects of a rejected disk above what the disk shows. The other
+ * legs then store counts (receipts) that the disk cannot satisfy, even if one of its blocks becomes
+ * unreadable and could be taken to hide a later heartbeat.
  */
 static void raise_receipts(struct own_history *own, const struct heartbeat *found)
 {
@@ -563,7 +574,10 @@ static void reject(const struct context *context, unsigned leg, enum disk_fault_
 	for (unsigned other = 0; other < LEGS && kind == DISK_CONTENDED; other++)
 		if (other != leg)
 			reject_leg(context, other, kind);
-	/* Write a heartbeat at once, so that the other legs store the last receipt for the rejected disk. */
+	/*
+	 * Write a heartbeat at once, so that the other legs store the last count that the rejected disk
+	 * should have, as evidence against it.
+	 */
 	if (context->heartbeat->state == WRITER_RUNNING)
 		(void)heartbeat_hurry(context);
 }
@@ -577,8 +591,9 @@ static bool check(const struct context *context, unsigned leg)
 	forget_erased(context, cycle, leg);
 	fault = judge(context, leg);
 	/*
-	 * Until the devices exist, also consult the rejections in the node records. An activation can wait
-	 * long after its search, and another node may reject the disk meanwhile.
+	 * Until the mirror's devices exist, also refuse a disk that some node has recorded as rejected. An
+	 * activation can wait long after it has found the disks, and another node may reject the disk
+	 * meanwhile.
 	 */
 	if (fault.kind == DISK_INTACT && !context_devices_exist(context) &&
 	    !phase_has(context, TRAIT_DEACTIVATING))
@@ -586,7 +601,8 @@ static bool check(const struct context *context, unsigned leg)
 	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected)) {
 		/*
 		 * Record the rejection with this node's own heartbeat count if possible. Another node may
-		 * have a heartbeat in flight, whose higher count would void the rejection.
+		 * have a heartbeat in flight, and a higher count than the recorded one would make the disk
+		 * pass as the original of a rejected copy.
 		 */
 		rejections_note(context, &cycle->disk, fault.kind,
 				cycle->own.acknowledged > 0 ? context->node : fault.node);
@@ -654,8 +670,8 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 }
 
 /*
- * True if this node's first heartbeat on a joining disk must wait for the superblock that admits the disk. In
- * version 1, the first count is derived from that superblock.
+ * True if this node's first heartbeat on a new or re-added disk must wait until the disk has the superblock
+ * that makes it a leg. In format version 1, the first heartbeat count is derived from that superblock.
  */
 static bool awaits_first_count(const struct context *context, unsigned leg)
 {
@@ -677,9 +693,11 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 	if (is_first || (pair->shared == 0 && !superblock_is_plain(&context->superblock)))
 		pair->shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
 	/*
-	 * `shared` normally advances only while the partner leg gets heartbeats, too. It also advances in a
-	 * first heartbeat, because a receipt for the starting value would prove nothing. And it advances if
-	 * this heartbeat may replace an unreadable one, for which a receipt may exist.
+	 * `shared` is the counter by which this leg and the partner leg are compared: the partner stores the
+	 * last value that this disk has acknowledged. The counter normally advances only while the partner
+	 * gets heartbeats, too. It also advances in a first heartbeat, because the starting value would prove
+	 * nothing. And it advances if this heartbeat may replace an unreadable one, whose value the partner
+	 * may have stored.
 	 */
 	pair->shared += is_first || !cycle->own.known || (other->known && takes_heartbeats(context, partner));
 	if (other->acknowledged > 0 && !other->is_lone)
@@ -689,9 +707,9 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 }
 
 /*
- * True if the next heartbeat may repeat the stamp of `last` (protocol/RECORDS). The new heartbeat carries
- * this boot's ID, so the stamp of another machine or of a lost node record would pass as a stamp of this
- * node's present record.
+ * True if the next heartbeat may repeat the stamp of `last`. A stamp names a version of the record that a
+ * node keeps of the mirror on its local disk (protocol/RECORDS). The new heartbeat carries this boot's ID, so
+ * a stamp from another machine or from a lost record would pass as one of this node's present record.
  */
 static bool may_repeat_stamp(const struct context *context, const struct heartbeat *last)
 {
@@ -715,8 +733,9 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		uint64_t offset_bytes = heartbeat_block_offset(context->node, 0);
 
 		/*
-		 * Restore the block as it was read, without the records that write_begin() has copied from
-		 * the other block. The placeholder must not put a superblock on a disk that was just zeroed.
+		 * Restore the block as it was read, without the superblock and ballot result that
+		 * write_begin() has copied from this node's other block. This write only makes the block
+		 * non-blank, and must not put a superblock on a disk that was just zeroed.
 		 */
 		block = memcpy(write_begin(context, leg, bytes, offset_bytes), bytes + offset_bytes,
 			       BLOCK_BYTES);
@@ -779,9 +798,9 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 		return;
 	cycle->reading = (struct heartbeat_reading){cycle->reading.number + 1, request->begun_ns};
 	/*
-	 * During an activation, write no heartbeat after a read that began before this node was admitted
-	 * (discovery/admission.c). The write could erase the only heartbeat of another host with this node's
-	 * ID.
+	 * During an activation, write no heartbeat after a read that began before the checks of
+	 * discovery/admission.c allowed this node to join. The write could erase the only heartbeat of
+	 * another host with this node's ID.
 	 */
 	if (context_phase(context) == PHASE_LOADING && !heartbeat_is_verified(context, leg) &&
 	    !has_record(context, leg))

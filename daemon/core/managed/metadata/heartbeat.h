@@ -6,7 +6,8 @@
  * So this node writes a rising count to each leg, and keeps receipts elsewhere: the counts that the disk has
  * acknowledged. It rejects a disk that is behind a receipt (protocol/HEARTBEAT). Each leg runs its own cycle
  * of read, check and write, because one disk may hang. A round is one heartbeat on every leg. Superblocks
- * share their blocks with the heartbeats, so the same cycle stores the records of own_blocks.h.
+ * share their blocks with the heartbeats, so the same cycle also stores new superblocks and the results of
+ * ballots (own_blocks.h).
  *
  * Example: leg 1 acknowledges count 50 at 100 s. At 101 s it is rolled back to count 20. The read at 102 s
  * finds the low count, a second read confirms it, and the leg is suspended and failed.
@@ -19,22 +20,42 @@
 
 /* What this node knows of its own heartbeats on one disk. It is kept if the disk is closed and reopened. */
 struct own_history {
-	bool known;		/* `last` was read from the disk, or the disk has acknowledged it */
-	bool is_unstamped;	/* `last` was acknowledged with stamp 0, and no later write had a stamp */
-	struct heartbeat last;	/* the heartbeat that the next one follows, even after a failed write */
-	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
-	unsigned acknowledged;	/* this daemon's acknowledged heartbeats, counted up to BLOCKS_PER_NODE */
-	uint64_t base;		/* the disk's heartbeats_base() when it last passed the check */
-	/* `last` is this node's first heartbeat on the disk, so it gets no receipt and ends no round. */
+	/* This node's last heartbeat (`last`) was read from the disk, or the disk has acknowledged it. */
+	bool known;
+	/*
+	 * The disk has acknowledged `last` with stamp 0, which warns that this node's local record of the
+	 * mirror may be out of date. No later heartbeat had another stamp.
+	 */
+	bool is_unstamped;
+	struct heartbeat last; /* the heartbeat that the next one follows, even after a failed write */
+	/* The heartbeat that was written last, which may have landed without an acknowledgement. */
+	struct heartbeat tried;
+	/* How many heartbeats of this daemon the disk has acknowledged, counted up to BLOCKS_PER_NODE. */
+	unsigned acknowledged;
+	/*
+	 * The highest heartbeat count that was older than the disk's superblock (heartbeats_base()) when the
+	 * disk last passed the heartbeat check.
+	 */
+	uint64_t base;
+	/*
+	 * `last` is this node's first heartbeat on the disk. The other legs do not record its count, and a
+	 * second heartbeat follows at once.
+	 */
 	bool is_lone;
-	/* `tried` may have landed after a rollback, because no read has found its predecessor since. */
+	/*
+	 * The heartbeat `tried` may have landed after a rollback of the disk, because no read since that
+	 * write has found the previous heartbeat.
+	 */
 	bool may_be_late;
 };
 
-/* The last read of a disk that has passed the check, or the search's read if none has passed yet. */
+/*
+ * The last read of a disk's heartbeats that has passed the heartbeat check. Until one has, it is the read by
+ * which the disk was found.
+ */
 struct heartbeat_reading {
 	uint64_t number;
-	uint64_t begun_ns; /* 0 for the search */
+	uint64_t begun_ns; /* when the read began; 0 for the read by which the disk was found */
 };
 
 struct leg_cycle {
@@ -42,37 +63,55 @@ struct leg_cycle {
 	struct heartbeats disk;
 	struct own_history own;
 	struct heartbeat_receipt inherited;
-	/* The newest epoch that the disk has shown. Ballots do not count, because `re-add` erases them. */
+	/*
+	 * The newest epoch that the disk has shown. The undecided ballots on the disk do not count, because
+	 * `mirrorlogctl re-add` erases them.
+	 */
 	uint64_t generation_seen;
-	struct disk_fault suspected; /* the fault that the previous read found, to be confirmed */
-	/* The receipts for this disk, by other leg and node ID - 1, when the confirming read began. */
+	/*
+	 * The fault that the previous read of the heartbeats has found, and that a second read must confirm.
+	 */
+	struct disk_fault suspected;
+	/*
+	 * The heartbeat counts that this disk must have reached, according to the other legs, when the read
+	 * to confirm a rollback began. Indexed by the other leg and node ID - 1.
+	 */
 	uint64_t owed[LEGS][SLOTS_MAX];
 
-	/* The last write was a placeholder or the repair of a block, so the heartbeat itself comes next. */
+	/*
+	 * The last write only put a placeholder into a blank heartbeat block, or repaired an unreadable
+	 * block, so the heartbeat itself comes next.
+	 */
 	bool is_preparing;
 	uint64_t retry_ns;
 	/*
-	 * Serial numbers of reads: the last one that has begun, the last one that has passed the check, and
-	 * the first one that is recent enough to verify the disk (heartbeat_verify()).
+	 * Serial numbers of the reads of this disk's heartbeats: the last one that has begun, the last one
+	 * that has found no fault, and the first one that is recent enough to verify the disk
+	 * (heartbeat_verify()).
 	 */
 	uint64_t reads_begun, read_passed, read_required;
 	struct heartbeat_reading reading;
-	bool is_polled; /* another read was requested, and has not begun yet */
+	bool is_polled; /* a read of the heartbeats was requested, and has not begun yet */
 	uint64_t round_writing, round_ended, round_written;
 };
 
 struct heartbeat_writer {
 	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
 	uint64_t round, round_ns;
-	unsigned rounds_owed;	    /* the remaining rounds of heartbeat_start() or heartbeat_stop() */
-	uint64_t owed_round;	    /* the number of the round in progress, while `rounds_owed` > 0 */
+	/* How many heartbeats each leg has yet to get for heartbeat_start() or heartbeat_stop(). */
+	unsigned rounds_owed;
+	/* The number of the round (one heartbeat on every leg) in progress, while `rounds_owed` > 0. */
+	uint64_t owed_round;
 	uint64_t spread_generation; /* the last epoch that this node has seen on every leg in sync */
 	bool has_stamp;
 	uint64_t stamp;
 	struct leg_cycle legs[LEGS];
 };
 
-/* Take over the receipts, and the last epoch, that the previous daemon of this boot has recorded. */
+/*
+ * Take over what the previous daemon of this boot has recorded: the last heartbeat count that each disk has
+ * acknowledged, and the last epoch.
+ */
 void heartbeat_inherit(const struct context *context, const struct standing_mirror *standing);
 
 /* Note that each leg in sync has the current epoch. The next heartbeat_remember() records that epoch. */
@@ -84,21 +123,25 @@ void heartbeat_note_spread(const struct context *context);
  */
 bool heartbeat_knows_later_epoch(const struct context *context);
 
-/* The last count that each leg's disk has acknowledged to this node. */
+/* The last heartbeat count that each leg's disk has acknowledged to this node. */
 void heartbeat_receipts(const struct context *context, struct heartbeat_receipt ret_receipts[LEGS]);
 
-/* Record in the run directory whether the mirror is in use, with this node's receipts and service note. */
+/*
+ * Record in the run directory, for the next daemon, whether the mirror is in use, the last heartbeat count
+ * that each disk has acknowledged, and the state of the devices (service.h).
+ */
 void heartbeat_remember(const struct context *context, bool in_use);
 
 /*
- * Set the stamp of this node's record (protocol/RECORDS) that further heartbeats carry. Until the first call,
- * a heartbeat repeats the stamp of its predecessor, if the node record covers that predecessor.
+ * Set the stamp that further heartbeats carry: the version of the record that this node keeps of the mirror
+ * on its local disk (protocol/RECORDS). Until the first call, a heartbeat repeats the stamp of the previous
+ * heartbeat, provided that the record is at least that recent and names that heartbeat's boot.
  */
 void heartbeat_set_stamp(const struct context *context, uint64_t stamp);
 
 /*
- * The legs whose disk has acknowledged a heartbeat with stamp 0, and so shows that this node's record cannot
- * be relied on.
+ * The legs whose disk has acknowledged a heartbeat with stamp 0. That stamp warns readers that the record of
+ * the mirror on this node's local disk may be out of date.
  */
 leg_set_t heartbeat_unstamped_legs(const struct context *context);
 
@@ -114,11 +157,17 @@ const struct heartbeats *heartbeat_disk(const struct context *context, unsigned 
 /* True if the node's last heartbeat on some open disk shows that it has not deactivated the mirror. */
 bool heartbeat_shows_active(const struct context *context, node_id_t node);
 
-/* Check the disk now. It is unverified until a read that begins after this call has passed. */
+/*
+ * Check the disk's heartbeats now, for a rollback or another fault. The disk is unverified until a read that
+ * begins after this call has found no fault.
+ */
 void heartbeat_verify(const struct context *context, unsigned leg);
 bool heartbeat_is_verified(const struct context *context, unsigned leg);
 
-/* Read and check the disk again. Unlike heartbeat_verify(), this leaves the disk verified meanwhile. */
+/*
+ * Read and check the disk's heartbeats again. Unlike heartbeat_verify(), this leaves the disk verified
+ * meanwhile.
+ */
 void heartbeat_poll(const struct context *context, unsigned leg);
 
 static inline struct heartbeat_reading heartbeat_last_reading(const struct context *context, unsigned leg)
@@ -129,25 +178,31 @@ static inline struct heartbeat_reading heartbeat_last_reading(const struct conte
 /* --- heartbeats --- */
 
 /*
- * Start or stop the periodic heartbeats. Both write two heartbeats in a row, so that the second stores the
- * receipts for the first.
+ * Start or stop the periodic heartbeats. Both write two heartbeats in a row, so that the second records on
+ * each leg that the other legs have acknowledged the first.
  */
 void heartbeat_start(const struct context *context);
 void heartbeat_stop(const struct context *context);
 
 /*
- * True if the heartbeats of heartbeat_start() or heartbeat_stop() were attempted on each leg that takes
- * heartbeats, and no heartbeat write is in flight.
+ * True if the heartbeats of heartbeat_start() or heartbeat_stop() were attempted on each leg to which
+ * heartbeats may be written, and no heartbeat write is in flight.
  */
 bool heartbeat_is_settled(const struct context *context);
 
 /* Begin a round of heartbeats on all legs now. Returns the number of that round. */
 uint64_t heartbeat_hurry(const struct context *context);
 
-/* True if each leg that takes heartbeats has ended `round`, with or without an error. */
+/*
+ * True if the heartbeat of `round` (see heartbeat_hurry()) has ended, with or without an error, on each leg
+ * to which heartbeats may be written.
+ */
 bool heartbeat_round_is_over(const struct context *context, uint64_t round);
 
-/* True if each member leg that is not being failed has acknowledged a heartbeat of `round` or a later one. */
+/*
+ * True if each leg that has not failed, and is not being failed, has acknowledged the heartbeat of `round`
+ * (see heartbeat_hurry()) or a later one.
+ */
 bool heartbeat_round_is_written(const struct context *context, uint64_t round);
 
 /* --- events --- */
@@ -155,7 +210,10 @@ bool heartbeat_round_is_written(const struct context *context, uint64_t round);
 bool heartbeat_advance(const struct context *context);
 void heartbeat_read_ended(const struct context *context, const struct disk_request *request,
 			  const uint8_t *bytes, size_t size);
-/* `other_block` is this node's other superblock block, as read after the write; NULL if it was not read. */
+/*
+ * Handle the end of a heartbeat write. A node writes its heartbeats to two blocks in turn. `other_block` is
+ * the one that was not written, as read after the write; NULL if it was not read.
+ */
 void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error,
 			   const uint8_t *other_block);
 

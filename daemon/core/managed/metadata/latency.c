@@ -41,7 +41,7 @@ leg_set_t latency_faster_legs(const struct context *context, unsigned leg)
 	return faster;
 }
 
-/* The legs whose queue may explain a lag. */
+/* The legs that are so busy on some node that queueing may explain their slow heartbeats. */
 static leg_set_t loaded_legs(const struct context *context)
 {
 	leg_set_t legs = context->latency->loaded;
@@ -66,8 +66,8 @@ static bool lags_under_load(const struct mirror_reports *mirror, unsigned leg)
 }
 
 /*
- * True if a leg of another mirror lags under load. That load may also explain a lag of this mirror, because
- * nothing shows which disks share an array or a path.
+ * True if a leg of another mirror is busy and has much slower heartbeats than another leg. That load may also
+ * explain slow heartbeats of this mirror, because nothing shows which disks share an array or a path.
  */
 static bool another_mirror_has_queue(const struct context *context)
 {
@@ -95,10 +95,10 @@ struct record_latency latency_record(const struct context *context)
 /* --- load --- */
 
 /*
- * Record which legs are under load in this sample. Writes normally count only if all legs in sync have some
- * in flight: they queue on the slowest leg, however small the difference, but then keep the other legs busy,
- * too. That test is not certain enough for the source, whose change holds all I/O, so any write in flight on
- * the source counts.
+ * Record which legs are under load in this sample. Writes queue on the slowest leg, however small the
+ * difference, but real write load keeps the other legs busy, too. So writes normally count as load only if
+ * all legs in sync have some in flight. On the source, any write in flight counts, because a source that is
+ * wrongly found slow would be replaced, which holds all I/O.
  */
 void latency_sample(const struct context *context, const struct io_sample *sample)
 {
@@ -118,12 +118,12 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 	}
 }
 
-/* --- rounds --- */
+/* --- rounds: one timed heartbeat on every leg in sync --- */
 
 /*
- * True if the last heartbeat of `leg` took much longer than that of `other`. Reads leave a slow leg and load
- * the other one, which must not make the slow leg look healthy. So while `other` is loaded, a slow leg is
- * also compared with `normal_ns`, the time that a faster leg took before.
+ * True if the last heartbeat of `leg` took much longer than that of `other`. Once a leg is found slow, reads
+ * move to the other leg and slow that one down, which must not make the slow leg look healthy. So while
+ * `other` is loaded, a slow leg is also compared with `normal_ns`, the time that a faster leg took before.
  */
 static bool lags_now(const struct context *context, unsigned leg, unsigned other)
 {
@@ -136,8 +136,8 @@ static bool lags_now(const struct context *context, unsigned leg, unsigned other
 }
 
 /*
- * Update whether `leg` lags behind `other`. A lag begins when seven eighths of the recent rounds show it, and
- * ends when at most half of them do.
+ * Update whether `leg` lags behind `other`. A lag begins when seven eighths of the recent heartbeats took
+ * much longer on `leg`, and ends when at most half of them did.
  */
 static void compare(const struct context *context, unsigned leg, unsigned other)
 {
@@ -158,8 +158,8 @@ static void compare(const struct context *context, unsigned leg, unsigned other)
 		own->behind_round = context->latency->rounds;
 	own->behind |= leg_bit(other);
 	/*
-	 * Wait a few more rounds before calling the leg slow, so that other mirrors can report a lag that has
-	 * the same cause.
+	 * Wait a few more heartbeats before calling the leg slow, so that other mirrors can report a lag that
+	 * has the same cause.
 	 */
 	if (context->latency->rounds >= own->behind_round + rounds / 8 &&
 	    leg_set_has(latency_faster_legs(context, leg), other) &&
@@ -210,8 +210,8 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 		return;
 	latency->timed = 0;
 	/*
-	 * Count at most about one round per heartbeat interval. Otherwise a burst of extra heartbeats would
-	 * make a brief delay look lasting.
+	 * Compare the legs at most about once per heartbeat interval. Otherwise a burst of extra heartbeats
+	 * would make a brief delay look lasting.
 	 */
 	if (now_ns >= latency->round_ns + HEARTBEAT_NS * 3 / 4)
 		end_round(context);

@@ -11,7 +11,7 @@
 #include "daemon/core/io_wait.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 
-#define LAG_ROUNDS    16 /* the default and maximum number of rounds over which a lag is judged */
+#define LAG_ROUNDS    16 /* the default and maximum number of heartbeats over which legs are compared */
 #define RECENT_ROUNDS 5
 
 /* All zeroes is the initial state. Each history has its newest entry in bit 0. */
@@ -21,15 +21,18 @@ struct latency {
 		/* The duration of the last heartbeat's read, and of that read together with its write. */
 		uint64_t read_ns, last_ns;
 		uint64_t recent_ns[RECENT_ROUNDS];
-		/* By other leg: a bit for each round, set if this leg lagged. */
+		/*
+		 * For each other leg, a bit for each recent heartbeat: set if it took much longer on this
+		 * leg.
+		 */
 		uint32_t lag_history[LEGS];
-		/* A bit for each sample of the kernel's statistics, set under load. */
+		/* A bit for each sample of the kernel's I/O statistics: set if the leg was busy. */
 		uint64_t load_history;
 		leg_set_t behind;
-		uint64_t behind_round; /* the round in which the leg began to lag */
+		uint64_t behind_round; /* the heartbeat round in which this leg began to lag behind another */
 		uint64_t normal_ns;    /* the heartbeat time of a faster leg when this one was found slow */
 	} legs[LEGS];
-	leg_set_t timed; /* the legs whose heartbeat was timed in this round */
+	leg_set_t timed; /* the legs whose heartbeat was timed since all legs in sync last had one */
 	leg_set_t loaded, slow;
 	uint64_t round_ns, rounds;
 };
@@ -43,8 +46,8 @@ void latency_sample(const struct context *context, const struct io_sample *sampl
 leg_set_t latency_slow_legs(const struct context *context);
 
 /*
- * The legs behind which `leg` lags on all running nodes, and not just because of its distance. Load may still
- * be the cause.
+ * The legs whose heartbeats are much faster than those of `leg` on all running nodes, and not just because
+ * `leg` is at a distant site. Load may still be the cause.
  */
 leg_set_t latency_faster_legs(const struct context *context, unsigned leg);
 
@@ -57,7 +60,10 @@ uint64_t latency_longest_ns(const struct context *context);
 /* The median duration of the leg's recent heartbeats, which a single spike does not change. */
 uint64_t latency_lasting_ns(const struct context *context, unsigned leg);
 
-/* This node's latency record for broadcast. legs/source_change.c adds the fields about a source change. */
+/*
+ * What this node broadcasts about the legs that lag and their load. legs/source_change.c adds the fields
+ * about making another leg the source.
+ */
 struct record_latency latency_record(const struct context *context);
 
 #endif

@@ -18,7 +18,7 @@ static struct fence_watch *watch_of(const struct context *context, node_id_t nod
 	return host_suspect(context->host, node, header->machine, header->boot);
 }
 
-/* True if `boot` may be the boot in the node's slot header. An unreadable header matches every boot. */
+/* True if `boot` may be the boot ID in the node's slot header. An unreadable header matches every boot. */
 static bool matches_header(const struct context *context, node_id_t node, uint64_t boot)
 {
 	return boot == peers_header(context->peers, node)->boot || peers_unreadable(context->peers, node);
@@ -30,8 +30,8 @@ static struct slot_watch *slot_of(const struct context *context, node_id_t node)
 }
 
 /*
- * The fencing modes in the node's last heartbeats. Empty unless those heartbeats show the mirror as active on
- * the boot in the node's slot header.
+ * The fencing modes (the values of --fencing) in the node's last heartbeats. A heartbeat counts only if it
+ * shows the mirror as active, and has the boot ID that is in the node's slot header.
  */
 static fencing_set_t modes_of_writer(const struct context *context, node_id_t node)
 {
@@ -93,8 +93,9 @@ static bool may_ask(const struct context *context, node_id_t node)
 }
 
 /*
- * This node's turn to run the fence program: the number of members with a lower ID that would also run it.
- * They are counted by their slot headers, because the reports of the new view may not have arrived.
+ * This node's place in the order in which the surviving nodes run the fence program: the number of members
+ * with a lower ID that would also run it. They are counted by their slot headers, because their broadcasts
+ * after the change of membership may not have arrived.
  */
 static unsigned rank(const struct context *context)
 {
@@ -108,8 +109,9 @@ static unsigned rank(const struct context *context)
 /* --- judging --- */
 
 /*
- * The liveness question for a proof of death from `proof_ns`. Only a heartbeat written more than HEARTBEAT_NS
- * later refutes the proof, because the last write of a powered-off node may land late.
+ * The parameters for checking the node's heartbeats after it was reported dead at `proof_ns`. Only a
+ * heartbeat written more than HEARTBEAT_NS later refutes the death, because the last write of a powered-off
+ * node may land late.
  */
 static struct liveness_question after_proof(node_id_t node, uint64_t proof_ns)
 {
@@ -139,8 +141,9 @@ static void refute(const struct context *context, node_id_t node)
 }
 
 /*
- * The earliest time at which silence counts against the incarnation in the node's slot header. A header can
- * precede the first heartbeat of its incarnation, so earlier silence proves nothing.
+ * The earliest time at which missing heartbeats can show that the node is dead. An activation may write its
+ * slot header before its first heartbeat, so silence just after a new activation has appeared in the header
+ * proves nothing.
  */
 static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id_t node)
 {
@@ -148,8 +151,8 @@ static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id
 }
 
 /*
- * True once the liveness check confirms a verdict of fencing. The verdict will hold for all mirrors, so a
- * heartbeat on any mirror (`alive_ns`) restarts the required silence.
+ * True once the node that fencing has reported dead has also written no heartbeat for long enough. The death
+ * will hold for all mirrors, so a heartbeat on any mirror (`alive_ns`) restarts the required silence.
  */
 static bool vet_verdict(const struct context *context, const struct fence_watch *watch)
 {
@@ -157,7 +160,7 @@ static bool vet_verdict(const struct context *context, const struct fence_watch 
 
 	/*
 	 * With an outdated superblock, this node may not know the disks to which the fenced node still
-	 * writes. Leave the check to the nodes that read those disks.
+	 * writes. Leave the check of its heartbeats to the nodes that read those disks.
 	 */
 	if (context_superblock_is_old(context) && nodes_others_can_serve(context))
 		return false;
@@ -169,8 +172,9 @@ static bool vet_verdict(const struct context *context, const struct fence_watch 
 }
 
 /*
- * Assert that a verdict may count: the node has this node's fencing mode, and a read of a leg in sync that
- * began after the verdict shows silence (rules 1 and 6 of protocol/FENCING).
+ * Assert that fencing's report of a death may count: the fenced node uses the same fencing mode as this node,
+ * and a read of a leg in sync that began after the report shows that its heartbeats have stopped (rules 1 and
+ * 6 of protocol/FENCING).
  */
 static void check_verdict(const struct context *context, const struct fence_watch *watch)
 {
@@ -253,9 +257,9 @@ static void track_slot(const struct context *context, node_id_t node)
 }
 
 /*
- * Handle a heartbeat of a node that already counted as dead: stop resync, and count a false death for the
- * alarm (rule 7 of protocol/FENCING). This needs quorum and current, readable metadata. Otherwise this node
- * may merely have missed that the other node has rejoined.
+ * Handle a heartbeat of a node that already counted as dead: stop resync, and count a false death, which
+ * raises the alarm for lost writes (rule 7 of protocol/FENCING). This needs quorum and current, readable
+ * metadata. Otherwise this node may merely have missed that the other node has rejoined.
  */
 static void note_revival(const struct context *context, node_id_t node)
 {
@@ -269,8 +273,9 @@ static void note_revival(const struct context *context, node_id_t node)
 }
 
 /*
- * Check a proof of death against the node's heartbeats: accept it after silence, or refute it after a new
- * heartbeat, even if it has already counted. judge_by_fencing() handles a pending verdict of fencing.
+ * Check a proof of death, such as a reboot or another node's broadcast, against the node's heartbeats. Accept
+ * the proof once they have stopped. Refute it after a new heartbeat, even if it was already accepted.
+ * judge_by_fencing() handles the result of this node's own request for fencing.
  */
 static void judge_by_proof(const struct context *context, node_id_t node)
 {
@@ -290,8 +295,9 @@ static void judge_by_proof(const struct context *context, node_id_t node)
 }
 
 /*
- * No false death is counted if this node has no devices or is frozen, because it has not written. Nor is one
- * counted if its header is unreadable, because the recovery may be that of an earlier incarnation.
+ * No false death is counted if this node has no devices, or all its legs are suspended (frozen), because it
+ * has then not written. Nor is one counted if its slot header is unreadable, because the other node may have
+ * taken over the slot of an earlier activation.
  */
 void liveness_note_own_revival(const struct context *context)
 {
@@ -308,7 +314,7 @@ static bool stays_revived(const struct context *context, node_id_t node)
 }
 
 /*
- * This includes more than the unreachable nodes, because a member that has not reported its boot yet may be
+ * The result can include a group member, because a member that has not reported its boot ID yet may be
  * another machine with the same node ID.
  */
 node_set_t liveness_being_confirmed(const struct context *context)
@@ -317,8 +323,8 @@ node_set_t liveness_being_confirmed(const struct context *context)
 			   (peers_in_use(context->peers) | context->liveness->revived);
 
 	/*
-	 * A mirror that needs a newer release, or is being abandoned, reads no heartbeats and decides
-	 * nothing.
+	 * A mirror that needs a newer release, or whose devices are being removed without a release of this
+	 * node's slot, reads no heartbeats and decides nothing.
 	 */
 	if (context_needs_upgrade(context) || context_phase(context) == PHASE_ABANDONING)
 		return 0;
@@ -347,9 +353,10 @@ static struct liveness_question before_activation(const struct context *context,
 }
 
 /*
- * The nodes outside the group whose recovered slots need another liveness check, because the alarm for lost
- * writes is raised. The alarm may be for a false death that this daemon has not seen, so the recovery of a
- * slot does not prove that its node has stopped writing.
+ * While the alarm for lost writes is raised, the nodes outside the group whose slots were taken over as dead
+ * nodes' slots. Their heartbeats must be checked again: the alarm may be for a node that was wrongly declared
+ * dead without this daemon seeing it, so the takeover of a slot does not prove that its node has stopped
+ * writing.
  */
 static node_set_t doubted_recoveries(const struct context *context)
 {
@@ -468,9 +475,10 @@ node_id_t liveness_successor(const struct context *context, node_id_t node)
 }
 
 /*
- * Set the advice for a wait whose cause may be a cloned, replaced, renumbered or unlisted machine. A member
- * with the awaited node's machine ID counts as that node renumbered only if the node can no longer return
- * under its old ID, and does not write. Otherwise the member is a clone.
+ * Set the advice that the status gives while the mirror waits for a node, if the cause may be a machine that
+ * was cloned, replaced, given another node ID or dropped from corosync's node list. A member with the awaited
+ * node's machine ID counts as that node renumbered only if the node can no longer return under its old ID,
+ * and does not write. Otherwise the member is a clone.
  */
 static void explain_identity(const struct context *context, enum watch_state state, struct condition *wait)
 {

@@ -25,8 +25,9 @@
 #include "daemon/core/managed/metadata/liveness_check.h"
 
 /*
- * The times that the liveness check needs for the incarnation in one slot header. track_slot() restarts them
- * for each new incarnation. The last three are 0 while their condition does not hold. For node 3:
+ * The times needed to judge, by its heartbeats, whether the activation (incarnation) in one slot header is
+ * dead. track_slot() restarts them for each new incarnation. The last three are 0 while their condition does
+ * not hold. For node 3:
  *
  *   time  event                                          found_ns  outside_ns  proof_ns  refutable_ns
  *    1 s  this node first reads the incarnation          1 s       0           0         0
@@ -39,20 +40,25 @@
 struct slot_watch {
 	uint64_t incarnation;
 	/*
-	 * When this node first read the incarnation. A verdict of fencing counts no sooner than
-	 * HEARTBEAT_MISSED_NS later, because the first heartbeat may still be on its way.
+	 * When this node first saw this activation (incarnation) in the slot header. A report that the node
+	 * was fenced counts no sooner than HEARTBEAT_MISSED_NS later, because the first heartbeat may still
+	 * be on its way.
 	 */
 	uint64_t found_ns;
 	/*
-	 * Since when the header's boot is known to be outside the group. An activation waits if that boot
-	 * writes a later heartbeat.
+	 * Since when the host that wrote the slot header, identified by its boot ID, is known to be outside
+	 * the group. An activation waits if that host writes a later heartbeat.
 	 */
 	uint64_t outside_ns;
-	/* Since when a proof of death exists, or the slot is recovered. Only a later read can confirm it. */
+	/*
+	 * Since when there is a proof that the node is dead, such as fencing or a reboot, or another node has
+	 * taken over its slot. Only a later read of the heartbeats can confirm the death.
+	 */
 	uint64_t proof_ns;
 	/*
-	 * Since when `outside_ns` and `proof_ns` are both set. A heartbeat written HEARTBEAT_NS or more after
-	 * this refutes the proof. It stays 0 if the only proof is the node's report that it has left.
+	 * Since when the node is both outside the group and reported dead (`outside_ns` and `proof_ns` are
+	 * set). A heartbeat written HEARTBEAT_NS or more after this time refutes the death. The time stays 0
+	 * if the only proof of death is the node's own report that it has left the mirror.
 	 */
 	uint64_t refutable_ns;
 };
@@ -60,11 +66,16 @@ struct slot_watch {
 struct liveness {
 	struct slot_watch slots[SLOTS_MAX];
 	node_set_t revived; /* the nodes that have written a heartbeat after they counted as dead */
-	/* The nodes with a recovered slot that have yet to prove silent during the alarm for lost writes. */
+	/*
+	 * The nodes whose slot was taken over as a dead node's, but whose heartbeats must be seen to have
+	 * stopped once more, because the alarm for lost writes is raised.
+	 */
 	node_set_t doubted;
 	unsigned false_deaths;
-	node_set_t unreachable; /* the nodes that were unreachable at the last step */
-	node_set_t confirmed;	/* the unreachable nodes whose header was read after they were lost */
+	/* The nodes that were outside the group, but not known to be dead, at the last liveness_advance(). */
+	node_set_t unreachable;
+	/* The nodes of `unreachable` whose slot header was read again after they had left the group. */
+	node_set_t confirmed;
 	/*
 	 * With the fence program: when a node last became unreachable, and the ticket for the read of the
 	 * slot headers that was requested then.
@@ -75,18 +86,18 @@ struct liveness {
 /* The nodes whose heartbeats this mirror checks for a pending `confirm-dead`. */
 node_set_t liveness_being_confirmed(const struct context *context);
 
-/* The result of the liveness check for a node of liveness_being_confirmed(). */
+/* Whether a node of liveness_being_confirmed() still writes heartbeats, as far as is known yet. */
 enum liveness_result liveness_of_confirmed(const struct context *context, node_id_t node);
 
 /*
- * Run the liveness check that precedes an activation, for all slots that are in use outside the group.
- * Returns the worst result, and sets `*ret_node` to its node, or to NODE_NONE if all are silent.
+ * Before an activation, check whether any node outside the group whose slot is in use still writes
+ * heartbeats. Returns the worst result, and sets `*ret_node` to its node, or to NODE_NONE if all are silent.
  */
 enum liveness_result liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
 
 /*
- * True if the node's slot is in use by a boot that no member has, and another machine has had the node ID
- * since.
+ * True if the node's slot is in use under a boot ID that no group member has, and another machine has had the
+ * node ID since.
  */
 bool liveness_is_replaced(const struct context *context, node_id_t node);
 
@@ -114,18 +125,20 @@ static inline bool liveness_allows_copying(const struct context *context)
 }
 
 /*
- * Count a false death, because this node has found its own slot recovered. It must raise the alarm itself,
- * since the other nodes may have seen none of its heartbeats before it rejoined.
+ * Count a false death, because this node has found that another one has declared it dead and taken over its
+ * slot. This node must raise the alarm for lost writes itself, since the other nodes may have seen none of
+ * its heartbeats before it rejoined.
  */
 void liveness_note_own_revival(const struct context *context);
 
 /*
- * Request fencing, and check the proofs of death. Call this in every phase, because each phase may have to
- * wait until another node has voted on a leg change or is dead.
+ * Request the fencing of lost nodes, and check reported deaths against the heartbeats. Call this in every
+ * phase of the mirror (phase.h), because each phase may have to wait until another node has voted on a leg
+ * change or is dead.
  */
 void liveness_advance(const struct context *context);
 
-/* True if this mirror waits for the death of the boot that `watch` names. */
+/* True if this mirror waits for proof that the host with the node ID and boot ID in `watch` is dead. */
 bool liveness_awaits(const struct context *context, const struct fence_watch *watch);
 
 /*
@@ -136,8 +149,9 @@ bool liveness_awaits(const struct context *context, const struct fence_watch *wa
 bool liveness_awaits_own_mode(const struct context *context);
 
 /*
- * Refine `wait`, a condition that waits for an unreachable node, for the status. The result shows whether
- * fencing has answered, has been refuted or cannot work.
+ * Add detail for the status to `wait`, which says that the mirror waits for a node that has left the group.
+ * The result shows whether fencing has reported the node dead, whether its heartbeats have refuted that, or
+ * whether fencing cannot work.
  */
 struct condition liveness_explain(const struct context *context, struct condition wait);
 

@@ -40,8 +40,8 @@ static void note_heartbeat(const struct context *context, const struct observed_
 	if (!is_new)
 		return;
 	/*
-	 * A disk that returns may show the last heartbeat of an earlier boot, so the time that is known for
-	 * one boot must not be applied to another.
+	 * A disk that returns may show the last heartbeat from before a reboot of the node. So what is known
+	 * about the age of a heartbeat must not be applied to one with another boot ID.
 	 */
 	if (sighting->boot != heartbeat->boot)
 		sighting->after_ns = 0;
@@ -64,7 +64,8 @@ static void observe(const struct context *context, unsigned leg)
 	if (!uuid_equal(&seen->disk, &disk->disk))
 		*seen = (struct observed_disk){.disk = disk->disk, .since_ns = context->host->now_ns};
 	/*
-	 * Ignore a slow search that began before the last read. Its old heartbeats would count as new ones.
+	 * Ignore what a slow search for the disks has read, if the search began before the last read of the
+	 * heartbeats. Its old heartbeats would count as new ones.
 	 */
 	if (heartbeat_last_reading(context, leg).begun_ns < seen->reading.begun_ns)
 		return;
@@ -74,7 +75,7 @@ static void observe(const struct context *context, unsigned leg)
 
 		/*
 		 * A count one below the known count is not a new heartbeat. It is the previous one, which
-		 * appears as the newest when the other block becomes unreadable.
+		 * appears as the newest when the block with the node's newest heartbeat becomes unreadable.
 		 */
 		if (newest->count != 0 && *count - (uint32_t)newest->count >= BLOCKS_PER_NODE) {
 			note_heartbeat(context, seen, node, newest);
@@ -113,8 +114,8 @@ void liveness_keep_polling(const struct context *context)
 }
 
 /*
- * True if `boot` is that of another group member. A heartbeat under this node's own ID never counts as a
- * member's, even with this boot: this node checks its own ID only before it writes, and a copy of a running
+ * True if `boot` is the boot ID of another group member. A heartbeat under this node's own ID never counts as
+ * a member's, even with this boot: this node checks its own ID only before it writes, and a copy of a running
  * machine has the same boot ID.
  */
 static bool is_of_peer(const struct context *context, node_id_t node, uint64_t boot)
@@ -152,8 +153,9 @@ uint64_t liveness_longest_pace_ns(const struct context *context)
 }
 
 /*
- * The earliest time at which a read of this leg can begin and show silence. Returns NEVER_NS unless the leg
- * is open and in sync: a rebuilding leg may lack the node's heartbeats, and with them its fencing mode.
+ * The earliest time at which a read of this leg can begin and show that the node's heartbeats have stopped.
+ * Returns NEVER_NS unless the leg is open and in sync: a rebuilding leg may lack the node's heartbeats, and
+ * with them its fencing mode.
  */
 static uint64_t silent_at_ns(const struct context *context, struct liveness_question question, unsigned leg)
 {

@@ -3,7 +3,7 @@
  * The liveness check: whether a node outside the group still writes heartbeats. Fencing and administrators
  * can be wrong, and another cluster may use the same disks, so only the disks show who writes.
  *
- * A boot outside the group counts as silent only after a read of a leg in sync shows no new heartbeat. That
+ * A host outside the group counts as silent only after a read of a leg in sync shows no new heartbeat. That
  * read must begin 4.5 s after the last new heartbeat was seen, and 4.5 s after the disk was first read. For a
  * slow writer, the duration of its heartbeats (its pace) is added. A single read can suffice if the last
  * heartbeat is a member's or records a deactivation. Proofs of death and activations must pass this check
@@ -28,9 +28,9 @@ struct observed_disk {
 	node_set_t hidden;
 };
 
-/* What is known of the heartbeats under one node ID. A time of 0 means never. */
+/* When, and by which host, heartbeats were last written under one node ID. A time of 0 means never. */
 struct sighting {
-	uint64_t boot; /* the boot that wrote the last new heartbeat */
+	uint64_t boot; /* the boot ID of the host that wrote the last new heartbeat */
 	/* The last new heartbeat was written between these times. `after_ns` is 0 if its age is unknown. */
 	uint64_t after_ns, seen_ns;
 };
@@ -39,10 +39,14 @@ struct sightings {
 	struct observed_disk legs[LEGS];
 	struct sighting nodes[SLOTS_MAX];
 	uint64_t polled_ns;
-	uint8_t longest_pace_s; /* the longest pace seen since the mirror was last active on this node */
+	/*
+	 * The longest time that any node has stated for writing one heartbeat, since the mirror was last
+	 * active on this node.
+	 */
+	uint8_t longest_pace_s;
 };
 
-/* The results of the liveness check, from best to worst. */
+/* The results of the check whether a node still writes heartbeats, from best to worst. */
 enum liveness_result {
 	LIVENESS_SILENT,
 	LIVENESS_UNREADABLE, /* no leg in sync could be read in time */
@@ -53,21 +57,22 @@ enum liveness_result {
 struct liveness_question {
 	node_id_t node;
 	uint64_t since_ns; /* a heartbeat written after this time shows that the node is alive */
-	uint64_t until_ns; /* only a read that began at this time or later can show silence */
+	/* Only a read that began at this time or later can show that the node's heartbeats have stopped. */
+	uint64_t until_ns;
 	/*
-	 * If set, one read from `until_ns` on is enough, provided that the last heartbeat is a member's or
-	 * records a deactivation.
+	 * If set, one read from `until_ns` on shows the node as silent without a wait, provided that the last
+	 * heartbeat under its ID is a group member's or records a deactivation.
 	 */
 	bool trusts_last;
 };
 
 /*
- * Run the liveness check, and return its result so far. This schedules reads of the disks until the node is
- * silent, so repeat the call in each step.
+ * Check whether the node still writes heartbeats, and return the result so far. This schedules reads of the
+ * disks until the node is silent, so repeat the call each time the mirror's state machines run.
  */
 enum liveness_result liveness_watch(const struct context *context, struct liveness_question question);
 
-/* The result of the liveness check so far, without scheduling further reads. */
+/* The result that liveness_watch() would return, without scheduling further reads. */
 enum liveness_result liveness_answer(const struct context *context, struct liveness_question question);
 
 /* True if the node has written a heartbeat after `question.since_ns`, even if it is silent now. */
@@ -79,13 +84,19 @@ bool liveness_has_written(const struct context *context, struct liveness_questio
  */
 bool liveness_shows_outsider(const struct context *context, node_id_t node);
 
-/* The longest time that the pace of a slow writer can have added to a liveness check. */
+/*
+ * The longest extra time for which this node may have waited for another node's heartbeats, because that node
+ * has stated that it writes them slowly.
+ */
 uint64_t liveness_longest_pace_ns(const struct context *context);
 
-/* Record the heartbeats that the reads since the last step have found. */
+/* Record the heartbeats that the reads since the last call have found. */
 void liveness_observe(const struct context *context);
 
-/* Have the heartbeats read at `at_ns`, or once per heartbeat interval. Repeat the call in each step. */
+/*
+ * Have the heartbeats read at `at_ns`, or once per heartbeat interval. Repeat the call each time the mirror's
+ * state machines run.
+ */
 void liveness_poll_at(const struct context *context, uint64_t at_ns);
 void liveness_keep_polling(const struct context *context);
 bool liveness_is_polling(const struct context *context);

@@ -107,9 +107,9 @@ bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
 }
 
 /*
- * A range lock can be ignored while the source is the only member leg and no proposal is open: there is
- * nothing to copy, and no leg can join without the vote of this active node. A lock from an earlier epoch has
- * ended with that epoch, unless a daemon of a release without ballots holds it.
+ * A resync lock can be ignored while all legs but the source have failed and no leg change is proposed: there
+ * is nothing to copy, and no leg can join without the vote of this active node. A lock from an earlier epoch
+ * has ended with that epoch, unless its holder runs an old release that has no ballots.
  */
 bool nodes_may_be_copying(const struct context *context, node_id_t node)
 {

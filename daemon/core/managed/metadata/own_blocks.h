@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Stores records (superblocks and accept records) in this node's two blocks of each leg's superblock area.
+ * Stores records in this node's two blocks of each leg's superblock area. A record is a superblock, or an
+ * accept record: the configuration that a ballot has chosen, before it becomes the next epoch.
  *
  * The two blocks are written in turn, each time with a heartbeat and after a check of the disk (heartbeat.h).
  * Every write carries this node's newest records. A record counts as stored once both blocks have it, so that
@@ -13,44 +14,56 @@
 
 enum store_state { STORE_NONE, STORE_PENDING, STORE_DONE, STORE_FAILED };
 
-/* The last record that was to be stored on one leg. */
+/* The last superblock or ballot result (accept record) that this node was to store on one leg. */
 struct own_blocks {
 	enum store_state state;
-	/* The generation of that record, and the generation of the last record that the disk has stored. */
+	/*
+	 * The generations (sequence numbers) of the record to store, and of the last record that the disk has
+	 * stored.
+	 */
 	uint64_t generation, stored;
 	unsigned copies;
-	uint64_t offset_bytes;	    /* the offset of the block that was written last */
-	bool in_flight;		    /* the write in flight carries this record */
-	uint8_t block[BLOCK_BYTES]; /* the encoded record, and nothing else */
+	/* Which of this node's two blocks was written last, as an offset on the disk. */
+	uint64_t offset_bytes;
+	bool in_flight;		    /* the heartbeat write in flight also carries the record in `block` */
+	uint8_t block[BLOCK_BYTES]; /* the encoded superblock or accept record, without a heartbeat */
 };
 
 /*
- * Begin storing a superblock or an accept record on the leg, whose disk must be open. This replaces any
- * record that is still pending there. The superblock is encoded as that leg's own copy.
+ * Begin storing a superblock, or the result of a ballot (an accept record), on the leg, whose disk must be
+ * open. This replaces any record that is still pending there. The superblock is encoded as that leg's own
+ * copy.
  */
 void own_blocks_store(const struct context *context, unsigned leg, const struct superblock *superblock);
 void own_blocks_store_accept(const struct context *context, unsigned leg,
 			     const struct accept_record *accepted);
 
-/* Call right after own_blocks_store() to store an accept record with the same writes. */
+/* Call right after own_blocks_store() to store a ballot's result with the same writes. */
 void own_blocks_attach_accept(const struct context *context, unsigned leg,
 			      const struct accept_record *accepted);
 
-/* Stop storing the pending records of these legs. A write that is already in flight can still land. */
+/*
+ * Stop storing any pending superblock or ballot result on these legs. A write that is already in flight can
+ * still land.
+ */
 void own_blocks_cancel(const struct context *context, leg_set_t legs);
 
-/* The legs whose last record has the given state. */
+/* The legs on which the storing of the last superblock or ballot result has the given state. */
 leg_set_t own_blocks_legs(const struct context *context, enum store_state state);
 
-/* The generation of the last record that the leg's disk has stored; 0 after an error. */
+/*
+ * The generation (sequence number) of the last superblock or ballot result that this node has stored on the
+ * leg's disk; 0 after an error.
+ */
 uint64_t own_blocks_stored(const struct context *context, unsigned leg);
 
 /* --- for heartbeat.c --- */
 
 /*
- * Fill `ret_block` with the records to write at `offset_bytes`; the caller adds the heartbeat. `bytes` is the
- * superblock area as it was just read. The node's first heartbeat on a disk (`is_first`) carries no new
- * record, which could make a disk that was just zeroed look intact.
+ * Fill `ret_block` with the superblock and ballot result to write at `offset_bytes`; the caller adds the
+ * heartbeat. `bytes` is the superblock area as it was just read. The node's first heartbeat on a disk
+ * (`is_first`) carries no new superblock or ballot result, which could make a disk that was just zeroed look
+ * intact.
  */
 void own_blocks_write_begins(const struct context *context, unsigned leg, const uint8_t *bytes,
 			     uint64_t offset_bytes, bool is_first, uint8_t ret_block[BLOCK_BYTES]);

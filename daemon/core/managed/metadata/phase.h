@@ -11,14 +11,20 @@
 enum phase {
 	PHASE_FINDING,	/* searching for the disks */
 	PHASE_LOADING,	/* reading this node's slot */
-	PHASE_SETTLING, /* waiting until the first incarnation may begin */
-	/* Waiting until a later incarnation may begin. This node reports that the previous one has halted. */
+	PHASE_SETTLING, /* waiting until this node may write its slot header and use the mirror */
+	/*
+	 * Waiting until this node may activate the mirror again. Meanwhile it reports that its previous
+	 * activation has halted, and will write no more.
+	 */
 	PHASE_STOPPED,
-	PHASE_ENTERING,	 /* writing the slot header of a new incarnation */
-	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that write */
+	PHASE_ENTERING, /* writing this node's slot header, with a new activation ID (incarnation) */
+	/* Reading the other slot headers and the superblocks, after this node's header was written. */
+	PHASE_SURVEYING,
 	PHASE_ACTIVE,
-	PHASE_HOLDING, /* suspending the mirror, to continue with a new incarnation */
-	/* Removing inherited devices without releasing this node's slot, which is unreadable. */
+	PHASE_HOLDING, /* suspending the mirror, in order to activate it anew */
+	/*
+	 * Removing the devices of a previous daemon without releasing this node's slot, which is unreadable.
+	 */
 	PHASE_ABANDONING,
 	PHASE_REMOVING,	 /* removing the devices */
 	PHASE_DROPPING,	 /* clearing the write-intent bits */
@@ -33,15 +39,21 @@ enum incarnation {
 	INCARNATION_CONTINUED, /* taken over from the previous daemon, whose devices may be writing */
 	INCARNATION_NEW,       /* has written no data yet, and so can end at any time */
 	INCARNATION_VOTING,    /* fully activated: no leg can change without this node's vote */
-	INCARNATION_ENDED,     /* halting or halted, and no release of the slot is awaited */
+	/*
+	 * This node is ending the writes of this activation, or has done so, and no release of its slot is
+	 * awaited.
+	 */
+	INCARNATION_ENDED,
 	INCARNATION_RELEASED,
 };
 
 enum phase_trait {
 	TRAIT_ACTIVATING = 1 << 0,
 	TRAIT_DEACTIVATING = 1 << 1,
-	TRAIT_IN_USE = 1 << 2,	      /* this node reports the mirror, and takes part in leg changes */
-	TRAIT_LOADED = 1 << 3,	      /* this node's slot will not be loaded again, so changes to it last */
+	/* This node broadcasts that it uses the mirror, and takes part in leg changes. */
+	TRAIT_IN_USE = 1 << 2,
+	/* This node's slot will not be read from disk again, so changes to it in memory are not lost. */
+	TRAIT_LOADED = 1 << 3,
 	TRAIT_JOINED = 1 << 4,	      /* the kernel's requests are answered, and votes are binding */
 	TRAIT_ENDING_WRITES = 1 << 5, /* the devices are being suspended or removed */
 	TRAIT_CLEARING_MARKS = 1 << 6,
@@ -51,7 +63,10 @@ enum phase_trait {
 struct phase_rules {
 	const char *name; /* appears in the status */
 	unsigned traits;
-	/* Bit masks of the incarnation states that this phase permits, and of the next phases. */
+	/*
+	 * Bit masks of the values of enum incarnation that this phase permits, and of the phases that may
+	 * follow it.
+	 */
 	uint32_t incarnations, next;
 };
 

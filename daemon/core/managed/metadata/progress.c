@@ -6,9 +6,10 @@
 #include "daemon/core/timers.h"
 
 /*
- * A drain counts as progress only until this multiple of the longest write queue has completed. A leg change
- * suspends several devices in turn, and the queue can fill again before each. If even more writes complete,
- * they bypass whatever this node waits for, and must not keep the other nodes waiting for ever.
+ * While this node waits for its queued writes, completed writes count as progress only up to this multiple of
+ * the longest write queue. A leg change suspends several devices in turn, and the queue can fill again before
+ * each. If even more writes complete, they bypass whatever this node waits for, and must not keep the other
+ * nodes waiting for ever.
  */
 #define REFILLS_MAX 8
 
@@ -82,14 +83,18 @@ void progress_advance(const struct context *context, bool helper_runs)
 		progress->drain = (struct own_drain){.is_running = drains,
 						     .generation = context->superblock.generation,
 						     .begun_ns = now_ns};
-	/* Schedule a step to broadcast the counter, because progress_sample() advances it without one. */
+	/*
+	 * Arm the timer so that the progress counter gets broadcast. progress_sample() advances the counter,
+	 * but causes no broadcast.
+	 */
 	if (drains && progress->last.in_flight > 0)
 		context_wake(context, now_ns + REACTION_NS);
 	NODE_FOREACH (node, nodes_using(context)) {
 		uint32_t count = context_report(context, node)->draining.count;
 
 		/*
-		 * A count of 0 is no progress: a new view resets the count until the node reports it again.
+		 * A count of 0 is no progress: a change of the group's membership resets the count until the
+		 * node reports it again.
 		 */
 		if (count == 0 || count == progress->seen_counts[node - 1])
 			continue;

@@ -4,8 +4,9 @@
 #include "daemon/core/managed/node/records.h"
 
 /*
- * True if the disk has heartbeats, or a node record lists it. A disk that was never used must not be recorded
- * as overwritten, because it looks so while `keep` or `replace` is still preparing it.
+ * True if the disk has heartbeats, or some node's local record of the mirror lists it. A disk that was never
+ * used must not be recorded as overwritten, because it looks so while `keep` or `replace` is still preparing
+ * it.
  */
 static bool was_used(const struct host *host, const struct heartbeats *disk)
 {
@@ -22,10 +23,10 @@ static bool was_used(const struct host *host, const struct heartbeats *disk)
 }
 
 /*
- * True if the recorded rejection applies to this device, and not just to a copy with its UUID. A later
- * heartbeat count shows that the device is the original. If an overwritten disk was recorded without a count,
- * the rejection applies only while a block is unreadable: readable blocks that lack the foreign data are the
- * original's.
+ * True if the recorded rejection applies to this device, and not just to a copy with its UUID. A higher
+ * heartbeat count than the recorded one shows that the device is the original. An overwritten disk may have
+ * been recorded without a count. Its rejection then applies only while a heartbeat block is unreadable,
+ * because readable blocks without the foreign data show that the device is the original.
  */
 static bool applies(const struct rejection *rejection, const struct heartbeats *disk)
 {
@@ -57,8 +58,8 @@ static void store(const struct context *context, const struct heartbeats *disk, 
 }
 
 /*
- * Only stale and overwritten disks are recorded. The other faults concern a host or a device number, and not
- * the data on the disk.
+ * Only rolled-back (stale) and overwritten disks are recorded. The other faults concern a host or a device
+ * number, and not the data on the disk.
  */
 void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
 		     node_id_t node)
@@ -83,8 +84,9 @@ void rejections_adopt(const struct context *context, const struct heartbeats *di
 }
 
 /*
- * If the mirror is in use and all heartbeats on the disk are readable, only this node's own record counts.
- * The heartbeats are then better evidence than the record of another node, which may have seen a copy.
+ * If the mirror is in use and all heartbeats on the disk are readable, only a rejection that this node has
+ * recorded itself counts. The heartbeats are then better evidence than the record of another node, which may
+ * have seen a copy.
  */
 struct disk_fault rejections_judge(const struct context *context, const struct heartbeats *disk,
 				   bool is_mapped)

@@ -25,9 +25,9 @@ static enum service_state current_state(const struct context *context)
 }
 
 /*
- * Update the list of incarnations that this node's slot headers may show. An incarnation that has become
- * active is on all member legs, and so replaces the list. A later one may have reached only some legs, so it
- * is added.
+ * Update the list of activation IDs (incarnations) that this node's slot headers may show. Once an activation
+ * is complete, its ID is on all legs in use, and so replaces the list. The ID of a later, incomplete
+ * activation may have reached only some legs, so it is added.
  */
 static void note_incarnation(const struct context *context, uint64_t incarnations[SERVICE_INCARNATIONS])
 {
@@ -56,7 +56,10 @@ void service_update(const struct context *context)
 	heartbeat_remember(context, true);
 }
 
-/* The next daemon relies on the service note, so the note must be up to date whenever this daemon waits. */
+/*
+ * The next daemon relies on the stored note about the mirror's devices, so the note must be up to date
+ * whenever this daemon waits.
+ */
 void service_check_waits(const struct context *context)
 {
 	const struct service_note *note = context->service;

@@ -17,9 +17,10 @@ bool standing_has_proof(const struct context *context, node_id_t node)
 }
 
 /*
- * A proof of death counts only after the liveness check, by this mirror or for the whole host. A slot that
- * its node has released needs no check, and this node's own slot is checked during its activation
- * (discovery/admission.c). Without a proof, a slot stays in use until its node releases it.
+ * A proof of death counts only once the node's heartbeats have been seen to stop, either by this mirror or by
+ * a check that holds for all mirrors. A slot that its node has released needs no check, and this node's own
+ * slot is checked during its activation (discovery/admission.c). Without a proof, a slot stays in use until
+ * its node releases it.
  */
 bool standing_is_proven_dead(const struct context *context, node_id_t node)
 {
@@ -31,9 +32,9 @@ bool standing_is_proven_dead(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the node is a group member, and has not reported another boot than the one in its slot header. An
- * unreadable header names no boot, so it counts as the member's if the member is known to use, to be joining
- * or to have left the mirror.
+ * True if the node is a group member, and has not reported another boot ID than the one in its slot header.
+ * An unreadable header has no boot ID, so it counts as the member's if the member is known to use, to be
+ * joining or to have left the mirror.
  */
 static bool is_in_group(const struct context *context, node_id_t node)
 {
@@ -53,8 +54,9 @@ static bool reports_running(const struct context *context, node_id_t node, uint6
 }
 
 /*
- * True if the node reports that it has drained the mirror in incarnation `life`. A frozen node also reports a
- * stopped role, but does not match here, because it names its incarnations only in FROZEN records.
+ * True if the node reports that its activation with the ID `life` has ended its writes, with none in flight.
+ * A node whose leg devices may still hold writes also reports that it has stopped. It does not match here,
+ * because it names its activations only in a separate kind of broadcast (replica_is_frozen()).
  */
 static bool reports_drained(const struct context *context, node_id_t node, uint64_t life)
 {
@@ -68,7 +70,7 @@ static bool reports_drained(const struct context *context, node_id_t node, uint6
 	return report->record.life == life;
 }
 
-/* The standing of the incarnation in the node's slot header, judged only by that node's own report. */
+/* The state of the activation in the node's slot header, judged only by that node's own broadcasts. */
 static enum standing reported(const struct context *context, node_id_t node)
 {
 	uint64_t life = peers_header(context->peers, node)->life;
@@ -80,7 +82,7 @@ static enum standing reported(const struct context *context, node_id_t node)
 	return reports_running(context, node, life) ? STANDING_VOTING : STANDING_JOINING;
 }
 
-/* Decide the standing of every node. This is the only place that assigns STANDING_DEAD. */
+/* Decide the state (enum standing) of every node. This is the only place that assigns STANDING_DEAD. */
 static struct standing_sets compute(const struct context *context)
 {
 	node_set_t in_use = peers_in_use(context->peers), slots = in_use | peers_released(context->peers);
@@ -106,7 +108,7 @@ static struct standing_sets compute(const struct context *context)
 /* --- storing --- */
 
 /*
- * A number that changes with the replicated state, the known deaths and the slot headers. It is never 0, and
+ * A number that changes with the nodes' broadcasts, the known deaths and the slot headers. It is never 0, and
  * never repeats, because each term only grows.
  */
 static uint64_t input_version(const struct context *context)
@@ -122,9 +124,10 @@ static struct standing_sets current(const struct context *context)
 }
 
 /*
- * Forget a proof of death, and its liveness check, once the slot header has changed or is about to be
- * rewritten. The incarnation of an unreadable header is a hash of the sector, so the same damage could
- * otherwise make an old proof apply to a running node.
+ * Forget that a node's activation was found to be over, and that its heartbeats had stopped, once its slot
+ * header has changed or is about to be rewritten. For an unreadable header, a hash of the sector stands in
+ * for the activation's ID. So the same damage at a later time could otherwise make an old proof of death
+ * apply to a running node.
  */
 static void forget_old_proofs(const struct context *context)
 {
@@ -196,8 +199,8 @@ node_set_t standing_void_marks(const struct context *context)
 }
 
 /*
- * A proposal to put a leg in sync needs the vote of every slot in use. Dead and drained nodes cannot vote, so
- * their slots must be recovered first.
+ * A proposal to put a leg in sync needs the vote of every slot in use. Nodes that are dead or have ended
+ * their writes (STANDING_DRAINED) cannot vote, so another node must take over their slots first.
  */
 node_set_t standing_voters(const struct context *context, enum leg_state proposed)
 {
@@ -219,8 +222,8 @@ bool standing_self_is_declared_dead(const struct context *context)
 	node_id_t node = context->node;
 
 	/*
-	 * If this node's header is unreadable, other nodes record its recovery under the hash of the sector,
-	 * and not under the real incarnation.
+	 * If this node's header is unreadable, other nodes record the takeover of its slot under a hash of
+	 * the sector, and not under the real ID of its activation.
 	 */
 	return peers_recovered_incarnation(peers, node, slot_header(context->slot)->life) ||
 	       (peers_unreadable(peers, node) &&
@@ -233,8 +236,8 @@ node_set_t standing_departed(const struct context *context)
 }
 
 /*
- * Check that the cached standings equal freshly computed ones. Otherwise an input has changed without a
- * change of its version.
+ * Check that the cached states of the nodes equal freshly computed ones. Otherwise an input has changed
+ * without a change of its version.
  */
 void standing_check_invariants(const struct context *context)
 {

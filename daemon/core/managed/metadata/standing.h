@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The standing (state) of each node: what has become of the incarnation in its slot header, according to the
- * members' reports and the proofs of death. This node is included, as the others see it.
- * mirror/own_standing.c decides what this node reports to them.
+ * The standing (state) of each node: what has become of the activation (incarnation) that its slot header
+ * names, according to the members' broadcasts and the proofs of death. This node is included, as the others
+ * see it. mirror/own_standing.c decides what this node reports to them.
  *
  * STANDING_DEAD is assigned only in compute() in standing.c, if standing_is_proven_dead() holds. liveness.h
  * describes the paths by which a node gets there.
@@ -22,15 +22,25 @@
  */
 enum standing {
 	STANDING_NONE = 0,
-	STANDING_DEAD = 1 << 0,	   /* the node can no longer write, and its slot awaits recovery */
-	STANDING_ABSENT = 1 << 1,  /* unreachable: its boot is not in the group, and may be writing */
-	STANDING_DRAINED = 1 << 2, /* stopped: it has halted, and consents to every leg change */
-	/* The node has halted with writes in its leg devices, and consents only to the failure of a leg. */
-	STANDING_FROZEN = 1 << 3,
-	STANDING_VOTING = 1 << 4, /* running: its report names the incarnation in its slot header */
+	/* The node can no longer write, and no other node has taken over its slot yet. */
+	STANDING_DEAD = 1 << 0,
+	/* Unreachable: the host that wrote the slot is not in the group, and may still be writing. */
+	STANDING_ABSENT = 1 << 1,
 	/*
-	 * A member whose report does not name the incarnation in its slot header. It is activating the
-	 * mirror, or is between two incarnations.
+	 * Stopped: the node has ended the writes of its activation, with none in flight, and consents to
+	 * every leg change.
+	 */
+	STANDING_DRAINED = 1 << 2,
+	/*
+	 * The node has ended its activation, but writes may still wait in its suspended leg devices. It
+	 * consents only to the failure of a leg.
+	 */
+	STANDING_FROZEN = 1 << 3,
+	/* Running: the node broadcasts the same activation ID (incarnation) as its slot header has. */
+	STANDING_VOTING = 1 << 4,
+	/*
+	 * A member that does not broadcast the activation ID (incarnation) that its slot header has. It is
+	 * activating the mirror, or is between two activations.
 	 */
 	STANDING_JOINING = 1 << 5,
 };
@@ -43,7 +53,7 @@ enum standing {
 #define STANDING_AWAITED (STANDING_ABSENT | STANDING_VOTING | STANDING_JOINING)
 
 struct standing_sets {
-	node_set_t nodes[STANDINGS]; /* the nodes of each standing, indexed by its bit number */
+	node_set_t nodes[STANDINGS]; /* the nodes in each state of enum standing, by bit number */
 	node_set_t void_marks, void_locks;
 };
 
@@ -51,13 +61,22 @@ struct standings {
 	struct standing_sets sets;
 	uint64_t version; /* the version of the inputs from which `sets` was computed; 0: not valid */
 	node_set_t departed;
-	/* By node ID - 1: the incarnation that standing_note_ended() has recorded as over; 0: none. */
+	/*
+	 * By node ID - 1: the ID of the activation (incarnation) that standing_note_ended() has recorded as
+	 * over, for example because its node has left the mirror; 0: none.
+	 */
 	uint64_t ended[SLOTS_MAX];
-	/* By node ID - 1: the incarnation whose proof of death has passed the liveness check; 0: none. */
+	/*
+	 * By node ID - 1: the ID of the activation (incarnation) whose reported death the heartbeats have
+	 * confirmed; 0: none.
+	 */
 	uint64_t checked[SLOTS_MAX];
 };
 
-/* Refresh the cached standings if an input has changed. Call this before each step. */
+/*
+ * Refresh the cached states of the nodes if a slot header, a broadcast or a known death has changed. Call
+ * this before each run of the mirror's state machines.
+ */
 void standing_update(const struct context *context);
 
 /* The nodes that have one of `standings`, which is a mask of enum standing. */
@@ -69,9 +88,10 @@ static inline bool standing_is(const struct context *context, node_id_t node, un
 }
 
 /*
- * The nodes whose range lock is ignored, and the nodes whose marks are ignored. A halted node may be unable
- * to update its slot, so its range lock is ignored, and so are its marks if it has drained. This lasts as
- * long as the node reports its halt, even if it counts as dead or its slot is no longer in use.
+ * The nodes whose resync lock is ignored, and the nodes whose marks are ignored. A node that has halted, that
+ * is, stopped writing and copying until it reactivates the mirror, may be unable to update its slot. So its
+ * lock is ignored, and so are its marks if it has no write left in flight. This lasts as long as the node
+ * reports its halt, even if it counts as dead or its slot is no longer in use.
  */
 node_set_t standing_void_locks(const struct context *context);
 node_set_t standing_void_marks(const struct context *context);
@@ -79,15 +99,17 @@ node_set_t standing_void_marks(const struct context *context);
 /* The nodes that must vote for a proposal that gives a leg the state `proposed`. */
 node_set_t standing_voters(const struct context *context, enum leg_state proposed);
 
-/* --- this node's current incarnation, which the headers that were read may not show yet --- */
+/* --- this node's current activation, which the slot headers that were read may not show yet --- */
 
-/* True if this node's report of its current incarnation as running has been delivered to the group. */
+/* True if the group has received this node's broadcast that its current activation is running. */
 bool standing_self_is_announced(const struct context *context);
 
-/* True if another node has recovered this node's slot, although this node is alive. */
+/*
+ * True if another node has taken over this node's slot as that of a dead node, although this node is alive.
+ */
 bool standing_self_is_declared_dead(const struct context *context);
 
-/* --- the members that use the mirror, by their reports alone, whatever their slot headers show --- */
+/* --- the members that use the mirror, by their broadcasts alone, whatever their slot headers show --- */
 
 /* The members that use the mirror and have not halted, so they write or may write again. */
 static inline node_set_t nodes_running(const struct context *context)
@@ -101,15 +123,18 @@ static inline node_set_t nodes_able_to_lead(const struct context *context)
 	return context->reports->by_role[MEMBER_CAN_LEAD];
 }
 
-/* The halted members that wait to lead the ballot of `activate --degraded`, which gives up a disk. */
+/*
+ * The members that have stopped writing (halted), and wait to lead the ballot of `activate --degraded`, which
+ * gives up a disk.
+ */
 static inline node_set_t nodes_waiting_to_lead(const struct context *context)
 {
 	return context->reports->by_role[MEMBER_STOPPED_CAN_LEAD];
 }
 
 /*
- * The halted members that do not wait to lead `activate --degraded`. They begin no leg change, and consent to
- * every one unless they are frozen.
+ * The members that have stopped writing (halted), and do not wait to lead `activate --degraded`. They begin
+ * no leg change. They consent to every one, unless writes still wait in their leg devices (STANDING_FROZEN).
  */
 static inline node_set_t nodes_resigned(const struct context *context)
 {
@@ -121,23 +146,26 @@ static inline node_set_t nodes_resigned(const struct context *context)
 void standing_note_departed(const struct context *context, node_set_t nodes);
 node_set_t standing_departed(const struct context *context);
 
-/* --- proofs of death, for the incarnation in the node's header --- */
+/* --- proofs of death, for the activation that the node's slot header names --- */
 
 /*
- * Record, for this mirror only, that the incarnation in the node's slot header is over. This is one kind of
- * proof of death (departure.h).
+ * Record, for this mirror only, that the activation in the node's slot header is over, for example because
+ * the node has left the mirror. This is one kind of proof of death (departure.h).
  */
 void standing_note_ended(const struct context *context, node_id_t node);
 
-/* True if any proof of the node's death exists, whether or not it has passed the liveness check. */
+/*
+ * True if there is any proof of the node's death, such as fencing or a reboot, whether or not its heartbeats
+ * have been seen to stop.
+ */
 bool standing_has_proof(const struct context *context, node_id_t node);
 
-/* Only for liveness.c: record whether the liveness check has found the node dead. */
+/* Only for liveness.c: record whether the heartbeats confirm the node's reported death. */
 void standing_note_death_checked(const struct context *context, node_id_t node, bool is_dead);
 
 /*
- * True if a proof of the node's death has passed the liveness check, or needs none. Unlike STANDING_DEAD,
- * this stays true after the node's slot was recovered.
+ * True if there is a proof of the node's death, and its heartbeats have been seen to stop or need no such
+ * check. Unlike STANDING_DEAD, this stays true after another node has taken over the slot.
  */
 bool standing_is_proven_dead(const struct context *context, node_id_t node);
 

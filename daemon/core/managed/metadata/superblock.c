@@ -293,8 +293,8 @@ void superblock_disk_opened(const struct context *context, unsigned leg, const u
 	struct ballots ballots;
 
 	/*
-	 * For the same disk, keep the known ballots unless the search has found newer ones. The search's read
-	 * may be older than this module's last read.
+	 * If the leg still has the same disk, keep the known ballots unless `bytes` has newer ones. The
+	 * search for the disks may have read `bytes` before this module's last read.
 	 */
 	if (superblock_decode_ballots(bytes, &found, &ballots) == SUPERBLOCK_GOOD &&
 	    (ballots.highest > read->ballots.highest || ballots.stored > read->ballots.stored ||

@@ -14,15 +14,18 @@
 
 /* The superblock reads of one leg. Each disk is read separately, because one may hang. */
 struct leg_read {
-	/* The tickets of the last read that has begun, and of the last that has ended. */
+	/*
+	 * The serial numbers (tickets) of the last read of this leg's superblocks that has begun, and of the
+	 * last that has ended.
+	 */
 	uint64_t begun, ended;
 	bool failed;
 	struct uuid disk;
-	struct ballots ballots; /* the ballots that the last successful read has found */
+	struct ballots ballots; /* the ballots that the last successful read found on the disk */
 	uint64_t size_bytes;	/* the mirror's size, as the last successful read has found it */
 	/*
-	 * The generation that the read found, if that superblock has this node's generation but another name
-	 * for the mirror; otherwise 0.
+	 * The generation (sequence number) of the disk's superblock, if it equals that of this node's
+	 * superblock but the two have different names for the mirror; otherwise 0.
 	 */
 	uint64_t misnamed;
 };
@@ -30,7 +33,11 @@ struct leg_read {
 struct superblock_reader {
 	struct context *context;
 	struct superblock newest; /* the newest superblock that was read or stored */
-	bool is_amended;	  /* a later read has completed `newest`; see superblock_amend() */
+	/*
+	 * A later read has supplied fields that `newest` lacked, because its read had overlapped a write; see
+	 * superblock_amend().
+	 */
+	bool is_amended;
 	uint64_t last_ticket;
 	struct leg_read reads[LEGS];
 };
@@ -40,7 +47,10 @@ void superblock_init(struct superblock_reader *reader, struct context *context);
 /* Read the superblocks of all open disks. Returns the ticket for superblock_read_result(). */
 uint64_t superblock_read(const struct context *context);
 
-/* The result of a read. For a set of legs, it is the last value in this list that applies to any of them. */
+/*
+ * The result of a read of the superblocks. For a set of legs, it is the last value in this list that applies
+ * to any of them.
+ */
 enum superblock_result {
 	SUPERBLOCK_KNOWN,
 	SUPERBLOCK_LATE,   /* the disk seems to hang */
@@ -48,28 +58,35 @@ enum superblock_result {
 	SUPERBLOCK_PENDING,
 };
 
-/* The result on `legs` of the read that has this ticket. Ticket 0 always gives SUPERBLOCK_KNOWN. */
+/*
+ * The result on `legs` of the superblock_read() that has returned `ticket`. Ticket 0 always gives
+ * SUPERBLOCK_KNOWN.
+ */
 enum superblock_result superblock_read_result(const struct context *context, uint64_t ticket, leg_set_t legs);
 
 /*
  * The ballots of this node's epoch on `legs`, combined from their last reads. `highest` in the result can
- * also be a generation of a later epoch.
+ * also be the generation (sequence number) of a superblock or ballot of a later epoch.
  */
 struct ballots superblock_ballots(const struct context *context, leg_set_t legs);
 
 /*
- * The generation that `ballot` will publish unless it must adopt an earlier accept record. For `activate
- * --degraded`, this depends on the last read of the ballot's kept legs.
+ * The generation (sequence number) of the superblock that `ballot` will publish, unless it must adopt what an
+ * earlier ballot has chosen. For `activate --degraded`, this depends on the last read of the legs that the
+ * ballot keeps in sync.
  */
 uint64_t superblock_next_generation(const struct context *context, uint64_t ballot);
 
 /*
- * True if this node's epoch has unfinished work: a leg in sync has an accept record, or has another name for
- * the mirror after an interrupted `rename`.
+ * True if this node's epoch has unfinished work: a leg in sync has the result of a ballot that is not yet
+ * published as the next epoch, or it has another name for the mirror after an interrupted `rename`.
  */
 bool superblock_is_unfinished(const struct context *context);
 
-/* The nodes that have led a ballot of `activate --degraded` in the newest epoch of some open member disk. */
+/*
+ * The nodes that have led a ballot of `activate --degraded` in the newest epoch of some open disk whose leg
+ * has not failed.
+ */
 node_set_t superblock_forcers(const struct context *context);
 
 /* The legs on which this node's epoch is not known to be stored. */
@@ -83,21 +100,21 @@ void superblock_read_ended(const struct context *context, const struct disk_requ
 			   const uint8_t *bytes, size_t size);
 
 /*
- * Learn a new epoch from the blocks that a heartbeat has read, if no superblock read may bring it. That
- * happens in two cases: an active node's read is stuck while the disk answers other requests, or a node waits
- * outside the group, where no member tells it of the epoch.
+ * Learn a new epoch from the superblocks that were read along with the heartbeats, in the two cases in which
+ * superblock_read() may not bring it. Either an active node's read of the superblocks is stuck while the disk
+ * answers other requests. Or a node waits outside the group, where no member tells it of the epoch.
  */
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
 
-/* Record the ballots on a disk that a search has opened. `bytes` is the disk's superblock area. */
+/* Record the ballots on a disk that has just been found and opened. `bytes` is the disk's superblock area. */
 void superblock_disk_opened(const struct context *context, unsigned leg, const uint8_t *bytes);
 
-/* Stop waiting for the leg's read, because its disk was closed. */
+/* Stop waiting for the read of the leg's superblocks, because its disk was closed. */
 void superblock_forget_read(const struct context *context, unsigned leg);
 
 /*
  * Consider a superblock that a disk has. It is kept for superblock_newer() if it takes precedence over the
- * current one, and this node's votes admit it (voted_legs.h).
+ * current one, and does not propose a leg change that this node's earlier votes forbid (voted_legs.h).
  */
 void superblock_learn(const struct context *context, const struct superblock *found);
 
@@ -121,10 +138,13 @@ uint64_t superblock_smallest_bytes(const struct context *context);
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
 				    size_t size);
 
-/* Begin the reads that had to wait for an earlier one. */
+/* Begin the reads of superblocks that had to wait for an earlier one. */
 void superblock_advance(const struct context *context);
 
-/* True if each member leg's disk is open, and the last read of its superblocks has not failed. */
+/*
+ * True if the disk of each leg that has not failed is open, and the last read of its superblocks has not
+ * failed.
+ */
 bool superblock_members_are_readable(const struct context *context);
 
 void superblock_check_waits(const struct context *context);

@@ -26,9 +26,9 @@ void voted_legs_vote(const struct context *context, leg_set_t kept)
 }
 
 /*
- * True if this node's votes still bind it under `next`. A vote under superblock version 1 also binds it for a
- * proposal of the first epoch. It does not for a later superblock of version 1, because a leader of an older
- * release replaces a proposal by its own rules.
+ * True if this node's votes still bind it under the superblock `next`. A vote under format version 1, which
+ * has no epochs, also binds the node for a proposal of the first epoch. It does not bind the node under a
+ * later superblock of version 1, because a leader of an older release replaces a proposal by its own rules.
  */
 static bool continues_epoch(const struct context *context, const struct superblock *next)
 {
@@ -48,8 +48,9 @@ bool voted_legs_admits(const struct context *context, const struct superblock *n
 	leg_set_t kept = superblock_kept(next, &next->proposal);
 
 	/*
-	 * Admit the forced ballot of `activate --degraded` only if this node leads it. That ballot ignores
-	 * earlier decisions, on which a participant may still act, so any other participant halts instead.
+	 * Admit a ballot of `activate --degraded` only if this node leads it. That ballot ignores earlier
+	 * decisions, on which a node that uses the mirror may still act. So any such node other than the
+	 * leader stops its writes instead of voting.
 	 */
 	if (generation_round_is_forced(generation_round(next->generation)))
 		return generation_node(next->generation) == context->node;

@@ -20,13 +20,18 @@
 #include "daemon/core/managed/metadata/context.h"
 
 struct voted_legs {
-	leg_set_t voted;  /* the legs kept by every vote that this daemon knows of */
-	leg_set_t proven; /* the legs proven to be kept by every earlier vote that it may not know of */
+	/* The legs that stay in sync under every proposal for which this node is known to have voted. */
+	leg_set_t voted;
+	/*
+	 * The legs that provably stay in sync under every earlier vote of this node that this daemon may not
+	 * know of.
+	 */
+	leg_set_t proven;
 };
 
 /*
  * Assume that this node may have voted for any proposal. This is the initial state of a new daemon, and also
- * of a new incarnation, which open ballots bind as if it had voted.
+ * of a new activation, because the undecided ballots bind it as if it had voted in them.
  */
 void voted_legs_reset(const struct context *context);
 
@@ -37,8 +42,9 @@ void voted_legs_reset(const struct context *context);
 void voted_legs_inherit(const struct context *context, leg_set_t running);
 
 /*
- * Complete the knowledge of earlier votes. Call this once all member legs were read after this incarnation's
- * slot was written to them. `kept` has the legs that all open ballots on those disks keep.
+ * Work out which legs this node's earlier votes oblige it to keep in sync. Call this once all legs in use
+ * were read after this activation's slot was written to them. `kept` has the legs that all undecided ballots
+ * on those disks keep in sync.
  */
 void voted_legs_learn(const struct context *context, leg_set_t kept);
 
@@ -47,13 +53,19 @@ void voted_legs_vote(const struct context *context, leg_set_t kept);
 /* Call before switching to the newer superblock `next`. Forgets the votes if their epoch ends. */
 void voted_legs_follow(const struct context *context, const struct superblock *next);
 
-/* False if `next` has a proposal for which this node, as a participant, must not vote. */
+/*
+ * False if the superblock `next` proposes a leg change for which this node must not vote, for example one
+ * that keeps none of the legs that its earlier votes have kept in sync.
+ */
 bool voted_legs_admits(const struct context *context, const struct superblock *next);
 
 /* The legs that this node has certainly not voted to give up in this epoch, even under a previous daemon. */
 leg_set_t voted_legs_proven(const struct context *context);
 
-/* The legs kept by all votes that this daemon knows of. An unknown earlier vote may have given some up. */
+/*
+ * The legs that this node has not voted to give up, as far as this daemon knows. An unknown earlier vote may
+ * have given up some of them.
+ */
 leg_set_t voted_legs_known(const struct context *context);
 
 /* True if this daemon knows every vote that binds its node in this epoch. */
