@@ -27,18 +27,19 @@ void admission_init(struct admission *admission)
 void admission_reset(const struct context *context)
 {
 	/*
-	 * If this node was never admitted and has no devices, nothing has used its disks. Mark them as
-	 * unchecked, so that the rejection of a clone does not extend to the original, which has the same
-	 * UUID.
+	 * If this node was never admitted to write and has no device-mapper devices, nothing has used its
+	 * disks. Mark them as unchecked, so that the rejection of a clone does not extend to the original,
+	 * which has the same UUID.
 	 */
 	if (context->admission->state.now != ADMITTED && !context->inherited &&
 	    !context_devices_exist(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			disks_require_check(context, leg);
 	/*
-	 * Start the admission again if it was not granted, or if the mirror is inherited and has no devices.
-	 * Such a node must withdraw its announcement, or the other nodes would keep waiting for the
-	 * incarnation that the previous daemon has left in the slot (departure.h).
+	 * Repeat the checks that admit this node as a writer if they had not passed, or if this daemon has
+	 * taken the mirror over from a previous one and has no devices. In the second case the node must stop
+	 * broadcasting that it was admitted. Otherwise the other nodes would keep waiting for the activation
+	 * that the previous daemon has left in the slot (departure.h).
 	 */
 	if (context->admission->state.now != ADMITTED ||
 	    (context->inherited && !context_devices_exist(context)))
@@ -53,7 +54,10 @@ struct record_heartbeat admission_record(const struct context *context)
 	if (admission->state.now == ADMITTED) {
 		record.role = HEARTBEAT_ADMITTED;
 		record.challenge = admission->answered;
-		/* A failed disk may have been activated alone since, and must not pass as one in use. */
+		/*
+		 * Broadcast the last heartbeat counts only for legs that have not failed. A failed disk may
+		 * have been activated alone since, and must not pass as one in use.
+		 */
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (context->superblock.legs[leg].state != LEG_OUT)
 				record.receipts[leg] = admission->receipts[leg];
@@ -64,12 +68,13 @@ struct record_heartbeat admission_record(const struct context *context)
 	return record;
 }
 
-/* --- the challenge --- */
+/* --- the challenge, by which a joining node asks the active nodes for new heartbeats --- */
 
 /*
- * Returns one number that stands for the challenges of all joining nodes, or 0 if no node is joining. This is
- * the number that was stored when the last joiner arrived. It does not change while earlier joiners are
- * admitted, so the active nodes need not answer again.
+ * Each joining node broadcasts a random number, its challenge, to ask the active nodes for new heartbeats.
+ * Returns one number that stands for all open challenges, or 0 if no node is joining. This is the number that
+ * was stored when the last joiner arrived. It does not change while earlier joiners are admitted, so the
+ * active nodes need not answer again.
  */
 static uint64_t open_challenges(const struct context *context)
 {
@@ -83,9 +88,9 @@ static uint64_t open_challenges(const struct context *context)
 }
 
 /*
- * True while the answer to a challenge must wait for its round of heartbeats to be written, but for at most
- * DISK_SILENT_NS. An answer proves nothing without a new heartbeat, and this node writes no heartbeat while
- * its superblock is outdated, or soon after a disk error.
+ * True while this node must delay its answer to a joining node until it has written the heartbeats that the
+ * joiner will look for, but for at most DISK_SILENT_NS. An answer proves nothing without a new heartbeat, and
+ * this node writes no heartbeat while its superblock is outdated, or soon after a disk error.
  */
 static bool is_catching_up(const struct context *context)
 {
@@ -98,9 +103,9 @@ static bool is_catching_up(const struct context *context)
 }
 
 /*
- * Updates the broadcast receipt for each disk that this node has rejected as stale. The receipt may be the
- * only evidence of the rollback for another node: one that has lost none of its own heartbeats, and cannot
- * read the other legs.
+ * For each disk that this node has rejected as rolled back, updates the heartbeat count that it broadcasts as
+ * proof of what the disk once had (its receipt). That count may be the only evidence of the rollback for
+ * another node: one that has lost none of its own heartbeats, and cannot read the other legs.
  */
 static void renew_stale_receipts(const struct context *context)
 {
@@ -135,8 +140,9 @@ bool admission_advance(const struct context *context)
 	if (admission->state.now != ADMITTED)
 		return false;
 	/*
-	 * Each new view empties the replicated state. Broadcast current receipts then, because nodes that
-	 * were partitioned may have used different disks.
+	 * After each change of membership, all daemons broadcast their state anew. Include the current
+	 * heartbeat count of each disk (the receipts) then, because nodes that were partitioned may have used
+	 * different disks.
 	 */
 	if (context->reports->heartbeats[context->node - 1].record.role == HEARTBEAT_INACTIVE)
 		heartbeat_receipts(context, admission->receipts);
@@ -160,8 +166,8 @@ bool admission_advance(const struct context *context)
 
 /*
  * Returns the node for which this joining node must wait, or NODE_NONE. That is a node that began to join
- * earlier, or else an admitted node that has not answered the challenge. After DISK_SLOW_NS, one answer
- * suffices.
+ * earlier, or else one that has joined already and has not answered this node's request for new heartbeats
+ * (the challenge). After DISK_SLOW_NS, one answer suffices.
  */
 static node_id_t awaited_node(const struct context *context)
 {
@@ -204,9 +210,9 @@ static bool challenge_is_answered(const struct context *context, struct conditio
 }
 
 /*
- * True if the node has a lower generation than this one, and has receipts, but none for this node's member
- * disks. That is a split brain: after `activate --degraded`, a disk can have a later epoch than the disks
- * that the running nodes use.
+ * True if `node` has an older superblock than this node, and reports heartbeats on some disks, but on none of
+ * those that this node would use. That is a split brain: after `activate --degraded`, a disk can have a later
+ * epoch than the disks that the running nodes use.
  */
 static bool uses_other_disks(const struct context *context, node_id_t node)
 {
@@ -236,13 +242,17 @@ node_id_t admission_diverged_node(const struct context *context)
 /* --- writers outside the group --- */
 
 /*
- * True if this node need not finish watching for a duplicate of itself, because an active node has answered
- * its challenge. The slot must also be unused, recovered, or in use by the present boot. An active node
- * recovers a slot only after the liveness check, and keeps watching its heartbeats.
+ * True if this joining node need not finish watching for another host that writes heartbeats under its node
+ * ID. That needs an answer from an active node, and this node's slot must be unused, in use by the present
+ * boot, or recovered by another node. An active node recovers a slot only after its heartbeats have stopped,
+ * and keeps watching them.
  */
 static bool is_vouched_for(const struct context *context)
 {
-	/* The active node watches only the boot in the slot header, and not any other writer. */
+	/*
+	 * The active node watches only the heartbeats of the boot ID in this node's slot header, so it cannot
+	 * vouch for a last heartbeat from another boot.
+	 */
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
 		const struct heartbeat *last = disk != NULL ? &disk->nodes[context->node - 1].newest : NULL;
@@ -257,8 +267,9 @@ static bool is_vouched_for(const struct context *context)
 }
 
 /*
- * True if the previous daemon was admitted, as shown by a receipt, by the devices, or by a slot that is in
- * use by this boot. A daemon that ended while it was still watching for a duplicate has left none of these.
+ * True if the previous daemon on this node was already admitted to write. The evidence is a heartbeat that it
+ * is known to have written, the mirror's devices, or a slot that is in use by this boot. A daemon that ended
+ * while it still watched for another host with its node ID has left none of these.
  */
 static bool inherits_admission(const struct context *context)
 {
@@ -328,8 +339,9 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 	case LIVENESS_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
 	case LIVENESS_SILENT:
 		/*
-		 * Wait for the checkpoint of each member whose slot is in use. Only its report shows whether
-		 * the boot in that slot is the member's own, or that of an outside host.
+		 * Wait for the checkpoint of each group member whose slot is in use. Only that broadcast
+		 * shows whether the boot ID in the slot is the member's own, or that of a host outside the
+		 * group.
 		 */
 		if ((replica_incomplete(&context->host->replica) & peers_in_use(context->peers) &
 		     nodes_others(context)) == 0)
@@ -344,9 +356,9 @@ enum admission_result admission_check_outsiders(const struct context *context, s
  * Checks for writers outside the group before this node writes its slot header. Once such a writer has
  * stopped, the result is ADMISSION_REJECTED, because it may have changed the disks.
  *
- * Two cases are left to the second check, which follows the write of the slot header. One is an inherited
- * mirror, for whose slot other nodes may be waiting. The other is a disk whose heartbeats are unreadable,
- * because this node must get far enough to fail that leg.
+ * Two cases are left to the second check, which follows the write of the slot header. One is a mirror taken
+ * over from a previous daemon, for whose slot other nodes may be waiting. The other is a disk whose
+ * heartbeats are unreadable, because this node must get far enough to fail that leg.
  */
 static enum admission_result await_outsiders(const struct context *context, struct condition *ret_wait)
 {
@@ -372,7 +384,10 @@ static void verify_begin(const struct context *context)
 				  context->admission->challenge));
 	context->admission->verify_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		/* Require a new check, because a fresh clone passes all checks before the challenge. */
+		/*
+		 * Check the disk again. A fresh clone passes all checks until the active nodes have written
+		 * new heartbeats at this node's request.
+		 */
 		if (!context_devices_exist(context))
 			disks_require_check(context, leg);
 		heartbeat_verify(context, leg);
@@ -381,9 +396,9 @@ static void verify_begin(const struct context *context)
 }
 
 /*
- * True once all working disks are verified, or after DISK_SLOW_NS if at least one is. A disk that fails or
- * hangs stays unverified and is not used. The admission does not wait for it, so that this node can take part
- * in failing its leg.
+ * True once all working disks have passed the heartbeat check, or after DISK_SLOW_NS if at least one has. A
+ * disk that fails or hangs stays unverified and is not used. This joining node does not wait for such a disk,
+ * so that it can take part in failing its leg.
  */
 static bool verify_is_over(const struct context *context)
 {
@@ -415,8 +430,8 @@ static void begin(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		admission->had_disk[leg] = heartbeat_disk(context, leg) != NULL;
 	/*
-	 * Skip the challenge if the devices exist. A previous daemon was admitted then, and their I/O must
-	 * not wait for the cluster.
+	 * If the mirror's devices exist, do not ask the active nodes for new heartbeats. A previous daemon
+	 * has passed that test then, and the I/O of the devices must not wait for the cluster.
 	 */
 	if (context_devices_exist(context)) {
 		verify_begin(context);
@@ -458,8 +473,8 @@ enum admission_result admission_request(const struct context *context, struct co
 		return ADMISSION_PENDING;
 	}
 	/*
-	 * The watch has found no duplicate of this node. Verify all disks again, because the watch may have
-	 * covered only one, and a duplicate may reach only another.
+	 * No other host was seen writing heartbeats under this node's ID. Verify all disks again, because
+	 * this node may have watched only one, and such a host may reach only another.
 	 */
 	if (admission->state.now == WATCHING) {
 		verify_begin(context);

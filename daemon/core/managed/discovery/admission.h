@@ -19,14 +19,15 @@ struct admission {
 	struct machine state;
 	uint64_t challenge;
 	uint64_t begun_ns, verify_ns;
-	bool vouched; /* an admitted node has answered this node's challenge */
+	bool vouched; /* a node that has joined has answered this one's request for heartbeats */
 	bool had_disk[LEGS];
 	bool had_writer; /* a host outside the group was seen writing heartbeats */
 
 	/*
-	 * Once this node is admitted, it answers the challenges of others. For the challenges in `answering`,
-	 * it has started the heartbeat round `round` at `round_ns`. `answered` has the challenges that its
-	 * broadcast answers, and `receipts` the receipts in that broadcast.
+	 * Once this node has joined, it answers the requests of joining nodes for new heartbeats
+	 * (challenges). For the challenges in `answering`, it has started the heartbeat round `round` at
+	 * `round_ns`. Its broadcast answers those in `answered`, with the heartbeat count of each disk in
+	 * `receipts`.
 	 */
 	uint64_t answering, round, round_ns, answered;
 	struct heartbeat_receipt receipts[LEGS];
@@ -35,15 +36,16 @@ struct admission {
 void admission_init(struct admission *admission);
 
 /*
- * Call before the disks are chosen again. The admission starts over unless it was granted. It also starts
- * over if the mirror is inherited and has no devices.
+ * Call before the disks are chosen again. The checks that admit this node as a writer start over unless they
+ * have passed. They also start over if the mirror was taken over from a previous daemon and has no devices.
  */
 void admission_reset(const struct context *context);
 
 enum admission_result {
 	ADMISSION_PENDING,
-	ADMISSION_GRANTED,   /* this node may write, and its heartbeats have started */
-	ADMISSION_REJECTED,  /* a disk has failed the heartbeat check, or an outsider wrote */
+	ADMISSION_GRANTED, /* this node may write, and its heartbeats have started */
+	/* A disk has failed the heartbeat check, or a host outside the group has written to the disks. */
+	ADMISSION_REJECTED,
 	ADMISSION_DIVERGED,  /* split brain: a running node uses other disks */
 	ADMISSION_DUPLICATE, /* another host with this machine id has the mirror active */
 	/* A host that cannot join this group has the mirror active; `ret_wait` names its node ID. */
@@ -51,8 +53,8 @@ enum admission_result {
 };
 
 /*
- * Begins or continues the admission of this node. With ADMISSION_PENDING, `ret_wait` has the reason for the
- * wait, or CONDITION_NONE.
+ * Begins or continues the checks that this node must pass before it writes to the disks. With
+ * ADMISSION_PENDING, `ret_wait` has the reason for the wait, or CONDITION_NONE.
  */
 enum admission_result admission_request(const struct context *context, struct condition *ret_wait);
 
@@ -62,27 +64,33 @@ enum admission_result admission_request(const struct context *context, struct co
  */
 enum admission_result admission_check_outsiders(const struct context *context, struct condition *ret_wait);
 
-/* Returns a running node that uses none of this node's member disks, or NODE_NONE. */
+/* Returns a node that runs the mirror on none of this node's disks (a split brain), or NODE_NONE. */
 node_id_t admission_diverged_node(const struct context *context);
 
-/* Answers the challenges of joining nodes. Returns true if it has started heartbeats for that. */
+/*
+ * Answers the requests of joining nodes for new heartbeats. Returns true if it has started heartbeats for
+ * that.
+ */
 bool admission_advance(const struct context *context);
 
-/* Returns the record to broadcast: this node's challenge while it joins, and later its answer. */
+/*
+ * Returns the record to broadcast: while this node joins, its request for new heartbeats, and later its
+ * answer to such requests of other nodes.
+ */
 struct record_heartbeat admission_record(const struct context *context);
 
 /*
- * Call with another node's record before it is applied to the replicated state. If a receipt has changed
- * although the record answers no new challenge, that node has rejected the disk. This node then checks the
- * disk at once.
+ * Call with another node's broadcast about its heartbeats, before that is applied to the replicated state. If
+ * its heartbeat count for a disk has changed although it answers no new joining node, the sender has rejected
+ * that disk. This node then checks the disk at once.
  */
 void admission_record_arrives(const struct context *context, node_id_t node,
 			      const struct record_heartbeat *record);
 
 /*
- * True if this node may write its slot: a disk has passed a heartbeat check since the admission, the devices
- * exist, or no disk works. The further check is needed because a duplicate of this node may have taken the
- * slot while the admission waited for a slow disk.
+ * True if this node may write its slot: a disk has passed a heartbeat check since this node was admitted, the
+ * mirror's devices exist, or no disk works. The further check is needed because another host with this node's
+ * ID may have taken the slot while the admission waited for a slow disk.
  */
 bool admission_is_confirmed(const struct context *context);
 

@@ -20,7 +20,7 @@
 	"while the activation waited, quorum was lost or a node outside the group used the mirror. Other "   \
 	"nodes may have written to the missing disk"
 
-/* --- the consent --- */
+/* --- the consent to give up a missing disk --- */
 
 bool degraded_is_possible(const struct context *context)
 {
@@ -41,7 +41,10 @@ bool degraded_is_needed(const struct context *context)
 	       !nodes_are_ahead(context) && !nodes_others_can_serve(context);
 }
 
-/* Asserts the conditions of a safe start. No administrator has agreed to a loss, so none may occur. */
+/*
+ * Asserts the conditions for an automatic start without a disk (--start-after). No administrator has agreed
+ * to a loss, so none may occur.
+ */
 static void check_proof(const struct context *context)
 {
 	assert(context->superblock.upkeep.settings.values[SETTING_START_AFTER] != 0 &&
@@ -59,8 +62,8 @@ void degraded_allow(const struct context *context, enum consent consent)
 	if (consent == CONSENT_PROOF)
 		check_proof(context);
 	/*
-	 * A further `activate --degraded` takes over a transaction that has the grant, instead of starting it
-	 * again, because its ballot may be running or over.
+	 * A further `activate --degraded` takes over an earlier one that already has the right to proceed,
+	 * instead of starting again, because the earlier ballot may be running or over.
 	 */
 	if (consent == CONSENT_COMMAND && context->degraded->is_granted && degraded_lapse(context) == NULL) {
 		context->degraded->consent = consent;
@@ -138,8 +141,8 @@ const char *degraded_lapse(const struct context *context)
 }
 
 /*
- * Ends the consent once quorum has been lost for REACTION_NS, because other nodes may then have used the
- * missing disk. A shorter loss is normal at every change of the corosync ring (hazard A5).
+ * Ends the consent to give up the missing disk once quorum has been lost for REACTION_NS, because other nodes
+ * may then have used that disk. A shorter loss is normal at every change of the corosync ring (hazard A5).
  */
 static void watch_quorum(const struct context *context)
 {
@@ -155,9 +158,10 @@ static void watch_quorum(const struct context *context)
 }
 
 /*
- * Ends the consent if a node that has been outside the group changes its slot header. With two nodes, both
- * sides of a partition keep quorum until one is fenced. The other side can activate only with both disks, so
- * its header changes on the visible disk before it can fail that disk and write to the missing one alone.
+ * Ends the consent to give up the missing disk if a node that has been outside the group changes its slot
+ * header. With two nodes, both sides of a partition keep quorum until one is fenced. The other side can
+ * activate only with both disks, so its header changes on the visible disk before it can fail that disk and
+ * write to the missing one alone.
  */
 static void watch_absent_nodes(const struct context *context)
 {
@@ -168,8 +172,9 @@ static void watch_absent_nodes(const struct context *context)
 			 life = peers_header(context->peers, node)->life;
 		struct watched_node *watched = &degraded->nodes[node - 1];
 		/*
-		 * If the headers now come from another disk, compare only the incarnation, because that disk
-		 * may lack the node's last header. Each activation has a new incarnation.
+		 * If the headers now come from another disk, compare only the random ID of the node's
+		 * activation (`life`), because that disk may lack the node's last header. Each activation has
+		 * a new ID.
 		 */
 		bool has_changed = degraded->leg == peers_leg(context->peers)
 				       ? watched->header_ns != changed_ns
@@ -195,7 +200,10 @@ static bool is_given_up_by_others(const struct context *context)
 	       (newer != NULL && (superblock_members(newer) & ~disks_working(context)) == 0);
 }
 
-/* Ends the consent if a member uses the missing disk, or has used it since. That disk is not lost. */
+/*
+ * Ends the consent to give up the missing disk if another node of the group uses that disk, or has used it
+ * since the consent. The disk is not lost then.
+ */
 static void watch_members(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
@@ -208,8 +216,8 @@ static void watch_members(const struct context *context)
 	if (nodes_others_can_serve(context))
 		degraded->generation = context->superblock.generation;
 	/*
-	 * Extend the consent to the first epoch, which has only the ballot that converts the mirror from
-	 * format 1, and no writes.
+	 * Let the consent to give up the disk also cover the first epoch. That epoch has no writes, only the
+	 * ballot that converts a superblock of the old format version 1.
 	 */
 	if (context->reports->generation == GENERATION_FIRST_EPOCH && degraded->generation != 0)
 		degraded->generation = GENERATION_FIRST_EPOCH;
@@ -220,9 +228,9 @@ static void watch_members(const struct context *context)
 }
 
 /*
- * True if all these nodes follow a proposal of this node's forced ballot, which this node is still storing.
- * That proposal may fail further legs. Their records then show those legs as leaving, which must not end the
- * consent, because the legs will not be kept.
+ * True if all `nodes` have adopted a proposal that this node is still storing for its `activate --degraded`.
+ * That proposal may fail further legs, which the records of those nodes then show as about to fall out of
+ * sync. This is no reason to end the activation, because those legs will not be kept.
  */
 static bool follow_own_proposal(const struct context *context, node_set_t nodes)
 {
@@ -254,9 +262,9 @@ static void watch_records(const struct context *context)
 }
 
 /*
- * True if this node is about to start the mirror alone, with consent, on disks that a node record shows as
- * discarded. Such disks can be a complete set, so that none is missing. A node that joins others, or has
- * written its slot, has merely fallen behind, and does not count.
+ * True if this node is about to start the mirror alone, with consent to give up disks, on disks that some
+ * node's local record shows as discarded earlier. Such disks can be a complete set, so that none is missing.
+ * A node that joins others, or has written its slot, has merely fallen behind, and does not count.
  */
 static bool starts_on_former_disks(const struct context *context)
 {
@@ -266,9 +274,12 @@ static bool starts_on_former_disks(const struct context *context)
 }
 
 /*
- * Ends the consent if other legs would now be kept, or if the node records newly contradict them. A command
- * holds while one of its legs remains, but a safe start only for exactly its legs. Also updates the loss to
- * report, but only until the grant, because the activation itself changes the evidence.
+ * Ends the consent to give up the missing disk if other legs would now be kept, or if the nodes' local
+ * records newly suggest that those legs are outdated. The consent of `activate --degraded` holds while one of
+ * its legs remains, but that of --start-after only for exactly its legs.
+ *
+ * Also updates the loss to report, but only until this node gets the right to proceed, because the activation
+ * itself changes the records.
  */
 static void watch_evidence(const struct context *context)
 {
@@ -287,11 +298,11 @@ static void watch_evidence(const struct context *context)
 		degraded->loss = evidence_judge(context, legs, phase_has(context, TRAIT_LOADED));
 }
 
-/* --- the grant --- */
+/* --- the grant, which lets one node at a time give up a disk --- */
 
 /*
- * True if this member does not report the mirror, but may have its devices. A restarted daemon joins the
- * group before it has taken over the devices that its kernel is writing to.
+ * True if `node` is in the group and has not broadcast that it uses the mirror, but may have its devices. A
+ * restarted daemon joins the group before it has taken over the devices that its kernel is writing to.
  */
 static bool may_have_unreported_devices(const struct context *context, node_id_t node)
 {
@@ -312,8 +323,8 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 }
 
 /*
- * Returns the other nodes with a forced ballot in this epoch, if this node is activating. Only the leader
- * votes in a forced ballot, so its decision would ignore this node.
+ * If this node is activating, returns the other nodes that have begun a ballot in this epoch to start without
+ * a disk. Only the leader votes in such a ballot, so its decision would ignore this node.
  */
 static node_set_t forcers(const struct context *context)
 {
@@ -326,7 +337,7 @@ static node_set_t forcers(const struct context *context)
 
 /*
  * Returns the nodes that may be using or giving up a disk without this node's knowledge. Each of them must be
- * a member, or be proven idle, before this node continues.
+ * in the group, or be proven dead or without any managed mirror, before this node continues.
  */
 static node_set_t possible_users(const struct context *context)
 {
@@ -407,8 +418,9 @@ bool degraded_must_halt(const struct context *context)
 }
 
 /*
- * The node must hold what its fencing mode requires, such as the DLM lock. Otherwise it could not begin an
- * incarnation after the grant, and its request would hold up all later ones.
+ * A node requests the right to give up a disk only while it holds what its fencing mode requires, such as the
+ * DLM lock. Otherwise it could not activate the mirror once it has that right, and its request would hold up
+ * all later ones.
  */
 bool degraded_requests(const struct context *context)
 {
@@ -452,7 +464,10 @@ void degraded_enter(const struct context *context)
 	log_mirror(context, LOG_WARNING, "%s", loss_text(context, "activating", missing));
 }
 
-/* Names only the legs that have really failed, because another node's request may have come first. */
+/*
+ * The text names only the legs that were really failed, because another node may have been first to activate
+ * without a disk, and have given up other legs.
+ */
 const char *degraded_loss_text(const struct context *context)
 {
 	leg_set_t legs = lost_legs(context);
@@ -471,8 +486,8 @@ bool degraded_forces(const struct context *context)
 }
 
 /*
- * This node leads a forced ballot only after its own request has been delivered. So if two nodes run at once,
- * the later one in CPG order has seen the request of the earlier one.
+ * This node leads the ballot that gives up a disk only after CPG has delivered its own request for that. So
+ * if two nodes run at once, the later one in CPG order has seen the request of the earlier one.
  */
 bool degraded_may_lead(const struct context *context, bool has_accepted)
 {

@@ -3,10 +3,11 @@
  * Activates a mirror without one of its disks. Two nodes that each gave up the other's disk would cause a
  * split brain, so this is one exclusive transaction (ACTIVATION 2; protocol/model/degraded.pml).
  *
- * The consent to give up the disk comes from `activate --degraded`, or from the node records in a safe start.
- * The node then halts, and broadcasts a request for the grant, which is the right to proceed. The first
- * request in CPG order gets it once no other node can be using the missing disk (hazard A11). That node
- * begins a new incarnation, and leads a forced ballot: one in which only it votes.
+ * The consent to give up the disk comes from `activate --degraded`, or with --start-after from the nodes'
+ * local records of the mirror. The node then halts (stops all writes), and broadcasts a request for the
+ * grant, which is the right to proceed. The first request in CPG order gets it once no other node can be
+ * using the missing disk (hazard A11). That node activates the mirror anew, and leads a forced ballot: one in
+ * which only it votes.
  *
  * Example: nodes 1 and 2 see opposite disks, and both run `activate --degraded`. The request of node 2 is
  * delivered first, so only that node leads a ballot.
@@ -22,42 +23,55 @@ enum consent { CONSENT_NONE, CONSENT_COMMAND, CONSENT_PROOF };
 
 struct degraded {
 	/*
-	 * Since when this node has lacked a disk while other nodes run and none of them can lead; 0 if that
-	 * is not so. It is normal for a moment, while they activate.
+	 * Since when this node has lacked a disk while other nodes run the mirror and none of them can lead a
+	 * ballot; 0 if that is not so. It is normal for a moment, while they activate.
 	 */
 	uint64_t leaderless_ns;
 
 	enum consent consent;
-	char lapse[STATUS_TEXT_BYTES]; /* why the consent has lapsed; empty while it holds */
-	bool is_granted;	       /* the present incarnation has the grant */
+	/* Why the consent to give up the missing disk has ended; empty while it holds. */
+	char lapse[STATUS_TEXT_BYTES];
+	bool is_granted; /* this activation has won the sole right to give up a disk */
 
-	/* What was known when the consent was given. A loss that becomes known later is not covered. */
-	uint64_t generation;	    /* the newest known generation; 0 until the disks are found */
+	/*
+	 * What was known when the consent to give up the disk was given. A loss that becomes known later is
+	 * not covered.
+	 */
+	uint64_t generation;	    /* the newest known superblock generation; 0 until disks are found */
 	leg_set_t judged;	    /* the legs in sync that are to be kept */
-	enum evidence_kind against; /* what the node records said against those legs */
+	enum evidence_kind against; /* what the nodes' local records said against `judged` */
 	/* The disks that were found are outdated: the mirror has since been used without them. */
 	bool uses_former_disks;
-	/* What the node records say about the loss, for the log and the command's answer. */
+	/*
+	 * What the nodes' local records say about the writes that are lost with the disk, for the log and the
+	 * command's answer.
+	 */
 	struct evidence loss;
-	leg_set_t missed;   /* the member legs that have not worked at some time since the consent */
+	/* The legs in use that have not worked at some time since the consent to give up a disk. */
+	leg_set_t missed;
 	leg_set_t given_up; /* the legs that were logged as given up */
 
-	uint64_t lapses_ns; /* when the consent lapses for lack of quorum; 0 while there is quorum */
+	/* When the consent to give up a disk ends for lack of quorum; 0 while there is quorum. */
+	uint64_t lapses_ns;
 	/*
 	 * Since when other nodes have been running without a request to fail the missing disk; 0 if none is.
 	 */
 	uint64_t contested_ns;
-	/* The ticket for the first read of the slot headers since the consent; 0 once that read is done. */
+	/*
+	 * The number by which peers_answered() identifies the first read of all slot headers since the
+	 * consent to give up a disk; 0 once that read is done.
+	 */
 	uint64_t headers_ticket;
 	struct watched_node {
-		bool was_absent;    /* the node was outside the group at some time since the consent */
+		/* The node was outside the group at some time since the consent to give up a disk. */
+		bool was_absent;
 		uint64_t header_ns; /* when the node's slot header last changed */
-		uint64_t life;	    /* the incarnation in the node's slot header */
+		uint64_t life;	    /* the ID of the activation in the node's slot header */
 	} nodes[SLOTS_MAX];
 	unsigned leg; /* the leg from which the slot headers were last read */
 };
 
-/* --- the consent --- */
+/* --- the consent to give up a missing disk --- */
 
 /*
  * True if `activate --degraded` would be accepted now, provided that a leg in sync works. Only then may a
@@ -67,40 +81,48 @@ bool degraded_is_possible(const struct context *context);
 
 /*
  * True if this active node needs `activate --degraded` to make progress. That happens when a restarted daemon
- * has continued without a disk because another node could lead, that node no longer can, and this one may not
- * lead the disk's failure itself.
+ * has continued without a disk because another node could lead the ballot to fail it. That node no longer
+ * can, and this one may not lead the ballot itself.
  */
 bool degraded_is_needed(const struct context *context);
 
-/* Records the consent to give up a missing disk, which begins the transaction. CONSENT_NONE ends it. */
+/*
+ * Records the consent to give up a missing disk, which begins the activation without it. CONSENT_NONE ends
+ * that attempt.
+ */
 void degraded_allow(const struct context *context, enum consent consent);
 bool degraded_is_allowed(const struct context *context);
 bool degraded_is_commanded(const struct context *context);
-/* True if there is consent, and the disk of a member leg does not work. */
+/* True if there is consent to give up a disk, and a leg that has not failed yet has no working disk. */
 bool degraded_gives_up_disk(const struct context *context);
 
 /*
- * Call after a search has found the disks. Records what the consent covers, which excludes any loss that
- * becomes known later.
+ * Call after a search has found the disks. Records which loss the consent to give up a disk covers. It
+ * excludes any loss that becomes known later.
  */
 void degraded_note_disks(const struct context *context);
 
-/* Probes whether the nodes outside the group are idle, and ends the consent if it no longer holds. */
+/*
+ * Seeks proof that the nodes outside the group cannot be using the missing disk, and ends the consent to give
+ * up that disk if it no longer holds.
+ */
 void degraded_advance(struct context *context);
 
 /*
- * Ends the consent, because its command has ended. The newer epochs that this node has disregarded count
- * again, unless the failure of a missing leg was already decided.
+ * Ends the consent to give up a disk, because `activate --degraded` has ended. The newer epochs that only the
+ * missing disk may have, which this node has disregarded, count again, unless the failure of a missing leg
+ * was already decided.
  */
 void degraded_withdraw(struct context *context);
 
-/* Returns why the consent has lapsed, which ends the transaction; NULL while it holds. */
+/* Returns why the consent to give up a disk has ended, and the attempt with it; NULL while it holds. */
 const char *degraded_lapse(const struct context *context);
 
-/* --- the grant --- */
+/* --- the grant, which lets one node at a time give up a disk --- */
 
 /*
- * Returns what the transaction waits for while another node may be using the missing disk, or CONDITION_NONE.
+ * Returns what an activation without a disk waits for while another node may be using that disk, or
+ * CONDITION_NONE.
  */
 struct condition degraded_obstacle(const struct context *context);
 
@@ -108,17 +130,26 @@ struct condition degraded_obstacle(const struct context *context);
 bool degraded_awaits(const struct context *context, node_id_t node);
 
 /*
- * True if this node must halt before it gives up a disk: its incarnation does not have the grant, or has lost
- * it because another node runs.
+ * True if this node must halt (stop all writes to the mirror) before it gives up a disk. Its activation then
+ * lacks the sole right to do that, or has lost it because another node runs the mirror.
  */
 bool degraded_must_halt(const struct context *context);
 
-/* For a halted node: true if it is ready to give up the disk, and so requests the grant. */
+/*
+ * For a node that has stopped all writes to the mirror: true if it is ready to give up the missing disk, and
+ * so asks the group for the sole right to do that.
+ */
 bool degraded_requests(const struct context *context);
-/* True if this node's request is the first and no node runs, so its next incarnation gets the grant. */
+/*
+ * True if this node's request to give up a disk is the first in CPG order and no node runs the mirror, so
+ * that its next activation may proceed.
+ */
 bool degraded_is_next(const struct context *context);
 
-/* Call when an incarnation begins. Takes the grant if this node is next, and logs what is discarded. */
+/*
+ * Call when this node begins a new activation. If degraded_is_next() holds, takes the sole right to give up
+ * the missing disk, and logs what is discarded.
+ */
 void degraded_enter(const struct context *context);
 
 /*
@@ -130,21 +161,22 @@ const char *degraded_loss_text(const struct context *context);
 /* --- the ballot --- */
 
 /*
- * True if this node has the grant. It may then fail the legs whose disks do not work in a forced ballot,
- * without knowing what those disks record.
+ * True if this node has won the sole right to activate without a disk. It may then fail the legs whose disks
+ * do not work, in a ballot in which only it votes, without knowing what those disks record.
  */
 bool degraded_forces(const struct context *context);
 
 /*
- * False while this node must not write a superblock, because of its own transaction or that of another node.
- * `has_accepted` means that this node's ballot has reached its accept record. A lapse of the consent then no
- * longer stops it, since any later ballot would adopt that record.
+ * False while this node must not write a superblock, because it or another node is activating without a disk.
+ * `has_accepted` means that this node's ballot has already stored its result on the disks. The ballot then
+ * continues even if the consent to give up the disk has ended, since any later ballot would adopt that
+ * result.
  */
 bool degraded_may_lead(const struct context *context, bool has_accepted);
 
 /*
- * Returns a node that may still publish the decision of a forced ballot, or NODE_NONE. This activating node
- * must wait for it, because that decision would ignore this node.
+ * Returns a node that may still publish the result of its ballot to start without a disk, or NODE_NONE. This
+ * activating node must wait for it, because only the leader votes in such a ballot.
  */
 node_id_t degraded_rival(const struct context *context);
 

@@ -53,15 +53,18 @@ struct fit fitting_recheck(const struct context *context, const struct screened_
 }
 
 /*
- * Uses the sector size from the mirror's creation only if a leg in sync still has it. If the disks with that
- * size have left, applications have seen a smaller one since. If no size was recorded, uses the smallest
- * among the legs in sync, because a single disk with larger sectors may be presented wrongly.
+ * The permanent sector size is the one from the mirror's creation only if a leg in sync still has it. If the
+ * disks with that size have left, applications have seen a smaller one since. If no size was recorded, it is
+ * the smallest among the legs in sync, because a single disk with larger sectors may be presented wrongly.
  */
 bool fitting_fix_sector_size(const struct context *context, struct superblock *next)
 {
 	uint32_t smallest = UINT32_MAX;
 
-	/* The change needs a ballot, which would convert a mirror of format 1. It is not worth that. */
+	/*
+	 * Storing the sector size needs a ballot, which would also convert a superblock of the old format
+	 * version 1. The change is not worth that.
+	 */
 	if (!context_is_converted(context))
 		return false;
 	for (leg_set_t legs = superblock_in_sync(next); legs != 0; legs &= legs - 1) {
@@ -140,7 +143,7 @@ const char *fitting_refusal(const struct context *context)
 	return NULL;
 }
 
-/* --- a disk that has lost its end --- */
+/* --- a disk that has shrunk --- */
 
 static bool note_lost_end(const struct context *context, unsigned leg)
 {

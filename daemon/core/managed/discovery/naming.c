@@ -35,8 +35,9 @@ static bool is_expected(const struct context *context, const struct screened_dis
 }
 
 /*
- * True if the node records show that `mirror` has the name that is being activated. A record of release 0.6
- * or earlier has no name, and so does not suffice to choose between mirrors.
+ * True if the records that the nodes keep on their local disks show that `mirror` has the name that is being
+ * activated. A record of release 0.6 or earlier has no name, and so does not suffice to choose between
+ * mirrors.
  */
 static bool has_name(const struct context *context, const struct uuid *mirror)
 {

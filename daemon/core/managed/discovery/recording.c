@@ -28,8 +28,9 @@ static uint64_t decision_of(const struct context *context)
 /* --- who has used the disks --- */
 
 /*
- * Enters the present boot in the node record. The boot that it replaces is kept as the earlier one only if a
- * disk shows its heartbeat. So a boot without heartbeats never displaces the one that the disks still show.
+ * Enters the present boot ID in this node's local record of the mirror. The ID that it replaces is kept as
+ * the earlier one only if a disk has a heartbeat from that boot. So a boot without heartbeats never displaces
+ * the one that the disks still show.
  */
 static void record_boot(const struct context *context)
 {
@@ -52,8 +53,8 @@ static node_set_t cluster_nodes(const struct context *context)
 }
 
 /*
- * Notes if a new read of this leg shows heartbeats of nodes outside the cluster that the record does not
- * count yet. The last heartbeats of a node may be read only after its removal from the cluster.
+ * Notes if a new read of this leg shows heartbeats of nodes outside the cluster that this node's local record
+ * does not count yet. The last heartbeats of a node may be read only after its removal from the cluster.
  */
 static void compare_heartbeats(const struct context *context, unsigned leg)
 {
@@ -152,8 +153,8 @@ static void record_epoch(const struct context *context)
 			  is_relied_on(context) &&
 			      context->host->now_ns >= recording->renewed_ns + REFRESH_NS));
 	/*
-	 * The stamp follows the clock so that it differs from the stamps of other machines. Only records of
-	 * release 0.5, which name no boot, depend on that.
+	 * The stamp is the record's version number. It follows the clock so that it differs from the stamps
+	 * of other machines. Only records of release 0.5, which have no boot ID, depend on that.
 	 */
 	record->stamp = context->host->wall_s > record->stamp ? context->host->wall_s : record->stamp + 1;
 	record->generation = superblock->generation;
@@ -175,8 +176,8 @@ static void record_epoch(const struct context *context)
 }
 
 /*
- * True if the node record should be updated from the superblock now. All disks in sync must be open for that,
- * because a restarted daemon that lacks one may know less than its record does.
+ * True if this node's local record of the mirror should be updated from the superblock now. All disks in sync
+ * must be open for that, because a restarted daemon that lacks one may know less than its record does.
  */
 static bool epoch_is_due(const struct context *context)
 {
@@ -186,8 +187,9 @@ static bool epoch_is_due(const struct context *context)
 	if (!context_participates(context) || superblock->proposal.wanted)
 		return false;
 	/*
-	 * With `start-after`, renew the record periodically even if nothing has changed. A new stamp exposes
-	 * an older snapshot of the node or of a disk, and a record that has become unwritable.
+	 * With `start-after`, renew this node's local record periodically even if nothing has changed. The
+	 * heartbeats carry the record's new version number, which exposes an older snapshot of the node or of
+	 * a disk, and a record that has become unwritable.
 	 */
 	if (recording->generation == superblock->generation && !cluster_has_changed(context) &&
 	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + REFRESH_NS)))
@@ -219,9 +221,10 @@ void recording_note_found(const struct context *context)
 /* --- leaving disks: those that are about to fall out of sync --- */
 
 /*
- * Clears `is_leaving` for the working legs that the proposal keeps, unless the record's decision is still
- * ahead. A record that has missed some epochs may list a disk as leaving that is in sync again. That old
- * entry would otherwise apply to the next decision.
+ * In this node's local record, clears `is_leaving` (about to fall out of sync) for the working legs that the
+ * proposed leg change keeps, unless the change for which it was set is still undecided. A record that has
+ * missed some epochs may have that flag for a disk that is in sync again. The old flag would otherwise apply
+ * to the next leg change.
  */
 static void forget_past_leaving(const struct context *context, struct node_record *record)
 {
@@ -239,10 +242,11 @@ static void forget_past_leaving(const struct context *context, struct node_recor
 }
 
 /*
- * Removes the leaving `legs` from the record's horizon (RECORDS) before their failure is decided. A node that
- * is not active may have left no trace on those disks, and may be removed from the cluster before it records
- * the decision. The other members then have only its horizon. The horizon does not advance to the next epoch,
- * because the proposal may be aborted.
+ * Removes `legs`, before their failure is decided, from the horizon in this node's local record: the latest
+ * epoch that it has heard of and the disks in sync then, which all nodes pass on (protocol/RECORDS). A node
+ * that is not active may have left no trace on those disks, and may be removed from the cluster before it
+ * records the decision. The other nodes then have only its horizon. The horizon does not advance to the next
+ * epoch, because the leg failure may be aborted.
  */
 static void drop_from_horizon(const struct context *context, leg_set_t legs, struct node_record *record)
 {
@@ -250,7 +254,10 @@ static void drop_from_horizon(const struct context *context, leg_set_t legs, str
 	struct horizon known = records_horizon(record);
 	struct horizon kept = horizon_of(superblock, superblock_in_sync(superblock) & ~legs);
 
-	/* The ballot of `activate --degraded` also overrides the epochs that its disks have missed. */
+	/*
+	 * The ballot of `activate --degraded` also overrides the epochs that its disks have missed, so record
+	 * the kept legs under the latest of those epochs.
+	 */
 	if (known.generation > kept.generation && known.generation < decision_of(context))
 		kept.generation = known.generation;
 	record->horizon = horizon_merge(&known, &kept);
@@ -320,8 +327,9 @@ void recording_end(const struct context *context)
 /* --- what a leg change waits for --- */
 
 /*
- * True if `node` has stored a record that shows all of `legs` as leaving, and has written heartbeats to their
- * disks. If the node later loses that record, the heartbeats show that a record is missing.
+ * True if `node` has recorded on its local disk that all of `legs` are about to fall out of sync, and has
+ * written heartbeats to their disks. If the node later loses that record, the heartbeats show that a record
+ * is missing.
  */
 static bool is_witness(const struct context *context, node_id_t node, leg_set_t legs)
 {
@@ -379,8 +387,8 @@ void recording_check_waits(const struct context *context)
 				  context_awaits(context, recording->renewed_ns + REFRESH_NS)));
 	}
 	/*
-	 * The record shows each disk that may miss writes as leaving, so that the disk cannot pass as current
-	 * after a power cut.
+	 * This node's local record shows each disk that may miss writes as about to fall out of sync, so that
+	 * the disk cannot pass as current after a power cut.
 	 */
 	for (leg_set_t legs =
 		 (in_sync & leg_change_legs(&superblock->proposal)) | disks_without_cache(context);

@@ -1,38 +1,59 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Keeps the node record of a mirror in use up to date (protocol/RECORDS; protocol/model/safe_start.pml). */
+/*
+ * Keeps the node record of a mirror in use up to date. That file on the node's local disk says which disks
+ * were last in sync, and so shows what a start without a disk would lose (protocol/RECORDS;
+ * protocol/model/safe_start.pml).
+ */
 #ifndef DAEMON_CORE_MANAGED_DISCOVERY_RECORDING_H
 #define DAEMON_CORE_MANAGED_DISCOVERY_RECORDING_H
 
 #include "daemon/core/managed/metadata/context.h"
 
 struct recording {
-	struct own_record *own; /* this node's record; NULL until the mirror is in use */
-	uint64_t generation;	/* the generation whose legs were last recorded; 0: none */
+	struct own_record *own; /* this node's local record of the mirror; NULL until the mirror is in use */
+	uint64_t generation;	/* the generation of the superblock whose legs were last recorded; 0: none */
 	uint64_t renewed_ns;
-	/* For each leg, the number of the heartbeat read that was last compared with the record. */
+	/*
+	 * For each leg, the number of the heartbeat read that was last compared with this node's local record
+	 * of the mirror.
+	 */
 	uint64_t readings[LEGS];
-	/* The disks have heartbeats of a node outside the cluster that the record does not count yet. */
+	/*
+	 * The disks have heartbeats of a node outside the cluster that this node's local record of the mirror
+	 * does not count yet.
+	 */
 	bool lacks_heartbeats;
-	/* The generation of the expected decision for which the legs in `leaving` were recorded. */
+	/*
+	 * The generation (sequence number) of the superblock that is expected to take the legs in `leaving`
+	 * out of sync. Both are in this node's local record already.
+	 */
 	uint64_t decision;
 	leg_set_t leaving;
 };
 
 /*
- * Call after the search of an activation, even though that activation may still fail. If the disks have a
- * later epoch than this node's record, that epoch becomes the record's horizon (RECORDS).
+ * Call after an activation has searched for the disks, even though it may still fail. If the disks have a
+ * later epoch than this node's local record, the record notes that epoch and its disks in sync as the latest
+ * that it has heard of (the "horizon" of protocol/RECORDS).
  */
 void recording_note_found(const struct context *context);
 
-/* Updates the node record. Call while the mirror is in use, before the leader takes a step. */
+/*
+ * Updates this node's local record of which disks are in sync. Call while the mirror is in use, before the
+ * leader takes a step.
+ */
 void recording_advance(const struct context *context);
 
-/* Call when this node stops using the mirror. Adds the last heartbeat receipts to the node record. */
+/*
+ * Call when this node stops using the mirror. Adds the count of its last heartbeat on each disk to its local
+ * record of the mirror.
+ */
 void recording_end(const struct context *context);
 
 /*
- * True while the leader must not decide the proposal, because no stored node record shows yet which disks it
- * takes out of sync. Such a disk could later pass as current in a safe start.
+ * True while the leader must not decide the proposed leg change, because no node has recorded on its local
+ * disk yet which disks the change takes out of sync. With --start-after, the mirror could later start on such
+ * a disk as if it were current.
  */
 bool recording_is_awaited(const struct context *context);
 

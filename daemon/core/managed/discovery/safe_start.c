@@ -42,9 +42,9 @@ bool safe_start_is_judging(const struct safe_start *start)
 }
 
 /*
- * Judges the visible legs by the node records. Returns false while it waits for the slot headers, which is
- * for at most DISK_SLOW_NS. The headers are read only if nothing else decides, because an outdated disk shows
- * nodes as active, and they must not be fenced because of that.
+ * Judges by the nodes' local records whether the visible legs have the latest data. Returns false while it
+ * waits for the slot headers, which is for at most DISK_SLOW_NS. The headers are read only if nothing else
+ * decides, because an outdated disk shows nodes as active, and they must not be fenced because of that.
  */
 static bool gather_evidence(struct safe_start *start, const struct context *context)
 {
@@ -61,8 +61,9 @@ static bool gather_evidence(struct safe_start *start, const struct context *cont
 }
 
 /*
- * True if this node has written heartbeats to each missing disk that is in sync. Only then may it make a safe
- * start: if it later loses the only record of that start, the heartbeats show that a record is missing.
+ * True if this node has written heartbeats to each missing disk that is in sync. Only then may it start
+ * without them automatically (--start-after): if it later loses the only record of that start, the heartbeats
+ * show that a record is missing.
  */
 static bool is_known_on_missing_disks(const struct context *context)
 {
@@ -82,8 +83,9 @@ static bool is_known_on_missing_disks(const struct context *context)
 }
 
 /*
- * True if the activation should wait for a safe start. It never does beside a rejected disk, which may be the
- * first of several that an administrator restores.
+ * True if the activation should wait, and then start without the missing disk if that loses nothing
+ * (--start-after). It never does if a disk was rejected, for example as rolled back, because that disk may be
+ * the first of several that an administrator restores.
  */
 static bool is_wanted(const struct safe_start *start, const struct context *context)
 {

@@ -17,21 +17,25 @@
 #include "daemon/core/managed/metadata/evidence.h"
 
 struct safe_start {
-	uint64_t found_ns;	 /* when the last search ended; 0 once its result has been judged */
-	uint64_t headers_ticket; /* the ticket for the read of the slot headers; 0: none was needed yet */
+	uint64_t found_ns; /* when the last search for disks ended; 0 once its result is judged */
+	/* The number by which peers_answered() identifies the read of all slot headers; 0: none yet. */
+	uint64_t headers_ticket;
 	bool has_waited;
 	struct evidence evidence;
 	struct evidence_text sentence;
 };
 
 enum start_decision {
-	/* The slot headers are still being read. */
+	/* No decision yet, because the nodes' slot headers are still being read. */
 	START_PENDING,
-	START_DELAYED, /* the delay is not over, so judge again after the next search */
+	START_DELAYED, /* --start-after has not passed, so judge again after the next search for disks */
 	START_DECIDED, /* search_conclude() now tells whether the activation continues */
 };
 
-/* Call when a search has not found enough disks. safe_start_judge() then judges its result. */
+/*
+ * Call when a search has not found enough disks. safe_start_judge() then decides whether to start without the
+ * missing ones.
+ */
 void safe_start_begin(struct safe_start *start, const struct context *context);
 bool safe_start_is_judging(const struct safe_start *start);
 enum start_decision safe_start_judge(struct safe_start *start, const struct context *context);

@@ -95,9 +95,10 @@ static enum disk_fault_kind recorded_fault(const struct context *context, const 
 /* --- disks that the mirror does not need --- */
 
 /*
- * Returns the highest generation that a disk may have and still be ignored, if the mirror does not need that
- * disk. An active node takes part in every leg change, so it ignores all such disks. Any other node that has
- * selected a superblock, or has inherited devices, ignores the disks that are not newer than its own.
+ * Returns the highest superblock generation (sequence number) that a disk may have and still be ignored, if
+ * the mirror does not need that disk. An active node takes part in every leg change, so it ignores all such
+ * disks. Any other node that has selected a superblock, or has devices from a previous daemon, ignores the
+ * disks that are not newer than its own.
  */
 static uint64_t ignored_generations(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
@@ -173,9 +174,10 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 /* --- heartbeats --- */
 
 /*
- * True if the receipts on this disk may be used to judge other disks: the newest superblock lists it as a
- * member. An administrator may have given up a disk in favour of an older one, and the receipts on the
- * discarded disk must not reject the chosen one.
+ * True if the heartbeat counts that this disk records for other disks (its receipts) may be used to judge
+ * them. The newest superblock must list this disk as a leg that has not failed. An administrator may have
+ * given up a disk in favour of an older one, and the counts on the discarded disk must not reject the chosen
+ * one.
  */
 static bool is_witness(const struct screened_disk *disk, const struct superblock *newest)
 {
@@ -195,8 +197,8 @@ static bool was_suspected(const struct screening *screening, const struct suspec
 }
 
 /*
- * Finds the faults that the heartbeats from this one search show. They are only suspected until another
- * search confirms them, because a read may have overlapped a write.
+ * Finds the faults, such as a rollback, that the heartbeats from this one search for disks show. They are
+ * only suspected until another search confirms them, because a read may have overlapped a write.
  */
 static void screening_suspect(const struct screened_disk *disks, unsigned count,
 			      struct heartbeats *heartbeats, struct disk_fault ret_faults[FOUND_MAX])
@@ -217,8 +219,8 @@ static void screening_suspect(const struct screened_disk *disks, unsigned count,
 }
 
 /*
- * True if two devices have the same disk UUID. No rejection is recorded then, because the receipts on a copy
- * that was used elsewhere can make a sound disk look stale.
+ * True if two devices have the same disk UUID. No rejection is recorded then, because the heartbeat counts on
+ * a copy that was used elsewhere can make a sound disk look rolled back.
  */
 static bool has_duplicates(const struct screened_disk *disks, unsigned count)
 {
@@ -251,8 +253,8 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 						suspect.fault.node);
 		} else if (!screening->pending) {
 			/*
-			 * Repeat the search, but only once. A disk that still changes is in use, and the
-			 * admission checks it again.
+			 * Repeat the search to confirm the fault, but only once. A disk that still changes is
+			 * in use, and is checked again before this node writes to it (admission.c).
 			 */
 			next.pending = true;
 		}

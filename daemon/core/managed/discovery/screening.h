@@ -35,12 +35,14 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 			  struct screened_disk ret_disks[FOUND_MAX]);
 
 /*
- * Checks each disk against the heartbeat receipts on the others, and sets `fault` where two searches in a row
- * show the same fault. Returns false if another search is needed to confirm a fault.
+ * Checks each disk against the heartbeat counts that the other disks record for it, and sets `fault` where
+ * two searches in a row show the same fault. Returns false if another search is needed to confirm a fault.
  */
 bool screening_judge(const struct context *context, struct screened_disk *disks, unsigned count);
 
-/* True if the last search has shown a fault that another search must confirm. */
+/*
+ * True if the last search has shown a fault of a disk, such as a rollback, that another search must confirm.
+ */
 bool screening_is_pending(const struct context *context);
 
 /*
@@ -50,8 +52,8 @@ bool screening_is_pending(const struct context *context);
 void screening_judge_conflict(const struct context *context, struct screened_disk *disks, unsigned count);
 
 /*
- * Returns the message that refuses the activation because this leg's disk was rejected, with the next step.
- * The text lives as long as the effects of this step.
+ * Returns the message that refuses the activation because this leg's disk was rejected, and says what the
+ * administrator should do next. The text is freed with the core's current list of effects.
  */
 const char *screening_refusal(const struct context *context, unsigned leg, bool other_leg_suffices);
 

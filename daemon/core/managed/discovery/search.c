@@ -131,8 +131,9 @@ static void close_unused(const struct context *context, const struct found_disk 
 
 /*
  * Returns the UUID of a disk for which the search must wait, or zero. That is a disk that is about to join,
- * or in an activation the last one that the node record has in sync. Former disks can form a complete set, so
- * the search could otherwise end before it has read the current disks.
+ * or in an activation the last one that this node's local record has as in sync. Disks that have left the
+ * mirror can look like a complete set, so the search could otherwise end before it has read the current
+ * disks.
  */
 static struct uuid awaited_disk(const struct context *context, const char *name)
 {
@@ -160,8 +161,8 @@ bool search_start(const struct context *context, const char *name)
 		bool is_confirmed = selection_is_confirmed(context);
 
 		/*
-		 * Search again once another node confirms this superblock, because a missing disk may then no
-		 * longer prevent the activation.
+		 * Search again once another node shows that this superblock has the newest epoch, because a
+		 * missing disk may then no longer prevent the activation.
 		 */
 		if (is_confirmed && !search->was_confirmed)
 			search_hurry(context);
@@ -298,7 +299,8 @@ const char *search_conclude(const struct context *context, struct evidence evide
 				   context->name, evidence_text(evidence).text, context->name);
 	/*
 	 * Take the name from the superblock only on success. A refusal must repeat a UUID that the command
-	 * gave, because the name may be ambiguous. Inherited devices keep the name that they have.
+	 * gave, because the name may be ambiguous. Devices that a previous daemon has left keep the name that
+	 * they have.
 	 */
 	if (refusal == NULL && !context->inherited)
 		(void)snprintf(context->search->context->name, sizeof(context->name), "%s",
@@ -384,7 +386,7 @@ static bool needs_failed_disk(const struct context *context)
 
 /*
  * True if other nodes have a newer superblock that the open disks do not show, although they are readable.
- * This node may have found only former disks, which will never get that superblock.
+ * This node may have found only disks that have left the mirror, which will never get that superblock.
  */
 static bool needs_other_disks(const struct context *context)
 {
@@ -480,15 +482,15 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	}
 	repeat_for_new_disks(context);
 	/*
-	 * Count this search as progress of the leg change if it has found the joining disk, or if it began
-	 * too early and is repeated at once (LEG-CHANGES 6.4).
+	 * Count this search as progress, which extends the timeout of the leg change, if it has found the
+	 * joining disk, or if it began too early and is repeated at once (LEG-CHANGES 6.4).
 	 */
 	if (lacked_joiner && (!lacks_joiner(context) || context->search->next_ns == 0))
 		progress_note_search(context);
 	close_unused(context, found, found_count);
 }
 
-/* --- inherited legs --- */
+/* --- leg devices that a previous daemon has left --- */
 
 static bool is_other_disk(const struct context *context, unsigned leg, const struct found_disk *found)
 {
@@ -503,8 +505,8 @@ static bool is_other_disk(const struct context *context, unsigned leg, const str
 void search_check_inherited(const struct context *context, const struct event *event)
 {
 	/*
-	 * Check only inherited legs that still run. Once they are suspended, they serve no reads, and the
-	 * legs may change without this node.
+	 * Check the leg devices that a previous daemon has left only while they still run. Once they are
+	 * suspended, they serve no reads, and the legs may change without this node.
 	 */
 	if (!context_has_superblock(context) || context->devices.now != DEVICES_UNVERIFIED)
 		return;

@@ -12,23 +12,27 @@
 struct search {
 	struct context *context;
 	bool running, rescan;
-	bool was_confirmed; /* the last result of selection_is_confirmed() during the activation */
-	leg_set_t found;    /* the legs for which search_choose() found a disk, even a rejected one */
+	/*
+	 * At the last look during the activation, another node showed that the superblock has the newest
+	 * epoch (selection_is_confirmed()).
+	 */
+	bool was_confirmed;
+	leg_set_t found; /* the legs for which search_choose() found a disk, even a rejected one */
 	/* For each leg, the disk that it has needed ever since the last search began; otherwise zero. */
 	struct uuid sought[LEGS];
 	uint64_t next_ns, pause_ns;
 };
 
 /*
- * Starts a search if the next one is due, and then returns true. It looks for `name`, which may be a UUID, or
- * for the mirror's known UUID if `name` is empty.
+ * Starts a search for the mirror's disks if the next one is due, and then returns true. It looks for `name`,
+ * which may be a UUID, or for the mirror's known UUID if `name` is empty.
  */
 bool search_start(const struct context *context, const char *name);
 
 /* Call when a search has ended whose result is no longer needed. The caller closes the disks. */
 void search_discard(const struct context *context);
 
-/* Makes the next search due now and resets the pause, because something has changed. */
+/* Makes the next search for disks due now, and resets the growing pause between searches. */
 void search_hurry(const struct context *context);
 void search_not_after(const struct context *context, uint64_t at_ns);
 
@@ -38,7 +42,7 @@ bool search_rescan_is_pending(const struct context *context);
 
 /*
  * Call when the search of an activation has ended. Chooses the superblock and opens the disks. Returns NULL
- * on success, or else the reason, which lives as long as the effects of this step.
+ * on success, or else the reason, which is freed with the core's current list of effects.
  */
 const char *search_choose(const struct context *context, const struct event *event);
 
@@ -49,8 +53,8 @@ const char *search_choose(const struct context *context, const struct event *eve
 const char *search_conclude(const struct context *context, struct evidence evidence);
 
 /*
- * True if a node record shows that this node would start the mirror on discarded disks, or on what is left
- * after `destroy` or `release`.
+ * True if some node's local record shows that this node would start the mirror on discarded disks, or on what
+ * is left after `destroy` or `release`.
  */
 bool search_is_refuted(const struct context *context);
 
@@ -62,8 +66,9 @@ bool search_advance(const struct context *context);
 void search_ended(const struct context *context, const struct found_disk *found, size_t count);
 
 /*
- * Call after each search. Rejects the disk of an inherited leg device if it no longer has that leg's
- * superblock. Such a disk must not count as merely missing, because the kernel still reads from it.
+ * Call after each search. Rejects the disk below a leg device that a previous daemon has left, if the disk no
+ * longer has that leg's superblock. Such a disk must not count as merely missing, because the kernel still
+ * reads from it.
  */
 void search_check_inherited(const struct context *context, const struct event *event);
 

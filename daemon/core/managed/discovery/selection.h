@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Decides from their superblocks which disks of a search belong to the mirror. A function that refuses the
- * disks returns the reason as a text, which lives as long as the effects of this step.
+ * disks returns the reason as a text, which is freed with the core's current list of effects.
  */
 #ifndef DAEMON_CORE_MANAGED_DISCOVERY_SELECTION_H
 #define DAEMON_CORE_MANAGED_DISCOVERY_SELECTION_H
@@ -32,20 +32,24 @@ const char *selection_conflict(const struct context *context, const struct scree
 
 /*
  * Returns the disk that the context's superblock names for the leg, or NULL if it is not among `disks`. Of
- * several such devices, an intact one is preferred.
+ * several such devices, one that has not been rejected is preferred.
  */
 const struct screened_disk *selection_leg_disk(const struct context *context, unsigned leg,
 					       const struct screened_disk *disks, unsigned count);
 
 /*
- * True if another node can lead in this superblock's epoch, which shows that a missing disk has no newer one.
- * That node may be deactivating the mirror, and waiting for this node to vote for the disk's failure.
+ * True if another node can lead a ballot in this superblock's epoch, which shows that a missing disk has no
+ * newer one. That node may be deactivating the mirror, and waiting for this node to vote for the disk's
+ * failure.
  */
 bool selection_is_confirmed(const struct context *context);
 
 /* True if the mirror can be activated without the leg's disk, which is missing or was `rejected`. */
 bool selection_can_do_without(const struct context *context, unsigned leg, bool rejected);
-/* Returns NULL if selection_can_do_without() holds, or else the refusal with the next step. */
+/*
+ * Returns NULL if selection_can_do_without() holds, or else the message that refuses the activation and says
+ * what the administrator should do next.
+ */
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected,
 				    struct evidence evidence);
 

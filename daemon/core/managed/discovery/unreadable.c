@@ -57,7 +57,8 @@ static bool can_give_up(const struct context *context, unsigned leg)
 /*
  * After a read with an unreadable block, an active node fails the leg if another one can serve, so that
  * `re-add` rewrites all its metadata. A node that is not active may be unable to fail a leg. It reads the
- * slots from another leg instead, and accepts the superblock area as it was salvaged.
+ * slots from another leg instead, and accepts the superblock area with a substitute in place of the
+ * unreadable block.
  */
 const uint8_t *unreadable_filter(const struct context *context, const struct event *event)
 {
@@ -77,16 +78,16 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
 								"its metadata could not be read");
 	/*
-	 * Still return salvaged heartbeats. The kernel uses the disk until its leg has failed, so the check
-	 * for a rollback must continue.
+	 * Still return the heartbeats that were readable. The kernel uses the disk until its leg has failed,
+	 * so the check for a rollback must continue.
 	 */
 	return event->io.errors[0] == 0 && purpose == FOR_HEARTBEATS ? event->io.bytes : NULL;
 }
 
 /*
- * The marker that replaces an unreadable header depends on its owner's heartbeats (protocol/disk/salvage.c).
- * New heartbeats ensure that the header gets a different marker if it fails again, so that an earlier slot
- * recovery does not apply to it.
+ * Readers replace an unreadable slot header by a marker, which depends on its owner's heartbeats
+ * (protocol/disk/salvage.c). New heartbeats ensure that the header gets a different marker if it fails again.
+ * Otherwise a node that has recovered the slot under the old marker would still count it as recovered.
  */
 bool unreadable_awaits_heartbeats(const struct context *context)
 {
@@ -94,8 +95,9 @@ bool unreadable_awaits_heartbeats(const struct context *context)
 }
 
 /*
- * In format 1, a read tolerates an unreadable superblock block only while the slot header of its owner is
- * blank. Writing the header would therefore make the whole superblock area unreadable.
+ * With the old superblock format, version 1, a read tolerates an unreadable block in the superblock area only
+ * while the slot header of the node that owns the block is blank. Writing the header would therefore make the
+ * whole superblock area unreadable.
  */
 leg_set_t unreadable_withholds_slot(const struct context *context)
 {
@@ -120,8 +122,9 @@ node_id_t unreadable_node(const struct context *context)
 }
 
 /*
- * Without a cluster, this holds for another node's slot only if its heartbeats do not show it as active. If
- * that node has crashed, `confirm-dead` is needed, as it would be with a readable header.
+ * Another node's unreadable slot header is left to the heartbeat check only without a cluster, and only if
+ * its heartbeats do not show it as active. If that node has crashed, `confirm-dead` is needed, as it would be
+ * with a readable header.
  */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node)
 {
@@ -137,8 +140,8 @@ void unreadable_reclaim(const struct context *context)
 	if (!peers_unreadable(context->peers, config->node))
 		return;
 	/*
-	 * Put this node's boot into the header again. The boot ID that stands in for a damaged header may
-	 * count as dead, although inherited devices still write.
+	 * Put this node's boot ID into its slot header again. The substitute ID that readers use for a
+	 * damaged header may count as dead, although the devices that a previous daemon has left still write.
 	 */
 	(void)slot_reclaim(context->slot, context->host);
 	if (!peers_is_recovered(context->peers, config->node))
@@ -190,7 +193,7 @@ static void watch_headers(const struct context *context)
 }
 
 /*
- * Rewrites this node's slot if the header on disk names another boot. A host with the same node ID can write
+ * Rewrites this node's slot if the header on disk has another boot ID. A host with the same node ID can write
  * the slot before it notices the conflict. Its deactivation or death would then void this node's marks.
  */
 static void restore_own_slot(const struct context *context)
@@ -243,8 +246,8 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 
 	bitmaps_take(&context->unreadable->own, context->host, &context->superblock, bytes, event->io.size);
 	/*
-	 * After an error, wait for the next periodic check instead of retrying. No I/O waits for this check,
-	 * so a failing disk can be spared the retries.
+	 * After an error, wait for the next periodic check instead of retrying. No I/O waits for this check
+	 * of the node's own bitmaps, so a failing disk can be spared the retries.
 	 */
 	if (bytes == NULL)
 		plan_bitmap_check(context);

@@ -3,9 +3,10 @@
  * Handles metadata blocks that a disk cannot read (protocol/disk/salvage.h), and slot headers that do not
  * decode.
  *
- * An unreadable or damaged slot header counts as a range lock on every region (protocol/disk/slot.h). That
+ * An unreadable or damaged slot header counts as a resync lock on every region (protocol/disk/slot.h). That
  * lock ends when another read shows that the first one was torn, when the owner rewrites the header, or when
- * the slot is recovered (slot_recovery.c). Only the node that owns a block ever rewrites it.
+ * another node takes over the slot's bitmaps (slot_recovery.c). Only the node that owns a block ever rewrites
+ * it.
  */
 #ifndef DAEMON_CORE_MANAGED_DISCOVERY_UNREADABLE_H
 #define DAEMON_CORE_MANAGED_DISCOVERY_UNREADABLE_H
@@ -18,7 +19,7 @@ struct unreadable {
 	uint64_t headers_read, headers_ns; /* the number of the last slot header read, and when it began */
 	uint64_t check_ns; /* when this node next reads its own bitmaps; 0: no leg is rebuilding */
 	struct bitmaps own;
-	leg_set_t failed; /* the legs that have failed on this node, and so cannot take over */
+	leg_set_t failed; /* the legs that have failed on this node, and so cannot replace another */
 };
 
 void unreadable_fini(struct unreadable *unreadable);
@@ -33,8 +34,8 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 node_id_t unreadable_node(const struct context *context);
 
 /*
- * True if the disk cannot read the slot header of `node`, and the heartbeat check of the admission can tell
- * instead whether another host uses that slot.
+ * True if the disk cannot read the slot header of `node`, and the heartbeat check at activation (admission.c)
+ * can tell instead whether another host uses that slot.
  */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node);
 
@@ -52,7 +53,7 @@ leg_set_t unreadable_withholds_slot(const struct context *context);
 
 /*
  * Call when this node has loaded its slot. If the header was unreadable, makes the slot this node's own
- * again, and schedules a resync of all regions unless another node has recovered the slot.
+ * again, and schedules a resync of all regions unless another node has taken over the slot's bitmaps.
  */
 void unreadable_reclaim(const struct context *context);
 
