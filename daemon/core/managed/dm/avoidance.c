@@ -5,13 +5,16 @@
 #include "daemon/core/timers.h"
 
 /*
- * A new zone reaches ahead by FIRST_REQUESTS times the size of the yield request, but by at most
- * 1/FIRST_SHARE of the mirror.
+ * In a zone ahead of a resync, no write may bypass the daemon. A new zone reaches ahead by FIRST_REQUESTS
+ * times the range in which the resync has asked the nodes to clear their marks, but by at most 1/FIRST_SHARE
+ * of the mirror.
  */
 #define FIRST_REQUESTS 256
 #define FIRST_SHARE    32
 
-/* A zone's reach doubles if the zone must move again soon, up to 1/MAX_SHARE of the mirror. */
+/*
+ * The zone ahead of a resync doubles its reach if it must move again soon, up to 1/MAX_SHARE of the mirror.
+ */
 #define MAX_SHARE 8
 
 static uint32_t at_most(uint64_t regions, uint64_t limit)
@@ -27,8 +30,9 @@ static struct window extended(const struct context *context, struct window reque
 }
 
 /*
- * Moves the zone along with a node's yield requests. It moves before the requests reach its end, so that the
- * resync need not wait for the table helper to change the route.
+ * Moves the zone in which no write may bypass the daemon, so that it covers `request`: the range in which a
+ * node's resync asks for marks to be cleared. The zone moves before the requests reach its end, so that the
+ * resync need not wait for a table change that ends the bypass.
  */
 static void follow_request(const struct context *context, struct avoided_zone *zone, struct window request)
 {

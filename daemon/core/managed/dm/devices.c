@@ -12,12 +12,12 @@
 #include "daemon/core/timers.h"
 
 /*
- * The node freezes its legs once this many plans have failed in a row. A second attempt is useful because its
- * plan avoids the tables that the kernel may have refused in the first.
+ * The node suspends all legs with their present tables once this many table changes (plans) have failed in a
+ * row. A second attempt is useful because it avoids the tables that the kernel may have refused in the first.
  */
 #define ATTEMPTS 2
 
-/* The states with which a successful plan can end. They can be reached from any state. */
+/* The states in which a successful table change can leave the devices. They can be reached from any state. */
 #define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_FROZEN) | TO(DEVICES_REMOVED))
 
 static const struct machine_state DEVICE_STATES[] = {
@@ -72,9 +72,9 @@ static bool is_applying(const struct devices *devices)
 }
 
 /*
- * Returns the legs whose suspend for the proposal must wait until NAME has its new table, because NAME cannot
- * be reloaded over a suspended leg. A member leg is included only if its disk is open and has passed the
- * heartbeat check, since it may not run otherwise.
+ * Returns the legs that a vote on the proposed leg change would suspend, but that must run until
+ * /dev/mapper/NAME has its new table, because NAME cannot be reloaded over a suspended leg. A leg in use is
+ * included only if its disk is open and has passed the heartbeat check, since it must not run otherwise.
  */
 static leg_set_t legs_to_run_for_restack(const struct context *context)
 {
@@ -297,7 +297,7 @@ void devices_cancel_removal(struct devices *devices)
 }
 
 /*
- * True if the mirror's table can be reloaded together with this plan. A reload waits for all writes, and
+ * True if the mirror's table can be reloaded in the table change `plan`. A reload waits for all writes, and
  * those in a leg that stays suspended never end. While the tables are unknown, any leg may be suspended
  * already.
  */
@@ -311,8 +311,8 @@ static bool may_reload(const struct devices *devices, const struct table_plan *p
 }
 
 /*
- * True if this plan must also reload the mirror's table. In particular, it must when a leg has changed,
- * because a mirror table keeps the errors that it has seen on its legs (hazard K5).
+ * True if the table change `plan` must also reload the mirror's table. In particular, it must when a leg has
+ * changed, because a mirror table keeps the errors that it has seen on its legs (hazard K5).
  */
 static bool needs_reload(const struct devices *devices, const struct table_plan *plan)
 {
@@ -327,9 +327,9 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 }
 
 /*
- * Adjusts a plan that does not reload the mirror: the live table keeps its legs and their order. A leg that
- * is about to be added is thus not listed yet, and this node cannot vote for it before a reload. Requests
- * that reload if the legs have changed.
+ * Adjusts a table change that does not reload the mirror: the live table keeps its legs and their order. A
+ * leg that is about to be added is thus not listed yet, and this node cannot vote for it before a reload.
+ * Requests that reload if the legs have changed.
  */
 static void postpone_reload(struct devices *devices, struct table_plan *plan)
 {
@@ -410,8 +410,9 @@ static bool suspends_a_leg(const struct table_plan *plan)
 }
 
 /*
- * True if a drain of the inherited table could hang. That table may need a log reconnect before it can drain,
- * and the reply to the reconnect waits for a write to the disks, one of which does not work (hazard K2).
+ * True if suspending the table that a previous daemon has left could hang. Before its writes can end, the
+ * kernel may have to reconnect to the daemon by repeating CTR. The reply to that waits for a write to the
+ * disks, one of which does not work (hazard K2).
  */
 static bool drain_may_hang(const struct devices *devices)
 {
@@ -422,8 +423,9 @@ static bool drain_may_hang(const struct devices *devices)
 }
 
 /*
- * True if the previous daemon may have suspended the mirror and voted for a source change. A later round can
- * still adopt that change, so the mirror must not resume, as it would with any plan.
+ * True if the previous daemon may have suspended the mirror and voted to make another leg the source. A later
+ * ballot can still adopt that change, so the mirror must stay suspended, and any normal table change would
+ * resume it.
  */
 static bool inherits_vote_to_move(const struct devices *devices)
 {
@@ -435,8 +437,8 @@ static bool inherits_vote_to_move(const struct devices *devices)
 
 /*
  * True if this node must suspend all legs with their present tables (LEG-CHANGES 6.2). That is needed when
- * other nodes wait for it to halt or to vote, and the plan for that cannot be made or keeps failing. `plan`
- * is NULL if no plan could be made.
+ * other nodes wait for it to stop its writes or to vote, and the normal table change for that is impossible
+ * or keeps failing. `plan` is that change, or NULL if it is impossible.
  */
 static bool must_freeze(const struct devices *devices, const struct table_plan *plan)
 {
@@ -485,7 +487,7 @@ static bool holds_failed_writes(const struct devices *devices)
 
 /*
  * True if no failed write can block a suspend of NAME. A reload repeats the failed writes, so only a status
- * from after the last plan shows whether they have failed again (hazard S4).
+ * from after the last table change shows whether they have failed again (hazard S4).
  */
 static bool top_can_drain(const struct devices *devices)
 {
@@ -501,8 +503,8 @@ static bool may_route(const struct devices *devices)
 
 /*
  * Hurries the suspend of a leg whose disk was rejected, because nothing else keeps reads from that disk
- * (hazard S5). A new rejection ends the pause after an earlier failed plan. If a plan has failed and no other
- * can be made, all legs are suspended, as for inherited devices.
+ * (hazard S5). A new rejection ends the pause after an earlier failed table change. If a change has failed
+ * and no other is possible, all legs are suspended with their present tables.
  */
 static void track_rejections(struct devices *devices)
 {
@@ -527,8 +529,8 @@ bool devices_advance(struct devices *devices)
 	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
 	/*
-	 * Ask for the first status now. The errors of an inherited table must be noticed even if its reload
-	 * has to wait, or takes long.
+	 * Ask for the first status now. The errors of a table that a previous daemon has left must be noticed
+	 * even if its reload has to wait, or takes long.
 	 */
 	if (context_devices_exist(context) && devices->health_requests == 0 &&
 	    phase_has(context, TRAIT_JOINED))
@@ -560,8 +562,8 @@ bool devices_advance(struct devices *devices)
 	if (context_devices_are_known(context) && !plan.replace &&
 	    plans_are_equal(&plan, &devices->applied)) {
 		/*
-		 * Reset the retry pause only now that the devices are current. One successful plan is not
-		 * enough, because the next one may keep failing.
+		 * Reset the retry pause only now that the devices are current. One successful table change is
+		 * not enough, because the next one may keep failing.
 		 */
 		devices->pause_ns = 0;
 		return may_route(devices) && shortcut_advance(devices->shortcut, &devices->applied);
@@ -573,11 +575,13 @@ bool devices_advance(struct devices *devices)
 		yield_reload_begins(devices->yield);
 		reconnect_reload_begins(devices->reconnect);
 	}
-	devices->stop = STOP_DONE; /* this plan decides which legs are suspended */
+	devices->stop = STOP_DONE; /* this table change supersedes any request to suspend all legs */
 	return apply(devices, &plan);
 }
 
-/* Treats all tables as unknown, so that the next plan replaces them, as it does inherited ones. */
+/*
+ * Treats all tables as unknown, so that the next table change replaces them, like those of a previous daemon.
+ */
 static void forget_tables(struct devices *devices, enum devices_state next)
 {
 	devices->applied = (struct table_plan){.remove = false};
@@ -601,8 +605,8 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (devices->plan.remove)
 		return;
 	/*
-	 * The table helper may have changed some of the devices. If it was killed, it may also have left new
-	 * ones, and these may be open (hazard K26).
+	 * The process that changes the tables may have changed some of the devices. If it was killed, it may
+	 * also have left new ones, and these may be open (hazard K26).
 	 */
 	forget_tables(devices, are_new ? DEVICES_PARTIAL : DEVICES_UNVERIFIED);
 }
@@ -669,8 +673,8 @@ void devices_applied(struct devices *devices, const struct event *event)
 		move_process(devices, PROCESS_IDLE);
 		top_restack_ended(&devices->top, &devices->plan, error, text);
 		/*
-		 * When NAME is removed for a standby, withdraw the route by a reload. The next NAME must not
-		 * inherit the routed regions.
+		 * When NAME is removed because this node is no longer the writer, reload the mirror, so that
+		 * no region's writes bypass the daemon any more. The next NAME must not inherit that bypass.
 		 */
 		devices->reload |= devices->plan.standby && !top_is_open(&devices->top) &&
 				   shortcut_regions(devices->shortcut) != 0;
@@ -679,8 +683,8 @@ void devices_applied(struct devices *devices, const struct event *event)
 	devices->error = error;
 	devices->failures = error != 0 ? devices->failures + 1 : 0;
 	/*
-	 * Let the queued writes fail only once, even if this plan did not succeed. The disk may work again by
-	 * the time that the plan is repeated.
+	 * Let the queued writes fail only once, even if this table change did not succeed. The disk may work
+	 * again by the time that the change is repeated.
 	 */
 	if (devices->plan.fail_held) {
 		devices->errors_ns = devices->context->host->now_ns;
@@ -695,8 +699,9 @@ void devices_applied(struct devices *devices, const struct event *event)
 /* --- changes by other programs --- */
 
 /*
- * The tables can be compared with a plan only between two plans, and only if the last one has succeeded. At
- * other times the inspection checks just the device NAME, which a writer has throughout.
+ * The kernel's tables can be compared with the expected ones only between two table changes, and only if the
+ * last one has succeeded. At other times the inspection checks just the device NAME, which exists throughout
+ * on a node that may write.
  */
 void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect)
 {
@@ -715,8 +720,8 @@ void devices_inspect(struct devices *devices, const struct event *result, inspec
 	else if (devices->damage.kind != DAMAGE_NONE)
 		return;
 	/*
-	 * A plan that has just reloaded NAME says itself whether NAME should exist, because top.c does not
-	 * have its result yet. For any other plan, ask top.c.
+	 * If this table change has just reloaded NAME, `plan` itself says whether NAME should exist, because
+	 * top.c does not have the result yet. After any other change, ask top.c.
 	 */
 	if (plan.restack_s == 0)
 		plan.standby = !top_is_expected(&devices->top);
@@ -808,9 +813,9 @@ static bool status_shows_failed_io(const struct devices *devices)
 }
 
 /*
- * The last status of a table that is ending also counts as evidence of failed I/O. But the status of a
- * suspended mirror only repeats its earlier errors, so it does not advance `errors_ns`. That exception does
- * not apply to a frozen mirror.
+ * A status that shows failed I/O advances `errors_ns`, even the last status of a table that is being
+ * replaced. But the status of a suspended mirror only repeats its earlier errors, and so does not count. It
+ * does count if only the leg devices are suspended (DEVICES_FROZEN).
  */
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
@@ -821,8 +826,9 @@ void devices_health_arrived(struct devices *devices, const struct mirror_health 
 	if (status_shows_failed_io(devices) && !repeats)
 		devices->errors_ns = devices->context->host->now_ns;
 	/*
-	 * Blame no disk during the reload of a suspended mirror. Until the reload has withdrawn NAME:direct,
-	 * that device shows old errors of legs that may have been rebuilt since.
+	 * Blame no disk during the reload of a suspended mirror. Until the reload has replaced the table of
+	 * NAME:direct, the second dm-mirror whose writes bypass the daemon, that device shows old errors of
+	 * legs that may have been rebuilt since.
 	 */
 	if (devices->context->devices.now == DEVICES_SUSPENDED && is_applying(devices) &&
 	    devices->plan.replace)

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Has the table helper apply the plan (plan.h) to the mirror's device-mapper devices, and tracks the leg
- * status that the kernel reports.
+ * Has the table helper, a separate process, give the mirror's device-mapper devices the tables that they
+ * should have (the plan, see plan.h). Also tracks the leg status that the kernel reports.
  *
  * The mirror's table is reloaded when a leg or the order of the legs has changed, when the table has seen an
- * error (hazards K1, K5 and K9), and when its active regions block a resync.
+ * error (hazards K1, K5 and K9), and when a resync needs regions that the kernel keeps writing to.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_DEVICES_H
 #define DAEMON_CORE_MANAGED_DM_DEVICES_H
@@ -29,10 +29,13 @@ struct devices {
 	char spread_failure[SPREAD_FAILURE_BYTES];
 	uint64_t spread_failed_ns;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_FREEZING, STOP_DONE } stop;
-	unsigned failures; /* the number of plans that have failed in a row */
+	unsigned failures; /* the number of table changes that have failed in a row */
 	uint64_t begun_ns, retry_ns, reloaded_ns;
 	leg_set_t rejected; /* the legs whose disk the kernel must no longer use */
-	/* The pause before the last retry; 0 once the devices are current or a disk is rejected. */
+	/*
+	 * The pause before the last retry of a failed table change; 0 once the devices have the right tables,
+	 * or a disk is rejected.
+	 */
 	uint64_t pause_ns;
 	int error;
 	char error_text[256];
@@ -40,7 +43,8 @@ struct devices {
 
 	struct mirror_health health;
 	uint64_t health_requests, health_replies, removal_ticket;
-	uint64_t plan_ticket; /* the ticket for the first status since the last successful plan */
+	/* The number of the first request for the legs' status since the last successful table change. */
+	uint64_t plan_ticket;
 	uint64_t errors_ns;
 };
 
@@ -51,31 +55,31 @@ void dm_devices_init(struct devices *devices, struct context *context, struct yi
 
 /* --- state --- */
 
-/* True if the devices match the plan, and no change is pending. */
+/* True if the devices have the tables that they should have, and no change is pending. */
 bool devices_are_current(const struct devices *devices);
 
-/* True if no application can write: the mirror is suspended, is frozen or has no devices. */
+/* True if no application can write: the mirror or all its legs are suspended, or it has no devices. */
 bool devices_are_quiesced(const struct devices *devices);
 
 /*
- * True if the devices let this node vote for the open proposal: no write can complete, and nothing is read
- * from a leg that the proposal does not keep.
+ * True if the devices let this node vote for the proposed leg change: no write can complete, and nothing is
+ * read from a leg that does not stay in sync.
  */
 bool devices_allow_vote(const struct devices *devices);
 
-/* True if no table, whether present or being loaded, maps a disk that is not a member. */
+/* True if no table, whether present or being loaded, maps a disk that has failed or has left the mirror. */
 bool devices_map_only_members(const struct devices *devices);
 
-/* Returns the plan that the table helper is applying, or NULL if it is applying none. */
+/* Returns the table change that the helper process is applying, or NULL if it is applying none. */
 const struct table_plan *devices_applying(const struct devices *devices);
 
 /*
- * Returns since when the table helper has been trying to suspend all legs with their present tables, or
+ * Returns since when the helper process has been trying to suspend all legs with their present tables, or
  * NEVER_NS if it is not trying that.
  */
 uint64_t devices_stopping_since_ns(const struct devices *devices);
 
-/* Returns the last plan that was handed to the table helper, whether or not it has succeeded. */
+/* Returns the last table change that was handed to the helper process, whether or not it has succeeded. */
 const struct table_plan *devices_last_plan(const struct devices *devices);
 
 /* True while this daemon is suspending the mirror, to reload it or to hold its I/O. */
@@ -87,11 +91,11 @@ bool devices_are_suspending(const struct devices *devices);
  */
 bool devices_repeat_failed_io(const struct devices *devices);
 
-/* These return the result of the last plan: 0, or a negative errno and its message. */
+/* These return the result of the last table change: 0, or a negative errno and its message. */
 int devices_error(const struct devices *devices);
 const char *devices_error_text(const struct devices *devices);
 
-/* True if a plan has failed before any has succeeded. The failed plan may still have left devices. */
+/* True if creating the devices has failed, and has never succeeded. Some devices may still exist. */
 bool devices_creation_has_failed(const struct devices *devices);
 
 /* --- changes --- */
@@ -105,8 +109,9 @@ bool devices_reload_is_pending(const struct devices *devices);
 bool devices_reconnect_is_interrupted(const struct devices *devices);
 
 /*
- * True if the table may write to the source alone, without a mark (hazards K2 and K21). A region could then
- * differ again after its resync.
+ * True if the table may write to the source alone, without a mark, because the kernel has reconnected to the
+ * daemon or a log request may have failed (hazards K2 and K21). A region could then differ again after its
+ * resync.
  */
 bool devices_may_write_unmarked(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
@@ -127,25 +132,27 @@ uint64_t devices_spread_failed_ns(const struct devices *devices);
 void devices_forget_spread_failure(struct devices *devices);
 
 /*
- * Requests that the legs of inherited devices be suspended, because this daemon cannot verify their disks.
- * Nothing else would stop reads, which do not wait for the daemon (hazard S5).
+ * Requests that the leg devices that a previous daemon has left be suspended, because this daemon cannot
+ * verify their disks. Nothing else would stop reads, which do not wait for the daemon (hazard S5).
  */
 void devices_stop_inherited(struct devices *devices);
 bool devices_are_stopped(const struct devices *devices);
 
 /*
- * Removes the inherited devices after devices_stop_inherited(). Returns false if their legs have not been
- * suspended yet, or the table helper is still busy.
+ * Removes the devices that a previous daemon has left, after devices_stop_inherited(). Returns false if their
+ * legs have not been suspended yet, or a table change is still running.
  */
 bool devices_remove_inherited(struct devices *devices);
 
 /*
  * Requests that all legs be suspended with their present tables, which needs no working disk and no table
- * load. The legs resume when the mirror is active and no proposal is open.
+ * load. The legs resume when the mirror is active and no leg change is proposed.
  */
 void devices_freeze(struct devices *devices);
 
-/* Call when a table helper of the previous daemon has created the devices only after this daemon started. */
+/*
+ * Call when a helper process of the previous daemon has created the devices only after this daemon started.
+ */
 void devices_appeared(struct devices *devices);
 
 /*
@@ -169,8 +176,8 @@ void devices_applied(struct devices *devices, const struct event *event);
 void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect);
 
 /*
- * Returns the damage that the last inspection has found, or NULL. devices_damage_text() describes it, in
- * words that follow the device's name in a sentence.
+ * Returns the change by another program that devices_inspect() has last found, or NULL. devices_damage_text()
+ * describes it, in words that follow the device's name in a sentence.
  */
 const struct device_damage *devices_damage(const struct devices *devices);
 const char *devices_damage_text(const struct devices *devices);
@@ -181,8 +188,8 @@ void devices_restore(struct devices *devices);
 /* --- the status of the legs --- */
 
 /*
- * Asks the kernel for the status of the legs. Returns a ticket, for which devices_health_is_known() becomes
- * true when that status has arrived.
+ * Asks the kernel for the status of the legs. Returns the number of this request, for which
+ * devices_health_is_known() becomes true when that status has arrived.
  */
 uint64_t devices_request_health(struct devices *devices);
 bool devices_health_is_known(const struct devices *devices, uint64_t ticket);

@@ -53,8 +53,8 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	worked_ns = io_flow_update(&health->flow, now_ns, sample, health->legs, LEGS);
 	io_wait_excuse(&health->mirror, IO_WRITES, worked_ns);
 	/*
-	 * A backlog of writes explains the wait of reads only during a drain, or if the reads pass through
-	 * NAME:logged.
+	 * A backlog of writes explains the wait of reads only while a table change waits for those writes, or
+	 * if the reads pass through NAME:logged.
 	 */
 	if ((progress_is_credible(health->context) && devices_applying(health->devices) != NULL) ||
 	    devices_reads_follow_writes(health->devices))
@@ -94,8 +94,8 @@ bool io_health_stays_suspended(const struct io_health *health)
 /* --- errors --- */
 
 /*
- * True if the devices pass I/O to the disks. They still do on a halting node until they are suspended, which
- * may take long.
+ * True if the devices pass I/O to the disks. They still do on a node that is stopping its writes, until they
+ * are suspended, which may take long.
  */
 static bool passes_io(const struct context *context)
 {
@@ -129,8 +129,8 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 /* --- waits --- */
 
 /*
- * Returns the time since `since_ns`, less what the leg's backlog explains. The backlog counts three times,
- * because a mark passes through the disk's queue as a write, a flush and a read.
+ * Returns the time since `since_ns`, less the time that writes spend in the queue of this busy leg. That time
+ * counts three times, because a mark passes through the disk's queue as a write, a flush and a read.
  */
 static uint64_t unexplained_age_ns(const struct io_wait *leg, uint64_t since_ns, uint64_t now_ns)
 {
@@ -153,8 +153,8 @@ uint64_t io_health_backlog_ns(const struct io_health *health)
 }
 
 /*
- * True if a restarted daemon has found a disk for this leg that the inherited leg device does not use, such
- * as a former one. The waits of the leg device then say nothing about that disk.
+ * True if a restarted daemon has found a disk for this leg that the existing leg device does not use, such as
+ * one that has left the mirror. The waits of the leg device then say nothing about that disk.
  */
 static bool has_unused_disk(const struct context *context, unsigned leg)
 {

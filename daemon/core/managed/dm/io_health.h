@@ -22,8 +22,9 @@ struct io_health {
 bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
 
 /*
- * Call when the kernel suspends or resumes a table, or repeats RESUME in a log reconnect. The statistics may
- * then count waiting requests as new ones. `is_ending` is true if this daemon is suspending the table.
+ * Call when the kernel suspends or resumes a table, or repeats RESUME as it reconnects to the daemon. The
+ * statistics may then count waiting requests as new ones. `is_ending` is true if this daemon is suspending
+ * the table.
  */
 void io_health_note_requeue(struct io_health *health, bool is_ending);
 void io_health_plan_ends(struct io_health *health, int error);

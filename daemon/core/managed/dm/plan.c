@@ -35,7 +35,8 @@ static bool matches_legs(const struct context *context, const struct table_plan 
 }
 
 /*
- * Any round of the epoch counts, because a later ballot may adopt that round's proposal without a new vote.
+ * A vote in any ballot of this epoch counts, because a later ballot may adopt that proposal without a new
+ * vote.
  */
 bool plan_has_voted(const struct context *context)
 {
@@ -68,17 +69,17 @@ static bool keeps_tables(const struct context *context, bool last_failed)
 }
 
 /*
- * True if the plan must leave this leg's device suspended.
+ * True if the next table change must leave this leg's device suspended.
  *
- * For a vote, all legs that the proposal does not keep are suspended. That includes legs that are not in
- * sync, because they read from the source's disk, which may be the one that fails. Before a leg joins or
- * becomes in sync, those legs first get the tables of the current superblock, and the mirror is reloaded
- * (hazards K5 and K9).
+ * Before this node votes on a leg change, it suspends all legs but those that are in sync and stay so. That
+ * includes failed and rebuilding legs, because they read from the source's disk, which may be the one that
+ * fails. Before a leg joins or becomes in sync, those legs first get the tables of the current superblock,
+ * and the mirror is reloaded (hazards K5 and K9).
  *
  * A failing leg is suspended with the table that it has, because the kernel loads no table for a dead disk.
- * But inherited devices may have the tables of a much older superblock. So this daemon first tries to replace
- * those, unless its votes exclude the leg. It cannot replace them if that disk is missing, or has not passed
- * the heartbeat check.
+ * But the devices that a previous daemon has left may have the tables of a much older superblock. So this
+ * daemon first tries to replace those, unless this node may have voted to fail the leg. It cannot replace
+ * them if that disk is missing, or has not passed the heartbeat check.
  */
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
@@ -98,16 +99,17 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 	    (proposal->moves_source && !plan_has_voted(context)))
 		return false;
 	/*
-	 * Neither the superblock nor the proposal lists this leg, but its device may have to stay suspended.
-	 * This node may have voted to add the leg. Or the leg has just been removed, and its next table would
-	 * read from a disk that is failing.
+	 * Neither the superblock nor the proposed leg change lists this leg, but its device may have to stay
+	 * suspended. This node may have voted to add the leg. Or the leg has just been removed, and its next
+	 * table would read from a disk that is failing.
 	 */
 	if (!leg_set_has(plan_legs_to_suspend(context), leg))
 		return keeps_tables(context, last_failed) &&
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/*
-	 * The source must not be failed during a log reconnect (hazard K2), and it may take a reload to end
-	 * the reconnect. So leave the source running, which means that this node does not vote yet.
+	 * While the kernel reconnects to the daemon, it may write to the source alone, so the source must not
+	 * be failed (hazard K2). It may take a reload to end the reconnect. So leave the source running,
+	 * which means that this node does not vote yet.
 	 */
 	if (leg_set_has(leg_change_legs(proposal) & voted_legs_proven(context), superblock->source) &&
 	    slot_header(context->slot)->reconnect_open)
@@ -118,8 +120,8 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 
 /*
  * True if the tables must not change yet. No devices are created before this node has the newest superblock
- * and no proposal is open. Suspended devices wait for that too, because they would write before the failing
- * leg is suspended. So do inherited devices whose daemon had voted for the proposal.
+ * and no leg change is proposed. Suspended devices wait for that too, because they would write before the
+ * failing leg is suspended. So do the devices of a previous daemon that had voted for the change.
  *
  * Also, no leg resumes before all disks in sync have the new epoch. Otherwise a restarted daemon that finds
  * only a disk without it could decide that epoch again (LEG-CHANGES 2, rule 6).
@@ -157,10 +159,10 @@ static uint64_t usable_bytes(const struct context *context)
 }
 
 /*
- * True if no node can be writing without the leg that the proposal fails. Either no other node can serve the
- * mirror, or a later ballot keeps the leg, and its leader knows that the proposal was not decided. A drain
- * can then resume that leg as it is. This matters because the kernel may be unable to open the other disk for
- * a new table.
+ * True if no node can be writing without the leg whose failure is proposed. Either no other node can serve
+ * the mirror, or a later ballot keeps the leg, and its leader knows that the failure was not decided. This
+ * node can then resume that leg as it is, to let the queued writes complete. This matters because the kernel
+ * may be unable to open the other disk for a new table.
  */
 static bool leg_stays_current(const struct context *context)
 {
@@ -185,9 +187,10 @@ static bool has_given_up_nothing(const struct context *context)
 }
 
 /*
- * True if a halting node may drain the mirror; otherwise it freezes (LEG-CHANGES 6.2). A drain resumes all
- * legs, but other nodes may already write without a leg that this node has voted to fail. Redirecting that
- * leg to a kept one is no remedy: if the kept disk is lost, reads and flushes would fail.
+ * True if a node that must stop its writes may drain the mirror, which completes the queued ones. Otherwise
+ * it suspends the legs with their present tables (LEG-CHANGES 6.2). A drain resumes all legs, but other nodes
+ * may already write without a leg that this node has voted to fail. Redirecting that leg to one that stays in
+ * sync is no remedy: if that disk is lost, reads and flushes would fail.
  */
 static bool may_drain(const struct context *context)
 {
@@ -196,9 +199,10 @@ static bool may_drain(const struct context *context)
 }
 
 /*
- * Changes a drain that has failed so that it loads no table for a dead disk, which the kernel would refuse. A
- * leg in sync on such a disk keeps its table. A rebuilding leg discards its last writes. Their regions stay
- * marked, so the leg cannot become in sync before they have been resynced.
+ * After a failed attempt to complete the queued I/O and suspend the mirror, changes `plan` so that it loads
+ * no table for a dead disk, which the kernel would refuse. A leg in sync on such a disk keeps its table. A
+ * rebuilding leg discards its last writes. Their regions stay marked, so the leg cannot become in sync before
+ * they have been resynced.
  */
 static void avoid_dead_disks(const struct context *context, struct table_plan *plan)
 {
@@ -220,8 +224,9 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 }
 
 /*
- * True if another leg can serve the I/O that waits in the legs with rejected disks. During a log reconnect
- * only the source can (hazard K2).
+ * True if another leg can serve the I/O that waits in the legs with rejected disks. While the kernel of a
+ * node reconnects to its daemon, only the source can, because the kernel may have written to it alone (hazard
+ * K2).
  */
 static bool has_intact_data(const struct context *context)
 {
@@ -231,7 +236,8 @@ static bool has_intact_data(const struct context *context)
 
 /*
  * Gives each leg with a rejected disk a table that returns errors, so that the I/O waiting in it never
- * reaches that disk during the drain. The kernel then retries the reads and requeues the writes.
+ * reaches that disk while the mirror is being suspended. The kernel then retries the reads and requeues the
+ * writes.
  */
 static void cut_off_rejected_disks(const struct context *context, struct table_plan *plan)
 {
@@ -247,8 +253,9 @@ static void cut_off_rejected_disks(const struct context *context, struct table_p
 }
 
 /*
- * True if each leg that the plan maps to a disk has that disk open and admitted. A leg whose disk is missing
- * can be suspended and then failed, but can get no other table.
+ * True if each leg that `plan` maps to a disk has that disk open, and the kernel may use it: the disk has
+ * passed the heartbeat check, or a leg device maps it already. A leg whose disk is missing can be suspended
+ * and then failed, but can get no other table.
  */
 static bool disks_are_available(const struct context *context, const struct table_plan *plan)
 {
@@ -261,8 +268,8 @@ static bool disks_are_available(const struct context *context, const struct tabl
 }
 
 /*
- * Makes a plan that only suspends the legs that could read a rejected disk. That must happen even while the
- * tables may not change. Returns false if there is nothing to suspend.
+ * Plans a table change that only suspends the legs that could read a rejected disk. That must happen even
+ * while the tables may not change. Returns false if there is nothing to suspend.
  */
 static bool stop_rejected_legs(const struct context *context, const struct table_plan *applied,
 			       struct table_plan *ret_plan)
@@ -285,10 +292,10 @@ bool plan_has_shortcut(const struct context *context)
 }
 
 /*
- * Orders the legs for the table, best first, if any has a flaw. After an error, the kernel tries the legs in
- * that order (hazard K1). Legs that are not in sync come last. Otherwise one of them could become the
- * kernel's default leg after a failed write to the source, and if it then failed a read, the kernel would
- * search the table backwards (hazard S9).
+ * Orders the legs for the table, best first, if any has blocks that are known to be unreadable or wrong.
+ * After an error, the kernel tries the legs in that order (hazard K1). Legs that are not in sync come last.
+ * Otherwise one of them could become the kernel's default leg after a failed write to the source, and if it
+ * then failed a read, the kernel would search the table backwards (hazard S9).
  */
 static void rank_legs(const struct superblock *superblock, struct table_plan *plan)
 {
@@ -307,8 +314,9 @@ static void rank_legs(const struct superblock *superblock, struct table_plan *pl
 }
 
 /*
- * True if the mirror is to be drained for the vote on a source change. A drain needs all legs to run. The
- * mirror then stays suspended until the epoch ends; see waits_for_superblock().
+ * True if the whole mirror is to be suspended for a vote to make another leg the source. That completes the
+ * queued writes, and so needs all legs to run. The mirror then stays suspended until the epoch ends; see
+ * waits_for_superblock().
  */
 static bool drains_for_move(const struct context *context)
 {
@@ -405,8 +413,9 @@ static void check_leg(const struct context *context, const struct table_plan *pl
 	const struct leg_disk *disk = disks_get(context, leg);
 
 	/*
-	 * A leg's table matches its state in the superblock, so only legs in sync are read, and all members
-	 * are written. Only a drain may discard the writes to a rebuilding leg.
+	 * A leg's table matches its state in the superblock, so only legs in sync are read, and all legs that
+	 * have not failed are written. Only a suspend of the whole mirror may discard the writes to a
+	 * rebuilding leg.
 	 */
 	INVARIANT(state == recorded || (plan->suspended && state == LEG_OUT && recorded == LEG_BUILDING));
 	if (state == LEG_OUT || table_plan_fails_io(plan, leg))
@@ -416,7 +425,7 @@ static void check_leg(const struct context *context, const struct table_plan *pl
 	INVARIANT(plan->legs[leg].major == disk->major && plan->legs[leg].minor == disk->minor);
 }
 
-/* Asserts the invariants of a plan that is about to change the devices below NAME. */
+/* Asserts the invariants of a table change that is about to be applied to the devices below NAME. */
 void plan_check(const struct context *context, const struct table_plan *applied,
 		const struct table_plan *plan)
 {
@@ -429,7 +438,8 @@ void plan_check(const struct context *context, const struct table_plan *applied,
 	INVARIANT(plan->size_bytes <= context->superblock.size_bytes &&
 		  leg_set_has(plan->listed, plan->source));
 	/*
-	 * Frozen legs resume only in a new incarnation, and halted devices only under the decided superblock.
+	 * Legs that were all suspended to stop this node's writes resume only once the mirror is active
+	 * again. Stopped or new devices run only under the newest superblock, with no leg change proposed.
 	 */
 	INVARIANT(IMPLIES(service_is_frozen(context), context_is_active(context)));
 	INVARIANT(IMPLIES(is_idle && !plan->suspended, context_is_active(context) &&
@@ -439,8 +449,8 @@ void plan_check(const struct context *context, const struct table_plan *applied,
 		/* A reload would wait for ever for the writes in a leg that stays suspended. */
 		INVARIANT(!(plan->replace && plan->legs[leg].suspended && applied->legs[leg].suspended));
 		/*
-		 * Skip the check for a plan that only suspends a rejected leg. It leaves the other legs as
-		 * they were, whatever the superblock says.
+		 * Skip the check of the leg's table for a change that only suspends a rejected leg. It leaves
+		 * the other legs as they were, whatever the superblock says.
 		 */
 		if (!plan->legs[leg].suspended &&
 		    !(disks_any_has_rejection(context) && plans_have_same_legs(plan, applied)))

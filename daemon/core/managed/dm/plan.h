@@ -10,7 +10,8 @@
 #include "protocol/local/table_plan.h"
 
 /*
- * Fills in the plan for the present state. Returns false if the devices must not be changed now.
+ * Fills in the plan, which describes the tables that the devices should have now. Returns false if the
+ * devices must not be changed now.
  *
  * `applied` is the last plan that succeeded, or all zero if the tables are not known. `last_failed` is true
  * if the last attempt to apply a plan has failed.
@@ -22,8 +23,8 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
 
 /*
- * Returns the legs that must be suspended before this node votes for the open proposal: all that the proposal
- * does not keep, including one that it adds.
+ * Returns the legs that must be suspended before this node votes for the proposed leg change: all but those
+ * that are in sync and stay so. That includes a leg that the change adds.
  */
 leg_set_t plan_legs_to_suspend(const struct context *context);
 

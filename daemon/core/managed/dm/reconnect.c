@@ -29,7 +29,10 @@ static void move(struct reconnect *reconnect, enum reconnect_state next)
 	context_move(reconnect->context, &reconnect->state, "reconnect", next);
 }
 
-/* Makes the doubt wait for the next reload. Returns true if there was no such doubt before. */
+/*
+ * Notes that the table's log requests have failed, or may have, so that it awaits a reload. Returns true if
+ * `doubt` did not record such a failure before.
+ */
 static bool raise_doubt(struct doubt *doubt)
 {
 	bool is_new = doubt->state == DOUBT_NONE;
@@ -112,8 +115,8 @@ bool reconnect_is_suspected(const struct reconnect *reconnect)
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
 	/*
-	 * A suspicion never counts as stored before its table has ended, because the disks do not record that
-	 * the resync must wait for a reload.
+	 * A suspected failure of log requests never counts as stored while its table exists, because the
+	 * disks do not record that the resync must wait for a reload.
 	 */
 	if (reconnect->suspicion.state != DOUBT_NONE ||
 	    !slot_is_durable(reconnect->context->slot, reconnect->suspicion.version))
@@ -137,9 +140,9 @@ static leg_set_t staying_legs(const struct context *context)
 }
 
 /*
- * True if the reconnect flag is durable. While a leg is being failed, the legs that remain suffice: all nodes
- * read the slot headers from those by now, and the leader does not fail the source while the flag is set
- * there.
+ * True if the flag in this node's slot header, which says that the kernel may write to the source alone, is
+ * durable. While a leg is being failed, the legs that remain suffice: all nodes read the slot headers from
+ * those by now, and the leader does not fail the source while the flag is set there.
  */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
@@ -149,7 +152,10 @@ static bool flag_is_stored(const struct context *context, uint64_t version)
 	       (staying != 0 && (staying & ~slot_legs_with_header(context->slot, version)) == 0);
 }
 
-/* True if an earlier CTR was answered under the stored reconnect flag, and its RESUME has not arrived. */
+/*
+ * True if the kernel is reconnecting to the daemon: its repeated CTR was answered after the slot header had
+ * recorded that, and the RESUME has not arrived.
+ */
 static bool awaits_resume(const struct reconnect *reconnect)
 {
 	return reconnect->state.now != RECONNECT_CLOSED &&
@@ -161,18 +167,20 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 	const struct context *context = reconnect->context;
 
 	/*
-	 * Answer a repeated CTR at once, which the kernel sends if the first reply came too late. The flag
-	 * that was stored for the first reply stays set until the table helper is done, and keeps the source
-	 * from being failed. So a wait for the failed disk would never end.
+	 * The kernel sends CTR yet again if the first reply came too late. Answer at once, although a disk
+	 * does not work. The reconnect flag that was stored in the slot header for the first reply stays set
+	 * until the running table change is done, and keeps the source from being failed. So a wait for that
+	 * disk to be failed would never end.
 	 */
 	if (!disks_all_work(context) && helper_runs && awaits_resume(reconnect)) {
 		table_reconnect_begin(table);
 		return true;
 	}
 	/*
-	 * The flag cannot be stored on a disk that does not work, so defer the reply until that leg has been
-	 * failed. But the failure may wait for the table helper, which may in turn wait for this reconnect.
-	 * So if the helper runs KERNEL_CALL_NS after the proposal, continue with the legs that remain.
+	 * Before the reply to CTR, the slot header must record the reconnect. That is impossible on a disk
+	 * that does not work, so defer the reply until that leg has been failed. But the failure may wait for
+	 * a table change, which may in turn wait for this reply. So if a table change is running
+	 * KERNEL_CALL_NS after the failure was proposed, continue with the legs that remain.
 	 */
 	if (!disks_all_work(context) &&
 	    !(helper_runs && staying_legs(context) != 0 &&
@@ -181,12 +189,13 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		reconnect_check(reconnect);
 		return false;
 	}
-	/* Wait until this node has read its slot header, which storing the flag would overwrite. */
+	/* Wait until this node has read its slot header, which recording the reconnect would overwrite. */
 	if (!phase_has(context, TRAIT_LOADED))
 		return false;
 	/*
-	 * Store the flag, and do so again if it was cleared while this request waited. The end of another
-	 * table can clear it, because no RESUME is expected for this request until it is answered.
+	 * Set the reconnect flag in the slot header, and do so again if it was cleared while this CTR request
+	 * waited. The end of another table can clear it, because no RESUME is expected for this request until
+	 * it is answered.
 	 */
 	if (*version == 0 || reconnect->state.now == RECONNECT_CLOSED) {
 		if (!reconnect_is_interrupted(reconnect))
@@ -233,8 +242,9 @@ void reconnect_table_ended(struct reconnect *reconnect, bool is_removed)
 		return;
 	reconnect->suspicion.state = DOUBT_NONE;
 	/*
-	 * Schedule all regions again, now that the suspected table is gone. If a leg has joined meanwhile,
-	 * the leader of that change has taken the regions over, and may have copied them too early.
+	 * Schedule the resync of all regions again, now that the table that may have written without marks is
+	 * gone. If a leg has joined meanwhile, the leader of that change has taken the regions over, and may
+	 * have copied them too early.
 	 */
 	if (phase_has(reconnect->context, TRAIT_LOADED))
 		schedule_resync(reconnect);
@@ -264,7 +274,10 @@ void reconnect_check_invariants(const struct reconnect *reconnect)
 
 	if (context->incarnation == INCARNATION_NONE)
 		return;
-	/* The reconnect flag is set whenever a table may write without a mark (hazards K2 and K21). */
+	/*
+	 * The slot header has `reconnect_open` set whenever a table may write without a mark (hazards K2 and
+	 * K21).
+	 */
 	INVARIANT(slot_header(context->slot)->reconnect_open == (state != RECONNECT_CLOSED));
 	INVARIANT(IMPLIES(state == RECONNECT_CLOSED, tables_reconnected_ns(reconnect->tables) == NEVER_NS));
 	INVARIANT(IMPLIES(state == RECONNECT_OPEN, tables_reconnected_ns(reconnect->tables) != NEVER_NS));

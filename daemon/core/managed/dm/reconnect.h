@@ -19,7 +19,11 @@
 /* The progress of replacing a table whose log requests have failed, or may have failed. */
 struct doubt {
 	enum { DOUBT_NONE, DOUBT_AWAITS_RELOAD, DOUBT_RELOADING } state;
-	uint64_t version; /* the slot version that records this; 0 until the slot has been read */
+	/*
+	 * The version of this node's slot that records the need for a rebuild or resync; 0 until the slot has
+	 * been read.
+	 */
+	uint64_t version;
 };
 
 struct reconnect {
@@ -27,29 +31,31 @@ struct reconnect {
 	const struct tables *tables;
 	struct machine state;
 	struct doubt distrust;	/* log requests have failed; ends when the other legs are rebuilding */
-	struct doubt suspicion; /* a failure cannot be ruled out; ends when the table is gone */
+	struct doubt suspicion; /* log requests may have failed; ends when the table is gone */
 };
 
 void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables);
 
 /*
- * Call when this node has read its slot header. If the reconnect flag is set there, a daemon has ended during
- * a log reconnect.
+ * Call when this node has read its slot header. If `reconnect_open` is set there, a daemon has ended while
+ * the kernel was reconnecting to it, and writes may have reached the source alone.
  */
 void reconnect_load(struct reconnect *reconnect);
 
 /*
- * Makes the reconnect flag durable for a repeated CTR. Call it until it returns true, and then answer the
- * CTR. The caller keeps `*version` with the request, and sets it to 0 at first.
+ * Call when the kernel reconnects to the daemon by repeating CTR. Durably sets the flag in the slot header
+ * that says that the kernel may write to the source alone. Repeat the call until it returns true, and then
+ * answer the CTR. The caller keeps `*version` with the request, and sets it to 0 at first.
  */
 bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version);
 
-/* Clears the reconnect flag if no table is still expected to send a RESUME. */
+/* Clears `reconnect_open` in the slot header once each table that has repeated CTR has sent its RESUME. */
 void reconnect_check(struct reconnect *reconnect);
 
 /*
- * Call when log requests have failed in the kernel, perhaps those of this mirror. Sets the reconnect flag as
- * soon as the slot has been read, and has the table reloaded.
+ * Call when log requests have failed in the kernel, perhaps those of this mirror. As soon as the slot has
+ * been read, records in its header that writes may have reached the source alone. Also has the table
+ * reloaded.
  */
 void reconnect_distrust(struct reconnect *reconnect);
 
@@ -68,9 +74,9 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
 
 /*
  * True if the table must be reloaded, which has two causes. First, a RESUME is overdue: the kernel repeats an
- * unanswered CTR after 15 s, but sends only one RESUME (hazard B12), so only a reload ends that reconnect.
- * Second, log requests may have failed: such a table keeps writing to one leg, or holding all writes, until a
- * reload that begins after the failure.
+ * unanswered CTR after 15 s, but sends only one RESUME (hazard B12), so only a reload ends the wait for the
+ * second. Second, log requests may have failed: such a table keeps writing to one leg, or holding all writes,
+ * until a reload that begins after the failure.
  */
 bool reconnect_needs_reload(const struct reconnect *reconnect);
 void reconnect_reload_begins(struct reconnect *reconnect);
@@ -79,12 +85,15 @@ void reconnect_reload_begins(struct reconnect *reconnect);
 void reconnect_table_ended(struct reconnect *reconnect, bool is_removed);
 
 /*
- * True if all legs but the source need a rebuild, because a previous daemon left the reconnect flag set, or
- * log requests have failed.
+ * True if all legs but the source need a rebuild, because a previous daemon ended while the kernel was
+ * reconnecting to it, or log requests have failed.
  */
 bool reconnect_is_interrupted(const struct reconnect *reconnect);
 
-/* Call when all legs but the source are rebuilding after an interrupted reconnect. Clears the flag. */
+/*
+ * Call when all legs but the source are rebuilding after reconnect_is_interrupted(). Clears the flag in the
+ * slot header that demands that rebuild.
+ */
 void reconnect_repaired(struct reconnect *reconnect);
 
 void reconnect_check_invariants(const struct reconnect *reconnect);

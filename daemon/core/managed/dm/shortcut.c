@@ -15,8 +15,9 @@
 #include "daemon/core/timers.h"
 
 /*
- * After a failed swap of the route, the pause is this many times its timeout. Writes wait during a swap, so
- * attempts must not follow each other closely (hazard S4).
+ * After a failed change of the route (the regions whose writes bypass the daemon), the pause is this many
+ * times the timeout of that change. Writes wait during a change, so attempts must not follow each other
+ * closely (hazard S4).
  */
 #define RETRY_PAUSE_FACTOR 8
 
@@ -81,7 +82,7 @@ uint64_t shortcut_regions(const struct shortcut *shortcut)
 	return region_set_count(&shortcut->routed.regions);
 }
 
-/* --- choosing the route --- */
+/* --- choosing the route: the regions whose writes bypass the daemon --- */
 
 void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *write)
 {
@@ -91,8 +92,8 @@ void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *
 		region_t region = (region_t)ulog_region(write->request, i);
 
 		/*
-		 * Skip regions that may not be routed. Below, the first `misses` regions count as the misses,
-		 * because only the number of misses matters.
+		 * Skip regions that must not bypass the daemon because a resync is near. Below, the first
+		 * `misses` regions count as those that needed a new mark, because only their number matters.
 		 */
 		if (avoidance_contains(&shortcut->avoidance, region))
 			continue;
@@ -103,8 +104,8 @@ void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *
 }
 
 /*
- * True if NAME:logged holds a bulk write. A swap of the route would then hold up the routed writers until
- * that write has ended, or until the swap times out.
+ * True if NAME:logged holds a bulk write, one that spans many regions. A table change of NAME:route would
+ * then hold up the writers that bypass the daemon, until that write has ended or the change times out.
  */
 static bool bulk_write_is_queued(const struct shortcut *shortcut)
 {
@@ -118,8 +119,8 @@ bool shortcut_is_due(const struct shortcut *shortcut)
 }
 
 /*
- * True if regions must leave the route now. Those that a resync needs leave at once, but idle ones only when
- * no bulk write is queued.
+ * True if regions must now leave the route, the set whose writes bypass the daemon. Those that a resync needs
+ * leave at once, but idle ones only when no large write is queued, for which the change would have to wait.
  */
 static bool must_shrink(const struct shortcut *shortcut)
 {
@@ -179,11 +180,11 @@ static void choose_route(struct shortcut *shortcut, struct region_set *ret_route
 	keep_longest_runs(ret_route, shortcut->context->host->config.route_runs);
 }
 
-/* --- the table helper --- */
+/* --- the table helper, the process that changes the tables --- */
 
 /*
- * Asserts that nothing can hold up the writes in flight, because the table helper waits for all of them when
- * it swaps the route (hazard S4).
+ * Asserts that nothing can hold up the writes in flight, because the helper process waits for all of them
+ * when it replaces the table of NAME:route (hazard S4).
  */
 static void check_helper(const struct shortcut *shortcut, const struct table_plan *tables)
 {
@@ -232,7 +233,8 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 	       traffic_justifies(&shortcut->traffic, &shortcut->adding);
 	if ((pays || must_shrink(shortcut)) && !region_set_equal(&route, &shortcut->routed.regions)) {
 		/*
-		 * Each routed region must be marked, because the kernel writes there without a log request.
+		 * Each region whose writes bypass the daemon must be marked, because the kernel writes there
+		 * without a log request.
 		 */
 		assert(region_set_is_subset(&route, slot_marks(shortcut->context->slot)));
 		INVARIANT(!region_set_is_empty(&shortcut->adding) ||
@@ -259,9 +261,9 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 }
 
 /*
- * True if the route may change now. It may not while any write waits for the daemon, because the swap would
- * wait for that write and hold up all others. It also gives way to a table reload or a leg change, which are
- * more urgent.
+ * True if the set of regions that bypass the daemon may change now. It may not while any write waits for the
+ * daemon, because the table change would wait for that write and hold up all others. It also gives way to a
+ * table reload or a leg change, which are more urgent.
  */
 static bool may_change_route(const struct shortcut *shortcut)
 {
@@ -304,8 +306,9 @@ static void route_changed(struct shortcut *shortcut)
 }
 
 /*
- * Finds the idle regions, which will leave the route: those in a part of the mirror that had no write between
- * two polls (hazard W5). The extent that a log may be about to reach does not count as idle.
+ * Finds the idle regions, which will no longer bypass the daemon: those in a part of the mirror that had no
+ * write between two polls (hazard W5). The regions that a journal or database log may be about to reach do
+ * not count as idle.
  */
 static void route_polled(struct shortcut *shortcut, const struct route_runs *written)
 {
@@ -335,8 +338,8 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 
 	INVARIANT(shortcut_is_busy(shortcut));
 	/*
-	 * Log a swap that has timed out only when the timeout is about to reach its maximum. A single timeout
-	 * is normal under load.
+	 * Log a table change that has timed out only when the timeout is about to reach its maximum. A single
+	 * timeout is normal under load.
 	 */
 	if (event->tables.error != 0 &&
 	    (event->tables.error != -EAGAIN || 2 * shortcut->patience_ms == QUIESCE_MAX_NS / NS_PER_MS))
@@ -360,8 +363,9 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 }
 
 /*
- * Unless NAME:direct has ended without an error, all routed regions are resynced. A write that has failed on
- * all legs may have left them different (hazard W3).
+ * All regions whose writes have bypassed the daemon are resynced, unless the dm-mirror that carried those
+ * writes (NAME:direct) has ended without an error. A write that has failed on all legs may have left them
+ * different (hazard W3).
  */
 void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result)
 {
@@ -386,8 +390,8 @@ void shortcut_check_invariants(const struct shortcut *shortcut)
 	INVARIANT(IMPLIES(state == SHORTCUT_IDLE || state == SHORTCUT_POLLING,
 			  region_set_is_empty(&shortcut->adding)));
 	/*
-	 * Regions that join or leave the route count as routed, and so as active, from before the table
-	 * helper starts until it has ended.
+	 * Regions that begin or cease to bypass the daemon count as bypassing it, and so keep their marks,
+	 * from before the table change starts until it has ended.
 	 */
 	INVARIANT(IMPLIES(state == SHORTCUT_ROUTING,
 			  region_set_is_subset(&shortcut->adding, &shortcut->routed.regions) &&

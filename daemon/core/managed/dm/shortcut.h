@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The write shortcut routes frequently written regions to NAME:direct, which sends no log requests
- * (protocol/DATA-PATH 2.2). The daemon therefore cannot see when the writes to a routed region end.
+ * The write shortcut routes frequently written regions to NAME:direct, a second dm-mirror that sends no log
+ * requests (protocol/DATA-PATH 2.2). The set of these regions is the route. The daemon therefore cannot see
+ * when the writes to a routed region end.
  *
- * So a region is routed only after it was marked and checked against the range locks. It counts as active
- * from before the table helper starts, until a helper has reported that its writes have ended. Each table
- * reload withdraws the whole route. A restarted daemon does not know the route, and treats its regions as
- * active in the inherited table (hazard W4).
+ * So a region is routed only after it was marked and checked against the resync locks. It keeps its mark from
+ * before the table change starts, until a later change has shown that its writes have ended. Each reload of
+ * the mirror ends the whole route. A restarted daemon does not know the route, and keeps all marks until it
+ * has reloaded the mirror (hazard W4).
  *
  * Example: a resync needs a routed region that has long been idle. The region's mark is cleared only after it
  * has left the route.
@@ -27,10 +28,11 @@ struct shortcut {
 	const struct pattern *pattern;
 
 	struct machine state;
-	struct holder routed;		   /* all regions that the kernel may be routing */
-	struct region_set adding, leaving; /* the regions that the running table helper adds and removes */
-	struct region_set fresh;	   /* the regions routed since the last poll for idle ones */
-	struct region_set idle;		   /* the routed regions that the last poll found idle */
+	struct holder routed; /* all regions whose writes may be bypassing the daemon */
+	/* The regions that the running table change adds to and removes from `routed`. */
+	struct region_set adding, leaving;
+	struct region_set fresh; /* regions added to `routed` since the last poll for idle ones */
+	struct region_set idle;	 /* the regions in `routed` that the last poll found idle */
 
 	struct traffic traffic;
 	struct avoidance avoidance;
@@ -43,31 +45,41 @@ void shortcut_init(struct shortcut *shortcut, const struct context *context, str
 		   const struct pattern *pattern);
 void shortcut_fini(struct shortcut *shortcut);
 
-/* Call for each write that the daemon has admitted, to find the regions that are worth routing. */
+/* Call for each write that the daemon has admitted, to find the regions that should bypass the daemon. */
 void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *write);
 
 /*
- * True if the writes through the daemon are frequent or belong to a log, so that shortcut_advance() may add
- * to the route.
+ * True if the writes through the daemon are frequent or go to a journal or database log, so that
+ * shortcut_advance() may let more regions bypass the daemon.
  */
 bool shortcut_is_due(const struct shortcut *shortcut);
 
 /*
- * Starts a table helper to change the route or to poll for idle regions, if either is due, and then returns
- * true. Call it only while the devices match `tables` and show no write error.
+ * Starts a helper process to change which regions bypass the daemon, or to poll for idle ones among them, if
+ * either is due. Returns true if it has started one. Call it only while the devices match `tables` and show
+ * no write error.
  */
 bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables);
 
-/* True while a table helper works on the route. No other helper may start for the mirror then. */
+/*
+ * True while a helper process changes or polls the regions that bypass the daemon. No other helper may start
+ * for the mirror then.
+ */
 bool shortcut_is_busy(const struct shortcut *shortcut);
 
-/* Takes the result of the table helper that shortcut_advance() has started. */
+/* Takes the result of the helper process that shortcut_advance() has started. */
 void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event);
 
-/* True if the mirror must be reloaded, because the route is unknown or NAME:direct has had an error. */
+/*
+ * True if the mirror must be reloaded, because it is unknown which regions bypass the daemon, or the device
+ * that carries their writes (NAME:direct) has had an error.
+ */
 bool shortcut_needs_reload(const struct shortcut *shortcut);
 
-/* Call when the tables were reloaded or removed, which ends the whole route. `result` may be NULL. */
+/*
+ * Call when the tables were reloaded or removed, so that no write bypasses the daemon any more. `result` may
+ * be NULL.
+ */
 void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result);
 
 uint64_t shortcut_regions(const struct shortcut *shortcut);

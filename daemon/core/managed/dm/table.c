@@ -64,9 +64,9 @@ static void move(struct table *table, enum table_state next)
 }
 
 /*
- * Marks the live tables as ending when their successor is constructed, so that their log requests no longer
- * wait (hazard K8). PRESUSPEND would be too late for that: the table helper first waits for reads, and those
- * may need the worker thread of the old table (hazard S1).
+ * Marks the live tables as ending when their successor is constructed, so that the daemon no longer delays
+ * its replies to their log requests (hazard K8). PRESUSPEND would be too late for that: the reload first
+ * waits for reads, and those may need the worker thread of the old table (hazard S1).
  */
 static void end_live_tables(struct tables *tables)
 {
@@ -150,8 +150,8 @@ void table_note_status_request(struct table *table)
 /* --- suspend and resume --- */
 
 /*
- * Only the first RESUME changes the state. A log reconnect repeats RESUME even during a suspend, so a later
- * one does not show that the suspend is over.
+ * Only the first RESUME changes the state. When the kernel reconnects to the daemon, it repeats RESUME even
+ * during a suspend, so a later one does not show that the suspend is over.
  */
 void table_resume(struct table *table)
 {
@@ -160,9 +160,10 @@ void table_resume(struct table *table)
 }
 
 /*
- * Each suspend discards the result of the previous one, because the inherited table stands for both
- * NAME:flush and NAME:logged. A clean POSTSUSPEND of NAME:flush says nothing about the writes that end in the
- * suspend of NAME:logged, whose own POSTSUSPEND may be lost.
+ * Each suspend discards whether the previous one ended without errors. After a daemon restart, one entry
+ * stands for both NAME:logged and NAME:flush, a second dm-mirror that gets only flushes. A clean POSTSUSPEND
+ * of NAME:flush says nothing about the writes that end in the suspend of NAME:logged, whose own POSTSUSPEND
+ * may be lost.
  */
 void table_presuspend(struct table *table, bool by_daemon)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Tracks the kernel's tables of the mirror, each by its LUID, from its construction (CTR) to its destruction
- * (DTR). NAME:logged and NAME:flush each have their own tables. These look alike to the daemon, except that a
- * table of NAME:flush never has an active region.
+ * (DTR). NAME:logged has its own tables, and so has NAME:flush, a second dm-mirror that gets only flushes.
+ * These look alike to the daemon, except that a table of NAME:flush never writes to a region.
  *
  * Tables that were constructed under a previous daemon are not told apart. One entry, the inherited table,
  * stands for all of them until the mirror is reloaded or removed.
@@ -16,13 +16,13 @@ struct table {
 	LIST_ENTRY(table) entry;
 	const struct context *context;
 	luid_t luid;
-	uint64_t regions; /* the number of regions at CTR; 0 for the inherited table */
+	uint64_t regions; /* the number of regions at CTR; 0 for the tables of a previous daemon */
 	struct machine state;
 	bool without_errors;
 	unsigned resumes_owed;
 	uint64_t reconnected_ns;
 	unsigned sync_count_requests, status_requests;
-	unsigned excess; /* see table_count_excess() */
+	unsigned excess; /* nonzero while GET_SYNC_COUNT outnumbers STATUS_INFO; see table_count_excess() */
 	struct holder holder;
 };
 
@@ -38,7 +38,7 @@ void kernel_tables_init(struct tables *tables, const struct context *context, st
 			struct writes *writes);
 void kernel_tables_fini(struct tables *tables);
 
-/* Returns the table with this LUID, or the inherited table if the LUID is unknown. */
+/* Returns the table with this LUID, or, if it is unknown, the entry for all tables of a previous daemon. */
 struct table *tables_find(struct tables *tables, luid_t luid);
 struct table *tables_inherited(struct tables *tables);
 
@@ -49,9 +49,9 @@ struct table *tables_inherited(struct tables *tables);
 void tables_construct(struct tables *tables, luid_t luid, uint64_t regions);
 
 /*
- * Handles DTR. The table's active regions enter the resync bitmap, because the legs may differ there (hazard
- * A7). That is not needed if the table was suspended without an error: its writes then continue in the next
- * table, and the regions stay marked.
+ * Handles DTR. The regions that the table may have been writing are scheduled for resync, because the legs
+ * may differ there (hazard A7). That is not needed if the table was suspended without an error: its writes
+ * then continue in the next table, and the regions stay marked.
  */
 void tables_destroy(struct tables *tables, struct table *table);
 
@@ -89,15 +89,20 @@ void table_postsuspend(struct table *table, bool without_errors);
  */
 bool table_is_ending(const struct table *table);
 
-/* Call for each CTR that is answered in a log reconnect. One RESUME is expected for each. */
+/*
+ * Call for each answered CTR by which the kernel reconnects to the daemon. One RESUME is expected for each.
+ */
 void table_reconnect_begin(struct table *table);
 
-/* Counts a RESUME. Returns true if it was the last one that was expected for the table's log reconnects. */
+/*
+ * Counts a RESUME. Returns true if it was the last one that was expected after the table has reconnected to
+ * the daemon by repeating CTR.
+ */
 bool table_reconnect_resume(struct table *table);
 
 /*
- * Returns the earliest time of a last log reconnect among the tables that have yet to send its RESUME, or
- * NEVER_NS if there is no such table.
+ * Considers the tables that have reconnected to the daemon by repeating CTR, and have yet to send RESUME.
+ * Returns the earliest time at which one of them had its last CTR answered, or NEVER_NS if there is none.
  */
 uint64_t tables_reconnected_ns(const struct tables *tables);
 

@@ -10,8 +10,8 @@
 #include "daemon/core/timers.h"
 
 /*
- * After a failed restack, the pause is this many times its timeout. All I/O waits while NAME drains, so
- * attempts must not follow each other closely (hazard S4).
+ * After a failed reload of /dev/mapper/NAME, the pause is this many times the timeout of that reload. All I/O
+ * waits while NAME is being suspended, so attempts must not follow each other closely (hazard S4).
  */
 #define RESTACK_PAUSE_FACTOR 4
 
@@ -24,7 +24,9 @@ void top_init(struct top *top, const struct context *context, const struct table
 			    .presence = may_exist ? TOP_UNKNOWN : TOP_ABSENT};
 }
 
-/* Returns whether NAME will exist after the plan, or TOP_UNKNOWN if the plan leaves NAME as it is. */
+/*
+ * Returns whether NAME will exist after the table change `plan`, or TOP_UNKNOWN if that leaves NAME as it is.
+ */
 static enum top_presence goal_of(const struct table_plan *plan)
 {
 	if (plan->stop || plan->suspended)
@@ -100,8 +102,9 @@ bool top_is_stale(const struct top *top)
 }
 
 /*
- * A leg in sync must get flushes, which NAME may drop while it has stale queue limits (hazard S6). So NAME is
- * reloaded before the legs are suspended for the vote, since it cannot be reloaded afterwards.
+ * A leg in sync must get flushes, which NAME may drop while it has stale queue limits (hazard S6). So before
+ * a vote that a rebuilt leg is in sync, NAME is reloaded first, since that is impossible once legs are
+ * suspended for the vote.
  */
 bool top_delays_proposal(const struct top *top)
 {
@@ -112,14 +115,15 @@ bool top_delays_proposal(const struct top *top)
 }
 
 /*
- * A restack suspends NAME, which waits for all writes. So none begins while a leg is suspended or rejected,
- * or while a leg failure is proposed, which is more urgent.
+ * A reload of NAME (a restack) suspends that device, which waits for all writes. So none begins while a leg
+ * is suspended or rejected, or while a leg failure is proposed, which is more urgent.
  */
 bool top_may_restack(const struct top *top, const struct table_plan *next)
 {
 	const struct context *context = top->context;
 	/*
-	 * Use the shorter pause if a proposal awaits the restack, because the other nodes' writes wait too.
+	 * Use the shorter pause between attempts if a leg change awaits this reload of NAME, because the
+	 * other nodes' writes wait too.
 	 */
 	uint64_t due_ns = top_delays_proposal(top) ? top->urgent_restack_ns : top->restack_ns;
 
@@ -148,8 +152,8 @@ struct table_plan top_restack_begin(struct top *top)
 }
 
 /*
- * After an error, NAME continues with its old table and the devices below are unchanged, so the restack is
- * simply retried later.
+ * After an error, NAME continues with its old table and the devices below are unchanged, so the reload of
+ * NAME is simply retried later.
  */
 void top_restack_ended(struct top *top, const struct table_plan *plan, int error, const char *text)
 {

@@ -2,7 +2,7 @@
 /*
  * Decides when the top device, NAME, gets a new table, which is called a restack. NAME takes its size and
  * queue limits from the devices below, so it needs a restack after a leg has changed (hazard S6). A restack
- * also creates or removes NAME when this node becomes a writer or a standby. devices.c applies the plan.
+ * also creates or removes NAME when this node gains or loses the right to write. devices.c applies the plan.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_TOP_H
 #define DAEMON_CORE_MANAGED_DM_TOP_H
@@ -13,13 +13,13 @@ enum top_presence { TOP_ABSENT, TOP_UNKNOWN, TOP_PRESENT };
 
 struct top {
 	const struct context *context;
-	const struct table_plan *applied; /* the last plan that was applied to the devices below NAME */
+	const struct table_plan *applied; /* the last change applied to the devices below NAME */
 
 	enum top_presence presence;
-	struct table_plan stacked; /* the plan from whose legs NAME has taken its limits */
+	struct table_plan stacked; /* the tables from whose legs NAME has taken its queue limits */
 	bool is_open;
 	/*
-	 * NAME needs another restack, for example because it may still have writes that it has accepted
+	 * NAME needs another table reload, for example because it may still have writes that it has accepted
 	 * without their FUA flag.
 	 */
 	bool undrained;
@@ -31,15 +31,15 @@ struct top {
 void top_init(struct top *top, const struct context *context, const struct table_plan *applied,
 	      bool may_exist);
 
-/* Call these when the table helper starts on a plan, and when it has carried the plan out. */
+/* Call these when the helper process starts the table change `plan`, and when it has succeeded. */
 void top_plan_begins(struct top *top, const struct table_plan *plan);
 void top_plan_succeeded(struct top *top, const struct table_plan *plan);
 
-/* Call when the table helper could not remove NAME because it is open, and has left it as it was. */
+/* Call when a table change could not remove NAME because it is open, and has left it as it was. */
 void top_removal_refused(struct top *top);
 
 /*
- * True if NAME is known not to exist: a table helper has removed it or found it gone, or none has created it.
+ * True if NAME is known not to exist: a table change has removed it or found it gone, or none has created it.
  */
 bool top_is_absent(const struct top *top);
 
@@ -49,38 +49,41 @@ bool top_is_ready(const struct top *top);
 /* True if NAME should exist. If it is missing then, another program has removed it. */
 bool top_is_expected(const struct top *top);
 
-/* True if the last attempt to remove NAME for a standby has failed because NAME is open. */
+/* True if the last attempt to remove NAME, as this node gives up writing, has found NAME open. */
 bool top_is_open(const struct top *top);
 
-/* Call when this node's role has changed. Ends the pause after an earlier failed restack. */
+/* Call when this node gains or loses the right to write. Ends the pause after a failed reload of NAME. */
 void top_hurry(struct top *top);
 
 /*
- * Records that NAME has its limits from the legs of the applied plan, as after its creation. After an error
- * that plan is empty, which stands for unknown legs.
+ * Records that NAME has its queue limits from the legs in `top->applied`, as after its creation. After an
+ * error, `top->applied` is empty, which stands for unknown legs.
  */
 void top_adopt_legs(struct top *top);
 
-/* Requests a restack at once, even if the legs have not changed. */
+/* Requests a reload of NAME at once, even if the legs have not changed. */
 void top_invalidate(struct top *top);
 
 /*
- * True if NAME needs a restack: it may have the size or the limits of other legs, lacks the write shortcut,
- * or exists on a standby or is missing on a writer.
+ * True if NAME must be reloaded, created or removed. That is so if it may have the size or the queue limits
+ * of other legs, or lacks the path by which writes bypass the daemon. It is also so if NAME exists on a node
+ * that may not write, or is missing on one that may.
  */
 bool top_is_stale(const struct top *top);
 
-/* True if the proposal makes a leg in sync, and this node must restack NAME before it votes. */
+/* True if a rebuilt leg is proposed as in sync, and this node must reload NAME before it votes. */
 bool top_delays_proposal(const struct top *top);
 
-/* True if a restack may begin now. `next` is the next plan for the devices below NAME. */
+/* True if a reload of NAME may begin now. `next` is the next table change for the devices below NAME. */
 bool top_may_restack(const struct top *top, const struct table_plan *next);
 
-/* Begins a restack, and returns the plan that the table helper must apply for it. */
+/* Begins a reload of NAME, and returns the table change that the helper process must apply for it. */
 struct table_plan top_restack_begin(struct top *top);
 void top_restack_ended(struct top *top, const struct table_plan *plan, int error, const char *text);
 
-/* Returns when the last successful restack began. All I/O that NAME had received before has completed. */
+/*
+ * Returns when the last successful reload of NAME began. All I/O that NAME had received before has completed.
+ */
 uint64_t top_drained_ns(const struct top *top);
 
 #endif

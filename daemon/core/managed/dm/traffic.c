@@ -6,8 +6,8 @@
 #include "daemon/core/timers.h"
 
 /*
- * When a computed route was not worth a swap, the pause before the next computation is the time since the
- * first such refusal, divided by this number.
+ * When a new route (the regions whose writes bypass the daemon) was not worth a table change, the pause
+ * before the next one is computed is the time since the first such refusal, divided by this number.
  */
 #define RETRY_DIVISOR 4
 
@@ -74,8 +74,9 @@ static void begin_pause(struct traffic *traffic)
 }
 
 /*
- * True if the route should grow however small the gain. That holds at once for a log. It holds for a steady
- * writer after DISRUPTION_NS of refusals, so that its writes can continue without the daemon.
+ * True if more regions should bypass the daemon, however small the gain. That holds at once for the writes to
+ * a journal or database log. It holds for a steady writer once the change has been refused for DISRUPTION_NS,
+ * so that its writes can continue without the daemon.
  */
 static bool is_overdue(const struct traffic *traffic)
 {
