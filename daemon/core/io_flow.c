@@ -5,11 +5,15 @@
 #include "common/invariant.h"
 #include "daemon/core/timers.h"
 
-/* A leg has a backlog only after this many busy samples in a row, so that a few slow writes do not count. */
+/*
+ * A leg counts as working through a backlog of writes only after this many samples in a row have shown it
+ * busy, so that a few slow writes do not count.
+ */
 #define STREAK_MIN 4
 
 /*
- * Returns how much waiting time the leg's newly completed writes explain, or 0 if it has no backlog.
+ * Updates one leg with a sample of its I/O statistics. If the leg is working through a backlog of writes,
+ * returns how much of the wait of queued requests its newly completed writes explain; otherwise 0.
  *
  * Progress is measured by the sum of the writes' durations, because only that shows completions on all
  * kernels (hazard K20). The number in flight would not do either: the kernel's worker submits to one leg

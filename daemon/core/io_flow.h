@@ -15,15 +15,16 @@ struct io_flow {
 		uint64_t worked_ns; /* the time of the last sample that showed the leg busy */
 		uint32_t total_ms;  /* the summed durations of the leg's writes at `worked_ns` */
 		unsigned streak;    /* the number of samples in a row that showed the leg busy */
-		uint64_t begun_ns;  /* when that series of samples began */
+		uint64_t begun_ns;  /* when the leg's current series of busy samples began */
 	} legs[TARGET_LEGS_MAX];
 	bool had_writes; /* the mirror had writes in flight at the last sample */
 };
 
 /*
- * Takes a sample, and returns how much waiting time the latest completions of a busy leg explain, or 0. The
- * caller deducts that time from the mirror's wait with io_wait_excuse(). This function deducts each leg's own
- * share in `leg_waits`, which must already have been updated with the sample.
+ * Takes a sample of the kernel's I/O statistics. Returns for how long requests have merely queued behind the
+ * writes that a busy leg has just completed, or 0. The caller deducts that time from the mirror's wait with
+ * io_wait_excuse(). This function deducts each leg's own share in `leg_waits`, which must already have been
+ * updated with the sample.
  */
 uint64_t io_flow_update(struct io_flow *flow, uint64_t now_ns, const struct io_sample *sample,
 			struct io_wait *leg_waits, unsigned leg_count);

@@ -19,8 +19,9 @@
 #include "daemon/core/timers.h"
 
 /*
- * A completed request explains this many times its own duration. So a healthy device seems stuck only if it
- * is less than half busy, and yet 20 or more samples in a row find it busy.
+ * Time in which a device is busy counts as the wait of a stuck request, unless completed requests explain
+ * that time. Each of them explains this many times its own duration. So a healthy device seems stuck only if
+ * it is less than half busy, and yet 20 or more samples in a row find it busy.
  */
 #define COMPLETED_WEIGHT 2
 
@@ -56,8 +57,9 @@ static void add_baseline(struct io_queue_wait *queue, uint64_t at_ns, const stru
 }
 
 /*
- * True if a request that was in flight at the baseline must still be in flight. The first comparison proves
- * that if the kernel counts requests as they complete, and the second if it counts them as they start.
+ * True if a request that was in flight at the earlier sample `baseline` must still be in flight. The first
+ * comparison proves that if the kernel counts requests as they complete, and the second if it counts them as
+ * they start.
  */
 static bool is_outstanding(const struct io_baseline *baseline, const struct io_queue_counters *now)
 {
@@ -76,7 +78,8 @@ static void update_baselines(struct io_queue_wait *queue, uint64_t now_ns,
 			queue->baselines[kept++] = queue->baselines[i];
 	queue->baseline_count = kept;
 	/*
-	 * Add no baseline while the counters are unchanged, because the earlier one proves a longer wait.
+	 * Keep this sample as a baseline, from which later waits are measured. Skip it if the counters are
+	 * unchanged, because the earlier baseline then proves a longer wait.
 	 */
 	if (kept == 0 || (kept < IO_BASELINES &&
 			  (now->in_flight != queue->last.in_flight || now->requests != queue->last.requests)))
@@ -115,8 +118,9 @@ static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t 
 }
 
 /*
- * Cuts the wait that was inherited across a suspend to IO_OUTAGE_NS, once as many requests have completed as
- * inherited it. Their durations do not include that wait, so it would otherwise prolong the alarm.
+ * Requests that were in flight across a suspend inherit the wait from before it (carry_over()). Once that
+ * many requests have completed, this cuts the inherited wait to IO_OUTAGE_NS. Their durations do not include
+ * that wait, so it would otherwise prolong the report of an outage.
  */
 static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
 			    const struct io_queue_counters *now)
@@ -132,8 +136,9 @@ static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
 }
 
 /*
- * Ends the current measurement of the backlog, once the requests of its first sample may all have completed.
- * The result stays in `backlog_ns` until the next measurement ends, or exceeds it.
+ * Ends the current measurement of how long requests take to pass through a busy device's queue, once those in
+ * flight at its first sample may all have completed. The result stays in `backlog_ns` until the next
+ * measurement ends, or exceeds it.
  */
 static void end_backlog(struct io_queue_wait *queue, uint64_t previous_ns,
 			const struct io_queue_counters *now)
@@ -149,8 +154,8 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	bool blocked = counters->suspended && counters->open;
 	bool was_busy = wait->queues[IO_READS].baseline_count + wait->queues[IO_WRITES].baseline_count > 0;
 	/*
-	 * Carry a wait over only if the samples are close together, or the device is still suspended. In a
-	 * long gap, all requests that a suspend had held up may have completed.
+	 * Let requests keep their wait across a suspend only if the samples are close together, or the device
+	 * is still suspended. In a long gap, all requests that a suspend had held up may have completed.
 	 */
 	bool is_continuous = blocked || now_ns - wait->sampled_ns <= 2 * POLL_WATCH_NS;
 	uint64_t since_ns = was_busy && is_continuous ? wait->sampled_ns - io_wait_ns(wait) : now_ns;

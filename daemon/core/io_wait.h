@@ -11,7 +11,8 @@
 
 #include "protocol/kernel/mirror_target.h"
 
-#define IO_BASELINES 40 /* enough to cover IO_OUTAGE_NS at the shortest sampling period */
+/* The number of earlier samples that are kept: enough for IO_OUTAGE_NS at the shortest sampling period. */
+#define IO_BASELINES 40
 
 enum io_direction { IO_READS, IO_WRITES, IO_DIRECTIONS }; /* flushes and discards count as writes */
 
@@ -25,7 +26,7 @@ struct io_queue_counters {
 	uint32_t total_ms; /* sum of the durations of completed requests */
 };
 
-/* One sample of a device. It is all zero if the device does not exist. */
+/* One sample of the kernel's I/O statistics for a device. It is all zero if the device does not exist. */
 struct io_counters {
 	struct io_queue_counters queues[IO_DIRECTIONS];
 	bool open;
@@ -51,11 +52,11 @@ struct io_queue_wait {
 	struct io_baseline inherited; /* the last sample during or just after a suspend */
 	uint64_t unexplained_ns;      /* busy time that completed requests do not account for */
 	/*
-	 * The sample from which the backlog is being measured, without the deductions of io_wait_excuse();
-	 * there is none if its `in_flight` is 0.
+	 * The sample that began the current measurement of how long requests take to pass through a busy
+	 * queue. io_wait_excuse() deducts nothing from that time. No measurement runs if `in_flight` is 0.
 	 */
 	struct io_baseline backlog;
-	uint64_t backlog_ns; /* the latest measured time for writes to pass through the backlog */
+	uint64_t backlog_ns; /* how long writes last took to pass through the busy queue */
 	bool was_busy;	     /* the last two samples both had requests in flight */
 };
 
@@ -63,27 +64,31 @@ struct io_queue_wait {
 struct io_wait {
 	struct io_queue_wait queues[IO_DIRECTIONS];
 	uint64_t sampled_ns;
-	bool blocked;  /* the device was suspended and open in the last sample */
-	bool requeued; /* the caller sets this when a suspend begins; the next sample clears it */
+	bool blocked; /* the device was suspended and open in the last sample */
+	/*
+	 * The caller sets this when a suspend begins, after which the kernel may count waiting requests as
+	 * new ones. The next sample clears it.
+	 */
+	bool requeued;
 };
 
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters);
 
 /*
- * Extends the wait back to `blocked_ns`. Call on learning that the device was open and being suspended in all
- * samples since the one at that time.
+ * Extends the estimated wait of the oldest request back to `blocked_ns`. Call on learning that the device was
+ * open and being suspended in all samples since the one at that time.
  */
 void io_wait_backdate(struct io_wait *wait, uint64_t blocked_ns);
 
 /*
- * Shortens the wait so that it begins no earlier than `drained_ns`. Call when no request from before that
- * time can be left.
+ * Shortens the estimated wait of the oldest request, so that it begins no earlier than `drained_ns`. Call
+ * when no request from before that time can be left.
  */
 void io_wait_limit(struct io_wait *wait, uint64_t drained_ns);
 
 /*
- * Deducts `excused_ns` from the wait. The requests in flight have spent that time queued behind others that
- * completed (io_flow.h), which is no sign of a fault.
+ * Deducts `excused_ns` from the estimated wait of the oldest request. The requests in flight have spent that
+ * time queued behind others that completed (io_flow.h), which is no sign of a fault.
  */
 void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t excused_ns);
 
@@ -91,14 +96,14 @@ void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t 
 uint64_t io_wait_ns(const struct io_wait *wait);
 
 /*
- * Returns about how long writes take to pass through the device, if io_wait_excuse() has deducted some of
- * that time; otherwise 0.
+ * Returns about how long writes take to pass through the device, if they queue behind others that keep
+ * completing, as reported with io_wait_excuse(); otherwise 0.
  */
 uint64_t io_backlog_ns(const struct io_wait *wait);
 
 /*
- * Returns the pause after sample number `round`. It varies, so that the samples cannot stay in phase with a
- * periodic workload.
+ * Returns the pause after sample number `round` of the I/O statistics. It varies, so that the samples cannot
+ * stay in phase with a periodic workload.
  */
 uint64_t io_sample_period_ns(uint64_t round);
 

@@ -16,7 +16,7 @@
 #include "protocol/disk/heartbeat.h"
 #include "protocol/timeouts.h"
 
-/* --- base values, with those of protocol/timeouts.h --- */
+/* --- base values; protocol/timeouts.h has further ones --- */
 
 /* The time that a healthy node needs to learn of an event and act on it. */
 #define REACTION_NS NS_PER_S
@@ -46,8 +46,8 @@
 /* When the storage link is cut, I/O across it can fail this much later at one site than at the other. */
 #define SITE_SKEW_NS (20 * NS_PER_S)
 /*
- * The interval between requests that a multipath map fail its queued I/O. Each request stays in effect for a
- * second (hazard K11).
+ * The interval at which the daemon asks a multipath map to fail the I/O that it has queued. Each request
+ * stays in effect for a second (hazard K11).
  */
 #define FAIL_QUEUED_NS (1250 * NS_PER_MS)
 
@@ -69,8 +69,9 @@ static_assert(DISK_ERROR_NS > HEARTBEAT_NS + DISK_SILENT_NS, "the next heartbeat
  */
 #define HEARTBEAT_MISSED_NS (2 * HEARTBEAT_NS + REACTION_NS / 2)
 /*
- * SAFETY: a node ends its local or spread reads if its own broadcast has not been delivered within this time.
- * That is well before a node that has died can be fenced (DATA-PATH 2.3).
+ * SAFETY: a node that reads from other legs than the source returns to the source if its own broadcast has
+ * not been delivered within this time. Another node may have died and left the legs different, and the reader
+ * must have returned before that node can be fenced (DATA-PATH 2.3).
  */
 #define ECHO_NS REACTION_NS
 /*
@@ -79,13 +80,13 @@ static_assert(DISK_ERROR_NS > HEARTBEAT_NS + DISK_SILENT_NS, "the next heartbeat
  */
 #define TURN_NS (2 * DISK_SLOW_NS + REACTION_NS)
 /*
- * A node halts after it has lacked the disk on which it must vote for this long. By then, other nodes have
- * noticed whether they lack a disk too.
+ * A node halts, which means that it stops all writes to the mirror, once it has been unable for this long to
+ * reach the disk on which it must vote. By then, other nodes have noticed whether they lack a disk too.
  */
 #define ISOLATION_NS (HEARTBEAT_NS + DISK_SLOW_NS + REACTION_NS)
 /*
- * A node that others wait for halts after this time, whatever keeps it from voting. By then, it knows whether
- * it has lost contact with the other members.
+ * A node whose vote the others await halts (stops all writes to the mirror) after this time, whatever keeps
+ * it from voting. By then, it knows whether it has lost contact with the other members.
  */
 #define HALT_NS (MEMBERSHIP_NS + ISOLATION_NS)
 /* The time within which a node that was lost or expelled is expected to be fenced, on all disks. */
@@ -98,7 +99,7 @@ static_assert(DISK_HUNG_NS + HALT_NS < FENCE_TIMEOUT_DEFAULT_S * NS_PER_S,
 static_assert(ISOLATION_NS + REACTION_NS < TIMEOUT_MIN_S * NS_PER_S,
 	      "an isolated node halts before any --fence-timeout");
 
-/* --- leg changes and commands. A drain that makes progress extends most of these (LEG-CHANGES 6.4) --- */
+/* --- leg changes and commands. Most are extended while queued writes drain (LEG-CHANGES 6.4) --- */
 
 /*
  * A leg change that is not urgent is aborted if a vote is still missing after this time, because writes wait
@@ -107,11 +108,14 @@ static_assert(ISOLATION_NS + REACTION_NS < TIMEOUT_MIN_S * NS_PER_S,
 #define VOTE_NS IO_OUTAGE_NS
 /* A leader whose disks have hung for this long cannot even abort its ballot, so it lets another node lead. */
 #define HAND_OVER_NS (VOTE_NS + DISK_SLOW_NS)
-/* The limit for a whole leg change, including the new round that each new leader begins. */
+/* The limit for a whole leg change, including the new ballot that each new leader begins. */
 #define LEG_CHANGE_NS (3 * VOTE_NS)
-/* The time that a command is given for one search or one ballot. */
+/* The time that a command is given for one search for disks, or for one ballot. */
 #define COMMAND_NS (VOTE_NS + TURN_NS)
-/* Background work is ended after this time without progress, because it blocks that of other nodes. */
+/*
+ * Background work, such as a verify, is ended after this time without progress, because it blocks that of
+ * other nodes.
+ */
 #define STALL_NS (10 * LEG_CHANGE_NS)
 /* A leg that fails sooner than this after its last fault or change is flapping. */
 #define FLAPPING_NS (3600 * NS_PER_S)
@@ -126,26 +130,26 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 /* --- a slow leg (LEG-CHANGES 8) --- */
 
 /*
- * A leg lags only if its heartbeats take at least this much longer than those of another leg. A heartbeat
- * takes about three disk requests.
+ * A leg counts as slow only if its heartbeats take at least this much longer than those of another leg. A
+ * heartbeat takes about three disk requests.
  */
 #define LAG_MIN_NS (3 * NS_PER_MS)
 
 /*
- * An automatic source change holds I/O for at most MOVE_HOLD_NS. It is aborted if the votes take half of that
- * time.
+ * The automatic replacement of a slow source by another leg holds I/O for at most MOVE_HOLD_NS. It is aborted
+ * if the votes take half of that time.
  */
 #define MOVE_HOLD_NS (IO_OUTAGE_NS / 2)
 #define MOVE_VOTE_NS (MOVE_HOLD_NS / 2)
 /*
- * No automatic source change begins while a heartbeat takes this long, because its ballot could then exceed
- * MOVE_HOLD_NS.
+ * A slow source is not replaced automatically while a heartbeat takes this long, because the ballot could
+ * then hold I/O for longer than MOVE_HOLD_NS.
  */
 #define MOVE_HEARTBEAT_MAX_NS (MOVE_HOLD_NS / BALLOT_HEARTBEATS)
 
 /*
- * After a source change, the pause before the next attempt to replace a slow source is at least
- * MOVE_PAUSE_NS. It doubles with each attempt, up to MOVE_PAUSE_MAX_NS.
+ * After another leg has become the source, the pause before the next attempt to replace a slow source is at
+ * least MOVE_PAUSE_NS. It doubles with each attempt, up to MOVE_PAUSE_MAX_NS.
  */
 #define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)
 #define MOVE_PAUSE_MAX_NS (24 * FLAPPING_NS)
@@ -159,32 +163,40 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
  * kernel's rate limit (hazard K22).
  */
 #define KERNEL_REQUEST_NS (KERNEL_REPEAT_NS / 3)
-/* In a log reconnect, the kernel sends RESUME within this time. Otherwise the table is reloaded. */
+/*
+ * When the kernel reconnects to the daemon by repeating CTR, its RESUME follows within this time. Otherwise
+ * the table is reloaded.
+ */
 #define RECONNECT_NS (2 * KERNEL_REPEAT_NS)
 /*
- * A failed external table holds a log request back for at most this long. A suspend may be waiting for that
- * request, and the daemon cannot see the suspend if its PRESUSPEND was lost.
+ * For an external table that has failed, the daemon delays the reply to a log request for at most this long.
+ * A suspend may be waiting for that request, and the daemon cannot see the suspend if its PRESUSPEND was
+ * lost.
  */
 #define FAILED_TABLE_NS (8 * KERNEL_REPEAT_NS)
 
 /* --- polls and retries, by the cost of an attempt. A growing pause (backoff.h) may reach a multiple --- */
 
 /*
- * The first pause between a leader's reads of the slot headers after its own vote, while all writes wait for
- * the other votes. The pause doubles, and these polls end when it reaches POLL_DISK_NS.
+ * The first pause between a leader's reads of the other nodes' votes from the disks. These polls follow its
+ * own vote, and all writes wait meanwhile. The pause doubles, and these polls end when it reaches
+ * POLL_DISK_NS.
  */
 #define POLL_VOTE_NS (2 * NS_PER_MS)
-/* The first pause between polls while a write waits for a range lock, or a resync for a mark. */
+/* The first pause between polls while a write waits for a resync lock, or a resync for a mark. */
 #define POLL_LOCK_NS (5 * NS_PER_MS)
 /* The pause between polls while waiting for a few disk requests of another node or process. */
 #define POLL_DISK_NS (20 * NS_PER_MS)
 /* The pause between polls for a change that raises no event. */
 #define POLL_WATCH_NS (REACTION_NS / 2)
-/* An idle node reads its own slot header this often, because damage to it would block the other nodes. */
+/*
+ * An idle node reads its own slot header this often, because damage to it would block the other nodes'
+ * writes.
+ */
 #define POLL_HEADER_NS IO_OUTAGE_NS
 /* The pause between polls if nothing waits for the result, or if an attempt reads all disks of the host. */
 #define POLL_IDLE_NS (15 * HEARTBEAT_NS)
-/* The interval at which information is renewed that grows old although nothing is wrong. */
+/* The interval for renewing information that ages even without a fault, such as a node's local record. */
 #define REFRESH_NS (2 * POLL_IDLE_NS)
 /* The pause before a retry if the obstacle is probably gone already. */
 #define RETRY_SOON_NS (50 * NS_PER_MS)
@@ -207,16 +219,17 @@ static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before
 /* A delay too short to be noticed, used to collect events or to let writes end by themselves. */
 #define MOMENT_NS (100 * NS_PER_MS)
 /*
- * A resync should hold up a write for at most this long at a time, whether by copying a window, by claiming
- * regions of an external table, or by a yield request.
+ * A resync should hold up a write for at most this long at a time, whether by copying a range of regions, by
+ * claiming regions of an external table, or by asking the nodes to clear their marks in a range.
  */
 #define RESYNC_SLICE_NS (250 * NS_PER_MS)
-/* A range lock that takes longer than this to acquire is slow, so the resync uses it for larger windows. */
+/* If a resync takes longer than this to acquire its lock, it copies more regions under each lock. */
 #define SLOW_LOCK_NS (RESYNC_SLICE_NS / 5)
 /*
- * A resync waits YIELD_WHOLE_NS for all regions of its yield request before it copies those that are free, or
- * YIELD_SLIDING_NS if the request slides ahead of the copy. After YIELD_NARROW_NS it narrows the request to
- * the basic window (DATA-PATH 3.1).
+ * A resync asks all nodes to clear their marks in the range that it will copy next (a yield request). It
+ * waits YIELD_WHOLE_NS for the whole range before it copies the regions that are free, or YIELD_SLIDING_NS if
+ * it asks ahead while it copies the previous range. After YIELD_NARROW_NS it narrows the range to the size of
+ * --copy-window (DATA-PATH 3.1).
  */
 #define YIELD_WHOLE_NS	 (50 * NS_PER_MS)
 #define YIELD_SLIDING_NS (150 * NS_PER_MS)
@@ -242,13 +255,20 @@ static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before
  * which commits about once a second or more often.
  */
 #define LOG_PERIOD_NS (10 * ACTIVITY_NS)
-/* A mark, an extent or a routed region is released after one to two of these periods without a write. */
+/*
+ * After one to two of these periods without a write, the mark of a region or of a group of regions (an
+ * extent) is cleared, and a region whose writes bypass the daemon stops doing so.
+ */
 #define LINGER_NS (30 * ACTIVITY_NS)
-/* Lingering marks are limited so that their resync after a crash should take no longer than this. */
+/*
+ * The marks that stay set after their writes have ended are limited, so that their resync after a crash
+ * should take no longer than this.
+ */
 #define CRASH_RESYNC_S 30
 /*
- * A mark counts as one more miss (widening.h) for each SLOW_MARK_NS that it took to store. Slow disks limit
- * the rate of new marks, which would otherwise hide a busy writer.
+ * A node that often needs new marks sets them in larger groups (widening.h). In that rate, a mark counts once
+ * more for each SLOW_MARK_NS that it took to store. Slow disks limit the rate of new marks, which would
+ * otherwise hide a busy writer.
  */
 #define SLOW_MARK_NS (8 * NS_PER_MS)
 /*

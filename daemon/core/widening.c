@@ -7,23 +7,28 @@
 #include "daemon/core/timers.h"
 
 #define EXTENT_BYTES (UINT64_C(64) << 20)
-#define EXTENTS_MIN  64 /* extents are made smaller until a mirror has at least this many */
+/* Extents, the groups of regions that are marked together, shrink until a mirror has at least this many. */
+#define EXTENTS_MIN 64
 
 /*
- * Widening ends only at a rate of misses that is this many times lower than the rate at which it begins.
- * Otherwise the last extents of a working set would never be marked.
+ * The marking of whole extents (groups of regions) ends only when new marks are needed this many times less
+ * often than at the rate at which it begins. Otherwise the last extents of a working set would never be
+ * marked.
  */
 #define HYSTERESIS 8
 
 /*
- * A new mark stalls all writes of the node, so a faster writer gets more extents marked at once. Their number
- * doubles for each SPAN_STEP_FACTOR times `busy_misses` of load in a second, at most SPAN_DOUBLINGS_MAX
- * times.
+ * A new mark stalls all writes of the node, so a faster writer gets more extents (groups of regions) marked
+ * at once. Their number doubles with each further SPAN_STEP_FACTOR * `busy_misses` new marks in a second, at
+ * most SPAN_DOUBLINGS_MAX times.
  */
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
 
-/* A slow mark adds at most this many misses to the load: one for each SLOW_MARK_NS that it took. */
+/*
+ * In a writer's rate of new marks, a slow mark counts once more for each SLOW_MARK_NS that it took, but at
+ * most this many times more.
+ */
 #define SLOW_MARK_MISSES 6
 
 uint32_t widening_extent_regions(uint64_t region_bytes, uint64_t regions)
@@ -48,8 +53,9 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 	}
 	widening->load += load;
 	/*
-	 * A writer that reaches half of the full load in a quarter of a second is at twice the rate of the
-	 * last doubling. Give it the largest number of extents at once.
+	 * At `full_load` new marks in a second, a writer gets the largest number of regions marked at once.
+	 * One that reaches half of that in a quarter of a second has twice that rate, so do not let it wait
+	 * for the rest.
 	 */
 	if (now_ns < widening->second_ns + ACTIVITY_NS / 4 && widening->load >= full_load / 2 &&
 	    widening->load < full_load)

@@ -33,9 +33,10 @@ static bool has_little_writeback(const struct writeback_cap *cap, struct request
 }
 
 /*
- * Updates the base latency. It becomes `read_us` if `is_base` says that there was little writeback. It also
- * does if reads stay slow at the smallest cap although earlier writeback has had time to drain, as happens
- * beside direct writes. A base above the present latency decays, because it was that of another reader.
+ * Updates the base latency, which is what reads take without writeback. It becomes `read_us` if `is_base`
+ * says that there was little writeback. It also does if reads stay slow at the smallest cap on dirty pages
+ * although earlier writeback has had time to drain, as happens beside direct writes. A base above the present
+ * latency decays, because it was that of another reader.
  */
 static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_base, uint64_t period_ms)
 {
@@ -49,10 +50,10 @@ static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_bas
 }
 
 /*
- * Returns the next cap: larger if the reads are fast enough, and otherwise smaller. A reduction starts from
- * the bytes that are queued, because the unused part of a limit has no effect on reads. Each step has a
- * minimum size. Otherwise a disk whose idle latency is close to the allowed one would keep its writer at a
- * small cap for long.
+ * Returns the next cap on dirty page cache: larger if the reads are fast enough, and otherwise smaller. A
+ * reduction starts from the bytes that are queued, because the unused part of a limit has no effect on reads.
+ * Each step has a minimum size. Otherwise a disk whose idle latency is close to the allowed one would keep
+ * its writer at a small cap for long.
  */
 static uint64_t next_bytes(const struct writeback_cap *cap, uint64_t read_us, uint64_t queued)
 {
@@ -75,15 +76,17 @@ void writeback_cap_adapt(struct writeback_cap *cap, struct io_totals before, str
 	uint64_t uncapped_bytes = writes.sectors * STAT_SECTOR_BYTES * WRITEBACK_QUEUE_MS / period_ms;
 	uint64_t queued = queued_bytes(writes, period_ms);
 	/*
-	 * Reads that occupy less than a quarter of the period neither begin a cap nor set the base latency.
+	 * Reads that occupy less than a quarter of the period neither cause a cap on writeback, nor serve as
+	 * the measure of the latency without writeback.
 	 */
 	bool has_reader = reads.total_ms >= period_ms / 4;
 
 	update_base(cap, read_us, has_reader && has_little_writeback(cap, writes, now.has_writes, period_ms),
 		    period_ms);
 	/*
-	 * Begin a cap only if reads are slow, enough writes are queued for it to help, and the reads
-	 * continue. Brief reads, such as those of a mount or of a writer for its metadata, get none.
+	 * Begin to cap the dirty page cache only if reads are slow, enough writes are queued for it to help,
+	 * and the reads continue. Brief reads, such as those of a mount or of a writer for its metadata, get
+	 * none.
 	 */
 	if (cap->bytes == 0 && (!has_reader || !now.has_reads || read_us <= allowed_us(cap) ||
 				queued <= WRITEBACK_CAP_MIN_BYTES))

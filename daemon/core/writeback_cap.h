@@ -18,8 +18,8 @@
 /* Initialize this structure with zeroes. */
 struct writeback_cap {
 	uint64_t bytes;	     /* the cap on dirty page cache; 0: no cap */
-	uint64_t base_us;    /* the base latency of reads; 0: not known */
-	uint64_t minimal_ms; /* for how long reads have stayed slow at the smallest cap */
+	uint64_t base_us;    /* the latency of reads without writeback; 0: not known */
+	uint64_t minimal_ms; /* for how long reads have stayed slow at WRITEBACK_CAP_MIN_BYTES */
 };
 
 struct in_flight {
@@ -27,8 +27,8 @@ struct in_flight {
 };
 
 /*
- * Adapts the cap after one period. `before` and `after` are the mirror's I/O totals at the start and the end
- * of the period, and `now` is what the mirror has in flight at the end.
+ * Adapts the cap on dirty page cache after one period of measurement. `before` and `after` are the mirror's
+ * I/O totals at the start and the end of the period, and `now` is what the mirror has in flight at the end.
  */
 void writeback_cap_adapt(struct writeback_cap *cap, struct io_totals before, struct io_totals after,
 			 struct in_flight now, uint64_t period_ms);

@@ -41,9 +41,9 @@ uint64_t writeback_quick_bytes(struct request_totals before, struct request_tota
 }
 
 /*
- * The limit rises at once to match a high rate, which proves that the disks are that fast. A low rate shows
- * their speed only if writes had to wait, so only then is the limit halved. An unused limit decays slowly,
- * because the next writer may write randomly, or share the disks with others.
+ * The limit on dirty page cache rises at once to match a high rate, which proves that the disks are that
+ * fast. A low rate shows their speed only if writes had to wait, so only then is the limit halved. An unused
+ * limit decays slowly, because the next writer may write randomly, or share the disks with others.
  */
 uint64_t writeback_next_bytes(uint64_t limit_bytes, struct request_totals before, struct request_totals after,
 			      uint64_t period_ms)

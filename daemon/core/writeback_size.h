@@ -26,7 +26,10 @@ struct io_totals {
 
 struct request_totals request_totals_between(struct request_totals before, struct request_totals after);
 
-/* Returns the next limit, given the totals of the writes at the start and the end of a period. */
+/*
+ * Returns the next limit on dirty page cache, given the totals of the writes at the start and the end of a
+ * period.
+ */
 uint64_t writeback_next_bytes(uint64_t limit_bytes, struct request_totals before, struct request_totals after,
 			      uint64_t period_ms);
 
