@@ -20,7 +20,7 @@
 
 /*
  * Returns the node that the leader waits for before it can act, or else the leader itself. The leader needs
- * the checkpoint of every member. A member whose release is not supported is not blamed.
+ * the checkpoint of every member. A member that runs an unsupported version of the daemon is not blamed.
  */
 static node_id_t leader_or_its_blocker(const struct context *context)
 {
@@ -29,8 +29,9 @@ static node_id_t leader_or_its_blocker(const struct context *context)
 	if (node != NODE_NONE)
 		return context->host->replica.nodes[node - 1].unsupported ? NODE_NONE : node;
 	/*
-	 * A node outside the group that may run a daemon without ballots prevents the first ballot of a
-	 * mirror in format 1.
+	 * A mirror that still has the old superblocks (disk format 1) cannot hold its first ballot while a
+	 * node outside the group may run an old daemon, which knows no ballots. Such a node is the one to
+	 * blame.
 	 */
 	return conversion_obstacle(context) != NODE_NONE ? conversion_obstacle(context)
 							 : nodes_leader(context);
@@ -51,8 +52,8 @@ static node_id_t leg_change_blocker(const struct context *context)
 	if (recording_is_awaited(context))
 		return NODE_NONE;
 	/*
-	 * A missing vote blocks only the failure of a leg. The leader aborts any other proposal that lacks
-	 * one.
+	 * A missing vote holds up only a proposal to fail a leg. The leader aborts any other proposal that
+	 * lacks a vote.
 	 */
 	if (proposal->state != LEG_OUT)
 		return leader_or_its_blocker(context);
@@ -70,8 +71,9 @@ static uint64_t heartbeat_count(const struct context *context, node_id_t node, u
 }
 
 /*
- * True if the node has a range lock in force, and could be expelled for it. A node outside the group must be
- * known to write heartbeats, because its slow copy could otherwise not be told from a stuck one.
+ * True if the node has a resync lock in force, and could be fenced for not releasing it. A node outside the
+ * group must be known to write heartbeats, because its slow copy could otherwise not be told from a stuck
+ * one.
  */
 static bool lock_blocks(const struct context *context, node_id_t node)
 {
@@ -82,9 +84,9 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the leg is a member that no proposal changes, and its disk works here. Only on such a disk do
- * missing heartbeats count against a node. Any other disk may take no heartbeats, or not show them to this
- * node.
+ * True if the leg has not failed, no ballot proposes to change it, and its disk works here. Only on such a
+ * disk do missing heartbeats count against a node. Any other disk may take no heartbeats, or not show them to
+ * this node.
  */
 static bool stays_and_works(const struct context *context, unsigned leg)
 {
@@ -103,15 +105,18 @@ static bool heartbeats_have_advanced(const struct blocker *blocker)
 	return true;
 }
 
-/* Returns how long this node's own I/O may be pending before it could be the cause of the wait. */
+/*
+ * Returns how long this node's own I/O may be pending before that I/O, and not another node, could be the
+ * reason why writes wait.
+ */
 static uint64_t own_delay_ns(const struct context *context)
 {
 	return context->host->config.fence_timeout_ns / 4;
 }
 
 /*
- * True if a disk that stays in use hangs for this node. That disk may hold up the other node too, which is
- * then not to blame.
+ * True if a disk that stays in use hangs for this node. That disk may also hold up the node for which writes
+ * wait, which is then not to blame.
  */
 static bool own_disk_hangs(const struct context *context)
 {
@@ -122,8 +127,8 @@ static bool own_disk_hangs(const struct context *context)
 }
 
 /*
- * True if this node's read of the slot headers has been pending for too long. The blocker may have voted, or
- * released its lock, in the meantime.
+ * True if this node's read of the slot headers has been pending for too long. The node for which writes wait
+ * may have voted, or released its lock, in the meantime.
  */
 static bool headers_are_outdated(const struct context *context)
 {
@@ -133,8 +138,8 @@ static bool headers_are_outdated(const struct context *context)
 }
 
 /*
- * True unless the node's slot header is unreadable, and nothing else shows that the node uses the mirror. An
- * announcement or a heartbeat does show that.
+ * True unless the node's slot header is unreadable, and nothing else shows that the node uses the mirror. Its
+ * broadcast that it uses or is joining the mirror does show that, and so does its heartbeat.
  */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
@@ -143,8 +148,8 @@ static bool is_known_user(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the slot belongs to an unreachable node whose ID another machine, or a later boot, now has. An
- * expulsion would hit that successor instead of the blocker.
+ * True if the slot belongs to an unreachable node whose ID another machine, or a later boot, now has. Fencing
+ * that ID would hit the successor instead of the node that holds up the writes.
  */
 static bool has_successor(const struct context *context, node_id_t node)
 {
@@ -153,8 +158,9 @@ static bool has_successor(const struct context *context, node_id_t node)
 }
 
 /*
- * True if this node could continue without the blocker. If it waits for a range lock, it may lag behind the
- * newest superblock. Each ballot causes such a lag for a moment, which must not restart the timeout.
+ * True if this node could continue once the node for which it waits is gone. That normally needs the newest
+ * superblock, but not if the wait is for a resync lock (`by_lock`). Each ballot makes this node's superblock
+ * lag for a moment, which must not restart the timeout for such a lock.
  */
 static bool can_go_on(const struct context *context, bool by_lock)
 {
@@ -175,9 +181,10 @@ static void restart(struct blocker *blocker, node_id_t node)
 }
 
 /*
- * Returns the nodes whose progress in draining their writes restarts the timeout (LEG-CHANGES 6.4). That is
- * normally the blocker alone. But the leader keeps a proposal that it could abort open for the drain of any
- * member. A range lock waits for no drain.
+ * Returns the nodes whose progress in completing their in-flight writes restarts --fence-timeout (LEG-CHANGES
+ * 6.4). That is normally only the node that is blamed. But if a proposal does not fail a leg, all members
+ * count, because the leader keeps it open while any of them completes its writes. If the wait is for a resync
+ * lock, no node counts, because the lock does not wait for writes.
  */
 static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 {
@@ -192,8 +199,9 @@ static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 }
 
 /*
- * Returns when this node expels the blocker. The waiting nodes act in turn, by ID, so that each one's check
- * of the quorum sees the membership that the previous expulsion has left.
+ * Returns when this node requests the fencing (expulsion) of the node that holds up its writes. The waiting
+ * nodes act in turn, by ID, so that each one's check of the quorum sees the membership that the previous
+ * expulsion has left.
  */
 static uint64_t due_ns(const struct blocker *blocker)
 {
@@ -203,8 +211,8 @@ static uint64_t due_ns(const struct blocker *blocker)
 	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns + rank * REACTION_NS;
 
 	/*
-	 * Allow more time for a blocker that was loading its slot. It cannot report progress until then, and
-	 * on a slow disk the loading takes as long as a ballot.
+	 * Allow more time if the blamed node was still loading its slot from the disks. It cannot report
+	 * progress until that is done, and on a slow disk the loading takes as long as a ballot.
 	 */
 	if (blocker->was_loading)
 		at_ns += BALLOT_HEARTBEATS * progress_pace_ns(context);
@@ -238,8 +246,9 @@ static const char *lock_text(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the wait for a node that is stuck with a range lock continues although a proposal is open. A
- * proposal that fails no member leg can time out and be repeated, and must not restart that wait each time.
+ * True if the timeout for a node that is stuck with a resync lock keeps running although a ballot has
+ * proposed a leg change. A proposal that fails no leg in use can time out and be repeated, and must not
+ * restart that timeout each time.
  */
 static bool outlasts_proposal(const struct blocker *blocker, node_id_t locked_by)
 {
@@ -281,7 +290,10 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 
 /* --- invariants --- */
 
-/* Check that this node blames another only while it could itself continue (LEG-CHANGES 6.3). */
+/*
+ * Check that this node blames another for waiting writes only while it could itself continue without that
+ * node (LEG-CHANGES 6.3).
+ */
 void blocker_check_waits(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;

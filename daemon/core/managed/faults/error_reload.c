@@ -34,8 +34,9 @@ static bool all_in_sync_legs_fail(const struct error_reload *reload)
 }
 
 /*
- * True if a write has failed on the source after an interrupted log reconnect. The source cannot be failed
- * then (hazard K2), so only a table reload retries that write.
+ * True if a write has failed on the source after the kernel's reconnect to the daemon was interrupted. The
+ * kernel may then have written to the source alone, so the source cannot be failed (hazard K2), and only a
+ * table reload retries that write.
  */
 static bool source_holds_writes(const struct error_reload *reload)
 {
@@ -77,10 +78,11 @@ static bool can_read(const struct error_reload *reload)
  * Every leg in sync has had a read error. Until a reload, the kernel then stops reading (hazard K1), and no
  * longer queues a write that fails on another leg.
  *
- * A write has failed on the source after an interrupted log reconnect (hazard K2).
+ * A write has failed on the source after the kernel's reconnect to the daemon was interrupted. The source
+ * cannot be failed then, so only a reload retries the write (hazard K2).
  *
- * A read has succeeded when it was retried. Nothing needs repair, but all reads stay on the slow path until a
- * reload (hazard S3).
+ * A read has succeeded when it was retried. Nothing needs repair, but all reads stay on the slow path through
+ * NAME:logged until a reload (hazard S3).
  */
 bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 {
@@ -94,8 +96,8 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	    devices_reload_is_pending(devices) || context->superblock.proposal.wanted)
 		return false;
 	/*
-	 * A halted mirror needs no reload. Its table may report errors that are over, but it is replaced when
-	 * the mirror resumes, and its writes are then tried again.
+	 * No reload is needed while this node has halted the mirror's I/O. The table may report errors that
+	 * are over, but it is replaced when the mirror resumes, and its writes are then tried again.
 	 */
 	if (context_devices_are_halted(context))
 		return false;

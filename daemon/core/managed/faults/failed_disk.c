@@ -41,8 +41,8 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 		return;
 	}
 	/*
-	 * Wait until the devices exist, because a search cannot open a disk that the table helper is
-	 * claiming.
+	 * Wait until the mirror's device-mapper devices exist, because a search cannot open a disk while the
+	 * process that creates them is claiming it.
 	 */
 	if (!context_devices_exist(context) || !context_is_due(context, failed->next_ns))
 		return;

@@ -10,7 +10,7 @@
 #include "daemon/core/managed/metadata/context.h"
 
 struct failed_disk {
-	uint64_t next_ns; /* when the next search begins; NEVER_NS while one runs */
+	uint64_t next_ns; /* when the next search for those disks begins; NEVER_NS while one runs */
 	char diverged[LEGS][128], returned[LEGS][128];
 };
 

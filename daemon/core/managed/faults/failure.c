@@ -15,9 +15,10 @@
 #include "daemon/core/timers.h"
 
 /*
- * True if the open proposal to fail a leg waits for a kept disk that has failed, and the table's status shows
- * write errors on all legs that another proposal could keep. Those errors must then be ignored. No table is
- * reloaded while a proposal is open, so they would prevent a new proposal for ever.
+ * True if a ballot to fail a leg is stuck because a disk that it would keep has failed too, and the table's
+ * status shows write errors on all legs that another ballot could keep. Those errors must then be ignored.
+ * Only a table reload clears them, and there is none while a proposal is open, so they would prevent a new
+ * ballot for ever.
  */
 static bool status_blocks_proposal(const struct failure *failure)
 {
@@ -36,8 +37,8 @@ static bool status_blocks_proposal(const struct failure *failure)
 /*
  * True if a write error in the table's status is a reason to fail this leg. A table keeps reporting errors
  * that are over, and the reload that clears them may have to wait until another leg has been failed. So the
- * error does not count while another member leg is unusable, or while the mirror is halted or being
- * suspended.
+ * error does not count while another leg that has not been failed is unusable, or while this node has halted
+ * the mirror's I/O or is suspending it.
  */
 static bool status_is_current(const struct failure *failure, unsigned leg)
 {
@@ -45,8 +46,9 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
 	const struct leg_change *proposal = &context->superblock.proposal;
 	/*
-	 * No table is loaded until the epoch was read from each leg in sync, nor while a proposal other than
-	 * a failure is open. Both waits need the other legs, so these must then work, and not merely be open.
+	 * The reload waits until the current epoch was read from each leg in sync, and while a ballot
+	 * proposes anything but a leg's failure. Neither wait ends without the other legs, so their disks
+	 * must then work, and not merely be open.
 	 */
 	bool can_reload = superblock_is_spread(context) &&
 			  (!proposal->wanted || leg_change_is_failure(proposal));
@@ -57,9 +59,9 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 }
 
 /*
- * True if the leg is a member, and its disk does not work on this node or the kernel cannot write to it. A
- * disk that a new superblock names does not count as failed until a search for it has ended, unless it was
- * rejected.
+ * True if the superblock still has the leg in use, but its disk does not work on this node or the kernel
+ * cannot write to it. A disk that a new superblock names does not count as failed until this node's search
+ * for it has ended, unless this node has already rejected the disk.
  */
 static bool leg_has_failed(const struct failure *failure, unsigned leg)
 {
@@ -80,9 +82,9 @@ static leg_set_t failed_legs(const struct failure *failure)
 }
 
 /*
- * True if each of these legs has a request in flight that is about to show whether its disk works. A request
- * to fail another leg waits for that, because this node may have lost all its disks while the others have
- * lost none.
+ * True if each of these legs has an I/O in flight that is about to show whether its disk works. A request to
+ * fail another leg waits for that, because this node may have lost all its disks while the others have lost
+ * none.
  */
 static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 {
@@ -123,9 +125,9 @@ static void read_after_write_error(struct failure *failure)
 }
 
 /*
- * Returns the legs that have failed on this node. Those that have lost their write cache are added if another
- * leg in sync remains. A leg that was given up only for an unreadable block is taken back if no other leg in
- * sync is left.
+ * Returns the legs that have failed on this node, and also those whose disk has lost the contents of its
+ * write cache, if another leg in sync remains. A leg that counts as failed only because of an unreadable
+ * metadata block is used again if no other leg in sync is left.
  */
 static leg_set_t legs_to_fail(const struct failure *failure)
 {
@@ -140,8 +142,8 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 			failed = failed_legs(failure);
 		}
 	/*
-	 * If a leg that this node has voted to keep has failed, only another such leg counts as remaining,
-	 * because this node's votes are binding.
+	 * If a leg that this node has voted to keep has failed, only another leg that it has voted to keep
+	 * can take over, because its votes bind it for the rest of the epoch.
 	 */
 	if ((in_sync & failed & voted_legs_known(context)) != 0)
 		in_sync &= voted_legs_known(context);
@@ -149,9 +151,9 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 }
 
 /*
- * Returns those of the `failed` legs whose failure may be requested now. An error counts only for a while,
- * but a leg that this node has already requested stays in the request until the epoch ends. It is dropped
- * only if no other leg could be kept under this node's votes and the open proposal.
+ * Returns those of the `failed` legs whose failure this node may request now. A disk error counts only for a
+ * while, but a leg whose failure this node has already requested stays in the request until the epoch ends.
+ * Such a leg is dropped only if this node's votes and the open ballot allow no other leg to be kept.
  */
 static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed, leg_set_t kept)
 {
@@ -168,9 +170,9 @@ static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed
 }
 
 /*
- * True if this node's change request already asks to fail exactly these legs. The request of a `fail` command
- * does not count while other legs are failing, because the leader never merges a command into another
- * failure. It must be repeated as a disk error, or the leader may keep a leg that this node has lost.
+ * True if this node already asks the leader to fail exactly these legs. The request of a `fail` command does
+ * not count while other legs are failing, because the leader never merges a command into another failure. It
+ * must be repeated as a disk error, or the leader may keep a leg that this node has lost.
  */
 static bool is_requested(const struct context *context, leg_set_t legs)
 {
@@ -191,8 +193,9 @@ void failure_request_change(struct failure *failure)
 	failure->waiting_ns = 0;
 	read_after_write_error(failure);
 	/*
-	 * Withdraw this node's request while a node with a lower ID runs `activate --degraded`. That node
-	 * could mistake the request for a competing command, and each would wait for the other.
+	 * Withdraw this node's request for a leg change while a node with a lower ID runs `activate
+	 * --degraded`. That node could mistake the request for a competing command, and each would wait for
+	 * the other.
 	 */
 	if (degraded_rival(context) != NODE_NONE && degraded_rival(context) < context->node) {
 		change_abandon(context, "another node is giving up a disk");
@@ -207,15 +210,18 @@ void failure_request_change(struct failure *failure)
 	if (legs == 0)
 		return;
 	/*
-	 * Restart the wait for the probes (all_are_being_probed()) only when a further leg fails. Any other
-	 * ballot ends the epoch and with it the request, so a series of ballots could otherwise postpone the
-	 * request for ever.
+	 * The request below waits for I/O that shows whether the remaining legs work. Restart that wait only
+	 * when a further leg fails. Any other ballot ends the epoch and with it the request, so a series of
+	 * ballots could otherwise postpone the request for ever.
 	 */
 	if ((legs & ~failure->waiting_legs) != 0)
 		waiting_ns = context->host->now_ns;
 	failure->waiting_ns = waiting_ns;
 	failure->waiting_legs = legs;
-	/* Wait at most TURN_NS for the probes of the kept legs. On a slow disk they can overlap for ever. */
+	/*
+	 * Wait at most TURN_NS for the I/O that shows whether the remaining legs work. On a slow disk, some
+	 * such I/O can be in flight all the time.
+	 */
 	if (is_requested(context, legs) ||
 	    (all_are_being_probed(context, kept) && !context_is_due(context, waiting_ns + TURN_NS)))
 		return;

@@ -10,7 +10,9 @@ struct failure {
 	const struct context *context;
 	const struct devices *devices;
 	const struct lost_writes *lost_writes;
-	/* The time of each leg's last write error for which a read of the disk was begun. */
+	/*
+	 * The time of each leg's last write error after which the disk was read, to see if it is reachable.
+	 */
 	uint64_t write_error_ns[LEGS];
 	leg_set_t waiting_legs; /* the legs that this node wants to fail */
 	uint64_t waiting_ns;	/* since when it has wanted to fail them; 0: there are none */
@@ -18,7 +20,7 @@ struct failure {
 
 /*
  * Request the failure of the legs that do not work on this node, if another leg in sync does work. That
- * replaces any other change request of this node.
+ * replaces any other leg change that this node has requested.
  */
 void failure_request_change(struct failure *failure);
 

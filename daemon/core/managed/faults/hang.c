@@ -32,9 +32,9 @@ static bool write_is_pending(const struct context *context, unsigned leg)
 }
 
 /*
- * True if a restarted daemon's search may be hanging on the leg's inherited disk, and the mirror could do
- * without that leg. Without a superblock, the evidence is that the kernel has kept running another leg, which
- * therefore has all data.
+ * True if a restarted daemon's search for the disks may be hanging on the disk in the leg's existing table,
+ * and the mirror could do without that leg. No superblock was read yet, so the evidence is that the kernel
+ * has kept running another leg, which therefore has all data.
  */
 static bool search_may_hang(const struct hang *hang, unsigned leg)
 {
@@ -74,9 +74,9 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 }
 
 /*
- * Make the leg's multipath map fail its queued I/O. Until the first search has ended, this daemon cannot tell
- * whether another disk answers. The effect then names that other disk, so that the port checks its paths
- * first.
+ * Make the leg's multipath map fail its queued I/O. Until its first search for the disks has ended, this
+ * daemon cannot tell whether another leg's disk answers. The request then names that other disk, so that the
+ * code in daemon/port checks its paths first.
  */
 static void fail_queued(const struct hang *hang, unsigned leg)
 {
@@ -104,8 +104,8 @@ static void watch_leg(struct hang *hang, unsigned leg)
 
 	if (suspicion != suspect->suspicion) {
 		/*
-		 * Fail the queued I/O once more when the leg is out. Reads that hang on the closed disk would
-		 * keep the next daemon waiting (hazard R2).
+		 * Fail the queued I/O once more when a ballot has failed the leg. Reads that hang on the
+		 * closed disk would keep the next daemon waiting (hazard R2).
 		 */
 		if (suspect->suspicion == SUSPICION_FAILING && context->superblock.legs[leg].state == LEG_OUT)
 			fail_queued(hang, leg);
@@ -133,8 +133,8 @@ void hang_inherit(struct hang *hang, const struct device_number disks[LEGS])
 }
 
 /*
- * True while the leg's inherited device number is still needed and valid. Another disk can get that number
- * once no table has the disk open.
+ * True while the disk's device number, taken from the previous daemon's table for the leg, is still needed
+ * and valid. Another disk can get that number once no table has the disk open.
  */
 static bool keeps_inherited_disk(const struct context *context, unsigned leg)
 {
@@ -143,8 +143,9 @@ static bool keeps_inherited_disk(const struct context *context, unsigned leg)
 }
 
 /*
- * True if this node could take over the work of a node whose I/O hangs. It needs all member legs, except
- * those that are being failed. If it has no application I/O, only its heartbeats show whether the disks work.
+ * True if this node could take over the work of a node whose I/O hangs. It needs working disks for all legs,
+ * except those that have failed or are being failed. If it has no application I/O, only its heartbeats show
+ * whether the disks work.
  */
 static bool could_take_over(const struct hang *hang)
 {
@@ -159,9 +160,9 @@ static bool could_take_over(const struct hang *hang)
 }
 
 /*
- * Publish this node's health, and compute since when its I/O has hung while another node was well. That time
- * begins again whenever no other node is well. Otherwise, after a disk has hung for all nodes, the last node
- * to get it back would be fenced at once.
+ * Publish this node's health, and compute since when its I/O has hung while another node could take over.
+ * That time begins again whenever no other node could. Otherwise, after a disk has hung for all nodes, the
+ * last node to get it back would be fenced at once.
  */
 static void compare_with_others(struct hang *hang)
 {

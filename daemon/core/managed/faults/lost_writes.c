@@ -43,8 +43,9 @@ static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 }
 
 /*
- * Search the node records of all members for an alarm, whenever the set of members has changed. The only slot
- * header with the alarm may be torn or unreadable, or may never have been written.
+ * Whenever the set of members has changed, search for a lost-writes alarm in the record of the mirror that
+ * each member keeps locally and broadcasts. The slot headers are not enough: the only one with the alarm may
+ * be torn or unreadable, or may never have been written.
  */
 static void recall(struct lost_writes *lost)
 {
@@ -97,8 +98,9 @@ static bool others_have_used_mirror(const struct context *context)
 }
 
 /*
- * A probe has read the slot headers, so the disk is reachable, and may have lost its cache. Use those headers
- * too: another node may have used the mirror, or cleared the previous alarm, since this node last read them.
+ * The slot headers could be read from a disk after its write error. So the path works, and the error may mean
+ * a lost write cache. Use those headers too: another node may have used the mirror, or cleared the previous
+ * alarm, since this node last read them.
  */
 static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 {
@@ -117,7 +119,10 @@ static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 	if (event->io.is_write_through)
 		return;
 	lost->doubted |= lost->probed & leg;
-	/* The only member leg needs no full resync, because the other legs get whatever was written to it. */
+	/*
+	 * If all other legs have failed, no full resync is needed: they get whatever was written to this leg
+	 * when they return.
+	 */
 	if (is_shared && superblock_members(&context->superblock) != leg)
 		lost->outdated |= leg;
 }
@@ -138,9 +143,10 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
  * The kernel shows a failed flush like any failed write, and without the cause. So a new error causes a write
  * of the slot header, which would reveal a SCSI reservation conflict.
  *
- * A table keeps reporting an error until it is replaced, perhaps after the path has returned, so an error is
- * normally probed only once. It is probed again if a reload repeats the failed I/O instead of returning the
- * error to the application. The error may then also hide a failed flush, whose repetition would succeed.
+ * A table keeps reporting an error until it is replaced, perhaps after the path has returned, so the disk
+ * normally gets only one test read for each error. It gets another if a reload repeats the failed I/O instead
+ * of returning the error to the application. The error may then also hide a failed flush, whose repetition
+ * would succeed.
  */
 void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
 				bool is_repeated)
@@ -185,8 +191,8 @@ static void probe(const struct lost_writes *lost, unsigned leg)
 }
 
 /*
- * True if no leg change will make up for the possible loss: all legs in sync are doubted, or a doubted leg is
- * back in use because it could not be failed.
+ * True if no leg change will make up for writes that a disk's cache may have lost: all legs in sync are under
+ * that suspicion, or a suspected leg is back in use because it could not be failed.
  */
 static bool loss_is_final(const struct lost_writes *lost)
 {
@@ -221,8 +227,8 @@ static void judge_errors(struct lost_writes *lost)
 	leg_set_t in_sync = superblock_in_sync(&lost->context->superblock);
 	leg_set_t members = superblock_members(&lost->context->superblock);
 	/*
-	 * A probe that began before an error says nothing about its cause, so that error waits for a new
-	 * probe.
+	 * A test read of a disk that began before a write error says nothing about the error's cause, so that
+	 * error waits for a new read.
 	 */
 	leg_set_t reading = disk_io_legs(lost->context, FOR_LOSS_PROBE), conflicts = 0;
 	bool knows_conflicts = slot_was_tried_since(lost->context->slot, lost->flagged_ns);
@@ -319,14 +325,14 @@ void lost_writes_advance(struct lost_writes *lost)
 		raise_alarm(lost);
 	}
 	/*
-	 * Every active node stores the alarm in its own slot, because a new disk gets only the slots of
-	 * active nodes.
+	 * Every active node stores the lost-writes alarm in its own slot, because a new disk gets only the
+	 * slots of active nodes.
 	 */
 	if (lost->alarm.raised_s != 0 && context_is_active(context))
 		slot_record_alarm(context->slot, lost->alarm);
 	/*
-	 * Forget the probes of legs that are no longer in sync. A probe can hang until its leg has been
-	 * failed and rebuilt, and its late success must not count then.
+	 * Forget the test reads of legs that are no longer in sync. Such a read can hang until its leg has
+	 * been failed and rebuilt, and its late success must not be taken as a sign of lost writes.
 	 */
 	lost->probed &= superblock_in_sync(&context->superblock);
 	if ((lost->failed | lost->doubted | lost->outdated) != 0 && context_is_in_use(context))

@@ -11,7 +11,7 @@
  * Normally a doubted leg is failed, and another leg has the writes. Its return takes a full resync if another
  * node has used the mirror. If the leg stays in sync, the node raises the alarm in its slot header, which
  * needs neither quorum nor a leader. Every active node copies the alarm. The same alarm is raised if a node
- * writes after it has counted as dead.
+ * writes after it was declared dead.
  *
  * Example: leg 1 is out, a flush of leg 0 fails, and the probe succeeds. No other leg has the writes, so the
  * alarm is raised.
@@ -23,24 +23,30 @@
 
 struct lost_writes {
 	const struct context *context;
-	leg_set_t failed;  /* the legs with a failed write or flush that await their probe */
-	leg_set_t probed;  /* the legs that were probed, and have been in sync ever since */
-	leg_set_t doubted; /* the probed legs whose probe has succeeded: the cause was not the path */
-	/* The member legs whose probe has succeeded, and that may lack writes of other nodes. */
+	leg_set_t failed; /* the legs with a failed write or flush that await a test read (probe) */
+	/* The legs that got a test read after a write error, and have been in sync ever since. */
+	leg_set_t probed;
+	/* The legs that could be read after a write error, and so may have lost cached writes. */
+	leg_set_t doubted;
+	/* The legs in use that could be read after a write error, and may have lost other nodes' writes. */
 	leg_set_t outdated;
 	leg_set_t flagged;   /* the legs with a failed write or flush in the table's last status */
-	uint64_t flagged_ns; /* when the status last showed such an error on a further leg */
-	/* The value of liveness_false_deaths() for which the alarm was last raised. */
+	uint64_t flagged_ns; /* when a leg was last added to `flagged` */
+	/*
+	 * How often any node had been found running after it was declared dead (liveness_false_deaths()), as
+	 * of the last alarm that this node has raised for that reason.
+	 */
 	unsigned false_deaths;
 	struct loss_alarm alarm;
-	node_set_t recalled; /* the nodes whose records were last searched for an alarm */
-	/* The slot version with which this node has last raised or cleared the alarm. */
+	/* The nodes whose own records of the mirror (protocol/RECORDS) were last searched for an alarm. */
+	node_set_t recalled;
+	/* The version of this node's slot in which it has last raised or cleared the lost-writes alarm. */
 	uint64_t slot_version;
 	/* The token of a pending `accept-loss` command, or 0 if there is none, and when it arrived. */
 	uint64_t command, command_ns;
 };
 
-/* Call for each completed disk request of the daemon, including the probes of this module. */
+/* Call for each completed disk request of the daemon, including this module's test reads. */
 void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *request,
 			  const struct event *event);
 
@@ -53,24 +59,32 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 void lost_writes_advance(struct lost_writes *lost);
 
 /*
- * True while a write of the slot header has yet to show whether the table's last error was a SCSI reservation
- * conflict. The wait ends after DISK_SLOW_NS.
+ * True while it is unknown whether the last write error in the dm-mirror status was a SCSI reservation
+ * conflict. The daemon's own write of its slot header will show that. False after DISK_SLOW_NS at the latest.
  */
 bool lost_writes_awaits_conflict(const struct lost_writes *lost);
 
-/* True while an error is still being examined, or the alarm is not stored on a leg in sync yet. */
+/*
+ * True while a write error is still being examined, or the alarm about lost writes is not stored on a leg in
+ * sync yet.
+ */
 bool lost_writes_is_busy(const struct lost_writes *lost);
 
 /*
- * Call before the slot is released. This raises the alarm if a doubted leg is still in sync, because no other
- * node knows of the doubt.
+ * Call before this node gives up its slot. This raises the alarm if a leg that may have lost cached writes is
+ * still in sync, because no other node knows of that suspicion.
  */
 void lost_writes_conclude(struct lost_writes *lost);
 
-/* Handle `mirrorlogctl accept-loss`, which clears the alarm. Returns NULL, or why the command is refused. */
+/*
+ * Handle `mirrorlogctl accept-loss`, which clears the alarm about lost writes. Returns NULL, or why the
+ * command is refused.
+ */
 const char *lost_writes_accept(struct lost_writes *lost, uint64_t token);
 
-/* When the alarm was raised, in seconds since 1970; 0 if it never was, or has been cleared. */
+/*
+ * When the alarm about lost writes was raised, in seconds since 1970; 0 if it never was, or has been cleared.
+ */
 uint64_t lost_writes_since_s(const struct lost_writes *lost);
 
 #endif

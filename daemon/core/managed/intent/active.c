@@ -117,7 +117,10 @@ void active_among(const struct active *active, const struct region_set *regions,
 	region_set_intersect(ret_active, regions);
 }
 
-/* Check that each active region has a mark, and that none of these marks is being cleared. */
+/*
+ * Check that each region that the kernel may write to, or that a waiting write has marked, still has its
+ * mark, and that none of these marks is being cleared.
+ */
 void active_check_invariants(const struct active *active, const struct region_set *marks,
 			     const struct region_set *clearing)
 {

@@ -72,7 +72,10 @@ static void remove_window(struct region_set *regions, struct window window)
 	region_set_remove_range(regions, window.first, window_limit(window));
 }
 
-/* Remove from `regions` what any node has locked or asked to be yielded, so that no new mark blocks it. */
+/*
+ * Remove from `regions` the ranges that any node has locked for a copy, or in which it has asked for marks to
+ * be cleared, so that no new mark blocks that copy.
+ */
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
 	remove_window(regions, slot_header(context->slot)->lock);
@@ -122,9 +125,9 @@ bool linger_is_checked(const struct linger *linger, region_t region)
 }
 
 /*
- * An extent in use is not added where a run of its regions has expired, unless the caller's set shows new
- * writes in that run. This matters with one member leg: no mark is cleared then, so regions stay expired, and
- * can be written again without a new mark.
+ * A run of regions whose marks are due to be cleared (`expired`) is not added with its extent, unless the
+ * caller's set shows new writes in that run. This matters when only one leg is left: no mark is cleared then,
+ * so regions stay in `expired`, and can be written again without a new mark.
  */
 void linger_select_routable(const struct linger *linger, struct region_set *regions)
 {
@@ -157,8 +160,8 @@ void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
 }
 
 /*
- * Returns how many regions may linger in each of the two generations of `idle`. Unless --linger-regions sets
- * the number, it is what can be resynced in half of CRASH_RESYNC_S.
+ * Returns how many idle regions may stay marked in each of `idle.current` and `idle.previous`. Unless
+ * --linger-regions sets the number, it is what can be resynced in half of CRASH_RESYNC_S.
  */
 static uint64_t generation_limit(const struct linger *linger)
 {
@@ -213,10 +216,10 @@ static bool may_clear(const struct linger *linger)
 }
 
 /*
- * Choose the marks to clear. At deactivation these are all marks. Otherwise they are those in a yield
- * request, the expired ones, and those of extents that are no longer in use. If there are none of these, the
- * older generation of lingering marks is chosen once it is old or too many marks linger. The mark of an
- * active region is never chosen.
+ * Choose the marks to clear. At deactivation these are all marks. Otherwise they are those that a resync or
+ * verify has asked for, those in `expired`, and those of extents that are no longer in use. If there are none
+ * of these, the older idle marks (`idle.previous`) are chosen once they are old or too many idle regions are
+ * marked. The mark of a region that the kernel may write to is never chosen.
  */
 static void choose_regions(struct linger *linger)
 {
@@ -232,8 +235,9 @@ static void choose_regions(struct linger *linger)
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
 		aging_set_retire(&linger->idle, linger->context->host->now_ns, &linger->clearing);
 		/*
-		 * The extents of a previous daemon begin to linger all at once, as single regions. If they
-		 * far exceed the limit, clear them next, without waiting for another generation to fill.
+		 * After a daemon restart, all marks of the previous daemon become idle at once, as single
+		 * regions rather than extents. If they far exceed the limit, clear them next, without waiting
+		 * for `idle.current` to fill again.
 		 */
 		linger->recent_count = linger->context->inherited &&
 					       region_set_count(&linger->idle.previous) >
@@ -344,8 +348,9 @@ static bool clearing_finish(struct linger *linger)
 bool linger_advance(struct linger *linger)
 {
 	/*
-	 * If a yield request has changed, have the step repeated before anything is cleared. The deferred
-	 * writes and the write shortcut depend on the requests, and have already run in this step.
+	 * If the ranges in which nodes ask for marks to be cleared have changed, have the core's step
+	 * repeated before anything is cleared. The code that defers writes and the code that lets writes
+	 * bypass the daemon depend on those ranges, and have already run in this step.
 	 */
 	if (yield_update(linger->yield))
 		return true;

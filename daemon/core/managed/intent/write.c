@@ -41,8 +41,8 @@ static region_t region_of(const struct pending_write *write, size_t index)
 /* --- setting the marks --- */
 
 /*
- * True if a new write to the region must wait before it sets its mark, because this node has a range lock on
- * the region, or is yielding it to a resync.
+ * True if a new write to the region must wait before it sets its mark, because this node has locked the
+ * region for a copy, or is keeping it free of marks at a resync's request.
  */
 static bool is_closed(const struct writes *writes, region_t region)
 {
@@ -113,8 +113,9 @@ static void mark_extents(struct writes *writes, struct pending_write *write)
 }
 
 /*
- * Classify the write as a bulk write, a log writer's write, or neither (pattern.h). Returns the extents that
- * still have to be marked for a log writer, or an empty window if there are none.
+ * Classify the write as part of a long consecutive run (bulk), as that of a journal or database log, or as
+ * neither (pattern.h). Returns the extents that still have to be marked ahead of such a log, or an empty
+ * window if there are none.
  */
 static struct window recognise_pattern(struct writes *writes, struct pending_write *write)
 {
@@ -136,8 +137,8 @@ static struct window recognise_pattern(struct writes *writes, struct pending_wri
 
 /*
  * Mark the regions of the write, and any extents or following regions, and begin to store the marks.
- * `log_span` has the extents for a log writer. They reach well ahead of its position, because the daemon no
- * longer sees its writes once they are routed.
+ * `log_span` has the extents to mark for a journal or database log. They reach well ahead of its position,
+ * because its writes will soon bypass the daemon, which then cannot follow it.
  */
 static void mark_all(struct writes *writes, struct pending_write *write, struct window log_span)
 {
@@ -190,9 +191,9 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 }
 
 /*
- * True if a blocked write should read the slot headers again: its back-off has ended, or the blocking node
- * has broadcast a new report. If that report shows a different range lock, the back-off also starts again,
- * because the change usually reaches the disks soon afterwards.
+ * True if a write that waits for another node's resync lock should read the slot headers again: its back-off
+ * has ended, or that node has broadcast a new version of its slot. If the broadcast shows a different lock,
+ * the back-off also starts again, because the change usually reaches the disks soon afterwards.
  */
 static bool take_poll_turn(const struct writes *writes, struct pending_write *write)
 {
@@ -232,7 +233,10 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 	if (write->blocked_by != NODE_NONE &&
 	    blocker_among(writes, write, node_bit(write->blocked_by)) != NODE_NONE)
 		node = write->blocked_by;
-	/* Count the back-off from when the blocker's header last changed: an old lock will hardly go soon. */
+	/*
+	 * Count the back-off from when the locking node's slot header last changed, because a lock that is
+	 * already old is unlikely to be released soon.
+	 */
 	if (write->blocked_by != node)
 		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
 	write->blocked_by = node;
@@ -245,8 +249,9 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 /* --- admitting and releasing --- */
 
 /*
- * Record the extents that the write has marked as in use, and as checked where no node has a range lock.
- * Their use may have ended while the write waited, but their regions counted as active and are still marked.
+ * Record the extents that the write has marked as in use. Where no resync has locked them, also let later
+ * writes pass without metadata I/O. The extents may have timed out while the write waited, but the waiting
+ * write has kept their marks from being cleared.
  */
 static void hold_extents(struct writes *writes, const struct pending_write *write)
 {
@@ -293,7 +298,7 @@ static void note_pattern(struct writes *writes, const struct pending_write *writ
 
 /*
  * Check the first safety rule of protocol/DATA-PATH: the write's marks are durable, and a later read has
- * shown no range lock on them. A write that has needed no I/O relies on that read by an earlier write.
+ * shown no resync lock on them. A write that has needed no I/O relies on that read by an earlier write.
  */
 static void check_admission(const struct writes *writes, const struct pending_write *write)
 {

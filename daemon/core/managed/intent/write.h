@@ -4,8 +4,8 @@
  * resync that runs beside a write can undo it.
  *
  * So a write is admitted only after its mark is durable, and a later read of the slot headers has shown no
- * range lock on its region. Resync stores its lock first and then reads the marks (resync/range_lock.h), so
- * at least one of the two sees the other.
+ * resync lock (range lock) on its region. Resync stores its lock first and then reads the marks
+ * (resync/range_lock.h), so at least one of the two sees the other.
  *
  * Example: node 1 stores a mark for region 7 at 0 ms, and reads the headers at 1 ms. Node 2 has locked that
  * region at 0.5 ms, so the write waits. Node 2 finds the mark at 1.5 ms, and copies nothing there.
@@ -37,8 +37,9 @@ void write_fini(struct pending_write *write);
 bool write_admit(struct writes *writes, struct pending_write *write, struct holder *holder);
 
 /*
- * Make a write that is checking the range locks read the slot headers again. Call it while this node's
- * superblock is outdated, because the headers may have come from a leg that the other nodes have failed.
+ * If the write is reading the slot headers to check for resync locks, make it read them again. Call it while
+ * this node's superblock is outdated, because the headers may have come from a leg that the other nodes have
+ * failed.
  */
 void write_recheck(struct pending_write *write);
 
@@ -48,12 +49,13 @@ void write_recheck(struct pending_write *write);
  */
 void writes_headers_read(struct writes *writes);
 
-/* Make all pending writes set their marks again, because a new incarnation begins. */
+/* Make all pending writes set their marks again, because a new activation of the mirror begins. */
 void writes_restart(struct writes *writes);
 
 /*
- * Remove one region, or all regions, from a holder whose writes there have completed. The mark of each region
- * that is no longer active begins to linger.
+ * Remove one region, or all regions, from the set that a table or the write shortcut may write to, because
+ * its writes there have completed. If nothing else may write to a region, the delay before its mark is
+ * cleared begins.
  */
 void writes_release(struct writes *writes, struct holder *holder, region_t region);
 void writes_release_all(struct writes *writes, struct holder *holder);

@@ -91,8 +91,9 @@ static bool has_active_region(const struct yield *yield, struct window window)
 }
 
 /*
- * Begin to defer writes to an urgent window, but only if no region in it is active. While a write waits, the
- * kernel releases no region (hazard R10), so the window could not become free.
+ * Begin to defer writes to a range for which a resync waits, but only if the kernel has no region in it open
+ * for writes. While a write waits, the kernel releases no region (hazard R10), so the range could not become
+ * free.
  */
 void yield_note_write(struct yield *yield, region_t region)
 {
@@ -134,8 +135,8 @@ bool yield_track_reload(struct yield *yield)
 		needed |= context_is_due(context, request->active_ns + 2 * RESYNC_SLICE_NS);
 	}
 	/*
-	 * Do not reload while a write waits for a range lock or a slow disk. The kernel would repeat that
-	 * write after each reload, and it would mark all its regions again.
+	 * Do not reload the table while a write waits for a resync lock or a slow disk. The kernel would
+	 * repeat that write after each reload, and it would mark all its regions again.
 	 */
 	return needed && !active_has_marking_write(yield->active);
 }

@@ -52,8 +52,8 @@ static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offse
 }
 
 /*
- * Returns the pause before lost regions are retried if no node writes to them. They are all retried together,
- * so the pause grows with their number.
+ * Returns the pause before resync retries the regions that no leg could read, if no node writes to them. They
+ * are all retried together, so the pause grows with their number.
  */
 static uint64_t pause_ns(const struct bad_blocks *bad)
 {
@@ -70,7 +70,10 @@ void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t 
 	region_set_add_range(&bad->lost, window.first, window_limit(window));
 	INVARIANT(window_meets(window, &bad->regions) && window_meets(window, &bad->lost));
 	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
-	/* Pause even for marked regions: a region may be written all the time, but never in its bad block. */
+	/*
+	 * Delay the retry even for a region that a node has marked: the region may be written all the time,
+	 * but never in its bad block.
+	 */
 	bad->written_retry_ns = bad->context->host->now_ns + RETRY_REGION_NS;
 	if (bad->lost_bytes != 0)
 		return;

@@ -101,7 +101,7 @@ static void flush(struct copier *copier)
 
 static void confirm(struct copier *copier)
 {
-	/* Resync bits are cleared only after a flush (the third safety rule of protocol/DATA-PATH). */
+	/* Regions leave the resync bitmap only after a flush (third safety rule of protocol/DATA-PATH). */
 	assert(IMPLIES(copier->job->clears_bits, copier->state.now == COPIER_FLUSHING));
 	copier->ticket = peers_ask(copier->context->peers);
 	machine_move(&copier->state, COPIER_CONFIRMING);
@@ -180,8 +180,9 @@ static bool begin(struct copier *copier)
 /* --- copying it --- */
 
 /*
- * Check the second safety rule of protocol/DATA-PATH: a window is copied only after its range lock is
- * durable, and a later read has shown no mark in it. range_lock.c grants a lock only after that read.
+ * Check the second safety rule of protocol/DATA-PATH: regions are copied only after this node's lock on them
+ * is durable, and a later read of the other nodes' bitmaps has shown no mark in them. range_lock.c grants a
+ * lock only after that read.
  */
 static void check_copy(const struct copier *copier)
 {
@@ -262,8 +263,9 @@ static void merge_ended(struct copier *copier, const struct merge_result *result
 	if (copier->job->merged != NULL)
 		copier->job->merged(copier->job, copier->window, result);
 	/*
-	 * Flush a window with a known flaw even if this merge has written nothing. The merge may have read an
-	 * earlier repair that is still only in a disk's write cache.
+	 * If a leg is known to have unreadable or wrong blocks in the window, flush even if this pass has
+	 * written nothing. The pass may have read an earlier repair that is still only in a disk's write
+	 * cache.
 	 */
 	if (result->written != 0 || copier->job->clears_bits ||
 	    known_flaws_meet(&copier->flaws, copier->window))
@@ -330,7 +332,8 @@ static bool finish(struct copier *copier)
 {
 	/*
 	 * If copying is no longer allowed, leave the resync bits set, and do not wait for the slot headers. A
-	 * disk may have lost the copy, or the incarnation may have to end although its disks do not answer.
+	 * disk may have lost the copy, or this node may have to deactivate the mirror although the disks do
+	 * not answer.
 	 */
 	if (!may_copy(copier))
 		return unlock(copier);
@@ -397,13 +400,16 @@ void copier_check_waits(const struct copier *copier)
 
 	INVARIANT(IMPLIES(state == COPIER_CONFIRMING,
 			  peers_are_awaited(context->peers) || disk_io_is_flushing(context)));
-	/* Unflushed copies exist only while the copier is busy, and while no leg change is proposed. */
+	/* Copied regions await their flush only while the copier is busy and no leg change is proposed. */
 	if (!region_set_is_empty(slot_copied(context->slot))) {
 		INVARIANT(state != COPIER_IDLE && context_is_active(context) &&
 			  !context->superblock.proposal.wanted);
 		INVARIANT(region_set_is_subset(slot_copied(context->slot), slot_resync_bits(context->slot)));
 	}
-	/* A yield request stays only while this node has work and may do it, so no writer yields in vain. */
+	/*
+	 * This node asks the writers to clear their marks in a range only while it has something to copy or
+	 * compare and may do so. Otherwise they would clear them in vain.
+	 */
 	if (state == COPIER_IDLE && schedule_yield_request(&copier->schedule).count > 0)
 		INVARIANT(context_is_active(context) && !context->superblock.proposal.wanted &&
 			  first_job_with_work(copier) != NULL);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Runs the three jobs that copy or compare the legs: read repair, resync and verify. It works on one window
- * at a time: lock it, copy it, flush the disks, confirm that this node was not declared dead, and unlock it.
- * A plain resync unlocks right after the copy, and flushes later (resync.h).
+ * (a run of consecutive regions) at a time: lock it, copy it, flush the disks, confirm that this node was not
+ * declared dead, and unlock it. A plain resync unlocks right after the copy, and flushes later (resync.h).
  *
  * Read repair has the highest priority, because reads take the slow path through NAME:logged until it has
  * ended. Verify has the lowest.
@@ -25,7 +25,10 @@ struct copier {
 	/* The modules that the copier owns. Other modules may call their functions directly. */
 	struct schedule schedule;
 	struct range_lock lock;
-	/* The superblock's generation when the lock was requested. The lock is not used in a later epoch. */
+	/*
+	 * The superblock's generation (its epoch and ballot round) when `lock` was requested. The lock is not
+	 * used for a copy in a later epoch.
+	 */
 	uint64_t lock_generation;
 	struct bad_blocks bad;
 	struct known_flaws flaws;
@@ -40,7 +43,7 @@ struct copier {
 	struct machine state;
 	struct job *job;
 	struct window window;
-	/* The legs that still need the window. The copy in flight is for the first of them. */
+	/* The legs to which `window` has yet to be copied or compared. The I/O in flight is for the first. */
 	leg_set_t targets;
 	uint64_t ticket;
 };
@@ -52,7 +55,7 @@ void copier_fini(struct copier *copier);
 /* Forbid or allow copying. No window may be copied while the mirror grows. */
 void copier_inhibit(struct copier *copier, bool inhibited);
 
-/* True if the copier has no range lock and no I/O in flight. */
+/* True if the copier has no regions locked against writes, and no I/O in flight. */
 bool copier_is_idle(const struct copier *copier);
 
 /* True if a copy, or the flush after it, is in flight. */

@@ -54,8 +54,9 @@ static bool any_node_has_resync_bits(const struct context *context)
 }
 
 /*
- * Add the resync bits that another node reports to `resyncing`. With two or more legs in sync, only the bits
- * in its resync scope count, because a joining node may bring bits for a leg that has gone.
+ * Add to `resyncing` the regions that another node reports as needing a resync. With two or more legs in
+ * sync, only those count that its slot header lists as needed by the legs in sync (its resync scope), because
+ * a joining node may bring bits for a leg that has gone.
  */
 static void note_bits_of(struct findings *findings, const struct context *context, node_id_t node)
 {
@@ -72,7 +73,8 @@ static void note_bits_of(struct findings *findings, const struct context *contex
 /*
  * Add the resync bits of all nodes to `resyncing`, unless they may be meant only for a third or fourth leg.
  * Such bits cause no copy between the legs that differ, and so repair nothing. They can outlast that leg, and
- * the resync scopes in the slot headers lag behind, so no bit counts while there is any doubt.
+ * the slot headers, which say which bits the legs in sync need, lag behind. So no bit counts while there is
+ * any doubt.
  */
 static void note_resync_bits(struct findings *findings, const struct context *context)
 {
@@ -84,8 +86,8 @@ static void note_resync_bits(struct findings *findings, const struct context *co
 		return;
 	region_set_union_with(&findings->resyncing, slot_resync_bits(context->slot));
 	/*
-	 * Skip nodes with another generation. One that is ahead may have bits for a leg that is about to
-	 * join.
+	 * Skip nodes that report an older or newer superblock than this node's. One with a newer superblock
+	 * may have resync bits that are only for a leg that is about to join.
 	 */
 	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
 		if (context_report(context, node)->record.generation == superblock->generation)
@@ -105,8 +107,8 @@ void findings_drop_resynced(struct findings *findings, const struct context *con
 		return;
 	region_set_subtract(&findings->located, &findings->resyncing);
 	/*
-	 * A resync of all regions also ends the findings whose regions are unknown. Count only the bits
-	 * within the present size, because a `grow` sets its bits before the size changes.
+	 * A resync of all regions also repairs the faults of which only the number is known. Count only the
+	 * bits within the present size, because a `grow` sets its bits before the size changes.
 	 */
 	if (region_set_count_range(&findings->resyncing, 0, context_regions(context)) ==
 	    context_regions(context))

@@ -10,18 +10,25 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* The findings of one kind: differences, or unreadable blocks. A zeroed struct is valid and empty. */
+/*
+ * The unrepaired faults of one kind that a verify has found: either differences between the legs, or
+ * unreadable blocks. A zeroed struct is valid and empty.
+ */
 struct findings {
 	/* The faulty regions that this daemon's own verify has found. */
 	struct region_set located;
 	/* The regions that were seen in a resync bitmap since the last resync ended. */
 	struct region_set resyncing;
-	/* The count taken from the superblock. Its regions are not known, and may be among `located`. */
+	/*
+	 * The number of faulty regions according to the superblock. Which regions these are is not known, and
+	 * they may be among `located`.
+	 */
 	uint64_t recorded;
 	bool is_newer_than_run; /* `recorded` has risen since this daemon began its verify */
 	/*
-	 * All legs are in sync, and the resync bitmaps have been empty at some time since that began. So no
-	 * present resync bit is left over from a rebuild.
+	 * True if all legs are in sync, and the resync bitmaps of all nodes have been empty at some time
+	 * since then. No present resync bit is then left over from a rebuild, so each causes a copy to all
+	 * legs.
 	 */
 	bool bits_are_for_all;
 };
@@ -29,26 +36,26 @@ struct findings {
 void findings_fini(struct findings *findings);
 uint64_t findings_count(const struct findings *findings);
 
-/* Retry at once if the unreachable node that has probably blocked the windows is back or dead. */
+/* Record the result of comparing the window: its regions are faulty, or they are not. */
 void findings_update(struct findings *findings, struct window window, bool is_faulty);
 
 /*
  * Call when this daemon begins a verify of all regions, and when it has completed that verify. The result
- * then replaces the recorded count. But if the count has risen in between, another node has found more, and
- * the count stays unless this verify has repaired the legs.
+ * then replaces the count of faulty regions that was taken from the superblock. But if that count has risen
+ * in between, another node has found more, and the count stays unless this verify has repaired the legs.
  */
 void findings_begin(struct findings *findings);
 void findings_complete(struct findings *findings, bool has_repaired);
 
 /*
- * Take over the count from the superblock. This forgets the known regions unless `keep_located` is set, which
- * it must be while a verify runs on this node.
+ * Take over the number of faulty regions from the superblock. This forgets which regions this daemon has
+ * found faulty, unless `keep_located` is set, which it must be while a verify runs on this node.
  */
 void findings_adopt(struct findings *findings, uint64_t count, bool keep_located);
 
 /*
- * Drop the findings in regions that a resync has overwritten, but only once the whole resync has ended. Until
- * then, the other leg's copy may still be needed.
+ * Forget the faults that a verify has found in regions that a resync has overwritten, but only once the whole
+ * resync has ended. Until then, the other leg's copy may still be needed.
  */
 void findings_drop_resynced(struct findings *findings, const struct context *context);
 

@@ -8,12 +8,16 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* A window is either merged, or copied from the source to each target in turn. */
+/*
+ * One kind of work for the copier. Each window (run of regions) is either copied from the source to each
+ * target leg in turn, or merged: read from all legs in sync, to choose the best copy of each block.
+ */
 struct job {
-	bool merges; /* the window that choose() returned last is to be merged */
+	/* The last window from choose() is to be read from all legs in sync, not the source alone. */
+	bool merges;
 
 	bool (*has_work)(const struct job *job);
-	/* Returns the next window, or an empty one if no window is free. */
+	/* Returns the next regions to work on, or an empty window if none are free of marks now. */
 	struct window (*choose)(struct job *job);
 
 	/* True if finish() clears resync bits, so that all that was read or written needs a flush first. */
@@ -33,13 +37,16 @@ struct job {
 	void (*needs_merge)(struct job *job, struct window window, uint64_t unreadable_bytes);
 
 	/*
-	 * plan() completes the plan of a merge, which initially has no targets and takes no vote. merged()
+	 * These two serve a merge, which reads all legs in sync to choose each block's best copy. plan()
+	 * completes its plan, which initially writes to no target leg and takes no majority vote. merged()
 	 * receives the result. Either may be NULL. The copier calls finish() after each successful merge.
 	 */
 	void (*plan)(const struct job *job, struct window window, struct merge_plan *plan);
 	void (*merged)(struct job *job, struct window window, const struct merge_result *result);
 
-	/* Completes the work, once the slot headers have shown that this node was not declared dead. */
+	/*
+	 * Records the window as done, once the slot headers have shown that this node was not declared dead.
+	 */
 	void (*finish)(struct job *job, struct window window);
 };
 

@@ -69,7 +69,10 @@ void known_flaws_update(struct known_flaws *known, leg_set_t legs, struct window
 	set_draft(known, &next);
 }
 
-/* Only the changed regions are carried over, because another node may have had its own flaws recorded. */
+/*
+ * Only the entries for regions that this node has changed are copied into the new superblock's list, because
+ * another node may have had bad blocks recorded elsewhere.
+ */
 void known_flaws_follow(struct known_flaws *known)
 {
 	const struct superblock *superblock = &known->context->superblock;

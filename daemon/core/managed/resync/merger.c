@@ -9,8 +9,9 @@
 #include "protocol/disk/ranking.h"
 
 /*
- * True if a merge must not fail the leg for slow read errors, because it may have the only good copy of a
- * block. During a rebuild that holds for every leg, since it is not known yet which of them will be needed.
+ * True if the leg must not be failed when it is slow to report read errors, because it may have the only good
+ * copy of a block. During a rebuild that holds for every leg, since it is not known yet which of them will be
+ * needed.
  */
 static bool is_needed(const struct superblock *superblock, unsigned leg)
 {
@@ -77,8 +78,8 @@ bool merger_ended(struct merger *merger, const struct merge_result *result)
 }
 
 /*
- * The findings are ignored if a leg was outvoted where a resync may be pending. After an interrupted write,
- * the outvoted leg may have the newer data.
+ * The bad blocks that were found are not recorded if a leg differs from the majority where a resync may be
+ * pending. After an interrupted write, that leg may be the one with the newer data.
  */
 void merger_keep_findings(struct merger *merger, struct window window)
 {

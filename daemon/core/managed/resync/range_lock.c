@@ -63,8 +63,8 @@ void range_lock_acquire(struct range_lock *lock, struct window window, bool read
 	lock->window = window;
 	lock->reads_all_legs = reads_all_legs;
 	/*
-	 * If the last acquisition has used up all its waits, the rival is probably stuck. Wait only once
-	 * more.
+	 * If the previous attempt has used up all its waits for another node's overlapping lock, that node is
+	 * probably stuck. Wait for it only once more.
 	 */
 	lock->rival_waits = lock->rival_waits > RIVAL_WAITS ? RIVAL_WAITS - 1 : 0;
 	store(lock, window);
@@ -128,7 +128,8 @@ static void read_slots(struct range_lock *lock)
 
 /*
  * Returns a node whose bitmap on disk, as read into `bytes`, has a mark in the window; NODE_NONE if there is
- * none. A node without a report is preferred, because it cannot be asked to yield.
+ * none. A node that broadcasts nothing about the mirror is preferred, because it cannot be asked to clear its
+ * marks.
  */
 static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *bytes)
 {
@@ -156,8 +157,8 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 
 /*
  * Check whether this node and a writer see the same storage. If the writer has been broadcasting a mark for
- * MEMBERSHIP_NS that the disk does not show, this node does not see that writer's writes. A new report
- * restarts that time, because the writer may just have been slow.
+ * MEMBERSHIP_NS that the disk does not show, this node does not see that writer's writes. A broadcast with a
+ * new version of its slot restarts that time, because the writer may just have been slow.
  */
 static void check_coherence(struct range_lock *lock, node_id_t on_disk, node_id_t broadcast)
 {
@@ -184,8 +185,8 @@ static void give_way_to_writer(struct range_lock *lock, node_id_t on_disk, node_
 	bool overdue = schedule_yield_is_overdue(lock->schedule);
 
 	/*
-	 * Request no yield if a node outside the group has marks in the window. That node cannot yield, so
-	 * the others would yield in vain.
+	 * Ask the writers to clear their marks, unless a node outside the CPG group has marks in the window.
+	 * That node cannot be asked, so the others would clear theirs in vain.
 	 */
 	if (on_disk == NODE_NONE || context_report(lock->context, on_disk) != NULL)
 		schedule_request_yield(lock->schedule, lock->window.first);
@@ -301,7 +302,7 @@ void range_lock_check_invariants(const struct range_lock *lock)
 	INVARIANT(lock->state.now == LOCK_CHECKING || !disk_io_is_pending(context, FOR_RANGE_LOCK, ALL_LEGS));
 }
 
-/* Writers wait for a range lock, so check that it is released as soon as no copy can follow. */
+/* Writers wait for a resync's lock, so check that it is released as soon as no copy can follow. */
 void range_lock_check_waits(const struct range_lock *lock)
 {
 	const struct context *context = lock->context;

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The range lock keeps the writes of all nodes out of a window while it is copied. A copy reads the source
- * and then writes the other legs, so it would undo on those legs any write that came in between.
+ * The range lock keeps the writes of all nodes out of a window (a run of regions) while it is copied. A copy
+ * reads the source and then writes the other legs, so it would undo on those legs any write that came in
+ * between.
  *
  * The lock first becomes durable in this node's slot header, and then the marks of the other nodes are read
  * from the disk. The lock is granted only if the window has no mark in force, on disk or broadcast, and no
  * other node (a rival) has an overlapping lock. A write stores its mark first and then reads the locks
  * (intent/write.h).
  *
- * Example: node 2 locks regions 0 to 7, and then finds a lingering mark of node 1 in region 3. It releases
- * the window, and may copy that region only after node 1 has cleared the mark, which a yield request asks for
- * (intent/yield.h).
+ * Example: node 2 locks regions 0 to 7, and then finds a mark that node 1 has kept in region 3 since an
+ * earlier write. It releases the window, and may copy that region only after node 1 has cleared the mark,
+ * which node 2 asks it to do (intent/yield.h).
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
 #define DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
@@ -23,13 +24,16 @@ struct range_lock {
 	struct machine state;
 	struct window window;
 	bool reads_all_legs;
-	uint64_t version;      /* the slot version that stores the last acquisition or release */
+	uint64_t version;      /* the version of this node's slot that stores the last lock or unlock */
 	node_set_t nodes_read; /* the nodes whose write-intent bitmaps are being read */
 	unsigned read_leg;     /* the leg from which the slots are read */
 	unsigned rival_waits;
 
 	bool incoherent;
-	/* The slot version in a report whose marks are missing on the disk; 0: none. */
+	/*
+	 * The slot version with which another node has broadcast marks that the disk does not show; 0: no
+	 * marks are missing.
+	 */
 	uint64_t suspect_stamp;
 	uint64_t suspect_ns;
 };
@@ -37,8 +41,9 @@ struct range_lock {
 void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule);
 
 /*
- * Begin to lock a window. The caller will read it from the source or, with `reads_all_legs`, from all legs in
- * sync, so the heartbeats of those disks are checked before the lock is granted.
+ * Begin to lock a window against the writes of all nodes. The caller will read it from the source or, with
+ * `reads_all_legs`, from all legs in sync, so the heartbeats of those disks are checked before the lock is
+ * granted.
  */
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs);
 
@@ -62,7 +67,7 @@ bool range_lock_is_free(const struct range_lock *lock);
 
 void range_lock_release(struct range_lock *lock);
 
-/* True if the slot header with the last acquisition or release is on all member legs. */
+/* True if the slot header that records the last lock or unlock is on all legs that have not failed. */
 bool range_lock_is_durable(const struct range_lock *lock);
 
 /*

@@ -11,8 +11,8 @@ void read_repair_note_read(struct read_repair *repair, region_t region)
 }
 
 /*
- * Recently written regions are included, because the kernel sends no log request for a read in an active
- * region. Including all marked regions would be too much work (hazard C3).
+ * Recently written regions are repaired too, because the kernel sends no log request for a read in a region
+ * that it is writing to. Including all marked regions would be too much work (hazard C3).
  */
 void read_repair_schedule(struct read_repair *repair)
 {
@@ -53,7 +53,10 @@ static struct window choose(struct job *job)
 			       context_window_regions(repair->context));
 }
 
-/* After the last window, reload a table that has seen a read error. Until then it reads another leg. */
+/*
+ * When the last region is repaired, reload the dm-mirror table if it has seen a read error. Until that
+ * reload, the kernel reads another leg than the source.
+ */
 static void finish(struct job *job, struct window window)
 {
 	struct read_repair *repair = (struct read_repair *)job;

@@ -57,8 +57,9 @@ static struct window cut_where_targets_change(const struct slot *slot, struct wi
 }
 
 /*
- * True if only rebuilding legs need the window. Testing for any such region is enough: if the legs in sync
- * have come to need a region since the window was locked, the window is copied again (slot_note_copied()).
+ * True if only rebuilding legs need the window. It is enough that one of its regions is needed only by them:
+ * if the legs in sync have come to need a region since the window was locked, the window is copied again
+ * (slot_note_copied()).
  */
 static bool is_rebuild_only(const struct context *context, struct window window)
 {
@@ -77,9 +78,9 @@ static bool takes_vote(const struct context *context, struct window window)
 }
 
 /*
- * True if the window needs a merge instead of a plain copy from the source. That includes a resync to a leg
- * in sync that may have the only good copy of some block, because a plain copy would fail that leg if one of
- * its bad sectors refused the write.
+ * True if the window needs a merge, which takes each block's best copy from all legs in sync, instead of a
+ * plain copy from the source. That includes a resync to a leg in sync that may have the only good copy of
+ * some block, because a plain copy would fail that leg if one of its bad sectors refused the write.
  */
 static bool must_merge(const struct resync *resync, struct window window)
 {
@@ -170,7 +171,10 @@ static void plan(const struct job *job, struct window window, struct merge_plan 
 	merge->targets = targets(job, window);
 	merge->votes = takes_vote(context, window);
 	merge->accepted = *bad_blocks_accepted(resync->bad);
-	/* During a log reconnect, read only the source: a kernel may have written to it alone (hazard K2). */
+	/*
+	 * Read only the source while some node's kernel is reconnecting its log to the daemon. That kernel
+	 * may have written to the source alone (hazard K2).
+	 */
 	if (peers_reconnect_open(context->peers))
 		merge->inputs = leg_bit(context->superblock.source);
 }
@@ -185,8 +189,8 @@ static void merged(struct job *job, struct window window, const struct merge_res
 }
 
 /*
- * Clear the resync bits of the windows that were copied and flushed. If another node has recovered this
- * node's slot meanwhile, that does no harm: it only copies those regions once more.
+ * Clear the resync bits of the windows that were copied and flushed. If another node has meanwhile taken this
+ * one for dead and taken over its bitmaps, that does no harm: it only copies those regions once more.
  */
 static void finish(struct job *job, struct window window)
 {

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The resync job: copies the regions of this node's resync bitmap from the source to the other member legs,
- * or merges them where a leg is flawed.
+ * The resync job: copies the regions of this node's resync bitmap from the source to the other legs that have
+ * not failed. Where a leg has known bad blocks, it instead takes the best copy of each block from all legs in
+ * sync (a merge).
  *
- * Each window is unlocked right after its copy. Its resync bits are cleared later, after a flush that covers
- * several windows.
+ * Each window (run of regions) is unlocked right after its copy. Its resync bits are cleared later, after a
+ * flush that covers several windows.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
 #define DAEMON_CORE_MANAGED_RESYNC_RESYNC_H

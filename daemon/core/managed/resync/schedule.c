@@ -10,26 +10,34 @@
 /* How many regions are examined at a time in the search for a free window. */
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK)
 
-/* A window grows only as long as the mirror has at least this many windows. */
+/* Resync doubles its window size only if the mirror still has this many windows afterwards. */
 #define LARGE_WINDOWS_MIN 8
 
-#define YIELD_WINDOWS 8 /* the number of basic windows in the yield request of a verify */
-#define REST_FACTOR   3 /* the pause after a yield request of a verify, as a multiple of its duration */
-/* The pause after a yield request is shortened if it covered less than 1/REST_SHARE of all marks. */
+/* A verify asks the writers to clear their marks in this many windows of --copy-window at once. */
+#define YIELD_WINDOWS 8
+/*
+ * After a verify has had writers clear their marks, it pauses this many times as long before it asks again.
+ */
+#define REST_FACTOR 3
+/*
+ * The pause between two requests that writers clear their marks is shortened if the last request covered less
+ * than 1/REST_SHARE of all marks.
+ */
 #define REST_SHARE 32
 
 /*
- * A sliding yield request leaves the writers no pause. So its windows grow only to 1/STRIDE_SHARE of the
- * marks of the node that has most.
+ * If the range that writers must keep free of marks moves on with the copy, they get no pause. So the windows
+ * then grow only to 1/STRIDE_SHARE of the marks of the node that has most.
  */
 #define STRIDE_SHARE 512
 /*
- * The share that applies instead if range locks are slow. Most of a write's wait then does not depend on the
- * window's size, and two windows of this size still meet less than 1 % of the writes.
+ * This replaces STRIDE_SHARE if locking a window is slow. Most of a write's wait for the resync then does not
+ * depend on the window's size, and two windows of this size still meet less than 1 % of the writes.
  */
 #define SLOW_STRIDE_SHARE 256
 
-#define BLOCKED_WINDOWS 16 /* after this many busy windows in a row, the schedule counts as blocked */
+/* The schedule counts as blocked once marks or other nodes' locks have stopped this many windows in a row. */
+#define BLOCKED_WINDOWS 16
 
 /* The measured resync speed is used only once this much has been copied. */
 #define SPEED_SAMPLE_BYTES (UINT64_C(64) << 20)
@@ -96,9 +104,10 @@ static struct mark_counts count_marks(const struct context *context)
 }
 
 /*
- * Returns the number of regions by which a yield request should slide, or 0 if it should not slide. It does
- * not slide if the writers have so few marks that they would meet it too often, or if their writes would have
- * to wait through a pause of the rate limit.
+ * Returns the step, in regions, by which the range that writers must keep free of marks moves on with the
+ * copy. Returns 0 if each request to clear marks should be followed by a pause instead. That is so if the
+ * writers have so few marks that they would meet the range too often, or if their writes would have to wait
+ * through a pause of the rate limit.
  */
 static uint32_t choose_stride(const struct schedule *schedule)
 {
@@ -122,9 +131,9 @@ static void set_yield(struct schedule *schedule, struct window window)
 }
 
 /*
- * Begin a yield request at `region`. A resync requests its next window, and writes there are deferred. A
- * verify or read repair normally requests several windows, because yielding those takes no longer than
- * yielding one.
+ * Begin to ask the writers to clear their marks from `region` on. A resync asks for its next window, and
+ * writes there are deferred. A verify or read repair normally asks for several windows, because the marks of
+ * several take no longer to clear than those of one.
  */
 static void begin_yield(struct schedule *schedule, region_t region)
 {
@@ -143,8 +152,9 @@ static void begin_yield(struct schedule *schedule, region_t region)
 }
 
 /*
- * Begin a yield request at `region`, unless there is one or the pause after the last one still lasts. If
- * nothing of an existing request could be copied for YIELD_NARROW_NS, narrow it to the basic window size.
+ * Ask the writers to clear their marks from `region` on, unless there is such a request already, or the pause
+ * after the last one still lasts. If nothing in the range of an existing request could be copied for
+ * YIELD_NARROW_NS, narrow the range to the size of --copy-window.
  */
 void schedule_request_yield(struct schedule *schedule, region_t region)
 {
@@ -160,8 +170,9 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 }
 
 /*
- * Call for a window that is about to be copied. If it covers all that is left of a resync's sliding request,
- * plan to add the next window to the request, so that the nodes yield that one during the copy.
+ * Call for a window that is about to be copied. If the range that writers must keep free of marks moves on
+ * with a resync, and this window is all that is left of it, plan to add the next window to the range. The
+ * nodes then clear their marks in the next window while this one is copied.
  */
 static void plan_ahead(struct schedule *schedule, const struct region_set *work, struct window window)
 {
@@ -185,9 +196,9 @@ void schedule_look_ahead(struct schedule *schedule)
 }
 
 /*
- * Adjust how long after the start of a window the next one is requested. Writes to the next window wait from
- * its request on, so the delay grows with each window, and shrinks when the yield has come too late for the
- * resync.
+ * Adjust how long after the start of a window the writers are asked to clear their marks in the next one.
+ * Writes to the next window wait from then on, so the request should be late: the delay grows with each
+ * window, and shrinks when the marks were not cleared in time for the resync.
  */
 static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
 {
@@ -200,8 +211,9 @@ static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
 }
 
 /*
- * Move a sliding request, whose regions before `next` are done. A resync drops that part from the request at
- * once, because writes wait for it. A verify requests a new range when it is halfway through.
+ * If the range that writers must keep free of marks moves on with the copy, advance it: its regions before
+ * `next` are done. A resync drops that part from the range at once, because writes there are waiting. A
+ * verify requests a new range when it is halfway through.
  */
 static void slide_yield(struct schedule *schedule, region_t next)
 {
@@ -219,9 +231,10 @@ static void slide_yield(struct schedule *schedule, region_t next)
 }
 
 /*
- * Returns the pause between this yield request and the next, which leaves the writers their share of the
- * time. It is as long as the request lasted for a resync, and REST_FACTOR times as long for a verify. It is
- * shorter if the request covered so few of the marked regions that the writers have hardly met it.
+ * Returns the pause between this request that writers clear their marks and the next one, which leaves the
+ * writers their share of the time. It is as long as the request lasted for a resync, and REST_FACTOR times as
+ * long for a verify. It is shorter if the request covered so few of the marked regions that the writers have
+ * hardly met it.
  */
 static uint64_t rest_after_yield_ns(const struct schedule *schedule)
 {
@@ -246,9 +259,9 @@ void schedule_withdraw_yield(struct schedule *schedule)
 }
 
 /*
- * Returns when the yield request becomes overdue, so that its window is locked despite broadcast marks. On a
- * very slow disk that is later, because the waiting writers must get to read the slot headers while no node
- * has locked the window.
+ * Returns when this node stops waiting for the writers to clear their marks, and locks the window although
+ * they still broadcast marks there. On a very slow disk that is later, because the waiting writers must get
+ * to read the slot headers while no node has locked the window.
  */
 static uint64_t overdue_ns(const struct schedule *schedule)
 {
@@ -280,8 +293,9 @@ static bool next_region(const struct schedule *schedule, const struct region_set
 
 /*
  * True if the unmarked run from `first` to `end` - 1 is a small gap between marks, and should not be copied
- * on its own. That would cost a read of every node's bitmap, and split the next yield request into more
- * windows. The gap is left to that request only during the pause between two requests.
+ * on its own. That would cost a read of every node's bitmap, and split the copy of the surrounding regions
+ * into more windows once the writers have cleared their marks. The gap is skipped only during the pause
+ * between two requests to clear marks.
  */
 static bool is_left_to_yield(const struct schedule *schedule, const struct region_set *work, uint64_t first,
 			     uint64_t end)
@@ -320,8 +334,9 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 }
 
 /*
- * True while the yield request is recent and a node still has marks in its range. A resync's request defers
- * writes, so the resync waits for it, and copies the range in one piece as soon as it is free.
+ * True if this node has recently asked the writers to clear their marks in a range, and some are still set. A
+ * resync's request also defers writes there, so the resync waits, and copies the range in one piece as soon
+ * as it is free.
  */
 static bool awaits_yield(const struct schedule *schedule)
 {
@@ -330,7 +345,10 @@ static bool awaits_yield(const struct schedule *schedule)
 						      (schedule->slides ? YIELD_SLIDING_NS : YIELD_WHOLE_NS));
 }
 
-/* The range of the yield request is tried first. The search for other regions wraps around once. */
+/*
+ * The range in which the writers were asked to clear their marks is tried first. The search for other regions
+ * wraps around once.
+ */
 struct window schedule_choose(struct schedule *schedule, const struct region_set *work, region_t cursor,
 			      uint32_t max_regions)
 {
@@ -421,7 +439,10 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 {
 	uint64_t start_ns;
 
-	/* Retry at once if the unreachable node that has probably blocked the windows is back or dead. */
+	/*
+	 * Retry at once if a node that was outside the group has come back or is now dead. Its marks or its
+	 * lock were probably what blocked the windows.
+	 */
 	if (schedule_is_blocked(schedule) &&
 	    schedule->unreachable != node_set_first(standing_nodes(schedule->context, STANDING_ABSENT))) {
 		schedule_window_was_free(schedule);
@@ -479,8 +500,8 @@ void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, POLL_LOCK_NS, 256 * POLL_LOCK_NS);
 	/*
-	 * Return to small windows while a node is unreachable. Its marks show only once a window is locked,
-	 * and it yields none of them.
+	 * Return to small windows while a node is outside the group but may still write. Its marks are seen
+	 * only once a window is locked, and it cannot be asked to clear them.
 	 */
 	if (standing_nodes(schedule->context, STANDING_ABSENT) != 0)
 		schedule->doublings = 0;
@@ -548,9 +569,9 @@ void schedule_count_window(struct schedule *schedule, struct window window)
 	schedule_limit_rate(schedule, window);
 	adapt_ahead_delay(schedule, took_ns);
 	/*
-	 * A window that was mostly skipped says little about the speed, because unallocated blocks are read
-	 * much faster than data is copied. So it doubles the basic size at most once, and only if locks are
-	 * slow.
+	 * A window in which most bytes needed no write says little about the speed, because unallocated
+	 * blocks are read much faster than data is copied. So such a window doubles the configured window
+	 * size at most once, and only if locking a window is slow.
 	 */
 	if (schedule->skipped_bytes > bytes / 2 && copy_ns <= RESYNC_SLICE_NS) {
 		if (schedule->doublings == 0 && lock_was_slow(schedule))

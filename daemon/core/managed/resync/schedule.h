@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides which window is copied next, how large it is, and when.
+ * Decides which window (run of regions) is copied next, how large it is, and when.
  *
- * Marked regions are skipped, and their writers get a yield request (intent/yield.h). After a request, the
- * next one normally waits for a pause, so that the writers get their share of the time. But if a writer has
- * so many marks that few of its writes meet any one window, the request "slides": it moves on with the copy,
- * without a pause (DATA-PATH 3.1).
+ * Marked regions are skipped, and their writers are asked to clear their marks there, which is called a yield
+ * request (intent/yield.h). After a request, the next one normally waits for a pause, so that the writers get
+ * their share of the time. But if a writer has so many marks that few of its writes meet any one window, the
+ * request "slides": it moves on with the copy, without a pause (DATA-PATH 3.1).
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_SCHEDULE_H
 #define DAEMON_CORE_MANAGED_RESYNC_SCHEDULE_H
@@ -17,34 +17,49 @@ struct schedule {
 	struct linger *linger;
 
 	region_t cursor;
-	/* How often the basic window size is doubled for a resync. */
+	/* How many times the configured window size (--copy-window) is doubled for a resync. */
 	unsigned doublings;
 
 	struct window yield;
-	bool has_priority; /* the yield request is for a resync, not a verify or read repair */
-	bool slides;	   /* the yield request moves on with the copy, without a pause */
-	/* The next window, which is added to a sliding request at `ahead_ns`; count 0: none. */
+	/* True if a resync, not a verify or read repair, asks the writers to clear their marks in `yield`. */
+	bool has_priority;
+	/*
+	 * `yield`, the range that writers must keep free of marks, moves on with the copy, without a pause.
+	 */
+	bool slides;
+	/*
+	 * The window after the one being copied. At `ahead_ns` it is added to `yield`, the range in which the
+	 * writers are asked to clear their marks. Count 0: none.
+	 */
 	struct window ahead;
-	/* When `ahead` is added, and how long after the start of the current window that is. */
+	/* When `ahead` is added to `yield`, and how long after the start of the current window that is. */
 	uint64_t ahead_ns, ahead_delay_ns;
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
-	unsigned busy_windows;	/* how many locked windows in a row had a mark or another lock */
-	uint64_t busy_pause_ns; /* the pause after the last busy window */
-	node_id_t unreachable;	/* the lowest unreachable node at the time of the last busy window */
+	/* How many windows in a row could not be copied because of a mark or another node's lock. */
+	unsigned busy_windows;
+	uint64_t busy_pause_ns; /* the pause after the last such window */
+	/*
+	 * The lowest node that was outside the group, but not known to be dead, when a window was last
+	 * blocked.
+	 */
+	node_id_t unreachable;
 	uint64_t retry_ns;
 	/* The rate limit in bytes per second, and the end of the pause that it demands. */
 	uint64_t rate_bytes, rate_until_ns;
 	/*
-	 * A window has begun since the last schedule_stop(). Only then does time spent waiting count towards
-	 * the pause of the rate limit.
+	 * True if work on a window has begun since the last schedule_stop(). Only then does time spent
+	 * waiting count towards the pause that the resync's rate limit demands.
 	 */
 	bool is_working;
 
 	uint64_t clock_ns, copied_bytes;
 	/* How long the last window took to lock, and how many of its bytes needed no write. */
 	uint64_t lock_ns, skipped_bytes;
-	/* The bytes and time from which the resync speed is computed. Mostly skipped windows are left out. */
+	/*
+	 * The bytes and time from which the resync speed is computed. Windows in which most bytes needed no
+	 * write are left out.
+	 */
 	uint64_t measured_bytes, copying_ns;
 };
 
@@ -52,8 +67,8 @@ struct schedule {
 
 /*
  * Returns the next window of `work` without a mark, searching from `cursor`; an empty window if there is
- * none. This also starts, moves or withdraws the yield request. The range of an overdue request is returned
- * even if other nodes still broadcast marks there.
+ * none. This also starts, moves or withdraws the request that writers clear their marks in a range. If that
+ * request has long gone unanswered, its range is returned even if other nodes still broadcast marks there.
  */
 struct window schedule_choose(struct schedule *schedule, const struct region_set *work, region_t cursor,
 			      uint32_t max_regions);
@@ -70,20 +85,24 @@ uint32_t schedule_window_regions(const struct schedule *schedule);
 
 /* --- yield requests --- */
 
-/* Returns the range that the nodes are asked to yield, or an empty window if there is no request. */
+/*
+ * Returns the range in which this node asks all nodes to clear their marks, or an empty window if there is no
+ * request.
+ */
 struct window schedule_yield_request(const struct schedule *schedule);
 void schedule_request_yield(struct schedule *schedule, region_t region);
 void schedule_withdraw_yield(struct schedule *schedule);
 
 /*
- * Extend a sliding yield request to the next window when it is time. Call it while a window is being locked
- * or copied.
+ * When it is time, ask the writers to clear their marks in the next window too, so that it is free when the
+ * current copy ends. Call it while a window is being locked or copied.
  */
 void schedule_look_ahead(struct schedule *schedule);
 
 /*
- * True if the yield request has gone unanswered for so long that a mark which is still broadcast may be
- * outdated. The window is then locked anyway, and range_lock.c compares the broadcasts with the disks.
+ * True if the request that writers clear their marks has gone unanswered for so long that a mark which is
+ * still broadcast may be outdated. The window is then locked anyway, and range_lock.c compares the broadcasts
+ * with the disks.
  */
 bool schedule_yield_is_overdue(const struct schedule *schedule);
 void schedule_renew_yield(struct schedule *schedule);
@@ -92,7 +111,7 @@ void schedule_renew_yield(struct schedule *schedule);
 
 /*
  * Returns the earliest time for the next window. If `incoherent` is set, because the disks lack marks that
- * were broadcast, that is not before the yield request is overdue again.
+ * were broadcast, the time is no earlier than when schedule_yield_is_overdue() becomes true again.
  */
 uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent);
 
@@ -100,10 +119,16 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent);
 void schedule_delay(struct schedule *schedule, uint64_t delay_ns);
 uint64_t schedule_retry_ns(const struct schedule *schedule);
 
-/* Wait for `start_ns`, which has not come yet. A pause for the rate limit withdraws the yield request. */
+/*
+ * Wait for `start_ns`, which has not come yet. During a pause for the rate limit, the writers are no longer
+ * asked to clear their marks.
+ */
 void schedule_wait(struct schedule *schedule, uint64_t start_ns);
 
-/* Call when there is no work, or when it may not be done now. This withdraws the yield request. */
+/*
+ * Call when there is nothing to copy or compare, or when that is not allowed now. This withdraws the request
+ * that writers clear their marks.
+ */
 void schedule_stop(struct schedule *schedule);
 
 /* Call when all remaining regions are marked. This arms the timer for the next attempt. */
@@ -114,7 +139,7 @@ void schedule_wait_for_writers(struct schedule *schedule);
  * until a window is free.
  */
 void schedule_window_was_busy(struct schedule *schedule, struct window window);
-/* True if no window has been free for about 10 s. */
+/* True if marks or other nodes' locks have blocked every attempted window for about 10 s. */
 bool schedule_is_blocked(const struct schedule *schedule);
 void schedule_window_was_free(struct schedule *schedule);
 

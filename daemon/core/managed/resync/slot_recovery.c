@@ -86,9 +86,9 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 			*abandoned_ns = context->host->now_ns;
 		due_ns = *abandoned_ns + running_nodes_below(context) * TURN_NS;
 		/*
-		 * Stagger the recovery of a released slot by node ID, or nodes that activate together would
-		 * all resync its regions. A dead node's slot gets no such delay, because writes may wait for
-		 * its range lock.
+		 * If the slot's node has deactivated the mirror, stagger the takeover by node ID, or nodes
+		 * that activate together would all resync its regions. A dead node's slot gets no such delay,
+		 * because writes may be waiting for its resync lock.
 		 */
 		if (peers_header(context->peers, node)->state == SLOT_LEFT)
 			due_ns += (context->node - 1) * MOMENT_NS;
@@ -99,9 +99,9 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 }
 
 /*
- * True if this node may recover a slot now. It may not while a proposal would make a leg in sync, because the
- * voters have already checked that the leg lacks nothing. Nor may it if it sees only a part of a disk,
- * because it could not resync the rest.
+ * True if this node may take over another node's bitmaps now. It may not while a ballot proposes to count a
+ * leg as in sync, because the voters have already checked that the leg lacks nothing. Nor may it if it sees
+ * only a part of a disk, because it could not resync the rest.
  */
 static bool may_recover(const struct context *context)
 {
@@ -145,8 +145,8 @@ static bool check_header(struct slot_recovery *recovery)
 
 /*
  * Wait until the superblocks were read again. The slot's node may have known a larger mirror, and its bits
- * beyond the size that this node knows would be lost. Any member leg may be the only one with the larger
- * size, so each must answer or be failed.
+ * beyond the size that this node knows would be lost. Any leg that has not failed may be the only one with
+ * the larger size, so each must answer or be failed.
  */
 static bool check_size(struct slot_recovery *recovery)
 {
@@ -166,8 +166,8 @@ static bool check_size(struct slot_recovery *recovery)
 }
 
 /*
- * True if the slot's node died during a log reconnect. Its kernel may then have written to one leg without a
- * mark (hazard K2).
+ * True if the slot's node died while its kernel was reconnecting the log to the daemon. The kernel may then
+ * have written to one leg without a mark (hazard K2).
  */
 static bool died_in_reconnect(const struct slot_recovery *recovery)
 {
@@ -192,8 +192,9 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 		return false;
 	}
 	/*
-	 * Resync all regions after a log reconnect, and also if the header is unreadable. Damage to the
-	 * header may extend to the bitmaps, and may hide a log reconnect.
+	 * Resync all regions if the node died while its kernel was reconnecting to the daemon, and also if
+	 * its slot header is unreadable. Damage to the header may extend to the bitmaps, and may hide such a
+	 * reconnect.
 	 */
 	if (died_in_reconnect(recovery) || peers_unreadable(context->peers, recovery->node))
 		region_set_add_range(&bitmaps->marks, 0, context_regions(context));
@@ -209,8 +210,8 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 }
 
 /*
- * Log the recovery. A released slot gets a milder message, because no node has failed: `create` or a
- * deactivation has left its regions to resync.
+ * Log the recovery. A slot that was released cleanly gets a milder message, because no node has failed:
+ * `create` or a deactivation has left its regions to resync.
  */
 static void log_recovery(const struct slot_recovery *recovery)
 {
@@ -224,7 +225,10 @@ static void log_recovery(const struct slot_recovery *recovery)
 		log_mirror(context, LOG_INFO, "taking on a pending resync; regions: %llu", regions);
 }
 
-/* Check the conditions for recording a recovery, after which all nodes ignore the slot's marks and lock. */
+/*
+ * Check the conditions for recording that a slot's bitmaps were taken over. After that record, all nodes
+ * ignore the slot's marks and resync lock.
+ */
 static void check_record(const struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
@@ -264,7 +268,10 @@ static bool finish(struct slot_recovery *recovery)
 {
 	if (!slot_is_durable(recovery->context->slot, recovery->version))
 		return false;
-	/* Read the slot headers again. Like the other nodes, this one goes by the record on the disks. */
+	/*
+	 * Read the slot headers again. Like the other nodes, this one treats the slot as recovered only once
+	 * it has read that from the disks.
+	 */
 	(void)peers_ask(recovery->context->peers);
 	INVARIANT(slot_is_durable(recovery->context->slot, recovery->version) &&
 		  peers_are_awaited(recovery->context->peers));
@@ -275,8 +282,8 @@ static bool finish(struct slot_recovery *recovery)
 bool slot_recovery_advance(struct slot_recovery *recovery)
 {
 	/*
-	 * Give up if the mirror is no longer active. The incarnation must be able to end even if its disks do
-	 * not answer.
+	 * Give up if the mirror is no longer active. A deactivation must be able to finish even if the disks
+	 * do not answer.
 	 */
 	if (!context_is_active(recovery->context) && !recovery->bitmaps.reading &&
 	    !slot_recovery_is_idle(recovery))

@@ -96,10 +96,10 @@ bool verify_knows_difference(const struct verify *verify)
 }
 
 /*
- * The superblock records only the number of differences, so this compares that with the number of flawed
- * regions. Flaws explain nothing unless a leg is outvoted, because an ordinary read finds unreadable blocks
- * too. A full list of flaws has joined its ranges and gives no usable number, so it is taken to explain all
- * differences.
+ * The superblock records only the number of different regions, so this compares it with the number of regions
+ * in which a leg is known to have bad blocks (flaws). Any excess is unexplained. Flaws explain no difference
+ * unless some leg differs from the majority, because an ordinary read finds unreadable blocks too. A full
+ * list of flaws has joined its ranges and gives no usable number, so it is taken to explain all differences.
  */
 bool verify_source_decides(const struct verify *verify)
 {
@@ -196,8 +196,8 @@ static void needs_merge(struct job *job, struct window window, uint64_t unreadab
 }
 
 /*
- * The first merge of a window only compares the legs, by majority. A repair writes in a second merge, because
- * a leg counts as outvoted only after the slot headers were read (merger_keep_findings()).
+ * The first pass over a window only compares the legs, by majority. A repair writes in a second pass, because
+ * a leg's blocks are recorded as wrong only after the slot headers were read (merger_keep_findings()).
  */
 static void plan(const struct job *job, struct window window, struct merge_plan *merge)
 {
@@ -252,8 +252,8 @@ static void merged(struct job *job, struct window window, const struct merge_res
 
 /*
  * Begin to overwrite a different region if a repair was requested. Returns true if so. The region is
- * postponed if the source is outvoted where a resync may be pending: that finding is then not recorded as a
- * flaw, so the repair would copy the source over the majority.
+ * postponed if the source differs from the majority where a resync may be pending. The source's blocks are
+ * then not recorded as wrong, so the repair would copy the source over the majority.
  */
 static bool begin_repair(struct verify *verify, struct window window)
 {

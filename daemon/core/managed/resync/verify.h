@@ -11,11 +11,14 @@
 struct verify_progress {
 	bool running;
 	uint64_t verified_regions, different_regions;
-	/* For each leg, the number of regions in which the other legs have outvoted it. */
+	/* For each leg, the number of regions in which it differs from the majority of the legs. */
 	uint64_t odd_regions[LEGS];
-	/* The regions that were not repaired, because the source is outvoted but may have the newer data. */
+	/*
+	 * The number of regions that were not repaired, because the source differs from the majority but may
+	 * have the newer data.
+	 */
 	uint64_t postponed_regions;
-	uint64_t unreadable_regions; /* the regions with a block that no leg can read */
+	uint64_t unreadable_regions; /* the number of regions with a block that no leg can read */
 	uint64_t unreadable_bytes;   /* the offset of the first unreadable block in the mirror's data */
 };
 
@@ -71,9 +74,10 @@ const struct known_flaws *verify_flaws(const struct verify *verify);
 struct verify_findings *verify_findings(struct verify *verify);
 
 /*
- * Returns the number of mismatched regions that are not repaired yet: the differences that a verify has
- * found, but at most `found_max`, or the regions with a flaw if those are more. A flaw counts even where a
- * resync has run, because the resync may have had no sound copy.
+ * Returns the number of mismatched regions that are not repaired yet. That is the number of differences that
+ * a verify has found, limited to `found_max`, or, if larger, the number of regions in which a leg has known
+ * unreadable or wrong blocks. Such blocks count even where a resync has run, because the resync may have had
+ * no sound copy.
  */
 uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max);
 uint64_t verify_unreadable_regions(const struct verify *verify);
@@ -82,8 +86,8 @@ uint64_t verify_unreadable_regions(const struct verify *verify);
 bool verify_knows_difference(const struct verify *verify);
 
 /*
- * True if the legs are known to differ in a region where no leg was outvoted. A repair keeps the source's
- * data there, so the choice of the source decides which data survives.
+ * True if the legs are known to differ in a region where no majority shows which leg is wrong. A repair keeps
+ * the source's data there, so the choice of the source decides which data survives.
  */
 bool verify_source_decides(const struct verify *verify);
 
