@@ -37,8 +37,8 @@ static bool explain_last_ballot(const struct mirror *mirror, struct status_mirro
 }
 
 /*
- * Explains a hanging disk of a mirror that is not active. A halt or an activation that waits for such a disk
- * would otherwise show only the name of its phase.
+ * Explains a hanging disk of a mirror that is not active. If the node waits for such a disk while it
+ * activates the mirror or halts its I/O, the status would otherwise show only the name of that phase.
  */
 static bool explain_hang_of_inactive(const struct mirror *mirror, uint64_t now_ns,
 				     struct status_mirror *status)
@@ -67,8 +67,9 @@ static bool explain_start(const struct mirror *mirror, uint64_t now_ns, struct s
 }
 
 /*
- * Explains a device that another program has changed. The remedy is `activate`, which needs the disks and
- * waits for any leg change. So this reports nothing while a disk fails or a proposal is open.
+ * Explains a device-mapper device of the mirror that another program has changed. The remedy is `activate`,
+ * which needs the disks and waits for any leg change. So this reports nothing while a disk fails or a leg
+ * change is proposed.
  */
 static bool explain_damage(const struct mirror *mirror, struct status_mirror *status)
 {

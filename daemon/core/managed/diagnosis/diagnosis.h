@@ -10,15 +10,15 @@
 #include "daemon/core/managed/status.h"
 
 /*
- * Fills in `status->trouble`, and sets `status->state` to the best state that this problem allows. The other
- * fields of `status` must be set already.
+ * Fills in `status->trouble`, and sets `status->state` to the healthiest state that a mirror with this
+ * problem can have. The other fields of `status` must be set already.
  */
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);
 void diagnose_node(const struct host *host, struct core_status *status);
 
 /*
- * True until the table helper has created the devices that this node should have, and udev has seen them. A
- * mirror counts as active, and a node as its writer, before that.
+ * True until the daemon's helper process has created the device-mapper devices that this node should have,
+ * and udev has seen them. A mirror counts as active, and a node as its writer, before that.
  */
 bool diagnosis_awaits_device(const struct mirror *mirror);
 

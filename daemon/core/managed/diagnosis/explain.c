@@ -36,9 +36,9 @@ void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)
 }
 
 /*
- * True if the status needs general advice, because I/O has waited long or fails, and the condition has no
- * advice of its own. None is needed without corosync or quorum, because the node's status has the advice for
- * those.
+ * True if the status needs general advice, because I/O has waited long or fails, and the reported problem
+ * (`condition`) names no remedy of its own. None is needed without corosync or quorum, because the node's
+ * status has the advice for those.
  */
 static bool lacks_advice(const struct host *host, const struct status_mirror *status,
 			 struct condition condition)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Puts a condition into the status. Each function in explain_*.c looks for certain conditions. If it finds
- * one, it puts that condition into the status and returns true.
+ * Puts a condition (a problem or wait of a mirror, with its explanation and remedy) into the status. Each
+ * function in explain_*.c looks for certain conditions. If it finds one, it puts that condition into the
+ * status and returns true.
  */
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_H

@@ -130,7 +130,7 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 	if (writing == 0 || now_ns < begun_ns + DISK_SLOW_NS)
 		return explain_hanging_read(mirror, now_ns, status);
 	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, status))
-		return true; /* the read shows which of these disks hangs */
+		return true; /* a hanging superblock read shows which of these disks is at fault */
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(writing, leg))
 			explain_append(names, "%s%s", *names == '\0' ? "" : " or ",
@@ -141,7 +141,8 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 }
 
 /*
- * Reports that all legs in sync were rejected. Only an administrator's decision ends this condition, so it
+ * Reports that the disks of all legs in sync were rejected, because their heartbeats show that they were, for
+ * example, rolled back, cloned or overwritten. Only an administrator's decision ends this condition, so it
  * takes precedence over almost all others.
  */
 bool explain_rejected_data(const struct mirror *mirror, struct status_mirror *status)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds the conditions that concern the disks of legs that have not failed. */
+/* Finds the problems for the status that concern the disks of legs that have not failed. */
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_DISKS_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_DISKS_H
 

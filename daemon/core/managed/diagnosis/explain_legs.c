@@ -12,7 +12,8 @@
 
 /*
  * Writes why the leg has failed, as a suffix for "leg N is out"; empty if that is not known. Once all daemons
- * that knew the cause have exited, only the superblock's `failed_by_error` remains.
+ * that knew the cause have exited, only the superblock's `failed_by_error` remains, which says whether the
+ * cause was an error.
  */
 static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160])
 {
@@ -54,7 +55,10 @@ static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
 	return superblock_source_saw_failure(&of_source, leg);
 }
 
-/* True if the leg's disk has failed the heartbeat check on this or another node. */
+/*
+ * True if this or another node has rejected the leg's disk, because the heartbeats show that it was, for
+ * example, rolled back or overwritten.
+ */
 static bool was_rejected(const struct mirror *mirror, unsigned leg)
 {
 	const struct hearsay *heard = outage_hearsay(mirror_upkeep(mirror)->outage, leg);

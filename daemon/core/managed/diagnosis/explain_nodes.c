@@ -13,9 +13,9 @@
 #include "daemon/core/timers.h"
 
 /*
- * Chooses the advice for the unreadable slot header of `node`. It may advise `confirm-dead` even for a
- * member, because that command then concerns only the header: the boot that the member has reported still
- * counts as alive.
+ * Chooses the advice for the unreadable slot header of `node`. It may advise `confirm-dead` even for a node
+ * that is in the CPG group. That command then affects only the unreadable header, and the node's present boot
+ * still counts as alive.
  */
 static enum advice advice_for_header(const struct context *context, node_id_t node)
 {
@@ -45,8 +45,9 @@ bool explain_unreadable_header(const struct mirror *mirror, struct status_mirror
 }
 
 /*
- * Reports a second writer of a mirror that is no longer shared. That can happen if a ballot to end the shared
- * mode had failed, a later ballot has completed it, and a node has activated in between (WRITER 2).
+ * Reports a second writer of a mirror that is no longer shared. That can happen if the ballot to limit the
+ * mirror to one writer was interrupted, and a node activated the mirror before a later ballot completed the
+ * change (protocol/WRITER, section 2).
  */
 bool explain_second_writer(const struct mirror *mirror, struct status_mirror *status)
 {
@@ -96,8 +97,8 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 }
 
 /*
- * True while a planned leg change is too recent to report a late voter. A healthy node may need seconds to
- * drain its writes, and a condition with advice would count as a warning.
+ * True while a planned leg change is too recent to report a node that has not voted. A healthy node may need
+ * seconds to finish its queued writes, and a status that names a remedy would count as a warning.
  */
 static bool is_routine(const struct context *context)
 {
@@ -116,8 +117,8 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	node_id_t late;
 
 	/*
-	 * If this node lacks a kept leg, leave the report to a later check. The missing disk explains more
-	 * than the vote that this node cannot give.
+	 * If a leg that is to stay in sync does not work on this node, leave the report to a later check in
+	 * diagnose_mirror(). The missing disk explains more than the vote that this node cannot give.
 	 */
 	if (!proposal->wanted ||
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
@@ -135,8 +136,8 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 }
 
 /*
- * Reports another node that has halted. A rebuild ends only when the regions that each node had marked are
- * resynced, and a halted node cannot resync its own.
+ * Reports another node that has halted its I/O to the mirror. A rebuild ends only when the regions that each
+ * node had marked are resynced, and a halted node cannot resync its own.
  */
 bool explain_stopped_node(const struct mirror *mirror, struct status_mirror *status)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Conditions in which a mirror waits for the cluster, or for another node. */
+/* Explains in the status why a mirror waits for the cluster, or for another node. */
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_NODES_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_NODES_H
 

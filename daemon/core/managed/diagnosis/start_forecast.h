@@ -9,7 +9,10 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/status.h"
 
-/* The mirror must be active. */
+/*
+ * Writes what would keep the mirror from starting by itself without one of its disks, if anything, and the
+ * remedy. The mirror must be active.
+ */
 void start_forecast(const struct context *context, struct status_forecast *ret_forecast);
 
 #endif

@@ -72,12 +72,12 @@ static bool end(struct ballot *ballot)
 }
 
 /*
- * End the ballot without a decision, and pause before the next one on the same kept legs. The pause doubles
- * each time, so that a disk that keeps failing gets few requests.
+ * End the ballot without a decision, and pause before the next one that keeps the same legs in sync. The
+ * pause doubles each time, so that a disk that keeps failing gets few requests.
  *
- * The doubling also ends a duel between two leaders. A leader resigns until it has read a higher ballot, and
- * meanwhile the next node begins a still higher one. That repeats until both nodes pause for longer than a
- * message takes.
+ * The doubling also ends a duel between two leaders. A leader that hears of a later ballot resigns until it
+ * has read that ballot from the disks, and meanwhile the next node begins a still later one. That repeats
+ * until both nodes pause for longer than a message takes.
  */
 static bool lose(struct ballot *ballot)
 {
@@ -101,9 +101,10 @@ static bool is_backing_off(const struct ballot *ballot, leg_set_t kept)
 }
 
 /*
- * End a ballot that cannot succeed on its kept legs. If it is for a leg change, this node also stops leading
- * for a while, so that another node can try. The exception is that only some of the kept legs work: the node
- * then keeps the lead, and requests the failure of the others (hazard M12).
+ * End a ballot that cannot succeed on its kept legs, those that were to stay in sync. If it is for a leg
+ * change, this node also stops leading for a while, so that another node can try. The exception is that only
+ * some of the kept legs work: the node then keeps the lead, and requests the failure of the others
+ * (hazard M12).
  */
 static bool fail(struct ballot *ballot)
 {
@@ -127,9 +128,9 @@ void ballot_resign(struct ballot *ballot)
 }
 
 /*
- * True if this ballot has been overtaken: by a new superblock before it has proposed, or by a higher
- * generation afterwards. A higher proposal counts even if a member has only announced it, because voters
- * follow the highest one.
+ * True if this ballot has been overtaken. Before it has written its proposal, any new superblock overtakes
+ * it; afterwards, a later epoch or a later ballot does. A later ballot counts even if it is known only from
+ * another node's broadcast, because the nodes vote for the latest one.
  */
 static bool is_outranked(const struct ballot *ballot)
 {
@@ -145,9 +146,9 @@ static bool is_outranked(const struct ballot *ballot)
 /* --- beginning --- */
 
 /*
- * True if a ballot on the `kept` legs must be checked against this node's earlier votes
- * (metadata/voted_legs.h). A ballot that keeps all legs in sync needs no such check, because it shares a leg
- * with every other ballot.
+ * True if a ballot that keeps only the legs `kept` in sync must be checked against this node's earlier votes.
+ * All proposals for which a node votes in one epoch must keep a common leg (metadata/voted_legs.h). A ballot
+ * that keeps all legs in sync needs no such check, because it shares a leg with every other ballot.
  */
 static bool needs_voted_legs(const struct context *context, leg_set_t kept)
 {
@@ -195,9 +196,9 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 /* --- reading --- */
 
 /*
- * True if the ballot must read the superblocks of all member legs, which is called a survey. A node that does
- * not participate needs one, because the others may have decided without its vote, and only the legs that
- * this ballot does not keep would show that decision.
+ * True if the ballot must read the superblocks of all legs that have not failed, which is called a survey. A
+ * leader that is still activating the mirror needs one, because the others may have decided without its vote,
+ * and only the legs that this ballot gives up would show that decision.
  */
 static bool needs_survey(const struct ballot *ballot)
 {
@@ -219,8 +220,9 @@ static bool kept_legs_have_record(const struct ballot *ballot)
 }
 
 /*
- * Assert rule 3 of LEG-CHANGES 2: after the proposal or the accept record is stored, a read of the kept legs
- * must show no higher generation than that of this ballot.
+ * Assert that no later ballot has overtaken this one. After the ballot has stored its proposal or its choice
+ * (the accept record), a read of the legs that stay in sync must show no higher superblock generation than
+ * the ballot's own (LEG-CHANGES 2, rule 3).
  */
 static void check_read_back(const struct ballot *ballot)
 {
@@ -235,9 +237,9 @@ static void check_read_back(const struct ballot *ballot)
 }
 
 /*
- * Returns the result of the ballot's last read of the superblocks. A kept leg is awaited without a timeout.
- * With `surveys`, the other member legs are needed too, and the result is a failure if one of them hangs or
- * they show a conflicting ballot.
+ * Returns the result of the ballot's last read of the superblocks. The legs that stay in sync are awaited
+ * without a timeout. With `surveys`, all other legs that have not failed are needed too, and the result is a
+ * failure if one of them hangs or they show a conflicting ballot.
  */
 static enum superblock_result read_result(const struct ballot *ballot, bool surveys)
 {
@@ -310,9 +312,10 @@ static bool propose(struct ballot *ballot)
 		return lose(ballot);
 	}
 	/*
-	 * Propose nothing while a kept leg lacks both this epoch and the resync bits of the last grow. The
-	 * proposal contains the mirror's size, and a disk with the new size but without those bits would
-	 * count as in sync in the new regions.
+	 * Propose nothing while a leg that is to stay in sync lacks both this epoch's superblock and the
+	 * resync bits for the regions that the last `grow` has added. The proposal contains the mirror's
+	 * size, and a disk with the new size but without those bits would count as in sync in the new
+	 * regions.
 	 */
 	if ((ballot->kept & superblock_lacking(context) & ~slot_legs_with_growth(context->slot)) != 0)
 		return lose(ballot);
@@ -326,9 +329,10 @@ static bool propose(struct ballot *ballot)
 }
 
 /*
- * Returns the legs whose disk already has a heartbeat of this node. A proposal is written together with a
- * heartbeat. On a disk that was just zeroed, a node's first heartbeat could bring back a superblock of
- * version 1, and so hide the zeroing from `re-add`.
+ * Returns the legs whose disk already has a heartbeat of this node. Of the legs that a ballot gives up, only
+ * these get its proposal, because a proposal is written together with a heartbeat. On a disk that was just
+ * zeroed, a node's first heartbeat could bring back a superblock of the old version 1, and so hide the
+ * zeroing from `re-add`.
  */
 static leg_set_t legs_with_history(const struct context *context)
 {
@@ -342,9 +346,9 @@ static leg_set_t legs_with_history(const struct context *context)
 }
 
 /*
- * Continue once the kept legs have stored the proposal. A leg change is also written to the other member
- * legs, so that a disk that is being failed shows that it may be out of date. Those writes are not awaited,
- * because such a disk may hang.
+ * Continue once the legs that stay in sync have stored the proposal. A leg change is also written to the
+ * other legs that have not failed, so that a disk that is being failed shows that it may be out of date.
+ * Those writes are not awaited, because such a disk may hang.
  */
 static bool proposed(struct ballot *ballot)
 {
@@ -364,9 +368,10 @@ static bool proposed(struct ballot *ballot)
 }
 
 /*
- * True if the accept record that this ballot has found chooses the same epoch and the same legs in sync, as
- * that of an earlier `activate --degraded` does. The earlier ballot may have published its decision in a
- * block that is unreadable now, so its value must be adopted.
+ * True if the choice that an earlier ballot has stored on the disks (its accept record) has the same next
+ * epoch and the same legs in sync as this ballot would choose. That is so when `activate --degraded` is
+ * repeated. The earlier ballot may have published its decision in a block that is unreadable now, so this
+ * ballot must decide the same superblock.
  */
 static bool repeats_accepted(const struct ballot *ballot)
 {
@@ -376,9 +381,11 @@ static bool repeats_accepted(const struct ballot *ballot)
 }
 
 /*
- * Adopt the highest accept record on the kept legs, if there is one, and begin to collect votes. A forced
- * ballot (`activate --degraded`) does not adopt a different choice of legs, because the disks that it gives
- * up may have decided otherwise. It takes only the size and the settings from such a record.
+ * Begin to collect votes. If earlier ballots of this epoch have stored a choice (an accept record) on the
+ * legs that stay in sync, adopt the latest one, because it may have been decided.
+ *
+ * The ballot of `activate --degraded` does not adopt a different choice of legs, because the disks that it
+ * gives up may have decided otherwise. It takes only the size and the settings from such a record.
  */
 static bool collect(struct ballot *ballot)
 {
@@ -388,8 +395,8 @@ static bool collect(struct ballot *ballot)
 	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
 		/*
-		 * The settings name legs by number, so they are not taken from a removal, which renumbers the
-		 * legs.
+		 * The settings name legs by number, so they are not taken from an earlier ballot that removes
+		 * a leg, because a removal renumbers the legs.
 		 */
 		if (!ballot->accepted.next.proposal.removes)
 			ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
@@ -401,8 +408,9 @@ static bool collect(struct ballot *ballot)
 /* --- deciding --- */
 
 /*
- * Assert rules 2 and 5 of LEG-CHANGES 2, which ensure that no ballot on other legs can have been decided in
- * this epoch.
+ * Assert that no ballot that keeps only other legs in sync can have been decided in this epoch. This node's
+ * earlier votes must have kept one of this ballot's legs, and a leader that is still activating must have
+ * read all legs that have not failed (LEG-CHANGES 2, rules 2 and 5).
  */
 static void check_right_to_decide(const struct ballot *ballot)
 {
@@ -451,9 +459,9 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next)
 }
 
 /*
- * If the decision demotes a leg from in sync to rebuilding, write the accept record to that leg together with
- * the new superblock. The superblock may overwrite the last other record from which superblock_was_in_sync()
- * could tell that the disk has been in sync.
+ * If the decision demotes a leg from in sync to rebuilding, write the record of the ballot's choice (the
+ * accept record) to that leg together with the new superblock. The superblock may overwrite the last other
+ * record from which superblock_was_in_sync() could tell that the disk has been in sync.
  */
 static void record_demotion(const struct ballot *ballot, const struct accept_record *decided)
 {
@@ -481,9 +489,9 @@ static bool publish(struct ballot *ballot)
 }
 
 /*
- * End the ballot as soon as one member leg has stored the new superblock, which is enough for this node to
- * enter the epoch. The devices resume only when each leg in sync has the epoch; ballot_spread() copies it to
- * the legs that lack it.
+ * End the ballot as soon as one leg has stored the new superblock, which is enough for this node to enter the
+ * epoch. The devices resume only when each leg in sync has that superblock; ballot_spread() copies it to the
+ * legs that lack it.
  */
 static bool await_publication(struct ballot *ballot)
 {
@@ -547,8 +555,8 @@ bool ballot_advance(struct ballot *ballot)
 	if (is_outranked(ballot) || (ballot->is_forced && !degraded_forces(ballot->context)))
 		return ballot->state.now == BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
 	/*
-	 * Check the kept legs again, because this node may have voted, or learnt of an earlier vote of its
-	 * own, since the ballot began.
+	 * Check again that this node's votes allow the ballot to keep these legs in sync. The node may have
+	 * voted, or learnt of an earlier vote of its own, since the ballot began.
 	 */
 	if (ballot->state.now <= BALLOT_SURVEYING && !may_keep(ballot->context, ballot->kept))
 		return lose(ballot);

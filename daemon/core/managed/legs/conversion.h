@@ -12,9 +12,10 @@
 #include "daemon/core/managed/metadata/context.h"
 
 /*
- * Returns a node outside the group that may be running the unconverted mirror with a daemon that has no
- * ballots; NODE_NONE if there is none. That daemon would not notice the conversion, so no ballot may begin
- * while there is such a node.
+ * Returns a node outside the CPG group that may be running the mirror with an old daemon without ballots,
+ * while the superblock still has version 1; NODE_NONE if there is none. The first ballot converts the
+ * superblock to version 2. The old daemon would not notice that, so no ballot may begin while there is such a
+ * node.
  */
 node_id_t conversion_obstacle(const struct context *context);
 

@@ -17,7 +17,7 @@
 #include "daemon/core/timers.h"
 #include "protocol/disk/ranking.h"
 
-/* The highest generation that another node is known to follow. */
+/* The highest superblock generation (epoch and round) that another node is known to use. */
 static uint64_t announced_generation(const struct context *context)
 {
 	uint64_t ballot = nodes_highest_ballot(context, nodes_using(context));
@@ -28,8 +28,8 @@ static uint64_t announced_generation(const struct context *context)
 }
 
 /*
- * True if a leg failure is pending, but this node cannot lead it yet. A node that does not participate may
- * lead a failure only once it can read the superblocks of all member legs.
+ * True if a leg failure is pending, but this node cannot lead it yet. A node that is still activating the
+ * mirror may lead a failure only once it can read the superblocks of all legs that have not failed.
  */
 static bool awaits_member(const struct context *context)
 {
@@ -38,8 +38,8 @@ static bool awaits_member(const struct context *context)
 }
 
 /*
- * Returns the time of the next poll. The interval grows while the polling lasts. It is also proportional to
- * the number of legs, because each poll reads all of them.
+ * Returns when to read the superblocks and slot headers next. The interval grows while the polling lasts. It
+ * is also proportional to the number of legs, because each poll reads all of them.
  */
 static uint64_t next_poll_ns(struct follow *follow)
 {
@@ -79,14 +79,15 @@ void follow_poll(struct follow *follow)
 			 awaits_member(context);
 
 	/*
-	 * Poll only while a proposal is open or this node is behind. If the mirror needs a newer release of
-	 * the daemon, polling is useless, because no superblock can end that wait.
+	 * Poll only while a proposed leg change is undecided, or this node or a leg lacks the newest
+	 * superblock, or this node must read all legs before it can lead a failure. If the mirror needs a
+	 * newer release of the daemon, polling is useless, because no superblock can end that wait.
 	 */
 	if ((!context->superblock.proposal.wanted && !is_behind) || context_needs_upgrade(context))
 		return;
 	/*
-	 * Poll sooner only if the announced generation has risen. It falls when a node leaves, but that puts
-	 * nothing new on the disks.
+	 * Poll sooner only if the highest superblock generation that the nodes broadcast has risen. That
+	 * number falls when a node leaves, but then nothing new is on the disks.
 	 */
 	if (announced > follow->announced) {
 		follow->polling_since_ns = 0;
@@ -108,8 +109,9 @@ void follow_poll(struct follow *follow)
 }
 
 /*
- * End this node's change request, because the epoch of the open proposal has ended. `late` is a node whose
- * vote was still missing, or NODE_NONE. It is named in the answer if the request was not carried out.
+ * End this node's request for a leg change, because the proposal in the superblock has been decided or
+ * aborted. `late` is a node whose vote was still missing, or NODE_NONE. It is named in the answer if the
+ * request was not carried out.
  */
 static void proposal_ended(const struct context *context, node_id_t late)
 {
@@ -146,8 +148,8 @@ static void leg_changed(const struct context *context, const struct superblock *
 /*
  * True if `next` enlarges the mirror, and this node must set the resync bits of the new regions itself. There
  * are two cases. A node that is still activating has loaded its slot under the previous size, and does not
- * know its bits beyond that size. Or a ballot to fail a leg has completed the grow, and the bits of its
- * leader may have missed a disk.
+ * know its bits beyond that size. Or a ballot to fail a leg has completed an interrupted `grow`, and its
+ * leader may not have stored those bits on every disk.
  */
 static bool must_schedule_growth(const struct context *context, const struct superblock *next)
 {
@@ -161,8 +163,9 @@ void follow_slot_loaded(struct follow *follow)
 }
 
 /*
- * A leg in sync that still records a smaller size may have missed the leader's resync bits too. This node
- * cannot tell, because it reads the slots from only one leg, so it sets the bits itself.
+ * Before a `grow`, the leader stores resync bits for the added regions. A leg in sync that still records the
+ * smaller size may have missed those bits too. This node cannot tell, because it reads the slots from only
+ * one leg, so it sets the bits itself.
  */
 void follow_earlier_growth(struct follow *follow)
 {
@@ -176,10 +179,12 @@ void follow_earlier_growth(struct follow *follow)
 }
 
 /*
- * For an invariant: true if `next` has a proposal that keeps none of the legs that this node's earlier votes
- * have kept (LEG-CHANGES 2, rule 5). The rule applies at the moment when a node switches to a proposal. A
- * restarted daemon may switch before it has learned of its earlier votes, and then votes regardless of them
- * (MAY_VOTE in protocol/model/leg_sets.pml).
+ * For an invariant: true if the proposal in `next` keeps none of the legs in sync that this node's earlier
+ * votes in this epoch have kept. A node must not switch to such a proposal, or two conflicting ballots could
+ * both be decided (LEG-CHANGES 2, rule 5).
+ *
+ * The rule applies only at the moment of the switch. A restarted daemon may switch before it has learned of
+ * its earlier votes, and then votes regardless of them (MAY_VOTE in protocol/model/leg_sets.pml).
  */
 static bool breaks_votes(const struct context *context, const struct superblock *next)
 {
@@ -190,9 +195,9 @@ static bool breaks_votes(const struct context *context, const struct superblock 
 }
 
 /*
- * True if `next` is this node's own proposal for `activate --degraded`, which releases the node from its
- * earlier votes. The votes stay binding until that proposal is stored, because the ballot may be abandoned
- * before.
+ * True if `next` is this node's own proposal for `activate --degraded`, which may keep even legs that the
+ * node has earlier voted to fail. The votes stay binding until that proposal is stored, because the ballot
+ * may be abandoned before.
  */
 static bool voids_votes(const struct context *context, const struct superblock *next)
 {
@@ -202,9 +207,9 @@ static bool voids_votes(const struct context *context, const struct superblock *
 }
 
 /*
- * True if an administrator's change request stays for the next epoch when the open proposal ends. It does if
- * the proposal is a source change or the end of another leg's rebuild, since those neither change the state
- * of the requested leg nor fail another one.
+ * True if the leg change that an administrator has requested stays pending after the present proposal is
+ * decided or aborted. It does if that proposal only chooses another source or ends another leg's rebuild,
+ * since those neither change the state of the requested leg nor fail another one.
  */
 static bool outlasts_proposal(const struct context *context)
 {

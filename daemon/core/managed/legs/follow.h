@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Keeps this node's superblock of an activated mirror current: polls the disks for proposals and new epochs,
- * and switches to them.
+ * Keeps this node's superblock of an activated mirror current: polls the disks for proposed leg changes and
+ * new epochs, and switches to them.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_FOLLOW_H
 #define DAEMON_CORE_MANAGED_LEGS_FOLLOW_H
@@ -12,21 +12,29 @@ struct follow {
 	struct context *context;
 	uint64_t poll_ns, polling_since_ns;
 	uint64_t vote_poll_ns, vote_pause_ns;
-	uint64_t announced;  /* the highest generation that any node had announced at the last check */
-	uint64_t base_bytes; /* the mirror size above which this node has handled the resync of each grow */
+	/*
+	 * The highest superblock generation (epoch and round) that any node had broadcast when follow_poll()
+	 * last checked.
+	 */
+	uint64_t announced;
+	/*
+	 * The mirror size when this node loaded its slot, or the smaller size from which
+	 * follow_earlier_growth() has scheduled a resync.
+	 */
+	uint64_t base_bytes;
 };
 
 void follow_slot_loaded(struct follow *follow);
 
 /*
- * Add the regions of a grow to the resync bitmap, if that grow was decided before this node loaded its slot
- * and a leg in sync still records the previous size.
+ * Schedule a resync of the regions that a `grow` has added, if that `grow` was decided before this node
+ * loaded its slot, and the superblock of a leg in sync still records the previous size.
  */
 void follow_earlier_growth(struct follow *follow);
 
 /*
- * Read the superblocks and slot headers repeatedly while a proposal is open or this node's superblock is
- * outdated.
+ * Read the superblocks and slot headers repeatedly while a proposed leg change is undecided or this node's
+ * superblock is outdated.
  */
 void follow_poll(struct follow *follow);
 

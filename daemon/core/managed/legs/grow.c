@@ -178,8 +178,9 @@ bool grow_schedule(struct grow *grow, uint64_t regions)
 		move(grow, GROW_REQUESTED);
 	}
 	/*
-	 * The bits must normally be durable on all member legs. While a proposal is open, one leg in sync
-	 * suffices: a ballot that fails a leg may have to complete this grow, and cannot wait for that leg.
+	 * The resync bits of the added regions must normally be durable on all legs that have not failed.
+	 * While a leg change is proposed, one leg in sync suffices: a ballot that fails a leg may have to
+	 * complete this grow, and cannot wait for that leg.
 	 */
 	return slot_is_durable(context->slot, grow->slot_version) ||
 	       (context->superblock.proposal.wanted &&

@@ -21,7 +21,8 @@ struct grow {
 	uint64_t command;
 	uint64_t wanted_bytes; /* the size that the command asks for; 0: as much as fits */
 	uint64_t regions;      /* the new size in regions; 0: none is requested */
-	uint64_t slot_version; /* the version of this node's slot that has the new resync bits; 0: none yet */
+	/* The version of this node's slot that schedules the resync of the added regions; 0: none yet. */
+	uint64_t slot_version;
 };
 
 void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,

@@ -27,9 +27,10 @@
 #include "daemon/core/timers.h"
 
 /*
- * How often in one epoch this node begins a ballot against the higher ballot of another node. It does so if
- * it objects to the leg that the rival keeps (participant_objection()). The rival may have an objection of
- * its own, so one of the two must give up.
+ * How often in one epoch this node may override (outbid) another node's ballot by beginning one with a higher
+ * round. It does so if the other ballot would keep a leg that has lost its write cache
+ * (participant_objection()). The other node may object to this node's choice in the same way, so one of the
+ * two must give up.
  */
 #define OUTBIDS_MAX 5
 
@@ -46,9 +47,9 @@ static unsigned outbids(const struct leader *leader)
 }
 
 /*
- * True if this node's superblock is outdated, or a node that can lead follows a higher ballot. This node's
- * own ballot does not count: on a slow disk, the others can find its proposal before it has finished storing
- * it.
+ * True if this node's superblock is outdated, or a node that can lead has seen a later ballot than this node
+ * has. This node's own ballot does not count: on a slow disk, the others can find its proposal before this
+ * node has finished storing it.
  */
 static bool rival_is_ahead(const struct leader *leader)
 {
@@ -60,9 +61,10 @@ static bool rival_is_ahead(const struct leader *leader)
 }
 
 /*
- * True if this node must not lead because another node is ahead. Of two nodes that have voted for opposite
- * failures, the one with the lower ballot gives way. But if it objects to the leg that the higher ballot
- * keeps, it outbids that ballot up to OUTBIDS_MAX times.
+ * True if this node must not lead because another node knows a later epoch or ballot. If two nodes have each
+ * voted to fail the leg that the other would keep, the one with the earlier ballot gives way. But if the
+ * later ballot keeps a leg that has lost its write cache, this node overrides that ballot up to OUTBIDS_MAX
+ * times.
  */
 static bool is_behind(const struct leader *leader)
 {
@@ -74,8 +76,9 @@ static bool is_behind(const struct leader *leader)
 }
 
 /*
- * True if this node's own state allows it to run a ballot. In particular, a node that has reported a halt, or
- * whose slot was released or recovered, must not lead.
+ * True if this node's own state allows it to run a ballot. In particular, a node must not lead once it has
+ * announced that it has halted its I/O, has released its slot, or was declared dead and had its slot taken
+ * over.
  */
 static bool may_lead(const struct leader *leader)
 {
@@ -88,9 +91,9 @@ static bool may_lead(const struct leader *leader)
 }
 
 /*
- * True if a proposal is open, and the other node that made it can still lead. An activating node does not
- * take over then, because a new round would discard the votes so far and restart the timeout for a node that
- * blocks the change.
+ * True if another node has proposed a leg change that is still undecided, and that node can still lead. An
+ * activating node does not take over then, because a new ballot would discard the votes so far and restart
+ * the timeout for a node that blocks the change.
  */
 static bool another_leads_proposal(const struct context *context)
 {
@@ -140,9 +143,9 @@ bool leg_leader_is_eligible(const struct leader *leader)
 }
 
 /*
- * True if a proposal has been open for TURN_NS and no node can lead, because none reaches the legs that the
- * proposal keeps. This node then acts as the leader: if it has not voted for the proposal, it can still keep
- * the other legs.
+ * True if a proposed leg change has been undecided for TURN_NS and no node can lead, because none reaches the
+ * legs that the proposal keeps in sync. This node then acts as the leader: if it has not voted for the
+ * proposal, it can still propose to keep the other legs instead.
  */
 static bool proposal_is_orphaned(const struct leader *leader)
 {
@@ -153,8 +156,10 @@ static bool proposal_is_orphaned(const struct leader *leader)
 }
 
 /*
- * True if this node takes the lead to fail a kept leg that has lost its cache (LEG-CHANGES 2, rule 10). It
- * waits for DISK_SLOW_NS first, so that the present leader can abort its proposal, which makes no node halt.
+ * True if this node takes the lead because another ballot would keep a leg that has lost its write cache, and
+ * this node wants to fail that leg instead (LEG-CHANGES 2, rule 10). It waits for DISK_SLOW_NS first, so that
+ * the present leader can abort its proposal. An abort is better, because nodes that have voted for that
+ * proposal need not halt their I/O then.
  */
 static bool objects(const struct leader *leader)
 {
@@ -197,8 +202,9 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 		enum failure_cause cause = rules_failure_cause(context, leg);
 
 		/*
-		 * If no member reports a cause, keep the error that the open proposal records. The node that
-		 * knew the cause may have died with the previous leader.
+		 * Record which legs fail by an error. If no node reports a cause, keep the error that the
+		 * undecided proposal records, because the node that knew the cause may have died with the
+		 * previous leader.
 		 */
 		if (cause == CAUSE_ERROR || (cause == CAUSE_NONE && leg_set_has(inherited, leg)))
 			wanted.upkeep.failed_by_error |= leg_change_failing(change) & leg_bit(leg);
@@ -228,9 +234,9 @@ static bool abort_would_hang(const struct context *context)
 }
 
 /*
- * Begin a ballot that ends the epoch without a change, unless it must adopt one that an earlier ballot may
- * have decided. `missing` is a node that has not voted, for the log, or NODE_NONE. Returns false if the
- * ballot cannot begin now.
+ * Abort the proposed leg change, by beginning a ballot for a next epoch with the same legs. If an earlier
+ * ballot may have decided a change already, the new ballot completes that change instead. `missing` is a node
+ * that has not voted, for the log, or NODE_NONE. Returns false if the ballot cannot begin now.
  */
 static bool abort_proposal(struct leader *leader, node_id_t missing)
 {
@@ -249,8 +255,9 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 }
 
 /*
- * Deal with an open proposal for which this node runs no ballot. If this node objects to it, propose the
- * objection. Otherwise repeat it in a higher round if it can succeed and is no source change. Failing that,
+ * Deal with an undecided proposal for which this node runs no ballot, such as that of a previous leader. If
+ * the proposal keeps a leg that has lost its write cache, propose to fail that leg instead. Otherwise repeat
+ * the proposal in a new ballot, if it can succeed and does not merely choose another source. Failing that,
  * abort it, or replace it with the failure of a leg that does not work here.
  */
 static bool take_over(struct leader *leader)
@@ -326,9 +333,9 @@ static bool prepare_upkeep(const struct context *context, struct superblock *nex
 }
 
 /*
- * Returns true if a ballot that changes no leg is due, and puts its new values into `next`. Such a ballot
- * also completes an accept record that an interrupted ballot has left, so that no much later ballot has to
- * adopt it.
+ * Returns true if a ballot that changes no leg is due, and puts its new values into `next`. Such a ballot is
+ * also due if an interrupted ballot has stored its choice (the accept record) without publishing it. That
+ * choice would otherwise take effect with some much later ballot.
  */
 static bool prepare_update(struct leader *leader, struct superblock *next)
 {
@@ -351,16 +358,17 @@ static bool start_work(struct leader *leader)
 	INVARIANT(context_participates(context) && ballot_is_idle(leader->ballot) &&
 		  !context->superblock.proposal.wanted);
 	/*
-	 * An update of the superblock needs all member disks, so a disk that does not work is failed first.
+	 * An update of the superblock needs the disks of all legs that have not failed, so a disk that does
+	 * not work is failed first.
 	 */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next)) {
 		leader->report_ticket = 0;
 		return ballot_begin(leader->ballot, &next);
 	}
 	/*
-	 * Propose a requested change only while no node is unreachable or frozen. Writes wait during a
-	 * proposal, and such a node may not vote for a long time. Only a leg failure is worth that wait, and
-	 * urgent_failure() handles those.
+	 * Propose a requested change only while no node is unreachable or frozen (halted with writes in
+	 * flight). Writes wait during a proposal, and such a node may not vote for a long time. Only a leg
+	 * failure is worth that wait, and urgent_failure() handles those.
 	 */
 	if (requester != NODE_NONE && standing_nodes(context, STANDING_ABSENT | STANDING_FROZEN) == 0)
 		return propose(leader, rules_request_of(context, requester));
@@ -396,7 +404,7 @@ static void update_upkeep(const struct context *context, const struct leg_change
 		upkeep->recent_failures = 0;
 	/*
 	 * A new disk in a mirror of two legs ends any known difference between them. With more legs the count
-	 * stays, because a failed leg that keeps its disk may bring the difference back.
+	 * of differing regions stays, because a failed leg that keeps its disk may bring the difference back.
 	 */
 	if (rules_is_new_disk(context, change) &&
 	    leg_set_count(context->superblock.listed | leg_bit(change->leg)) == LEGS_MIN)
@@ -422,7 +430,8 @@ static struct superblock own_value(const struct leader *leader)
 
 /*
  * Assert that all necessary votes are in (LEG-CHANGES 2, rule 4). A leg becomes in sync only with the votes
- * of all slots in use, and a frozen node is excused only from the vote on a failure.
+ * of all nodes whose slot is in use. A frozen node (one that has halted with writes in flight) is excused
+ * only from the vote to fail a leg.
  */
 static void check_votes(const struct context *context)
 {
@@ -441,7 +450,10 @@ static void check_votes(const struct context *context)
 		INVARIANT(IMPLIES(proposed == LEG_GOOD, nodes_is_recovered(context, node)));
 }
 
-/* Assert that `next` differs from `current` only by the transitions that LEG-CHANGES 1 allows. */
+/*
+ * Assert that the superblock `next` may follow `current`: the mirror does not shrink, a leg stays in sync,
+ * and only the proposed legs change their state, in ways that LEG-CHANGES 1 allows.
+ */
 static void check_successor(const struct superblock *current, const struct superblock *next)
 {
 	leg_set_t changed = leg_change_legs(&next->proposal),
@@ -467,8 +479,8 @@ static void check_decision(const struct leader *leader, const struct superblock 
 	INVARIANT(context_participates(context) || phase_has(context, TRAIT_ACTIVATING));
 	INVARIANT(context_phase(context) != PHASE_STOPPED);
 	/*
-	 * During a log reconnect the source may have the only copy of a write, so only `activate --degraded`
-	 * may fail it (hazard K2).
+	 * While a node's kernel is reconnecting its log to the daemon, the source may have the only copy of a
+	 * write, so only `activate --degraded` may fail it (hazard K2).
 	 */
 	INVARIANT(IMPLIES(leg_set_has(leg_change_failing(change), context->superblock.source) &&
 			      peers_reconnect_open(context->peers),
@@ -527,9 +539,9 @@ static bool spare_source(struct leader *leader)
 }
 
 /*
- * The proposal would fail the source during a log reconnect, when the source may get writes that the other
- * legs lack (hazard K2). Wait for the reconnect to end. At the vote timeout, keep the source instead, and
- * schedule a full resync of the other legs.
+ * The proposal would fail the source while a node's kernel is reconnecting its log to the daemon. The source
+ * may then get writes that the other legs lack (hazard K2). Wait for the reconnect to end. At the vote
+ * timeout, keep the source instead, and schedule a full resync of the other legs.
  */
 static bool wait_for_reconnect(struct leader *leader)
 {
@@ -542,9 +554,9 @@ static bool wait_for_reconnect(struct leader *leader)
 }
 
 /*
- * Count the votes for a leg failure, and decide it when all are in. The failure of a member leg has no
- * timeout. But a `fail` or `remove` is aborted if a node requests to fail a kept leg, because the
- * administrator's leg is then needed after all.
+ * Count the votes for a leg failure, and decide it when all are in. There is no timeout, unless the leg has
+ * failed already. But a `fail` or `remove` is aborted if a node requests to fail a leg that was to stay in
+ * sync, because the administrator's leg is then needed after all.
  */
 static bool collect_failure(struct leader *leader)
 {
@@ -556,8 +568,8 @@ static bool collect_failure(struct leader *leader)
 	if (rules_missing_voter(context) == NODE_NONE)
 		return decide(leader);
 	/*
-	 * Abort the removal of a leg that has already failed at the vote timeout, because no I/O depends on
-	 * that removal.
+	 * If the command only removes a leg that has failed earlier, abort it when the votes time out,
+	 * because no I/O depends on that removal.
 	 */
 	if ((leg_change_legs(proposal) & superblock_members(&context->superblock)) == 0 &&
 	    rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
@@ -569,8 +581,8 @@ static bool collect_failure(struct leader *leader)
 }
 
 /*
- * Count the votes for a source change. All I/O waits during its ballot, and the mirror can do without the
- * change. So it is aborted as soon as a node no longer wants it, or at its deadline.
+ * Count the votes for making another leg the source. All I/O waits during that ballot, and the mirror can do
+ * without the change. So it is aborted as soon as a node no longer wants it, or at its deadline.
  */
 static bool collect_move(struct leader *leader)
 {
@@ -585,9 +597,9 @@ static bool collect_move(struct leader *leader)
 }
 
 /*
- * True if this node has begun a ballot for a source change that is no longer wanted, and has not written the
- * proposal yet. Until then the ballot can be abandoned at no cost. This happens, for example, if the ballot's
- * first read shows a disk to be much slower.
+ * True if this node has begun a ballot to make another leg the source, that change is no longer wanted, and
+ * the proposal is not written yet. Until then the ballot can be abandoned at no cost. This happens, for
+ * example, if the ballot's first read shows a disk to be much slower.
  */
 static bool move_is_needless(const struct leader *leader)
 {
@@ -601,9 +613,9 @@ static bool move_is_needless(const struct leader *leader)
 
 /*
  * Decide a ballot that gives a shared mirror one writer, or abandon it if that has become impossible. This
- * node requests the setting itself for as long as the ballot runs. Once that request has been delivered, no
- * further node takes the writer's role, so the writers are counted again at that point (protocol/WRITER,
- * rule 7).
+ * node itself broadcasts a request for that setting for as long as the ballot runs. Once CPG has delivered
+ * that request, no further node becomes a writer, so the writers are counted again at that point
+ * (protocol/WRITER, rule 7).
  */
 static bool collect_end_of_sharing(struct leader *leader)
 {
@@ -634,8 +646,8 @@ static bool collect(struct leader *leader)
 	if (change->moves_source)
 		return collect_move(leader);
 	/*
-	 * Abort the end of a rebuild if a node has deactivated the mirror with resync bits. That node has not
-	 * voted, and its slot may have the last regions that the leg lacks.
+	 * Abort the end of a rebuild if a node has deactivated the mirror with regions left to resync. That
+	 * node has not voted, and its slot may have the last regions that the leg lacks.
 	 */
 	if (change->state == LEG_GOOD && rules_slot_awaits_recovery(context))
 		return abort_proposal(leader, NODE_NONE);
@@ -644,7 +656,8 @@ static bool collect(struct leader *leader)
 		return decide(leader);
 	/*
 	 * Abort at once if a missing voter cannot vote soon, because all writes wait meanwhile. That applies
-	 * to a dead or stopped node and, at the end of a rebuild, to a node that still has resync bits.
+	 * to a node that is dead or has stopped its I/O and, at the end of a rebuild, to a node that still
+	 * has regions to resync.
 	 */
 	if (standing_is(context, missing, STANDING_FINISHED) ||
 	    (change->state == LEG_GOOD && rules_have_resync_bits(context, rules_missing_voters(context))))
@@ -670,11 +683,12 @@ static void widen_for(const struct context *context, node_id_t node, struct leg_
 }
 
 /*
- * Returns the `open` failure, extended by the further legs whose failure is requested. Its `wanted` is false
- * if no leg is added, or the ballot is impossible.
+ * Returns `open`, an undecided change that fails legs, extended by the further legs whose failure is
+ * requested. The result's `wanted` is false if no leg is added, or the ballot is impossible.
  *
- * Without this, a node that has lost a kept leg could not vote, nor could a restarted daemon that misses a
- * rebuilding disk. The earlier votes allow the wider failure as long as one of their kept legs stays.
+ * Without this, a node that has lost a leg that `open` keeps in sync could not vote, nor could a restarted
+ * daemon that misses a rebuilding disk. Nodes that have voted for `open` may also vote for the wider failure,
+ * as long as one of the legs that `open` keeps stays in sync.
  */
 static struct leg_change widened(const struct leader *leader, const struct leg_change *open)
 {
@@ -693,8 +707,9 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 
 /*
  * Returns `failure`, or only the part of it that running nodes request, if this node can run a ballot for
- * that part but not for the whole. The votes of a restarted daemon may rule out the legs that a stopped node
- * would keep. The stopped node's request can wait, because that node neither leads nor has to vote.
+ * that part but not for the whole. That happens if a node that has stopped its I/O would keep only legs that
+ * this node, before a restart of its daemon, may have voted to fail. The stopped node's request can wait,
+ * because that node neither leads nor has to vote.
  */
 static struct leg_change narrowed_if_impossible(const struct leader *leader, struct leg_change failure)
 {
@@ -710,9 +725,10 @@ static struct leg_change narrowed_if_impossible(const struct leader *leader, str
 }
 
 /*
- * True if all requests come from commands such as `fail`, and should wait for the ballot in progress, which
- * has accepted its value and whose disks respond. A ballot that replaced it would have to adopt that value,
- * and so would end without failing the leg.
+ * True if all requests for leg changes come from commands such as `fail`, and should wait for the ballot in
+ * progress. They wait if that ballot is already storing its choice (the accept record), and its disks
+ * respond. A ballot that replaced it would have to repeat that choice, and so would end without failing the
+ * leg.
  */
 static bool commands_wait_for_ballot(const struct leader *leader)
 {
@@ -748,8 +764,9 @@ static struct leg_change urgent_failure(const struct leader *leader)
 	failure = narrowed_if_impossible(leader, survivor_choose_failure(leader->survivor));
 	kept = superblock_kept(&context->superblock, &failure);
 	/*
-	 * If all the kept legs have lost their caches, propose the requested failure of one of them instead.
-	 * This node would otherwise object to its own ballot.
+	 * If all legs that would stay in sync have lost their write caches, propose the requested failure of
+	 * one of them instead. This node would otherwise refuse to vote in its own ballot
+	 * (participant_objection()).
 	 */
 	if (failure.wanted && (kept & ~suspects) == 0 &&
 	    rules_failure_request(context, leg_set_first(kept)) != NULL)
@@ -758,8 +775,9 @@ static struct leg_change urgent_failure(const struct leader *leader)
 }
 
 /*
- * Propose the failure or, if this node's votes rule it out, abort the open proposal first. For example, a
- * vote to rebuild a leg that is in sync forbids the failure of the kept leg until the epoch ends. Returns
+ * Propose the failure or, if this node's votes rule it out, abort the undecided proposal first. All proposals
+ * for which a node votes in one epoch must keep a common leg in sync, and an abort begins a new epoch. For
+ * example, a vote to rebuild leg 1 from leg 0, while both are in sync, forbids the failure of leg 0. Returns
  * true if a ballot has begun.
  */
 static bool pursue_failure(struct leader *leader, const struct leg_change *failure)
@@ -775,8 +793,9 @@ static bool pursue_failure(struct leader *leader, const struct leg_change *failu
 }
 
 /*
- * True if this node may copy the current epoch to the legs that lack it. Besides a participant, an activating
- * node may do so, because it may be the only one that has read the epoch, from a disk that has died since.
+ * True if this node may copy the superblock of the current epoch to the legs that lack it. A node that runs
+ * the mirror may do so. So may a node that is still activating, because it may be the only one that has read
+ * the epoch, from a disk that has died since.
  */
 static bool may_spread(const struct context *context)
 {

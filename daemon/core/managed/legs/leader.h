@@ -2,8 +2,8 @@
 /*
  * The leader of leg changes: chooses the ballots that this node runs, and counts their votes.
  *
- * The reports in the CPG group select one leader, but only so that two nodes do not keep outbidding each
- * other. The disks are authoritative, and a new leader continues from them alone.
+ * The nodes' broadcasts select one leader, but only so that two nodes do not keep overriding each other's
+ * ballots. The disks are authoritative, and a new leader continues from them alone.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_LEADER_H
 #define DAEMON_CORE_MANAGED_LEGS_LEADER_H
@@ -19,19 +19,23 @@ struct leader {
 	struct grow *grow;
 	struct rebuild_check *check;
 	const struct survivor *survivor;
-	unsigned outbids;   /* how many ballots this node has begun against a higher one, in one epoch */
-	uint64_t outbid_ns; /* the earliest time for the next ballot against a higher one */
-	uint64_t outbid;    /* a generation of the epoch for which `outbids` counts */
+	/* How many ballots this node has begun in one epoch to override (outbid) a ballot of another node. */
+	unsigned outbids;
+	/* The earliest time at which this node may again override another node's ballot. */
+	uint64_t outbid_ns;
+	/* A superblock generation that identifies the epoch in which `outbids` was counted. */
+	uint64_t outbid;
 	/*
-	 * In a ballot that ends the shared mode, the ticket that shows when this node's request has been
-	 * delivered (nodes_check_view()); 0: none yet.
+	 * During a ballot that limits a shared mirror to one writer, this node broadcasts a request for that
+	 * setting. With this number, nodes_view_is_checked() tells whether CPG has delivered the request; 0:
+	 * the wait for that has not begun.
 	 */
 	uint64_t report_ticket;
 };
 
 /*
- * True if this node can lead a ballot. The node broadcasts this, and the lowest node that can lead is the
- * leader.
+ * True if this node can lead a ballot. The node broadcasts this, and the node with the lowest ID that can
+ * lead is the leader.
  */
 bool leg_leader_is_eligible(const struct leader *leader);
 

@@ -21,8 +21,9 @@ static bool is_set(const struct context *context, unsigned setting)
 }
 
 /*
- * True if `spread-reads` is set, and the device NAME:spread has not recently failed to be created. After such
- * a failure the node waits for FLAPPING_NS, because each attempt costs a table reload.
+ * True if `spread-reads` is set, and the creation of NAME:spread, the internal device that distributes reads
+ * over the legs, has not failed recently. After such a failure the node waits for FLAPPING_NS, because each
+ * attempt suspends the mirror to reload its table.
  */
 static bool may_spread(const struct local_reads *reads)
 {
@@ -47,7 +48,8 @@ static leg_set_t wanted_legs(const struct local_reads *reads)
 	if (may_spread(reads)) {
 		/*
 		 * Leave out slow legs: each leg gets an equal share of the reads, so a slow one would hold up
-		 * all readers. A slow source is left out only after a source change has replaced it.
+		 * all readers. The source is never left out for being slow; a ballot must first make another
+		 * leg the source.
 		 */
 		leg_set_t slow = latency_slow_legs(context) & leg_set_except(superblock->source);
 
@@ -73,7 +75,8 @@ static bool members_are_in_sync(const struct context *context, leg_set_t legs)
 
 /*
  * Returns true if a node has stopped running the mirror since the last call. Such a node may have left a
- * write on only one leg. Each new view also counts, because it begins with an empty replicated state.
+ * write on only one leg. Each change of the CPG membership also counts, because the daemons then forget the
+ * state of all nodes until it is broadcast again.
  */
 static bool note_departures(struct local_reads *reads)
 {
@@ -122,16 +125,18 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 	if (is_changing)
 		return READ_LEGS;
 	/*
-	 * Do not read a leg with a flaw, or after a read error. And if the source has outvoted blocks, all
-	 * nodes must read the source, or they would get different data.
+	 * Read the source after a read error, or if one of `legs` has known bad blocks. And if the source has
+	 * blocks that differ from the majority of the legs, all nodes must read the source, or they would get
+	 * different data.
 	 */
 	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & legs) != 0 ||
 	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
 	/*
-	 * Read the source while the legs differ and no majority explains it. An outvoted block rules out only
-	 * its own leg. But while a verify runs, any known difference counts, because the verify records only
-	 * its first one at once.
+	 * Read the source while the legs are known to differ and no majority shows which one is wrong. A
+	 * block that differs from the majority rules out only its own leg. But while a comparison of the legs
+	 * (a verify) runs, any known difference counts, because the verify makes only its first difference
+	 * known at once.
 	 */
 	if (verify_runs_anywhere(reads->verify) ? verify_knows_difference(reads->verify)
 						: verify_source_decides(reads->verify))
@@ -142,10 +147,11 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 /* --- read errors --- */
 
 /*
- * Note an error of a local or spread read. Once a table reload has returned the node to the source, schedule
- * a read repair, and lengthen the stay on the source. The daemon knows the regions to repair by then, because
- * the reload has waited for the retried reads, whose log requests name them. Returns true when it has handled
- * an error.
+ * Handle an error of a read while this node reads its local leg or several legs. The error is first only
+ * noted. Once a table reload has sent all reads to the source again, schedule a repair of the unreadable
+ * blocks, and lengthen the time for which the node reads only the source. The daemon knows the regions to
+ * repair by then: the reload has waited for the retried reads, whose log requests name those regions. Returns
+ * true when it has handled an error.
  */
 static bool repair_after_read_error(struct local_reads *reads)
 {
@@ -184,14 +190,18 @@ static void read_from_source(struct local_reads *reads, enum read_reason reason)
 	reads->reason = reason;
 	reads->calm_from_ns = reads->context->host->now_ns + reads->context->host->config.calm_ns;
 	devices_prefer(reads->devices, 0);
-	/* Restart the check of the slots, except during a rebuild, when the leader uses the same check. */
+	/*
+	 * Restart the check that no slot has regions to resync, which must pass before this node reads other
+	 * legs again. Leave it alone during a rebuild, when the leader uses the same check.
+	 */
 	if (superblock_rebuilding(&reads->context->superblock) == 0)
 		rebuild_check_restart(reads->check);
 }
 
 /*
- * Direct this node's reads to `legs`. Returns true if that is a change. The check of the slots has shown all
- * legs in sync to be equal, so the node can switch among them without another check.
+ * Direct this node's reads to `legs`. Returns true if that is a change. check_legs() has found that no slot
+ * has regions to resync, so all legs in sync are equal, and the node can switch among them without another
+ * check.
  */
 static bool read_from(struct local_reads *reads, leg_set_t legs)
 {
@@ -211,12 +221,13 @@ static bool read_from(struct local_reads *reads, leg_set_t legs)
 }
 
 /*
- * True if the node should keep its table that reads `legs`, although it has a reason to return to the source.
- * A reload would send the reads to a source that is dead or has wrong data, or would delay the suspend of a
- * leg that the heartbeat check has rejected.
+ * True if the node should keep its table that reads `legs`, although it has a reason to read only the source
+ * again. There are two cases. If the source is dead or has wrong data, a reload would send the reads to it.
+ * If the heartbeats show that the leg being read cannot be trusted, as after a rollback, a reload would delay
+ * the suspend of that leg.
  *
- * The failure of the bad leg will return the node to the source. No reload is possible until then, so in the
- * case of a rejected leg the table must read no third leg.
+ * The reads return to the source when the bad leg is failed. No reload is possible until then, so the second
+ * case applies only if the table reads no leg besides the bad one and the source.
  */
 static bool keeps_table(const struct context *context, leg_set_t legs)
 {
@@ -228,9 +239,9 @@ static bool keeps_table(const struct context *context, leg_set_t legs)
 }
 
 /*
- * Begin to read from `legs` once the waiting times have passed, and the slots on the disks show nothing to
- * resync. The broadcasts are not enough, because they do not show the slot of a dead node, and lag behind its
- * recovery.
+ * Begin to read from `legs` once the pauses after the last obstacle and the last read error have passed, and
+ * the slots on the disks show nothing to resync. The nodes' broadcasts are not enough: they do not show the
+ * slot of a dead node, and show its regions only some time after another node has taken them over.
  */
 static bool check_legs(struct local_reads *reads, leg_set_t legs)
 {
@@ -244,8 +255,9 @@ static bool check_legs(struct local_reads *reads, leg_set_t legs)
 	if (result != REBUILD_COMPLETE)
 		return result == REBUILD_STEPPED;
 	/*
-	 * While a leg has failed, the resync bitmaps keep bits for that leg, so the check has not read them.
-	 * Use the resync scopes in the slot headers instead, which show where the legs in sync may differ.
+	 * While a leg has failed, the resync bitmaps also list what that leg lacks, so
+	 * rebuild_check_advance() has not read them. Use the slot headers instead, which summarise where the
+	 * legs in sync may differ from each other.
 	 */
 	if (superblock_failed(&context->superblock) != 0 &&
 	    nodes_may_owe_resync(context, (struct window){.count = (uint32_t)context_regions(context)}))

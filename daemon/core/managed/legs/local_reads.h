@@ -20,10 +20,12 @@ struct local_reads {
 	const struct verify *verify;
 
 	enum read_reason reason;
-	leg_set_t legs;	       /* the legs that this node reads; 0: it reads only the source */
-	uint64_t calm_from_ns; /* the earliest time at which the node may leave the source again */
+	leg_set_t legs; /* the legs that this node reads; 0: it reads only the source */
+	/* The earliest time at which this node may again read from other legs than the source. */
+	uint64_t calm_from_ns;
 	uint64_t generation;
-	node_set_t users; /* the nodes that were running the mirror at the last step */
+	/* The nodes that were running the mirror when this node last checked for departed nodes. */
+	node_set_t users;
 	uint64_t probe_ticket, probe_ns;
 	bool has_read_error;
 	uint64_t error_pause_ns, error_ns;

@@ -102,12 +102,12 @@ static bool is_quiesced(const struct participant *participant)
 /* --- flushing --- */
 
 /*
- * Flush the kept legs before a vote for a failure, and all member legs before any other vote. Returns true
- * when the flush is done or not needed.
+ * Flush the disks before this node votes: the legs that stay in sync if the vote is to fail a leg, and
+ * otherwise all legs that have not failed. Returns true when the flush is done or not needed.
  *
  * Completed writes may still be in a disk's cache: those of a resync whose regions pass to another node
  * (hazard B7), and those of applications if the table passed no flushes on while the leg was out (hazard K9).
- * Also, a leg may be failed only when a flush has shown that the kept legs have not lost their caches.
+ * Also, a leg may be failed only when a flush has shown that the remaining legs have not lost their caches.
  */
 static bool flush_disks(struct participant *participant)
 {
@@ -137,9 +137,9 @@ static bool flush_disks(struct participant *participant)
 }
 
 /*
- * True if the vote for a failure must wait because a write to a kept leg has failed, which can happen even
- * during a flush that succeeds. Only the next read of that disk tells whether it has lost its cache, in which
- * case this node must object (participant_objection()).
+ * True if the vote to fail a leg must wait because a write to a leg that is to stay in sync has failed, which
+ * can happen even during a flush that succeeds. Only the next read of that disk tells whether it has lost its
+ * write cache. If so, this node must propose to fail that leg instead (participant_objection()).
  */
 static bool kept_cache_is_in_doubt(const struct context *context)
 {
@@ -150,9 +150,10 @@ static bool kept_cache_is_in_doubt(const struct context *context)
 }
 
 /*
- * True if the open proposal is a failure that keeps one of `legs`, or a higher ballot keeps none but those
- * legs. This node knows the higher ballot only from a broadcast, because it has voted for the opposite
- * failure or has lost the kept disk.
+ * True if a ballot relies on the data of `legs`. Either the proposal in this node's superblock fails a leg
+ * and keeps one of `legs` in sync, or a later ballot keeps none but `legs`. This node knows such a later
+ * ballot only from a broadcast, because it has voted to fail the legs which that ballot keeps, or has lost
+ * their disks.
  */
 static bool ballot_relies_on(const struct context *context, leg_set_t legs)
 {
@@ -204,12 +205,14 @@ void participant_flushed(struct participant *participant, bool success)
 /* --- persisting --- */
 
 /*
- * Copy the other nodes' records of slot recoveries into this node's header, before a rebuilt leg becomes in
- * sync. The rebuilt disk lacks the headers of inactive nodes. Such a node that later loads its slot from that
- * disk forgets which slots it has recovered, although the other disks still show those slots as in use.
+ * Before a rebuilt leg becomes in sync, copy all records of slot recoveries into this node's slot header.
+ * Such a record says that a node has taken over the bitmaps of a dead or departed node. The rebuilt disk
+ * lacks the headers of inactive nodes. Such a node that later loads its slot from that disk forgets which
+ * slots it has recovered, although the other disks still show those slots as in use.
  *
- * The recovery of a slot with an unreadable header is not copied. Such a header's incarnation is a hash of
- * the damaged sector, so the slot would count as recovered if the same damage recurred.
+ * The recovery of a slot with an unreadable header is not copied. A record names the recovered activation by
+ * its ID, which for such a header is a hash of the damaged sector. So the slot would count as recovered if
+ * the same damage recurred.
  */
 static void repeat_recoveries(const struct context *context)
 {
@@ -241,7 +244,8 @@ static bool prepare_slot(struct participant *participant)
 }
 
 /*
- * Assert the conditions for a vote, which are in the table of LEG-CHANGES 1 and in rule 10 of LEG-CHANGES 2.
+ * Assert the conditions for a vote: this node has flushed the disks, its slot is durable, and its resync is
+ * not writing. The table in LEG-CHANGES 1 and rule 10 of LEG-CHANGES 2 have the details.
  */
 static void check_vote(const struct participant *participant)
 {
@@ -292,7 +296,7 @@ bool participant_advance(struct participant *participant)
 	}
 	/*
 	 * The slot header, not the state machine, shows whether this node has voted: a previous daemon may
-	 * have done so, and a new incarnation must vote again.
+	 * have done so, and a node that has activated the mirror anew must vote again.
 	 */
 	if (participant->state.now == PARTICIPANT_IDLE ||
 	    slot_header(context->slot)->vote == context->superblock.generation)

@@ -3,10 +3,11 @@
  * Casts this node's vote on a proposed leg change.
  *
  * No node may read a leg that another has stopped writing, even if they cannot communicate (hazards M8 to
- * M13). So each node must vote, unless it has halted or is dead. When the superblock has a proposal, the node
- * suspends the legs that the proposal does not keep, flushes the disks, updates its slot, and votes in its
- * slot header. It then completes no write until the epoch has ended. The disks are authoritative: the state
- * machine restarts with each ballot, and every precondition is checked again before the vote.
+ * M13). So each node must vote, unless it is dead or has halted its I/O to the mirror. When the superblock
+ * has a proposal, the node suspends the legs that the proposal does not keep in sync, flushes the disks,
+ * updates its slot, and votes in its slot header. It then completes no write until the epoch has ended. The
+ * disks are authoritative: the state machine restarts with each ballot, and every precondition is checked
+ * again before the vote.
  *
  * Example: a write of node 1 fails on leg 1, which node 2 is reading. That write completes on leg 0 alone
  * only after node 2 has suspended leg 1 and voted. tests/sim/golden/05-leg-out shows each step.
@@ -28,7 +29,11 @@ struct participant {
 	struct rebuild_work *work;
 
 	struct machine state;
-	uint64_t generation, incarnation; /* the superblock and the incarnation to which `state` belongs */
+	/*
+	 * The superblock generation, and the ID of this node's activation of the mirror, for which `state`
+	 * tracks the vote.
+	 */
+	uint64_t generation, incarnation;
 	uint64_t flush_generation;
 	bool flushed;
 	uint64_t slot_version; /* the version of the slot that must be durable before the vote */
@@ -40,9 +45,10 @@ void participant_init(struct participant *participant, const struct context *con
 		      struct rebuild_work *work);
 
 /*
- * Returns this node's objection to a ballot that would keep a leg that has lost its write cache: the change
- * that fails that leg instead. Its `wanted` is false if there is no such ballot, or if this node cannot lead
- * the failure. A node that objects neither votes nor halts (LEG-CHANGES 2, rule 10).
+ * If another ballot would keep a leg in sync whose disk has lost its write cache, returns this node's
+ * counter-proposal (its objection), which fails that leg instead. The result's `wanted` is false if there is
+ * no such ballot, or if this node cannot lead that failure. A node that objects does not vote, and does not
+ * halt its I/O to let the others continue without its vote (LEG-CHANGES 2, rule 10).
  */
 struct leg_change participant_objection(const struct context *context, const struct ballot *ballot);
 

@@ -11,9 +11,9 @@
 enum check_state { CHECK_IDLE, CHECK_READING_HEADERS, CHECK_READING_BITMAPS };
 
 /*
- * The check reads the slot headers before the bitmaps. If a slot recovery meanwhile moves regions out of a
- * dead node's slot, either the headers still show that slot in use, or the bitmaps show the regions in their
- * new slot.
+ * The check for regions left to resync reads the slot headers before the bitmaps, so that it misses none that
+ * a node takes over from a dead node's slot meanwhile. Either the headers still show the dead node's slot in
+ * use, or the bitmaps show the regions in their new slot.
  */
 static const struct machine_state STATES[] = {
     [CHECK_IDLE] = {"idle", TO(CHECK_READING_HEADERS)},
@@ -103,8 +103,8 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	}
 	(void)move(check, CHECK_IDLE);
 	/*
-	 * Check the broadcasts again, because regions may have moved from a slot that was still to be read to
-	 * one that was read already.
+	 * Check again that no node broadcasts regions to resync, because regions may have moved from a slot
+	 * that was still to be read to one that was read already.
 	 */
 	return rules_resync_is_pending(context) ? REBUILD_WAITING : REBUILD_COMPLETE;
 }

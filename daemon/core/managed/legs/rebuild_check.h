@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Reads all slots from the disks, and checks that none has a region left to resync. The check runs before a
- * rebuilding leg becomes in sync, and before local or spread reads begin. All slots count, because even that
- * of a node that has left can record regions that a leg lacks.
+ * rebuilding leg becomes in sync, and before a node begins to read from other legs than the source. All slots
+ * count, because even that of a node that has left can record regions that a leg lacks.
  *
- * Example: node 1 has finished its part of a rebuild, but node 2 has deactivated with resync bits. The leg
- * keeps rebuilding until that slot is recovered and its regions are copied.
+ * Example: node 1 has finished its part of a rebuild, but node 2 has deactivated the mirror with regions left
+ * to resync. The leg keeps rebuilding until another node has taken over those regions from the slot of
+ * node 2, and has copied them.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 #define DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
@@ -16,7 +17,8 @@
 struct rebuild_check {
 	const struct context *context;
 	struct machine state;
-	uint64_t generation; /* the generation of the superblock when the check began */
+	/* The superblock's generation when this reading of all slots began; a change restarts the reading. */
+	uint64_t generation;
 	uint64_t ticket, next_ns, pause_ns;
 	struct bitmaps bitmaps; /* the bitmaps being read, of one node at a time */
 };
@@ -36,8 +38,9 @@ enum rebuild_result rebuild_check_advance(struct rebuild_check *check);
 void rebuild_check_restart(struct rebuild_check *check);
 
 /*
- * Delay the next check, because a node has not voted in time for the end of the rebuild. Writes wait during
- * each such proposal, so the delay doubles until rebuild_check_reset() is called.
+ * Delay the next check whether a rebuild is complete, because a node has not voted in time for the end of the
+ * rebuild. Writes wait during each ballot to end a rebuild, so the delay doubles until rebuild_check_reset()
+ * is called.
  */
 void rebuild_check_back_off(struct rebuild_check *check);
 void rebuild_check_reset(struct rebuild_check *check);

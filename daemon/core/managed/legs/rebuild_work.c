@@ -19,9 +19,9 @@ static bool keeps_its_resync_bitmap(const struct context *context, node_id_t nod
 }
 
 /*
- * On the proposer, add the marks and resync bits that the other members have broadcast to this node's resync
- * bitmap. The broadcasts may be outdated. That is safe, because each member keeps any of its regions that the
- * proposer has not taken.
+ * On the node that has proposed that a leg join, add the marks and resync bits that the other nodes have
+ * broadcast to this node's resync bitmap. The broadcasts may be outdated. That is safe, because each node
+ * keeps any of its regions that the proposing node has not taken.
  */
 static void take_work_of_members(const struct context *context)
 {
@@ -39,9 +39,10 @@ static void take_work_of_members(const struct context *context)
 }
 
 /*
- * Read the proposer's resync bitmap from the disk, and drop its regions from this node's bitmap. Only the
- * disk shows what the proposer has taken durably. If that bitmap is unreadable, nothing is dropped. Returns
- * false while the read is pending.
+ * Read the resync bitmap of `proposer`, the node that has proposed that a leg join, from the disk. Drop its
+ * regions from this node's bitmap, so that they are copied only once. Only the disk shows what the proposer
+ * has taken durably. If that bitmap is unreadable, nothing is dropped. Returns false while the read is
+ * pending.
  */
 static bool leave_work_to(struct rebuild_work *work, const struct context *context, node_id_t proposer)
 {
@@ -56,7 +57,7 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 		return true;
 	if (!bitmaps_advance(&work->proposer, context, FOR_REBUILD_WORK))
 		return false;
-	/* The proposer has stored these bits under this proposal, and will copy them. */
+	/* The proposing node has stored these resync bits before its vote, and will copy their regions. */
 	assert(proposer != context->node && !work->is_unreadable);
 	INVARIANT(work->proposer.node == proposer &&
 		  peers_header(context->peers, proposer)->vote == work->generation);
@@ -68,8 +69,9 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 }
 
 /*
- * A read that was salvaged counts as failed. Salvage fills an unreadable block with set bits, which the
- * proposer's real bitmap need not have, so this node would drop regions that no node copies.
+ * Take the result of a read of the bitmaps of the node that has proposed that a leg join. A read with
+ * unreadable blocks (`salvaged`) counts as failed. Such blocks are filled with set bits, which the real
+ * bitmap need not have, so this node would leave regions to the proposing node that no node copies.
  */
 void rebuild_work_bitmaps_read(struct rebuild_work *work, const struct context *context,
 			       const struct event *event)
@@ -98,7 +100,7 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	/*
 	 * True if a failed or new leg joins several legs that are in sync. The rebuild then copies only to
 	 * the joining leg. The legs in sync still need this node's other resync bits, so it leaves only the
-	 * rebuild's regions to the proposer.
+	 * rebuild's regions to the node that has proposed the change.
 	 */
 	bool is_further = context_is_redundant(context) &&
 			  superblock->legs[superblock->proposal.leg].state == LEG_OUT;
@@ -119,8 +121,8 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 		slot_resync_all(slot, context_regions(context));
 	slot_add_resync(slot, slot_marks(slot));
 	/*
-	 * Under format 1, the proposer may be of release 0.7, which takes over no resync bits. So no node may
-	 * drop any.
+	 * While the superblock has the old version 1, the proposing node may run release 0.7, which does not
+	 * take over the other nodes' resync bits. So no node may drop any.
 	 */
 	if (!context_is_converted(context))
 		return true;

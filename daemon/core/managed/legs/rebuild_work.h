@@ -4,9 +4,9 @@
  *
  * A returning disk lacks what the nodes have written since it failed (hazard M10), and a new disk lacks
  * everything (hazard R7). Each node resyncs its own bitmap, so regions that are in several bitmaps would be
- * copied repeatedly. To avoid that, the proposer takes all regions that it knows of, and votes first. The
- * other nodes then drop the regions that it has taken. Nothing is copied before the last vote, so the
- * proposer's copies also cover the other nodes' writes.
+ * copied repeatedly. To avoid that, the node that has proposed the leg change (the proposer) takes all
+ * regions that it knows of, and votes first. The other nodes then drop the regions that it has taken. Nothing
+ * is copied before the last vote, so the proposer's copies also cover the other nodes' writes.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_WORK_H
 #define DAEMON_CORE_MANAGED_LEGS_REBUILD_WORK_H
@@ -16,15 +16,20 @@
 
 struct rebuild_work {
 	struct bitmaps proposer;
-	uint64_t generation; /* the generation of the proposal for which the proposer's bitmaps are read */
+	/*
+	 * The superblock generation of the proposed leg change for which `proposer`, the bitmaps of the
+	 * proposing node, is read.
+	 */
+	uint64_t generation;
 	bool is_unreadable;
 };
 
 void rebuild_work_fini(struct rebuild_work *work);
 
 /*
- * Update this node's resync bitmap for the leg that the open proposal brings in. Returns false while it waits
- * for the proposer's vote, or for a read of the proposer's bitmaps.
+ * Record in this node's resync bitmap what the leg that is proposed to join lacks. Regions that the proposing
+ * node has taken on are left to that node. So this returns false while it waits for that node's vote, or for
+ * a read of that node's bitmaps.
  */
 bool rebuild_work_schedule(struct rebuild_work *work, const struct context *context);
 

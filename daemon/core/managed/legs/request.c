@@ -78,8 +78,8 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
 	/*
-	 * Refuse the command during another leg change. An open source change does not count, because the
-	 * leader aborts it for this request.
+	 * Refuse the command during another leg change. A proposal that only makes another leg the source
+	 * does not count, because the leader aborts that proposal for this request.
 	 */
 	if (leg_change_legs(&context->superblock.proposal) != 0 || change_request(context)->wanted)
 		return effect_text(effects, "another leg change of %s is in progress", context->name);
@@ -120,9 +120,9 @@ static const char *refusal(const struct context *context, const struct leg_chang
 }
 
 /*
- * Returns why a command must not fail a member leg while a node's I/O is stuck; NULL if there is no such
- * obstacle. That node could neither vote nor halt, and a leg failure has no timeout, so all writes would wait
- * (LEG-CHANGES 6.6).
+ * Returns why a command must not fail a leg while a node's I/O is stuck; NULL if there is no such obstacle.
+ * That node could neither vote nor halt its I/O, which would excuse it from the vote. A ballot to fail a leg
+ * has no timeout, so all writes would wait (LEG-CHANGES 6.6).
  */
 static const char *refusal_for_hang(const struct context *context, const struct leg_change *change)
 {
@@ -197,9 +197,10 @@ void leg_request_check(const struct context *context)
 	const struct leg_change *request = change_request(context);
 
 	/*
-	 * Withdraw a request to fail the source during a log reconnect (hazard K2). The command's result
-	 * stays undecided: the leader may have proposed the failure, and the reconnect may end before it
-	 * gives up that proposal.
+	 * Withdraw a request to fail the source while a node's kernel is reconnecting its log to the daemon,
+	 * because that kernel may write to the source alone (hazard K2). The command is told that its outcome
+	 * is unknown: the leader may have proposed the failure already, and the reconnect may end before the
+	 * leader gives up that proposal.
 	 */
 	if (request->wanted && (leg_change_legs(request) & ~rules_failable_legs(context)) != 0)
 		change_abandon(

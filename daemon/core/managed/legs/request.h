@@ -12,7 +12,7 @@
 const char *leg_request_start(const struct context *context, const struct control_request *command,
 			      uint64_t token);
 
-/* Withdraw this node's request if it has become impossible or unsafe. */
+/* Withdraw this node's request for a leg change if it has become impossible or unsafe. */
 void leg_request_check(const struct context *context);
 
 #endif

@@ -96,8 +96,8 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
 
 /*
  * Returns the nodes outside the group that may be activating the mirror, among those that DLM can probe. The
- * first writes of an activation can be in flight before any member disk shows that node. Only the node's DLM
- * lock shows it then, because it takes that lock first.
+ * first writes of an activation can be in flight before any disk of the mirror shows that node. Only the
+ * node's DLM lock shows it then, because it takes that lock first.
  */
 static node_set_t possibly_activating(const struct context *context)
 {
@@ -137,8 +137,8 @@ static const char *obstacle(const struct reservation *reservation)
 /* --- for mirrorlogctl on this node --- */
 
 /*
- * Assert that this node holds the reservation, and that all earlier writes to the disk have ended
- * (LEG-CHANGES 2, rule 9). mirrorlogctl writes to the disk as soon as it has the answer.
+ * Assert that this node holds the lock to prepare a disk (the reservation), and that all earlier writes to
+ * the disk have ended (LEG-CHANGES 2, rule 9). mirrorlogctl writes to the disk as soon as it has the answer.
  */
 static void check_grant(const struct reservation *reservation)
 {
@@ -200,9 +200,9 @@ bool reservation_is_awaited(const struct reservation *reservation)
 }
 
 /*
- * Begin a new wait for in-flight writes (a drain) when this node gets the reservation, and again in each new
- * epoch, because a drain covers only the disks that are not members in its own epoch. Returns true if the
- * drain has changed.
+ * Begin a new wait for all nodes' in-flight writes to the disk (a drain) when this node gets the lock to
+ * prepare that disk. Begin it again in each new epoch, because a drain covers only the disks that are not in
+ * use as legs in its own epoch. Returns true if a drain has begun or was dropped.
  */
 static bool restart_drain(struct reservation *reservation)
 {
@@ -263,8 +263,8 @@ bool reservation_has_tool(const struct reservation *reservation)
 
 /*
  * Returns why this node's request to bring in a disk may name the wrong leg; NULL if it is valid.
- * mirrorlogctl names legs by the numbers that they had when it got the reservation. A removal renumbers the
- * legs, and a restarted daemon cannot tell whether there was one.
+ * mirrorlogctl names legs by the numbers that they had when it got the lock to prepare the disk. A removal
+ * renumbers the legs, and a restarted daemon cannot tell whether there was one.
  */
 static const char *outdated_text(const struct reservation *reservation)
 {
@@ -290,8 +290,9 @@ bool reservation_advance(struct reservation *reservation)
 	if (reservation->command != 0)
 		return serve_command(reservation);
 	/*
-	 * Another node can get the reservation while this one is outside the group. Withdraw the request
-	 * then, but keep watching the local mirrorlogctl, which may still write.
+	 * Another node can get the lock to prepare a disk while this one is outside the CPG group. Withdraw
+	 * this node's request for the lock then, but keep watching the local mirrorlogctl, which may still
+	 * write.
 	 */
 	if (!is_held(reservation) && reservation->record.request != 0) {
 		reservation->record.request = 0;

@@ -24,9 +24,11 @@ struct reservation {
 	const struct devices *devices;
 	struct record_reservation record;
 
-	uint64_t command; /* the command that waits for the reservation; 0: none */
+	/* The command that waits for the lock to prepare a disk (the reservation); 0: none. */
+	uint64_t command;
 	uint64_t begun_ns, headers_ticket;
-	leg_set_t listed; /* the mirror's legs when this daemon last granted the reservation; 0: never */
+	/* The mirror's legs when this daemon last let mirrorlogctl prepare a disk; 0: never. */
+	leg_set_t listed;
 
 	/*
 	 * The state of the poll that detects the exit of mirrorlogctl. A new command makes the result of a
@@ -35,36 +37,44 @@ struct reservation {
 	enum { POLL_NONE, POLL_PENDING, POLL_OBSOLETE } poll;
 	uint64_t poll_ns, polling_since_ns;
 	/*
-	 * A mirrorlogctl may still run that had the reservation before this node lost it, or under the
-	 * previous daemon.
+	 * True if a local mirrorlogctl may still be preparing a disk without holding the lock for that (the
+	 * reservation): this node has lost the lock since, or the previous daemon had granted it.
 	 */
 	bool inherits_tool;
 };
 
 /* --- for the leader --- */
 
-/* The member that holds the reservation; NODE_NONE if there is none. */
+/*
+ * The node in the CPG group that holds the lock to prepare a disk (the reservation); NODE_NONE if there is
+ * none.
+ */
 node_id_t reservation_holder(const struct context *context);
 
-/* False if the node's request would bring in a disk while another node may write to it. */
+/*
+ * False if `change`, which `node` requests, would bring in a disk while another node holds the lock to
+ * prepare disks, and so may write to that disk.
+ */
 bool reservation_allows(const struct context *context, node_id_t node, const struct leg_change *change);
 
 /*
- * If no node holds the reservation and one has requested it, record that request in `next` and return true.
+ * If no node holds the lock to prepare a disk (the reservation) and one has requested it, grant the lock by
+ * recording that request in the superblock `next`, and return true.
  */
 bool reservation_prepare_superblock(const struct context *context, struct superblock *next);
 
 /* --- for mirrorlogctl on this node --- */
 
 /*
- * Request the reservation for the local mirrorlogctl. Returns NULL if the command will be answered, or why it
- * is refused. If this node already holds the reservation, it keeps it, and waits for in-flight writes again.
+ * Request the cluster-wide lock to prepare a disk (the reservation) for the local mirrorlogctl. Returns NULL
+ * if the command will be answered, or why it is refused. If this node already holds the reservation, it keeps
+ * it, and waits again for all nodes' in-flight writes to the disk.
  */
 const char *reservation_start(struct reservation *reservation, const struct uuid *target, uint64_t command);
 
 /*
- * True if the mirrorlogctl that holds the local file lock is still waiting for the reservation, and so is not
- * writing.
+ * True if a local mirrorlogctl is still waiting for the cluster-wide lock to prepare a disk (the
+ * reservation). That process already holds this node's file lock, but is not writing to the disk yet.
  */
 bool reservation_is_awaited(const struct reservation *reservation);
 
@@ -84,8 +94,8 @@ struct record_reservation reservation_record(const struct reservation *reservati
 /* --- for another command's wait for in-flight writes --- */
 
 /*
- * Returns DRAIN_DONE if this node will start no more I/O to a disk that is not a member at that generation.
- * Any other value says what the node still waits for.
+ * Returns DRAIN_DONE if this node will start no more I/O to any disk that has failed, or is not a leg at all,
+ * in the superblock with that `generation`. Any other value says what the node still waits for.
  */
 enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation);
 

@@ -16,8 +16,8 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 }
 
 /*
- * True if a new leg may replace the leg in `replaced`. That leg must be listed, must have no replacement yet,
- * and must not be a replacement itself.
+ * True if a new leg may replace the leg in `replaced`. That leg must be on the superblock's list of legs,
+ * must have no replacement yet, and must not be a replacement itself.
  */
 static bool may_be_replaced(const struct superblock *superblock, leg_set_t replaced)
 {
@@ -108,8 +108,9 @@ bool rules_slots_are_accounted_for(const struct context *context)
 }
 
 /*
- * True if the source must stay until the slot of a dead node is recovered. A source that hangs need not stay:
- * it would hold up that recovery, and `fail` is the remedy for it.
+ * True if the source must stay until another node has taken over the marks in a dead node's slot, because the
+ * legs may differ in those regions. A source that hangs need not stay: it would hold up that takeover, and
+ * `fail` is the remedy for it.
  */
 static bool dead_node_needs_source(const struct context *context)
 {
@@ -217,8 +218,9 @@ bool rules_has_voted(const struct context *context, node_id_t node)
 }
 
 /*
- * The leader always needs its own vote. The vote binds it to the kept legs, and ensures that some resync
- * bitmap covers all that a joining disk lacks.
+ * The leader always needs its own vote. That vote binds the leader: its later proposals in this epoch must
+ * keep one of the legs that this one keeps in sync. The vote also ensures that some resync bitmap covers all
+ * that a joining disk lacks.
  */
 node_set_t rules_missing_voters(const struct context *context)
 {

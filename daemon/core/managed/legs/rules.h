@@ -8,12 +8,13 @@
 /* True if the change has another disk for its leg than the superblock records. */
 bool rules_is_new_disk(const struct context *context, const struct leg_change *change);
 
-/* True if a member requests that the mirror have one writer, which ends the shared mode. */
+/* True if a node requests that a shared mirror be limited to one writer. */
 bool rules_one_writer_is_requested(const struct context *context);
 
 /*
- * True if the daemons of all members know the setting for one writer. It is not requested before, because a
- * leader of release 0.7 would store it without the flag that keeps that release from using the mirror.
+ * True if all daemons in the CPG group know the setting that limits a mirror to one writer. No node requests
+ * the setting until then. A leader of release 0.7, which does not enforce the limit, would store the setting
+ * without the feature flag that makes that release refuse the mirror.
  */
 bool rules_all_know_one_writer(const struct context *context);
 
@@ -24,18 +25,20 @@ const char *rules_settings_obstacle(const struct context *context, const struct 
 	"the mirror still has format 1, which cannot do that. It is converted once all nodes that use it "   \
 	"are reachable. Next: mirrorlogctl status"
 
-/* True if the mirror still has format 1, and that format cannot express the change. */
+/* True if the superblock still has the old on-disk format (version 1), which cannot express the change. */
 bool rules_need_conversion(const struct context *context, const struct leg_change *change);
 
 /*
- * True if the change would replace a leg whose disk has been removed, leaving an empty entry. Such a
- * replacement could never end, and would remove the next disk that the leg is given.
+ * True if the change would add a leg to replace an entry of the superblock that has no disk, because that
+ * disk has been removed. Such a replacement could never end, and would remove the next disk that the entry is
+ * given.
  */
 bool rules_replaces_removed_disk(const struct context *context, const struct leg_change *change);
 
 /*
- * Returns the legs that may be failed now. That excludes the source during a log reconnect, when only the
- * source has all data (hazard K2), except in the ballot of `activate --degraded`.
+ * Returns the legs that may be failed now. The source is excluded while a node's kernel is reconnecting its
+ * log to the daemon, because the kernel may then write to the source alone (hazard K2). Only `activate
+ * --degraded` may fail the source even then.
  */
 leg_set_t rules_failable_legs(const struct context *context);
 
@@ -44,62 +47,72 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 /* Returns the change that fails `legs`, which must not be empty. */
 struct leg_change rules_failure_of(const struct context *context, leg_set_t legs);
 
-/* Returns `failure`, extended so that it also fails the member legs among `legs`. */
+/* Returns `failure`, extended so that it also fails those of `legs` that have not failed yet. */
 struct leg_change rules_widen(const struct context *context, struct leg_change failure, leg_set_t legs);
 
 /*
- * True if a node has deactivated the mirror with regions left to resync, and its slot is not recovered yet.
+ * True if a node has deactivated the mirror with regions left to resync, and no other node has taken over
+ * those regions from its slot yet.
  */
 bool rules_slot_awaits_recovery(const struct context *context);
 
 /*
- * True if every slot is unused, recovered, or that of a running member, and no log reconnect is open. A
- * joining node does not qualify, because it could not store its vote on a new leg.
+ * True if every slot is unused, has been taken over by another node, or belongs to a node that runs the
+ * mirror and is in the CPG group. A node that is still joining does not qualify, because it could not store
+ * its vote on a new leg. The result is also false while a node's kernel is reconnecting its log to the
+ * daemon.
  */
 bool rules_slots_are_accounted_for(const struct context *context);
 
 /*
  * True if the source works, and may have data that the other legs in sync lack, because a node is unreachable
- * or its slot awaits recovery. The source is then neither failed by a command nor removed.
+ * or the regions in the slot of a dead or departed node have not been taken over yet. The source is then
+ * neither failed by a command nor removed.
  */
 bool rules_source_is_needed(const struct context *context);
 
 /*
- * Returns the node's change request if it is valid: made in the current epoch, and possible now. Otherwise
- * returns NULL.
+ * Returns the leg change that the node requests, if it is valid: made in the current epoch, and possible now.
+ * Otherwise returns NULL.
  */
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node);
 
-/* Returns the nodes that have a valid change request, as rules_request_of() defines it. */
+/*
+ * Returns the nodes that have requested a leg change in this epoch that is still possible
+ * (rules_request_of()).
+ */
 node_set_t rules_requesting(const struct context *context);
 
-/* Returns the legs that the node requests to fail, if its request is valid (rules_request_of()). */
+/*
+ * Returns the legs that the node requests to fail, if that request is of this epoch and still possible
+ * (rules_request_of()).
+ */
 leg_set_t rules_legs_failed_by(const struct context *context, node_id_t node);
 
-/* Returns a valid request (rules_request_of()) of any member to fail the leg; NULL if there is none. */
+/* Returns any node's request to fail the leg, if it is of this epoch and still possible; otherwise NULL. */
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg);
 
-/* Returns the legs that any member has a valid request (rules_request_of()) to fail. */
+/* Returns the legs that any node requests to fail, by a request of this epoch that is still possible. */
 leg_set_t rules_failing_legs(const struct context *context);
 
 /* True if the node's request to fail a leg comes from an administrator's command, and not from an error. */
 bool rules_is_command(const struct context *context, node_id_t node);
 
 /*
- * Returns why the members request to fail the leg. If some report an error and another a command, the cause
- * is the command.
+ * Returns why the nodes request to fail the leg. If some report an error and another a command, the cause is
+ * the command.
  */
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg);
 
 /*
- * Returns a member's request to record settings, the result of a verify, or flaws in the next superblock;
- * NULL if there is none.
+ * Returns a node's request to record new values in the next superblock: settings, the result of a comparison
+ * of the legs (`verify`), or the list of the legs' bad blocks. Returns NULL if there is no such request.
  */
 const struct record_upkeep *rules_upkeep_request(const struct context *context);
 
 /*
- * True if this node or another member has regions in its resync bitmap. The second function asks that only of
- * `nodes`.
+ * True if this node or another one in the CPG group has regions left to resync. rules_have_resync_bits()
+ * considers only `nodes`.
  */
 bool rules_resync_is_pending(const struct context *context);
 bool rules_have_resync_bits(const struct context *context, node_set_t nodes);
@@ -107,7 +120,10 @@ bool rules_have_resync_bits(const struct context *context, node_set_t nodes);
 /* True if the node's slot is in use, and its header has a vote for the current proposal. */
 bool rules_has_voted(const struct context *context, node_id_t node);
 
-/* Returns the lowest node whose vote the proposal still needs; NODE_NONE if all votes are in. */
+/*
+ * Returns the lowest ID of a node whose vote the proposed leg change still needs; NODE_NONE if all votes are
+ * in.
+ */
 node_id_t rules_missing_voter(const struct context *context);
 
 /* Returns all nodes whose vote the proposal still needs. */

@@ -40,9 +40,9 @@ node_set_t sites_nodes_without_data(const struct context *context)
 }
 
 /*
- * Returns the rank of the leg's site, where higher is better; 0 if no member is there. Sites are ranked as a
- * quorum device ranks partitions: by their size, then by what `mirrorlogctl check-site` tests, then by the
- * lowest node ID.
+ * Returns the rank of the leg's site, where higher is better; 0 if no node of the CPG group is there. Sites
+ * are ranked as a quorum device ranks partitions: by their size, then by what `mirrorlogctl check-site` tests
+ * (having the data of the other mirrors, and the setting `tie-leg`), then by the lowest node ID.
  */
 static unsigned site_rank(const struct context *context, unsigned leg, node_set_t without_data)
 {
@@ -91,7 +91,7 @@ void sites_note_reports(struct sites *sites, const struct context *context)
 
 /*
  * Returns the legs at sites where the mirror is active, or was when contact was lost. Any other site cannot
- * win a tie, because `check-site` fails there.
+ * win a tie, because the quorum device's heuristic, `mirrorlogctl check-site`, fails there.
  */
 static leg_set_t legs_at_active_sites(const struct sites *sites, const struct context *context)
 {
@@ -112,8 +112,8 @@ enum site_state sites_state(const struct sites *sites, const struct context *con
 	if (local == 0)
 		return SITE_NONE;
 	/*
-	 * During a log reconnect only the source counts as having all data, and it cannot be failed
-	 * (hazard K2).
+	 * While a node's kernel is reconnecting its log to the daemon, it may write to the source alone. So
+	 * only the source counts as having all data, and it cannot be failed (hazard K2).
 	 */
 	if (peers_reconnect_open(context->peers))
 		complete &= leg_bit(superblock->source);

@@ -11,8 +11,9 @@
 
 struct sites {
 	/*
-	 * The nodes that could not serve the mirror, by their last complete report. They are kept here
-	 * because the replicated state forgets a node's report in a partition.
+	 * The nodes that could not serve the mirror, according to the last complete state that each has
+	 * broadcast. They are remembered here because the daemons discard a node's broadcast state when a
+	 * partition cuts that node off.
 	 */
 	node_set_t inactive;
 };
@@ -25,14 +26,15 @@ leg_set_t sites_local_legs(const struct context *context, node_id_t node);
 node_set_t sites_nodes_without_data(const struct context *context);
 
 /*
- * Returns the leg in sync whose site would win the quorum now; LEGS if no member is at the site of a leg in
- * sync. `without_data` is the result of sites_nodes_without_data() for the other mirrors.
+ * Returns the leg in sync whose site would win the quorum now; LEGS if no node of the CPG group is at the
+ * site of a leg in sync. `without_data` is the result of sites_nodes_without_data() for the other mirrors.
  */
 unsigned sites_favoured_leg(const struct context *context, node_set_t without_data);
 
 /*
- * Returns the legs to which a slow source may pass its role. The source does not leave the site that wins a
- * tie, and does not move from a site with active nodes to a site without any.
+ * Returns the legs that, as far as the sites are concerned, may become the source in place of a slow one. If
+ * the source is at the site that the setting `tie-leg` favours, it stays at that site. And it does not move
+ * from a site with active nodes to a site without any.
  */
 leg_set_t sites_possible_sources(const struct context *context);
 

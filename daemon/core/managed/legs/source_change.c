@@ -149,8 +149,9 @@ static void serve_command(struct source_change *move)
 /* --- automatic changes --- */
 
 /*
- * Returns the best leg without outvoted blocks, as a set, to replace an outvoted source; 0 if none may do so
- * now. A repair keeps the majority's data, so applications must read a leg that has it.
+ * Returns the leg, as a set, that should replace a source with outvoted blocks (blocks that differ from the
+ * majority of the legs); 0 if none may do so now. It is the best leg without such blocks. A repair keeps the
+ * majority's data, so applications must read a leg that has it.
  */
 static leg_set_t successor_of_outvoted(const struct source_change *move)
 {
@@ -179,8 +180,8 @@ static leg_set_t legs_that_prevent_re_add(const struct superblock *superblock)
 }
 
 /*
- * Returns the legs that may replace a slow source. There are none while a verify runs or the legs are known
- * to differ, because a source change would then alter what applications read and what a repair keeps.
+ * Returns the legs that may replace a slow source. There are none while the legs are being compared or are
+ * known to differ, because another source would then alter what applications read and what a repair keeps.
  */
 static leg_set_t successors_of_slow(const struct source_change *move)
 {
@@ -197,8 +198,8 @@ static leg_set_t successors_of_slow(const struct source_change *move)
 }
 
 /*
- * True if a disk is so slow that an automatic source change would hold I/O for too long. That no longer
- * counts once the proposal is open, because an abort would save no time.
+ * True if a disk is so slow that the ballot for an automatic change of the source would hold up I/O for too
+ * long. That no longer counts once the change has been proposed, because an abort would save no time.
  */
 static bool may_hold_io_for_long(const struct source_change *move)
 {
@@ -211,9 +212,9 @@ static bool may_hold_io_for_long(const struct source_change *move)
 }
 
 /*
- * True if the last attempt was to replace an outvoted source, and was given up. Only such an attempt delays
- * the next one for an outvoted source. The pause after any other attempt does not apply, because applications
- * read wrong data meanwhile.
+ * True if the last attempt to change the source was given up, and was made because the source had blocks that
+ * differ from the majority of the legs. Only such an attempt delays the next one for that cause. The pause
+ * after any other attempt does not apply, because applications read wrong data meanwhile.
  */
 static bool has_failed_for_data(const struct source_change *move)
 {
@@ -296,7 +297,9 @@ static void attempt_ends(struct source_change *move)
 		   attempt->cause);
 }
 
-/* An automatic change needs no timer, because each heartbeat of the mirror calls this function. */
+/*
+ * An automatic change of the source needs no timer, because each heartbeat of the mirror calls this function.
+ */
 void source_change_advance(struct source_change *move)
 {
 	const struct context *context = move->context;
@@ -392,8 +395,9 @@ bool source_change_is_confirmed(const struct context *context)
 }
 
 /*
- * A change by `set-source` gets the full vote timeout, so that a slow disk has time: an abort would take as
- * long as the decision. An automatic change gets only MOVE_VOTE_NS.
+ * A change of the source by `set-source` gets the full vote timeout, so that the nodes have time to vote on a
+ * slow disk. Giving up earlier would gain nothing, because an abort takes as long as the decision. An
+ * automatic change gets only MOVE_VOTE_NS.
  */
 uint64_t source_change_deadline_ns(const struct context *context)
 {

@@ -39,8 +39,9 @@ static bool move(struct survivor *survivor, unsigned leg, enum check_state next)
 }
 
 /*
- * Returns the legs that this node should flush and read: those in sync that a requested failure would keep.
- * Nothing is checked once a failure is proposed, or for a request that fails no leg in sync.
+ * Returns the legs that this node should flush and read, to show that they work before another leg is failed.
+ * They are the legs that would stay in sync after a requested failure. Nothing is checked once a failure is
+ * proposed, or for a request that fails no leg in sync.
  */
 static leg_set_t legs_to_check(const struct context *context)
 {
@@ -49,8 +50,8 @@ static leg_set_t legs_to_check(const struct context *context)
 	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
 		return 0;
 	/*
-	 * Check nothing after this node has released its slot. A disk reports a lost cache only once, and
-	 * this node's flush could consume that report just before the node leaves.
+	 * Check nothing after this node has released its slot to leave the mirror. A disk reports a lost
+	 * write cache only once, and this node's flush could consume that report just before the node leaves.
 	 */
 	if (context->incarnation == INCARNATION_RELEASED)
 		return 0;
@@ -121,8 +122,8 @@ static bool works_on(const struct context *context, const struct report *report,
 /* --- choosing --- */
 
 /*
- * True if the leader should still wait for the node's check of that leg: the node has neither reported that
- * the leg works nor requested its failure. No result is expected from a node that cannot lead under this
+ * True if the leader should still wait for the node to flush and read that leg: the node has neither reported
+ * that the leg works nor requested its failure. No result is expected from a node that cannot lead under this
  * superblock, because it reaches no leg in sync or has just failed to write to one.
  */
 static bool check_is_expected(const struct context *context, node_id_t node, unsigned leg)
@@ -136,9 +137,9 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 }
 
 /*
- * What the running nodes at the site of a leg have found since its failure was requested. The site gives up
- * the leg if one of them has lost it too, or if all can use another. It needs the leg if one of them can use
- * it and has lost another. Otherwise the site is undecided.
+ * Whether the nodes at a leg's site can do without that leg, after some node has requested its failure. The
+ * site gives up the leg if one of its nodes has lost that leg too, or if all can use another. The site needs
+ * the leg if one of its nodes can use that leg and has lost another. Otherwise the site is undecided.
  */
 enum site_verdict { SITE_GIVES_UP, SITE_UNDECIDED, SITE_NEEDS_LEG };
 
@@ -179,8 +180,8 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 
 /*
  * True if `challenger` should be kept instead of `best`, when both work on equally many nodes. The leader can
- * keep only a leg that it reaches. If it reaches both, it prefers the better data, or a source that may have
- * the only good copy of a block.
+ * keep only a leg that it reaches. If it reaches both, it prefers the leg with fewer wrong or unreadable
+ * blocks, or a source that may have the only good copy of a block.
  */
 static bool wins_tie(const struct context *context, unsigned challenger, unsigned best)
 {

@@ -5,8 +5,8 @@
  * A vote to fail a leg is binding, so the leader should not keep a leg that turns out to be broken. Each node
  * therefore first flushes and reads the other legs, and broadcasts which of them work. If one does not work,
  * the node requests its failure too. If there is a request against every leg, the leader keeps the one that
- * works on most nodes. But it keeps the leg of the site that would win the quorum (sites.h) if a node there
- * has no other.
+ * works on most nodes. But it keeps the leg of the site that would win the quorum (sites.h) if a node at that
+ * site can use no other leg.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
 #define DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
@@ -15,9 +15,15 @@
 
 struct survivor {
 	const struct context *context;
-	uint64_t generation;	 /* the generation of the superblock to which the checks belong */
-	uint64_t requested_ns;	 /* since when a requested failure has needed checks; 0: none does */
-	node_set_t without_data; /* the nodes whose site lacks the data of another mirror (sites.h) */
+	/* The generation of the superblock under which `checks` tests whether the remaining legs work. */
+	uint64_t generation;
+	/* Since when a request to fail a leg has needed a test of the other legs; 0: none needs one. */
+	uint64_t requested_ns;
+	/*
+	 * The nodes whose site has a leg of another mirror, but none with all of that mirror's data
+	 * (sites.h).
+	 */
+	node_set_t without_data;
 	struct machine checks[LEGS];
 };
 
@@ -26,12 +32,15 @@ void survivor_init(struct survivor *survivor, const struct context *context);
 bool survivor_advance(struct survivor *survivor, node_set_t nodes_without_data);
 void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);
 
-/* Returns the record with which this node broadcasts the legs that have passed its check. */
+/*
+ * Returns the record with which this node broadcasts the legs that it has flushed and read successfully, so
+ * that the leader can choose which legs to keep.
+ */
 struct record_survivor survivor_record(const struct survivor *survivor);
 
 /*
- * For the leader: returns the failure to propose. Its `wanted` is false if none is requested, or while the
- * leader should wait for the checks of some node.
+ * For the leader: returns the leg failure to propose. The result's `wanted` is false if none is requested, or
+ * while the leader should wait for some node to report which of the other legs work there.
  */
 struct leg_change survivor_choose_failure(const struct survivor *survivor);
 

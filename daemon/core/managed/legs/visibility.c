@@ -11,8 +11,8 @@
 #include "daemon/core/timers.h"
 
 /*
- * How often a node searches before it reports a problem. One search can miss a disk that responds slowly, or
- * that another program has opened for a moment.
+ * How often a node searches its block devices for a disk before it reports a problem. One search can miss a
+ * disk that responds slowly, or that another program has opened for a moment.
  */
 #define SEARCHES_MAX 3
 
@@ -29,8 +29,8 @@ static bool is_about_size(const struct context *context, const struct uuid *disk
 /* --- replying --- */
 
 /*
- * Returns the report of the node whose request is to be served; NULL if there is no request. Concurrent
- * requests are served one at a time, in the order of the node IDs.
+ * Returns the broadcast state of the node whose request to look for a disk is to be served; NULL if there is
+ * no request. Concurrent requests are served one at a time, in the order of the node IDs.
  */
 static const struct report *requester(const struct context *context)
 {
@@ -53,8 +53,9 @@ static bool result_is_final(const struct visibility *visibility)
 }
 
 /*
- * Begin a search of this node's disks for the current request, if one is due. Returns true if it has begun.
- * The search is separate from the mirror's search for missing legs, so its result cannot affect the mirror.
+ * Begin a search of this node's disks if a node has asked whether all nodes see a disk or a new size, and a
+ * search is due. Returns true if it has begun. The search is separate from the mirror's search for missing
+ * legs, so its result cannot affect the mirror.
  */
 static bool search_begin(struct visibility *visibility)
 {
@@ -112,8 +113,8 @@ static enum misfit judge_disk(const struct context *context, const struct uuid *
 }
 
 /*
- * Check that the search has found each member disk, with room for `regions`. Only the devices that are in use
- * count, because a snapshot of a disk has the same UUID but keeps the old size.
+ * Check that the search has found the disk of each leg that has not failed, with room for `regions`. Only the
+ * devices that are in use count, because a snapshot of a disk has the same UUID but keeps the old size.
  */
 static enum misfit judge_size(const struct context *context, uint64_t regions, const struct found_disk *disks,
 			      size_t count)
@@ -241,8 +242,8 @@ void visibility_end(struct visibility *visibility)
 }
 
 /*
- * True if the node must see the disk. A node that has stopped need not, because it does not have to vote on a
- * leg change.
+ * True if the node must see the disk. A node that has stopped its I/O to the mirror need not, because it does
+ * not have to vote on a leg change.
  */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
@@ -351,8 +352,8 @@ static enum outcome outcome_on(const struct visibility *visibility, node_id_t no
 }
 
 /*
- * Returns the nodes on which the check has that outcome, among those that use the mirror or could activate it
- * now.
+ * Returns the nodes on which the check of a disk or of the new size has that outcome, among those that use
+ * the mirror or could activate it now.
  */
 static node_set_t nodes_with_outcome(const struct visibility *visibility, enum outcome outcome)
 {

@@ -14,30 +14,44 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* The state of a probe, which is a check that the daemon starts without a command, before it heals a leg. */
+/*
+ * The state of a probe, which asks all nodes whether they see the disk of a failed leg. The daemon starts a
+ * probe without a command, before it re-adds that disk automatically.
+ */
 enum visibility_probe { PROBE_NONE, PROBE_PENDING, PROBE_SEEN, PROBE_NOT_SEEN };
 
 struct visibility {
 	const struct context *context;
 
-	/* The check that an administrator, or a probe, has asked for on this node. */
-	uint64_t command; /* the command that waits for the check; 0: none */
+	/*
+	 * This node's own check whether all nodes see a disk or a new size, made for a command or for an
+	 * automatic re-add.
+	 */
+	uint64_t command; /* the command that waits for the replies of all nodes; 0: none */
 	enum visibility_probe probe;
 	uint64_t request, deadline_ns;
-	struct uuid disk;    /* the disk to look for, or the mirror's UUID for a check of the size */
-	const char *warning; /* the warning that visibility_ask_size() was given */
+	/*
+	 * The disk that all nodes are to look for, or the mirror's UUID if they are to check the new size
+	 * after `grow`.
+	 */
+	struct uuid disk;
+	const char *warning; /* a warning for the answer to `grow` (visibility_ask_size()) */
 
-	/* The last request, of any node, for which this node has begun a search. */
+	/* The ID of the last request, by any node, for which this node has begun to search its disks. */
 	uint64_t served;
 	struct uuid served_disk;
-	uint64_t served_regions; /* the requester's size, which this node's superblock may not have yet */
+	/* The requesting node's mirror size in regions, which this node's superblock may not have yet. */
+	uint64_t served_regions;
 	bool searching;
-	unsigned searches; /* the number of searches for this request that have ended */
+	unsigned searches; /* how many searches of the block devices have ended for `served` */
 	uint64_t retry_ns;
-	enum misfit result; /* the result of the last search */
+	enum misfit result; /* why the last search found the disk unusable, or MISFIT_NONE */
 };
 
-/* Start a check for an administrator. Returns NULL if the command will be answered, or why it is refused. */
+/*
+ * For an administrator's command, start to check that all nodes can use `disk`. Returns NULL if the command
+ * will be answered, or why it is refused.
+ */
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command);
 
 /*
@@ -48,23 +62,35 @@ const char *visibility_ask(struct visibility *visibility, const struct uuid *dis
 bool visibility_ask_size(struct visibility *visibility, const char *warning, uint64_t command);
 
 /*
- * Start a probe for that disk. Returns false while any node has a check in progress. An administrator's check
- * on this node cancels the probe.
+ * Start a probe: a check, without a command, that all nodes can use `disk`. Returns false while any node has
+ * such a check in progress. An administrator's check on this node cancels the probe.
  */
 bool visibility_probe(struct visibility *visibility, const struct uuid *disk);
 
-/* Returns the state of the probe. A result is returned only once, and later calls return PROBE_NONE. */
+/*
+ * Returns the state of the check that visibility_probe() has started. A result is returned only once, and
+ * later calls return PROBE_NONE.
+ */
 enum visibility_probe visibility_take_probe(struct visibility *visibility);
 
 bool visibility_advance(struct visibility *visibility);
 
-/* Call when the search for a request has ended, with the disks that it has found. The caller closes them. */
+/*
+ * Call when this node has searched its block devices for a node's request to check a disk. `disks` are the
+ * disks that it has found, and the caller closes them.
+ */
 void visibility_found(struct visibility *visibility, const struct found_disk *disks, size_t count);
 
-/* Returns the record with which this node broadcasts its own request, and its reply to the current one. */
+/*
+ * Returns the record with which this node broadcasts its own request that all nodes look for a disk, and its
+ * reply to the request that is being served.
+ */
 struct record_visibility visibility_record(const struct visibility *visibility);
 
-/* Call when the mirror is deactivated, to answer a command that still waits for its check. */
+/*
+ * Call when the mirror is deactivated, to answer a command that still waits to learn whether all nodes see a
+ * disk or a new size.
+ */
 void visibility_end(struct visibility *visibility);
 
 void visibility_check_waits(const struct visibility *visibility);

@@ -16,8 +16,8 @@
 #include "daemon/core/timers.h"
 
 /*
- * How many probes look for a failed disk within the delay of `re-add-after`. They are few, because each probe
- * reads the start of all disks on all nodes.
+ * How often all nodes are asked to look for a failed disk within the delay of `re-add-after`. These probes
+ * are few, because each one reads the start of all disks on all nodes.
  */
 #define PROBES_PER_DELAY 8
 
@@ -30,13 +30,22 @@ static const struct machine_state STATES[] = {
     [HEAL_STOPPING] = {"stopping", TO(HEAL_IDLE)},
 };
 
-/* The state of healing for one leg, from its failure by an error until it has a disk again. */
+/*
+ * The state of the automatic re-add or replacement (healing) of one leg, from its failure by an error until
+ * it has a disk again.
+ */
 struct outage {
-	uint64_t since_s;  /* when the leg failed, as the superblock records it */
-	uint64_t begun_ns; /* when this daemon learnt of the failure; 0: there is none to heal */
-	uint64_t seen_ns;  /* since when all probes have found the disk; 0: the last one has not */
-	uint64_t probe_ns; /* when the next probe is due */
-	bool is_steady;	   /* the probes have found the disk for all of upkeep_re_add_delay_s() */
+	uint64_t since_s; /* when the leg failed, as the superblock records it */
+	/* When this daemon learnt that the leg has failed by an error; 0: no such failure. */
+	uint64_t begun_ns;
+	/* Since when every search (probe) has found the failed disk on all nodes; 0: the last one has not. */
+	uint64_t seen_ns;
+	uint64_t probe_ns; /* when all nodes are next asked to look for the failed disk */
+	/*
+	 * All nodes have seen the failed disk throughout the delay of `re-add-after`
+	 * (upkeep_re_add_delay_s()).
+	 */
+	bool is_steady;
 	node_set_t running;
 	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
 	unsigned failures[HEAL_METHODS_END];
@@ -50,9 +59,10 @@ struct heal {
 	enum heal_method method;
 	uint64_t token, begun_ns, headers_ticket;
 	struct outage outages[LEGS];
-	unsigned leg;	       /* the leg that is being probed or healed; the legs take turns */
+	/* The failed leg whose disk is being looked for, re-added or replaced; the legs take turns. */
+	unsigned leg;
 	struct outage *outage; /* the entry of `outages` for `leg` */
-	bool is_probing;       /* a probe for the disk of `leg` is in progress */
+	bool is_probing;       /* the nodes are looking for the disk of `leg` */
 };
 
 struct heal *heal_new(const struct context *context, struct visibility *visibility)
@@ -95,8 +105,8 @@ static void follow_outage(struct heal *heal, unsigned leg)
 }
 
 /*
- * When the set of running nodes changes, reset the pauses between attempts to heal. An attempt often fails
- * because of one node, which may now have stopped, left or returned.
+ * When the set of running nodes changes, reset the pauses between attempts to re-add or replace a failed leg.
+ * An attempt often fails because of one node, which may now have stopped, left or returned.
  */
 static void follow_nodes(const struct context *context, struct outage *outage)
 {
@@ -113,8 +123,8 @@ static void follow_nodes(const struct context *context, struct outage *outage)
 }
 
 /*
- * True if this node may heal the leg whose turn it is. Only the leader heals, and not while a node is
- * unreachable, because that node may still be healing.
+ * True if this node may automatically re-add or replace (heal) the leg `heal->leg`. Only the leader heals,
+ * and not while a node is unreachable, because that node may still be healing.
  */
 static bool may_heal(const struct heal *heal)
 {
@@ -150,8 +160,8 @@ static void take_probe(struct heal *heal, bool is_seen, uint64_t delay_ns)
 }
 
 /*
- * Take the result of the last probe for the failed disk, and begin the next probe if it is due. Returns true
- * if a probe has begun.
+ * Take the result of the last probe, which asks all nodes whether they see the failed disk, and begin the
+ * next probe if it is due. Returns true if a probe has begun.
  */
 static bool probe(struct heal *heal)
 {
@@ -207,8 +217,8 @@ static bool watch_leg(struct heal *heal)
 }
 
 /*
- * Look at each leg in turn for a probe or an attempt that is due. A leg keeps its turn until its probe has
- * ended.
+ * For each failed leg in turn, start what is due: a search for its disk on all nodes (a probe), or an attempt
+ * to re-add or replace it. A leg keeps its turn until its probe has ended.
  */
 static bool watch(struct heal *heal)
 {
@@ -226,8 +236,8 @@ static bool watch(struct heal *heal)
 /* --- one attempt --- */
 
 /*
- * Assert that no other node heals, that the settings allow this method, and that the leg has failed by an
- * error and not by a command.
+ * Assert that no other node is re-adding or replacing a leg automatically, that the settings allow this
+ * method (re-add or spare), and that the leg has failed by an error and not by a command.
  */
 static void check_attempt(const struct heal *heal)
 {
@@ -259,8 +269,9 @@ static bool start(struct heal *heal)
 	if (verdict == CLAIM_LOST || !may_heal(heal) || !is_due(heal, heal->method))
 		return move(heal, HEAL_IDLE);
 	/*
-	 * Wait for the claim, and for a new read of the slot headers. Older headers may not show a node that
-	 * has activated the mirror and is unreachable now.
+	 * Wait until CPG has delivered this node's claim to be the only one that restores a leg, and for a
+	 * new read of the slot headers. Older headers may not show a node that has activated the mirror and
+	 * is unreachable now.
 	 */
 	if (verdict == CLAIM_PENDING || !peers_answered(context->peers, heal->headers_ticket))
 		return false;
@@ -279,8 +290,9 @@ static bool start(struct heal *heal)
 }
 
 /*
- * Stop the attempt if it has stalled, or if this node has lost quorum or the mirror is no longer active here.
- * In the last two cases, the other nodes may soon stop honouring this node's claim.
+ * Stop the automatic re-add or replacement if it has stalled, or if this node has lost quorum or the mirror
+ * is no longer active here. In the last two cases, the other nodes may soon ignore this node's claim to that
+ * task, and start an attempt of their own.
  */
 static bool stop_if_needed(struct heal *heal)
 {

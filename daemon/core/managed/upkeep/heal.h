@@ -16,8 +16,8 @@ void heal_free(struct heal *heal);
 bool heal_claims(const struct heal *heal);
 
 /*
- * Returns a sentence that says why this node's last attempt by that method has failed, if the attempt will be
- * repeated; otherwise NULL.
+ * Returns a sentence that says why this node's last automatic attempt to restore a leg by `method` (re-add or
+ * spare) has failed, if the attempt will be repeated; otherwise NULL.
  */
 const char *heal_failure(const struct heal *heal, enum heal_method method);
 

@@ -37,9 +37,9 @@ uint64_t outage_mail_mark(const struct outage_memory *memory)
 }
 
 /*
- * Copy `text`, which may be NULL, into a field of the record in printable form. Receivers make the text
- * printable too. If that changed it, the replicated state would never match this node's record, which would
- * be sent again for ever.
+ * Copy `text`, which may be NULL, in printable form into a field of the record that this node broadcasts.
+ * Receivers make the text printable too. If that changed the text, the delivered record would never match
+ * this node's own, and the node would send it again for ever.
  */
 static void set_text(char *field, size_t size_bytes, const char *text)
 {
@@ -49,9 +49,9 @@ static void set_text(char *field, size_t size_bytes, const char *text)
 }
 
 /*
- * Returns the report of another node that says why the leg has failed, preferably of the node that requested
- * the failure; NULL if there is none. With `takes_hearsay`, a node that only relays another node's cause
- * counts too.
+ * Returns the broadcast state of another node that says why the leg has failed, preferably of the node that
+ * requested the failure; NULL if there is none. With `takes_hearsay`, a node that only relays another node's
+ * cause counts too.
  */
 static const struct report *find_witness(const struct context *context, unsigned leg, bool takes_hearsay)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lets the status on every node show what only one node has seen: why a leg has failed, why its healing
- * fails, and whether mirrorlog-notify has mailed that. The other nodes keep and relay the cause of a failure
- * when the node that saw it leaves. No decision depends on any of this.
+ * Lets the status on every node show what only one node has seen: why a leg has failed, why its automatic
+ * re-add or replacement fails, and whether mirrorlog-notify has mailed that. The other nodes keep and relay
+ * the cause of a failure when the node that saw it leaves. No decision depends on any of this.
  */
 #ifndef DAEMON_CORE_MANAGED_UPKEEP_OUTAGE_H
 #define DAEMON_CORE_MANAGED_UPKEEP_OUTAGE_H
@@ -16,7 +16,7 @@ struct hearsay {
 	 */
 	char text[OUTAGE_CAUSE_BYTES];
 	bool is_rejected;
-	uint64_t since_s; /* when the leg failed, as the superblock records it; 0: it has not yet */
+	uint64_t since_s; /* when the leg failed, as the superblock records it; 0: it has not failed yet */
 };
 
 struct outage_memory;
@@ -38,8 +38,8 @@ uint64_t outage_mail_mark(const struct outage_memory *memory);
 void outage_note_mail(struct outage_memory *memory, uint64_t mark);
 
 /*
- * Returns why some node's last attempt to heal by that method has failed, if it will retry; otherwise an
- * empty string.
+ * Returns why some node's last automatic attempt to restore a leg by `method` (re-add or spare) has failed,
+ * if it will retry; otherwise an empty string.
  */
 const char *outage_healing_failure(const struct context *context, enum heal_method method);
 

@@ -33,32 +33,37 @@ struct scrub {
 	struct machine state;
 	uint64_t command, recording_ns;
 	bool repair;
-	/* For a scheduled run, the age of the last run below which it is skipped; otherwise 0. */
+	/*
+	 * A scheduled comparison of the legs is skipped if the last one is more recent than this; 0: this one
+	 * is not scheduled.
+	 */
 	uint64_t age_s;
 	/*
 	 * The regions that are compared so far, and those that await a resync on any node. The two times
-	 * below record the last progress of the run and of the resync.
+	 * below say when the comparison and the resync have last made progress.
 	 */
 	uint64_t verified_regions, dirty_regions;
 	uint64_t verified_ns, resynced_ns;
 	bool has_stalled;
 	/*
-	 * The first offset at which every leg in sync may have been flawed when the run began; UINT64_MAX:
-	 * none.
+	 * The first offset at which every leg in sync may have had an unreadable or wrong block when the
+	 * comparison began; UINT64_MAX: none.
 	 */
 	uint64_t damaged_bytes;
-	leg_set_t compared; /* the legs that have been in sync since the run began */
+	leg_set_t compared; /* the legs that have been in sync since the comparison began */
 	/*
-	 * A repair keeps the majority: when the run began, more than two legs were in sync, or the source had
-	 * outvoted blocks.
+	 * True if a repair keeps the data that most legs have, and not simply the source's. That is so if,
+	 * when the comparison began, more than two legs were in sync or the source was known to differ from
+	 * the majority.
 	 */
 	bool takes_vote;
 
 	uint64_t cancel_command, cancel_begun_ns;
 
-	struct verify_result last; /* the result of this daemon's last run */
+	struct verify_result last; /* the result of this daemon's last comparison of the legs */
 	bool is_unrecorded;
-	struct verify_result seen; /* the result that the superblock had at the last step */
+	/* The comparison result in the superblock when follow_superblock() last read it. */
+	struct verify_result seen;
 };
 
 struct scrub *scrub_new(const struct context *context, struct verify *verify)
@@ -109,9 +114,10 @@ static uint64_t lower(uint64_t a, uint64_t b)
 }
 
 /*
- * A repair or resync can lower the counts of different and unreadable regions after they were recorded. The
- * result then has the lower counts, so that they are recorded too. That waits while a run is in progress, or
- * each repaired region would cost a ballot.
+ * A repair or resync can lower the counts of different and unreadable regions after a comparison of the legs
+ * has recorded them in the superblock. The returned result then has the lower counts, so that the superblock
+ * is updated. The counts are not lowered while a comparison runs, or each repaired region would cost a
+ * ballot.
  */
 struct verify_result scrub_result(const struct scrub *scrub)
 {
@@ -151,9 +157,10 @@ static bool has_repaired(const struct verify_result *result)
 }
 
 /*
- * True if `result` should be recorded instead of `other`, when two runs have overlapped. The later result
- * wins if the counts are equal or either run has repaired something. Otherwise the higher count wins, because
- * only a repair can have ended a difference that the other run has found.
+ * True if `result` should be recorded instead of `other`, when two comparisons of the legs (runs) have
+ * overlapped. The later result wins if the counts of different regions are equal or either run has repaired
+ * something. Otherwise the higher count wins, because only a repair can have ended a difference that the
+ * other run has found.
  */
 static bool supersedes(const struct verify_result *result, const struct verify_result *other)
 {
@@ -165,7 +172,7 @@ static bool supersedes(const struct verify_result *result, const struct verify_r
 
 /*
  * Take the counts of different and unreadable regions from the superblock when they change there, unless this
- * node has a result of its own that is still to be recorded.
+ * node has compared the legs itself and its result is still to be recorded.
  */
 static void follow_superblock(struct scrub *scrub)
 {
@@ -280,8 +287,9 @@ static const char *summary(const struct scrub *scrub)
 }
 
 /*
- * Answer the command once the result and the flaws are in the superblock, or when that has timed out or is
- * impossible. Even after the answer, this node keeps requesting the record until a leader has stored it.
+ * Answer the `verify` command once its result and the bad blocks that it has found are in the superblock, or
+ * when that has timed out or is impossible. Even after the answer, this node keeps asking the leader to store
+ * them.
  */
 static bool await_record(struct scrub *scrub)
 {
@@ -308,7 +316,7 @@ static bool await_record(struct scrub *scrub)
 
 /*
  * True if `at_s` is less than `age_s` away from now. A time far in the future is not recent, so that a clock
- * that was once far ahead does not put off all further runs.
+ * that was once far ahead does not put off all further scheduled comparisons of the legs.
  */
 static bool is_recent(const struct scrub *scrub, uint64_t at_s)
 {
@@ -317,7 +325,7 @@ static bool is_recent(const struct scrub *scrub, uint64_t at_s)
 	return at_s != 0 && (at_s > now_s ? at_s - now_s : now_s - at_s) < scrub->age_s;
 }
 
-/* Returns why a scheduled run is skipped; NULL if it is due. */
+/* Returns why a scheduled comparison of the legs is skipped; NULL if it is due. */
 static const char *reason_to_skip(const struct scrub *scrub)
 {
 	const struct verify_result last = scrub_result(scrub);
@@ -376,9 +384,10 @@ const char *scrub_start(struct scrub *scrub, const struct control_request *comma
 }
 
 /*
- * Claim a scheduled run, and start it once the claim has won and this node has the newest superblock. A node
- * keeps its claim until its result is recorded, so the next winner finds that result there, and does not
- * repeat the run.
+ * Broadcast this node's claim to run a scheduled comparison of the legs. Start the comparison once CPG has
+ * delivered that claim, no other node has one, and this node has the newest superblock. A node keeps its
+ * claim until its result is in the superblock, so the next node finds that result there, and does not repeat
+ * the comparison.
  */
 static bool claim(struct scrub *scrub)
 {
@@ -406,8 +415,8 @@ static bool is_cancelled(const struct scrub *scrub)
 }
 
 /*
- * Record when the verify and the resync have last made progress. A pause of the copying counts as progress,
- * because the administrator has chosen it.
+ * Record when the comparison of the legs and the resync have last made progress. A pause of the copying
+ * counts as progress, because the administrator has chosen it.
  */
 static void note_progress(struct scrub *scrub)
 {
@@ -426,8 +435,8 @@ static void note_progress(struct scrub *scrub)
 }
 
 /*
- * True if `timeout_ns` has passed since `since_ns`. Under a rate limit, the timeout is extended by the pause
- * that follows one window.
+ * True if `timeout_ns` has passed since `since_ns`. If the rate of copying is limited, the timeout is
+ * extended by the time that one batch of regions (a window) takes at that rate.
  */
 static bool is_overdue(const struct context *context, uint64_t since_ns, uint64_t timeout_ns)
 {
@@ -456,8 +465,9 @@ static bool watch(struct scrub *scrub)
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);
 	/*
-	 * Have the first difference recorded at once, as the result of an interrupted run. All nodes must
-	 * know of it now, and it must be kept if this daemon ends before the run does (DATA-PATH 3.3).
+	 * Have the first difference between the legs recorded in the superblock at once, as the result of an
+	 * interrupted comparison. All nodes must know of it now, so that they read only the source, and it
+	 * must be kept if this daemon ends before the comparison does (DATA-PATH 3.3).
 	 */
 	if (scrub_result(scrub).mismatched_regions == 0 &&
 	    findings_count(&verify_findings(scrub->verify)->different) > 0)
@@ -467,9 +477,9 @@ static bool watch(struct scrub *scrub)
 	if (scrub->has_stalled)
 		return finish(scrub, VERIFY_INTERRUPTED);
 	/*
-	 * Hold a scheduled run while copying is paused, or a resync is making progress. Regions that await a
-	 * resync would be reported as different, and no administrator watches a scheduled run to recognise
-	 * the false alarm.
+	 * Suspend a scheduled comparison of the legs while copying is paused, or a resync is making progress.
+	 * Regions that await a resync would be reported as different, and no administrator watches a
+	 * scheduled run to recognise the false alarm.
 	 */
 	awaits_resync = scrub->dirty_regions > 0 &&
 			!is_overdue(context, scrub->resynced_ns, 2 * POLL_IDLE_NS);

@@ -19,7 +19,11 @@ struct settings {
 	uint64_t begun_ns;
 	struct settings_change change;
 	int32_t spares;
-	bool has_differed; /* the superblock has had other than the wanted values during the command */
+	/*
+	 * The superblock's settings have differed from the requested ones during the command, so the command
+	 * counts as a change.
+	 */
+	bool has_differed;
 };
 
 struct settings *settings_new(const struct context *context)

@@ -16,7 +16,8 @@ struct spare {
 	uint32_t major, minor;
 	char path[128], wwid[WWID_BYTES];
 	struct disk_traits traits;
-	enum misfit misfit; /* why the spare is unusable, if `traits` do not show the reason */
+	/* Why the spare is unusable, if its size and other `traits` do not show the reason. */
+	enum misfit misfit;
 	bool is_gone;
 	uint64_t since_ns; /* since when every search has found the spare */
 };
@@ -29,7 +30,11 @@ struct spares {
 	uint64_t next_ns;
 	uint64_t generation; /* the superblock's generation when this module's last search began */
 	uint8_t expected;    /* the superblock's count of spares when this module's last search began */
-	uint8_t steady;	     /* the number of spares that had been seen for a while when that search ended */
+	/*
+	 * The number of spares that had been present for at least 2 * COMMAND_NS when this module's last
+	 * search ended.
+	 */
+	uint8_t steady;
 };
 
 struct spares *spares_new(const struct context *context)
@@ -138,8 +143,8 @@ static void own_search_ended(struct spares *spares)
 	INVARIANT(spares->searching && spares->steady == 0);
 	spares->searching = false;
 	/*
-	 * Count only the spares that have been seen for a while, because a refused `spare add` leaves its
-	 * superblock on the disk for some time.
+	 * Count only the spares that have been seen for a while. A `spare add` that is refused leaves the
+	 * superblock of a spare on the disk for some time, and that disk must not count.
 	 */
 	for (size_t i = 0; i < spares->count && spares->steady < UINT8_MAX; i++)
 		if (context->host->now_ns >= spares->items[i].since_ns + 2 * COMMAND_NS &&

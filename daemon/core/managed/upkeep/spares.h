@@ -15,7 +15,7 @@ void spares_free(struct spares *spares);
 
 bool spares_advance(struct spares *spares);
 
-/* Make the next search due now, because a command has added or removed a spare. */
+/* Make the next search for spare disks due now, because a command has added or removed a spare. */
 void spares_hurry(struct spares *spares);
 
 /*
@@ -33,7 +33,7 @@ uint8_t spares_steady(const struct spares *spares);
 
 /*
  * Update the spares of the last search from what can be read without I/O: whether each device is gone, and
- * its traits. If one is gone, the next search is due at once.
+ * its traits, such as size and write protection. If one is gone, the next search is due at once.
  */
 void spares_refresh(struct spares *spares, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh);
 

@@ -45,9 +45,10 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 	     .cancels_verify = scrub_cancels(parts->scrub)};
 
 	/*
-	 * While this node's ballot would give a shared mirror one writer, request that setting here too. The
-	 * command that asked for it may fail or lose its daemon before the ballot ends (protocol/WRITER,
-	 * rule 7).
+	 * While this node leads a ballot that limits a shared mirror to one writer, it broadcasts a request
+	 * for that setting itself, because such a request keeps further nodes from becoming writers. The
+	 * command that asked for the setting may fail or lose its daemon before the ballot ends
+	 * (protocol/WRITER, rule 7).
 	 */
 	if (ballot_ends_sharing(parts->ballot))
 		settings.values[SETTING_ONE_WRITER] = 1;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Owns the modules of this folder, and makes the UPKEEP record that describes them. */
+/*
+ * Owns the modules that maintain a mirror: settings, comparison of the legs, automatic re-add and
+ * replacement, spares, and the causes of leg failures. It also makes the record (UPKEEP) with which this node
+ * broadcasts the tasks that it runs, and the values that it wants stored in the superblock.
+ */
 #ifndef DAEMON_CORE_MANAGED_UPKEEP_UPKEEP_H
 #define DAEMON_CORE_MANAGED_UPKEEP_UPKEEP_H
 
