@@ -140,9 +140,9 @@ struct condition {
 	enum condition_code code;
 	enum advice advice;
 	node_id_t node;		     /* the node that the condition concerns; NODE_NONE: none */
-	unsigned leg;		     /* the index of the leg, if the sentence names one */
-	uint64_t count;		     /* any other number in the sentence or the advice */
-	const char *detail, *remedy; /* borrowed texts for {detail} and {remedy} */
+	unsigned leg;		     /* the index of the leg, if the condition's message names one */
+	uint64_t count;		     /* the number for {count} in the condition's message */
+	const char *detail, *remedy; /* borrowed texts for {detail} and {remedy} in the message */
 };
 
 /* Builds a condition from its code and values, for example CONDITION(WAIT_RIVAL, .node = 2). */
@@ -156,7 +156,7 @@ struct condition {
  */
 const char *condition_leg_name(const struct context *context, unsigned leg, char ret_name[LEG_NAME_BYTES]);
 
-/* Returns the best state that a mirror can have while the condition holds. */
+/* Returns the best state that the status can show for a mirror while the condition holds. */
 enum mirror_state condition_state(enum condition_code code);
 
 /* True if the condition tells the administrator what to do, in its advice or in its sentence. */
@@ -167,8 +167,8 @@ void condition_describe(const struct context *context, struct condition conditio
 			struct status_trouble *trouble);
 
 /*
- * Returns the condition's sentence and advice as one text, for the answer to a command. The text is valid as
- * long as the effects of the current step.
+ * Returns the condition's sentence and advice as one text, for the answer to a command. The text is valid
+ * until the next call of core_step().
  */
 const char *condition_text(const struct context *context, struct condition condition);
 

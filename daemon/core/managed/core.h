@@ -13,10 +13,12 @@ struct core_config {
 	node_id_t node;	  /* this node's ID; never NODE_NONE */
 	uint64_t machine; /* the machine ID, which differs between machines and survives a reboot */
 	uint64_t boot;	  /* the boot ID, which differs for each boot of the machine; never 0 */
-	uint64_t seed;	  /* the random seed for incarnation IDs; differs for each start of a daemon */
-	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
+	/* The seed for random IDs, such as that of an activation. It differs for each start of a daemon. */
+	uint64_t seed;
+	bool alone; /* --cluster=none: no other machine may use a mirror that this one uses */
 	enum fencing fencing;
-	bool no_shortcut; /* disables the write shortcut, so all writes pass through the daemon */
+	/* Disables the write shortcut, by which writes to busy regions bypass the daemon. */
+	bool no_shortcut;
 
 	/*
 	 * The last machine and boot that had each node ID, as the previous daemon has stored them for
@@ -25,15 +27,16 @@ struct core_config {
 	struct id_owner owners[SLOTS_MAX];
 
 	/*
-	 * The limit on a mirror's lingering marks, which stay set after their writes have ended. It applies
-	 * to each of the two generations in intent/linger.c. The default is the number of regions that can be
-	 * resynced in 15 s.
+	 * The most marks of a mirror that stay set after their writes have ended. intent/linger.c keeps such
+	 * marks in a newer and an older set, and the limit applies to each set. The default is the number of
+	 * regions that can be resynced in 15 s.
 	 */
 	uint32_t linger_regions;
-	uint32_t extent_regions; /* the number of regions that a busy writer marks at once */
-	/* The number of new marks per second that makes a writer count as busy. */
+	/* The number of consecutive regions that a node marks at once if it often needs new marks. */
+	uint32_t extent_regions;
+	/* The number of new marks per second from which a node marks `extent_regions` regions at once. */
 	uint32_t widening_misses;
-	/* The most runs of consecutive regions that the write shortcut routes; at most ROUTE_RUNS_MAX. */
+	/* The most runs of consecutive regions whose writes may bypass the daemon; at most ROUTE_RUNS_MAX. */
 	uint32_t route_runs;
 	/*
 	 * The basic size of a resync window, which is locked and copied as a unit. A small mirror uses a
@@ -41,22 +44,25 @@ struct core_config {
 	 */
 	uint64_t window_bytes;
 	/*
-	 * A yield request slides along with the resync only if some node has marked at least as many regions
-	 * as this number of basic windows contains (resync/schedule.c).
+	 * A resync can ask the other nodes to clear their marks continuously ahead of the copy, instead of
+	 * for one window at a time. It does that only if some node's marked regions add up to at least this
+	 * many times `window_bytes` (resync/schedule.c).
 	 */
 	uint32_t sliding_windows;
-	uint32_t frame_bytes;  /* the size at which a frame to the CPG group counts as full */
+	uint32_t frame_bytes;  /* the size at which a message to the CPG group counts as full */
 	uint32_t round_blocks; /* the most blocks of a slot that are written at a time */
 	/* The time after which the queued I/O of a hanging disk is made to fail; UINT64_MAX: never. */
 	uint64_t hang_timeout_ns;
 	/* The time after which a node that blocks the others is expelled and fenced; UINT64_MAX: never. */
 	uint64_t fence_timeout_ns;
-	/* The time that must pass without a problem before a node starts local or spread reads. */
+	/* The time that must pass without a problem before a node reads from other legs than the source. */
 	uint64_t calm_ns;
 	uint32_t lag_rounds;  /* the number of heartbeats over which the legs' latencies are compared */
 	uint32_t waiting_max; /* the most log requests that each mirror queues */
 
-	/* Options of the ports, which the core only reports. */
+	/*
+	 * Fencing options. The I/O code in daemon/port uses them, and the core only shows them in the status.
+	 */
 	const char *fence_program; /* borrowed; may be NULL */
 	uint64_t fence_delay_ns;
 };
@@ -78,8 +84,8 @@ void core_free(struct core *core);
 
 /*
  * Call these before the first event, to restore what earlier daemons have stored: the fencing modes of
- * another node, and this node's record of a mirror. core_recall_record() returns false if the record is
- * damaged, or belongs to another node or machine.
+ * another node, and the record of a mirror that this node keeps on its local disk. core_recall_record()
+ * returns false if the record is damaged, or belongs to another node or machine.
  */
 void core_recall_modes(struct core *core, node_id_t node, fencing_set_t modes);
 bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES],
@@ -103,7 +109,7 @@ typedef bool disk_is_gone_fn(const char *path, uint32_t major, uint32_t minor, c
  */
 void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
 
-/* Updates those of the device's traits that can be read without I/O to the device. */
+/* Updates those properties in `traits` that can be read without I/O to the device. */
 typedef void traits_refresh_fn(uint32_t major, uint32_t minor, struct disk_traits *traits);
 
 /*
@@ -117,20 +123,23 @@ typedef void hand_over_fn(void *context, const struct uuid *mirror, struct hando
 /*
  * Call this after the last event, when the daemon exits. It calls `each` for every mirror whose disks record
  * all differences between the legs that this daemon knows of. The next daemon then need not resync the marked
- * regions of that mirror (hazard C2). The note is valid only for that next daemon, and must not reach a later
- * one.
+ * regions of that mirror (hazard C2). The note that `each` receives is valid only for that next daemon, and
+ * must not reach a later one.
  */
 void core_hand_over(const struct core *core, hand_over_fn *each, void *context);
 
 /*
- * True while the daemon should delay its exit: a flush, a metadata write or a table change keeps
- * core_hand_over() from including a healthy mirror, or a mirror still uses local or spread reads.
+ * True while the daemon should delay its exit, for one of two reasons. A healthy mirror has a flush, a
+ * metadata write or a table change in progress, so the next daemon would have to resync its marked regions
+ * (core_hand_over()). Or a mirror still reads from other legs than the source, which is unsafe without a
+ * daemon.
  */
 bool core_hand_over_is_pending(const struct core *core);
 
 /*
- * True if all mirrors have recorded the last EVENT_DISTRUST on their disks. If the daemon exits before then,
- * the next daemon must get that event too.
+ * True if all mirrors have recorded on their disks the last EVENT_DISTRUST, which says that log requests may
+ * have failed in the kernel, so that the legs may differ. If the daemon exits before then, the next daemon
+ * must get that event too.
  */
 bool core_distrust_is_stored(const struct core *core);
 

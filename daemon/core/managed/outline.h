@@ -31,8 +31,8 @@ enum io_role {
 enum io_role outline_io_role(const struct core *core, const struct effect *effect);
 
 /*
- * The nodes that have voted for a mirror's open proposal, and the nodes whose vote is missing, according to
- * the slot headers that this node has last read.
+ * The nodes that have voted for a mirror's proposed leg change, and the nodes whose vote is missing,
+ * according to the slot headers that this node has last read.
  */
 struct tally {
 	struct uuid mirror;
@@ -41,8 +41,8 @@ struct tally {
 };
 
 /*
- * Stores up to `room` tallies, one for each mirror with an open proposal. Returns the number of such mirrors,
- * which may exceed `room`.
+ * Stores up to `room` tallies, the counts of votes, one for each mirror with an undecided leg change. Returns
+ * the number of such mirrors, which may exceed `room`.
  */
 size_t outline_tallies(const struct core *core, struct tally *ret_tallies, size_t room);
 

@@ -93,7 +93,7 @@ static bool begin_incarnation(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	/* Other nodes must be able to learn of this node's death before it writes (hazard A9). */
+	/* Before this node writes, the other nodes must be able to prove its death by fencing (hazard A9). */
 	assert(context->host->quorate && context->host->fence_held);
 	INVARIANT(devices_are_quiesced(&mirror->devices) && copier_is_idle(&mirror->copier));
 	INVARIANT(IMPLIES(context_is_in_use(context), !context_superblock_is_old(context)));
@@ -111,9 +111,9 @@ static bool begin_incarnation(struct mirror *mirror)
 }
 
 /*
- * Repeats the heartbeat check of the member disks after a first activation has waited for the cluster, and
- * returns true once they have passed. The disks do not show an activation that waits, so `release` or
- * `destroy` may have given them to another use meanwhile.
+ * Checks the heartbeats on the mirror's disks again after a first activation has waited for the cluster, and
+ * returns true once the disks have passed. An activation that waits has not marked its slot as in use yet, so
+ * the command `release` or `destroy` may have given the disks to another use meanwhile.
  */
 static bool refresh_disks(struct mirror *mirror)
 {
@@ -139,8 +139,9 @@ static bool others_are_failing_a_leg(const struct context *context)
 }
 
 /*
- * True if a halted node may begin a new incarnation. The removal of its old range lock must be durable first.
- * Other nodes ignore that lock only while they know that the incarnation in the header has halted.
+ * True if a node that has halted its I/O may resume under a new incarnation (activation ID). The removal of
+ * its old resync lock from its slot header must be durable first, because other nodes ignore that lock only
+ * while they know that the incarnation in the header has halted.
  */
 static bool may_resume(const struct mirror *mirror)
 {
@@ -183,9 +184,10 @@ static bool settle(struct mirror *mirror)
 /* --- entering --- */
 
 /*
- * Records that the activation waits for a rejected disk. Unless the activation may give up a disk, its
- * command fails after COMMAND_NS. A longer wait would not help: a rejected disk does not return, and only a
- * node that already votes can fail a leg that cannot be read.
+ * Records that the activation waits for a disk that the heartbeat check has rejected, for example as a clone.
+ * Unless the activation may start without that disk, its command fails after COMMAND_NS. A longer wait would
+ * not help: a rejected disk does not become usable again, and only a node that is already active can fail a
+ * leg that cannot be read.
  */
 static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 {
@@ -203,8 +205,8 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 }
 
 /*
- * Returns the leg that holds up the activation: a member leg whose disk does not work, or else one whose
- * superblocks could not be read in time, or else the source.
+ * Returns the leg that holds up the activation. Among the legs that have not failed, that is one whose disk
+ * does not work, or else one whose superblocks could not be read in time, or else the source.
  */
 static unsigned failing_leg(const struct mirror *mirror)
 {
@@ -262,8 +264,8 @@ static bool enter(struct mirror *mirror)
 		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
 	}
 	/*
-	 * Wait for the reports of all members, and for the delivery of this node's own. Another member may
-	 * know of a newer superblock that this node's disks do not show.
+	 * Wait until all daemons have broadcast their state, and this node's own broadcast has been
+	 * delivered. Another daemon may know of a newer superblock that this node's disks do not show.
 	 */
 	if (!lifecycle_group_is_complete(context) || !standing_self_is_announced(context))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
@@ -274,9 +276,10 @@ static bool enter(struct mirror *mirror)
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
 	/*
-	 * The previous incarnation's marks are in the resync bitmap by now, so its active regions can be
-	 * forgotten. Queued writes will mark their regions again. Writes that wait in frozen leg devices will
-	 * not, so a frozen node keeps its active regions.
+	 * Forget which regions the kernel was allowed to write before this activation; their marks are in the
+	 * resync bitmap by now. Writes that dm-mirror has queued will mark their regions again. But if the
+	 * node has frozen (suspended its leg devices), writes that wait in those devices will not, so the
+	 * regions are then kept.
 	 */
 	if (!service_is_frozen(context))
 		region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
@@ -288,8 +291,8 @@ static bool enter(struct mirror *mirror)
 /* --- surveying --- */
 
 /*
- * True once every working member disk has passed the heartbeat check, and a new incarnation has written its
- * first two heartbeats.
+ * True once every working disk of a leg that has not failed has passed the heartbeat check. Unless this
+ * daemon continues its predecessor's activation, it must also have written its first two heartbeats.
  */
 static bool require_proven_disks(struct mirror *mirror)
 {
@@ -307,8 +310,8 @@ static bool require_proven_disks(struct mirror *mirror)
 
 /*
  * Returns true while this activation must wait for a rival: another node whose `activate --degraded` may
- * still publish a decision. When the rival has finished, the superblocks are read again, because its decision
- * may have reached the disks after the last read.
+ * still write a new epoch to the disks. When the rival has finished, the superblocks are read again, because
+ * that epoch may have reached the disks after the last read.
  */
 static bool wait_if_rival(struct mirror *mirror)
 {
@@ -353,8 +356,9 @@ static bool wait_if_outsider(struct mirror *mirror)
 }
 
 /*
- * Asserts that the activation has written its slot to every member leg, and has read all of those legs
- * afterwards (rule 7 of LEG-CHANGES 2).
+ * Asserts that the activation has written its slot to every leg that has not failed, and has read all of
+ * those legs afterwards. That order ensures that a concurrent leg change either waits for this node's vote,
+ * or is seen by this node (rule 7 of LEG-CHANGES 2).
  */
 static void check_survey(const struct mirror *mirror)
 {

@@ -12,8 +12,9 @@
 bool activate_advance(struct mirror *mirror);
 
 /*
- * Ends an attempt to activate without a disk, if the consent to give up that disk has lapsed (ACTIVATION 2).
- * At most a plain activation continues. Returns true if it has made progress.
+ * Ends an attempt to activate without a disk, if the permission to give up that disk no longer holds, for
+ * example because `activate --degraded` was interrupted (ACTIVATION 2). The activation then either ends, or
+ * continues as a normal one that needs all disks. Returns true if it has made progress.
  */
 bool activate_refuse_if_lapsed(struct mirror *mirror);
 

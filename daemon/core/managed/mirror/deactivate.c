@@ -21,8 +21,8 @@
 
 /*
  * True if `deactivate` may cancel an activation that has no devices yet. A mirror inherited from the previous
- * daemon must load its slot first, because other nodes wait until that slot is released. A node without a
- * cluster skips this if the activation is blocked.
+ * daemon must load its slot first, because other nodes wait until that slot is released. On a host without a
+ * cluster no other node waits, so the slot need not be loaded there if a problem blocks the activation.
  */
 static bool activation_can_be_cancelled(const struct mirror *mirror)
 {
@@ -61,8 +61,8 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 		return NULL;
 	}
 	/*
-	 * If all legs in sync were rejected, a restarted daemon cannot load its slot. It then only removes
-	 * the devices, and the slot stays in use as after a crash.
+	 * If the heartbeat check has rejected all legs in sync, a restarted daemon cannot load its slot. It
+	 * then only removes the devices, and the slot stays in use as after a crash.
 	 */
 	abandons = !phase_has(context, TRAIT_LOADED) && disks_data_is_rejected(context) &&
 		   context_has_superblock(context) && devices_remove_inherited(&mirror->devices);
@@ -129,9 +129,9 @@ static bool remove_devices(struct mirror *mirror)
 }
 
 /*
- * True if a node that has halted, or was still activating, may deactivate although it lacks a disk, because
- * no other node is running that could fail that leg. The slot is then released on the working legs, and stays
- * in use on the missing disk (metadata/departure.h).
+ * True if a node that has halted its I/O, or was still activating, may deactivate although it lacks a disk,
+ * because no other node runs the mirror and could fail that leg. The slot is then released on the working
+ * legs, and stays in use on the missing disk (metadata/departure.h).
  */
 static bool leaves_disk_behind(const struct mirror *mirror)
 {
@@ -142,9 +142,9 @@ static bool leaves_disk_behind(const struct mirror *mirror)
 }
 
 /*
- * True if a node that has halted, or was still activating, may deactivate although a proposal is open,
- * because no node can lead a ballot to end that proposal. No mark is cleared during a proposal, so the marks
- * then stay in the released slot.
+ * True if a node that has halted its I/O, or was still activating, may deactivate although a proposed leg
+ * change is undecided, because no node can lead a ballot to decide it. No mark is cleared while a change is
+ * undecided, so the marks then stay in the released slot.
  */
 static bool leaves_proposal_behind(const struct mirror *mirror)
 {
@@ -172,10 +172,10 @@ static bool awaits_failure(const struct context *context)
 }
 
 /*
- * True while a heartbeat is being written to a disk that is no longer a member. The slot must stay in use
- * until then. A heartbeat carries a superblock, and could overwrite the one that mirrorlogctl writes when it
- * prepares that disk again. If this node leaves the CPG group, only its slot makes mirrorlogctl wait for it
- * (LEG-CHANGES 4).
+ * True while a heartbeat is being written to the disk of a failed or removed leg. The slot must stay in use
+ * until that write has ended. A heartbeat carries a superblock, and could overwrite the one that mirrorlogctl
+ * writes when it prepares that disk to rejoin. If this node leaves the CPG group, only its slot makes
+ * mirrorlogctl wait for it (LEG-CHANGES 4).
  */
 static bool writes_to_former_disk(const struct context *context)
 {
@@ -190,8 +190,9 @@ void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
 }
 
 /*
- * Flushes the member disks before a slot that still has marks is released, and returns true when that is
- * done. The node that will resync those regions cannot flush this node's writes (hazard B7).
+ * Flushes the disks of all legs that have not failed before a slot that still has marks is released, and
+ * returns true when that is done. The node that will resync those regions cannot flush this node's writes
+ * (hazard B7).
  */
 static bool flush_marked_writes(struct mirror *mirror)
 {
@@ -227,8 +228,8 @@ bool deactivate_if_contended(struct mirror *mirror)
 	const char *why;
 
 	/*
-	 * A new activation whose slot is not in use yet is left to discovery/admission.c, which refuses it.
-	 * An inherited mirror must be ended here, because it could never read its slot.
+	 * A new activation whose slot is not in use yet is left to discovery/admission.c, which refuses it. A
+	 * mirror inherited from the previous daemon must be ended here, because it could never read its slot.
 	 */
 	if (!(context_is_in_use(context) || context->inherited) || context_devices_exist(context) ||
 	    !data_is_contended(context))
@@ -323,8 +324,9 @@ static bool leave(struct mirror *mirror)
 	      !slot_is_stored(mirror, slot_resync_version(slot)))))
 		return false;
 	/*
-	 * A disk error has added resync bits since the release. Other nodes may have recovered the slot
-	 * without those bits, so the slot must be released again.
+	 * A disk error has added regions to the slot's resync bitmap since the slot was released. Another
+	 * node may already have taken over that bitmap without those regions, so the slot must be released
+	 * again.
 	 */
 	if (context->incarnation == INCARNATION_RELEASED &&
 	    slot_resync_version(slot) > lifecycle->slot_version)
@@ -373,8 +375,9 @@ static void answer_without_disks(struct mirror *mirror)
 }
 
 /*
- * Cancels a command's request to bring in a disk, unless a proposal is open. The deactivation waits until
- * that mirrorlogctl has exited, so both would deadlock if mirrorlogctl kept waiting for its leg change.
+ * Cancels a mirrorlogctl command's request to add or re-add a disk, unless a ballot on a leg change is
+ * already under way. The deactivation waits until that mirrorlogctl has exited, so the two would deadlock if
+ * mirrorlogctl kept waiting for its leg change.
  */
 static void cancel_request_of_tool(const struct context *context)
 {

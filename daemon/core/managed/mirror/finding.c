@@ -141,7 +141,10 @@ bool finding_advance(struct mirror *mirror)
 	if (!context->inherited) {
 		if (!lifecycle_require_cluster(mirror))
 			return false;
-		/* Wait for the checkpoint, because the node records of other members may reject a disk. */
+		/*
+		 * Wait for the checkpoint. In it, each node broadcasts the record of the mirror that it keeps
+		 * on its local disk, and such a record may show that a disk must not be used.
+		 */
 		if (!replica_is_complete(&context->host->replica))
 			return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 		if (mirror->lifecycle.wait.code != WAIT_START_DELAY)

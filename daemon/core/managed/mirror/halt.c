@@ -13,9 +13,10 @@
 /* --- when to halt --- */
 
 /*
- * True if this node can use a leg that the open proposal keeps. One such leg suffices, because any other kept
- * leg that this node lacks will be failed too. The exception is the source during a log reconnect, which is
- * not failed (hazard K2).
+ * True if this node can use a leg that stays in sync under the proposed leg change. One such leg suffices,
+ * because any other that this node lacks will be failed too. The exception is the source while a kernel
+ * reconnects to its daemon: the source may then have the only copy of a write, and so is not failed
+ * (hazard K2).
  */
 static bool reaches_kept_leg(const struct context *context)
 {
@@ -26,8 +27,9 @@ static bool reaches_kept_leg(const struct context *context)
 }
 
 /*
- * True if other nodes follow a newer superblock than this node, or if this node lacks a disk, cannot lead,
- * and so blocks another node's `activate --degraded`.
+ * True if other nodes follow a newer superblock than this node, or if this node blocks another node's
+ * `activate --degraded`. That command waits until no node runs the mirror, and this node still runs it
+ * although it lacks a disk and cannot lead a ballot.
  */
 static bool is_left_out(const struct mirror *mirror)
 {
@@ -39,9 +41,9 @@ static bool is_left_out(const struct mirror *mirror)
 }
 
 /*
- * True if this node has yet to store its vote, or the removal of its range lock, in its slot header. A vote
- * does not count as owed if the node withholds it on purpose, because a kept leg has lost its write cache
- * (rule 10 of LEG-CHANGES 2).
+ * True if this node has yet to store its vote, or the removal of its resync lock, in its slot header. A vote
+ * does not count as owed if the node withholds it on purpose, because a leg that the ballot would keep has
+ * lost its write cache (rule 10 of LEG-CHANGES 2).
  */
 static bool owes_slot_write(const struct mirror *mirror)
 {
@@ -57,9 +59,10 @@ static bool owes_slot_write(const struct mirror *mirror)
 }
 
 /*
- * True if the lack of this node's vote for a leg failure counts towards its halt. Another node that can lead
- * must have voted already, because a cause that delays all nodes must not halt them all. This node's flush of
- * the legs must also have ended, because only its result tells whether the node has to withhold its vote.
+ * True if this node's delay in voting for a leg failure counts towards the timeout after which it halts its
+ * I/O. Another node that can lead the ballot must have voted already, because a cause that delays all nodes
+ * must not halt them all. This node's flush of the legs must also have ended, because the node has to
+ * withhold its vote if that flush reveals a lost write cache.
  */
 static bool is_last_to_vote(const struct context *context)
 {
@@ -69,9 +72,9 @@ static bool is_last_to_vote(const struct context *context)
 }
 
 /*
- * Returns true once this node has owed a slot write for HALT_NS without making progress. While `is_excused`
- * is set, the timer is paused, but not reset. Otherwise a disk that fails every retry would postpone the halt
- * for ever.
+ * Returns true once this node has, for HALT_NS and without making progress, owed the other nodes a write of
+ * its slot header, such as its vote. While `is_excused` is set, the timer is paused, but not reset. With a
+ * reset, a disk that fails every retry would keep the node from ever halting its I/O.
  */
 static bool track_lateness(struct mirror *mirror, bool owes, bool is_excused)
 {
@@ -128,8 +131,8 @@ bool halt_now(struct mirror *mirror)
 
 /*
  * Handles a restarted daemon that has not loaded its slot yet. Such a daemon can neither see who waits for
- * it, nor check that its view is current. So it freezes the devices if other nodes appear to have waited for
- * HALT_NS. It also repeats the search for the disks if it has no usable leg.
+ * it, nor check that it knows the current CPG membership. So it suspends all leg devices if other nodes
+ * appear to have waited for HALT_NS. It also repeats the search for the disks if it has no usable leg.
  */
 static bool halt_takeover(struct mirror *mirror)
 {

@@ -18,8 +18,8 @@
 bool halt_advance(struct mirror *mirror);
 
 /*
- * Halts this node, whether or not that lets another node continue. Returns true if the mirror has entered
- * another phase.
+ * Halts this node's I/O to the mirror, whether or not that lets another node continue. Returns true if the
+ * mirror has entered another phase.
  */
 bool halt_now(struct mirror *mirror);
 

@@ -26,7 +26,10 @@ static void check_data_path(const struct mirror *mirror)
 	copier_check_invariants(&mirror->copier);
 	if (phase_has(context, TRAIT_ACTIVATING) || context->incarnation == INCARNATION_RELEASED)
 		check_no_data_io(mirror);
-	/* A released slot that still has marks must be SLOT_LEFT, or other nodes would not recover it. */
+	/*
+	 * A released slot that still has marks must have the state SLOT_LEFT, or other nodes would not take
+	 * over and resync the marked regions.
+	 */
 	INVARIANT(IMPLIES(context->incarnation == INCARNATION_RELEASED,
 			  region_set_is_empty(slot_marks(&mirror->slot)) ||
 			      slot_header(&mirror->slot)->state == SLOT_LEFT));

@@ -171,7 +171,10 @@ void lifecycle_check_invariants(const struct mirror *mirror)
 	case INCARNATION_RELEASED: INVARIANT(header->state != SLOT_IN_USE && header->lock.count == 0); break;
 	case INCARNATION_ENDED: break;
 	}
-	/* Other nodes ignore the marks and the range lock of a stopped node, so it must do no data I/O. */
+	/*
+	 * Other nodes ignore the marks and the resync lock of a node that reports that it has stopped, so
+	 * such a node must do no data I/O.
+	 */
 	INVARIANT(IMPLIES(context->phase == PHASE_STOPPED || context->incarnation == INCARNATION_NEW,
 			  copier_is_idle(&mirror->copier) && slot_recovery_is_idle(&mirror->recovery) &&
 			      context->devices.now != DEVICES_LIVE));

@@ -9,15 +9,16 @@
 #include "daemon/core/managed/mirror/private.h"
 
 /*
- * Enter the phase `next`. lifecycle_move() ends the incarnation if that phase does not permit its present
- * state, and lifecycle_move_with() sets the given state. Both always return true (progress).
+ * Enter the phase `next`. Each phase permits only certain states of the incarnation (this node's current
+ * activation of the mirror). lifecycle_move() keeps the present state if `next` permits it, and otherwise
+ * ends the incarnation. lifecycle_move_with() sets the given state. Both always return true (progress).
  */
 bool lifecycle_move(struct mirror *mirror, enum phase next);
 bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnation incarnation);
 
 /*
- * Ends the incarnation during a deactivation. This node then no longer votes, and does not wait until the
- * release of its slot is stored.
+ * Ends this node's part in the mirror (its incarnation) during a deactivation. The node then no longer votes,
+ * and does not wait until the release of its slot is stored.
  */
 void lifecycle_end_incarnation(struct mirror *mirror);
 
@@ -52,8 +53,8 @@ void lifecycle_fail(struct mirror *mirror, int error, const char *why);
 bool lifecycle_require_cluster(struct mirror *mirror);
 
 /*
- * Refuses an activation that has not loaded its slot yet. A new activation ends, but an inherited mirror
- * tries again later.
+ * Refuses an activation that has not loaded its slot yet. A new activation ends, but a mirror inherited from
+ * the previous daemon tries again later.
  */
 void lifecycle_refuse(struct mirror *mirror, const char *why);
 
@@ -63,8 +64,9 @@ void lifecycle_begin_removal(struct mirror *mirror);
 void lifecycle_end(struct mirror *mirror);
 
 /*
- * True once every member has broadcast its whole state. Each slot recovery that a member has recorded is then
- * on the disks, because node/reporter.c completes a report only after that write.
+ * True once every daemon in the CPG group has broadcast its whole state. If one of them has taken over
+ * another node's slot, the disks then show that, because node/reporter.c completes the broadcast only after
+ * the slot header that records the takeover is written.
  */
 bool lifecycle_group_is_complete(const struct context *context);
 

@@ -77,7 +77,11 @@ static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 static void search_again(struct mirror *mirror)
 {
 	admission_reset(&mirror->context);
-	/* Drop the consent of a safe start, because its proof holds only for the disks that were found. */
+	/*
+	 * Withdraw the permission to start without a disk, unless `activate --degraded` has given it. An
+	 * automatic start (--start-after) has proved that nothing is lost only for the disks that the last
+	 * search found.
+	 */
 	if (!degraded_is_commanded(&mirror->context))
 		degraded_allow(&mirror->context, CONSENT_NONE);
 	(void)lifecycle_move(mirror, PHASE_FINDING);
@@ -93,8 +97,8 @@ bool loading_restart(struct mirror *mirror)
 }
 
 /*
- * Restarts the search if the only disk from which the slots could be read was rejected, because the read
- * could then never succeed. That search reports the reason for the rejection.
+ * Restarts the search if the only disk from which the slots could be read was rejected by the heartbeat
+ * check, because the read could then never succeed. That search reports the reason for the rejection.
  */
 static bool abandon_slot_read(struct mirror *mirror)
 {
@@ -103,8 +107,9 @@ static bool abandon_slot_read(struct mirror *mirror)
 }
 
 /*
- * Returns true once this node is admitted to write to the disks. If it returns false, the activation is
- * waiting, has been refused, or has restarted its search.
+ * Returns true once this node may write to the disks, because they are neither clones nor used by another
+ * host under this node's ID (discovery/admission.h). If it returns false, the activation is waiting, has been
+ * refused, or has restarted its search.
  */
 static bool request_admission(struct mirror *mirror)
 {
@@ -138,10 +143,11 @@ static bool request_admission(struct mirror *mirror)
 }
 
 /*
- * True if a restarted daemon may continue the incarnation in its slot. The inherited devices must belong to
- * an incarnation of this boot that no other node has recovered. They must not be suspended or frozen, because
- * the previous daemon may then have reported a halt, after which other nodes may ignore the marks of that
- * incarnation.
+ * True if a restarted daemon may continue its predecessor's activation (the incarnation in its slot) instead
+ * of beginning a new one. The devices must exist, the slot must be in use by this boot, and no other node may
+ * have taken the slot over. Neither the mirror nor its leg devices may have been suspended for a halt,
+ * because the previous daemon may then have reported that its I/O has ended, after which other nodes may
+ * ignore its marks.
  */
 static bool incarnation_continues(const struct context *context, const struct slot_header *header)
 {
@@ -153,8 +159,8 @@ static bool incarnation_continues(const struct context *context, const struct sl
 		return false;
 	/*
 	 * If the header is unreadable, the devices prove that the slot was in use by this boot. But the
-	 * header may hide a vote for the open proposal, and metadata/voted_legs.h can make up for a lost vote
-	 * only if the proposal is a leg failure.
+	 * header may hide a vote for a leg change that is still undecided. The daemon can honour such a lost
+	 * vote only if the change is a leg failure (metadata/voted_legs.h).
 	 */
 	if (peers_unreadable(context->peers, context->node))
 		return !proposal->wanted || leg_change_is_failure(proposal);
@@ -175,7 +181,7 @@ static bool take_over_slot(struct mirror *mirror)
 	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
 				 context_devices_exist(context);
 	/*
-	 * Drop the resync bits of a released slot that another node has recovered. That node has resynced
+	 * Drop the resync bits of a released slot that another node has taken over. That node has resynced
 	 * those regions, or has them in its own slot.
 	 */
 	if (header.state == SLOT_LEFT && peers_is_recovered(context->peers, context->node))
@@ -188,9 +194,9 @@ static bool take_over_slot(struct mirror *mirror)
 	follow_slot_loaded(&mirror->follow);
 	reconnect_load(&mirror->reconnect);
 	/*
-	 * Resync all marked regions, unless the previous daemon has handed this incarnation over. Only that
-	 * daemon knew whether the last writes had failed, and which marks it had cleared recently
-	 * (hazard C2).
+	 * Resync all marked regions, unless the previous daemon has exited in order and left a note that
+	 * makes this needless (core_hand_over()). Only that daemon knew whether the last writes had failed,
+	 * and which marks it had cleared recently (hazard C2).
 	 */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
 		slot_add_resync(context->slot, slot_marks(context->slot));
@@ -209,7 +215,10 @@ static bool take_over_slot(struct mirror *mirror)
 	if (header.state == SLOT_IN_USE && peers_is_recovered(context->peers, context->node) &&
 	    !context->was_suspended)
 		liveness_note_own_revival(context);
-	/* The devices of an incarnation that is over must not write before the new one begins. */
+	/*
+	 * The previous daemon's activation cannot continue, so suspend its devices. They must not write
+	 * before a new activation has begun.
+	 */
 	if (context_devices_exist(context))
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	return lifecycle_move(mirror, context->inherited ? PHASE_STOPPED : PHASE_SETTLING);
@@ -230,8 +239,8 @@ bool loading_advance(struct mirror *mirror)
 		return phase_has(context, TRAIT_DEACTIVATING);
 	}
 	/*
-	 * A node record that has arrived since the search forbids a start on these disks. Search again, so
-	 * that the search reports the refusal.
+	 * Since the search, another node has broadcast its local record of the mirror, and that record
+	 * forbids a start on these disks. Search again, so that the search reports the refusal.
 	 */
 	if (search_is_refuted(context))
 		return loading_restart(mirror);

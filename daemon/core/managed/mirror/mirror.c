@@ -337,8 +337,9 @@ static bool step_lifecycle(struct mirror *mirror)
 }
 
 /*
- * While a leg failure is pending, returns the nodes at sites where another mirror keeps no leg in sync. The
- * choice of the kept leg uses this set, because all mirrors should keep their legs at the same site.
+ * While a leg failure is pending, returns the nodes at sites where another mirror keeps no leg in sync. This
+ * set influences which leg of this mirror stays in sync, because all mirrors should keep their legs at the
+ * same site.
  */
 static node_set_t nodes_without_other_data(const struct mirror *mirror)
 {
@@ -386,9 +387,9 @@ static bool step_legs(struct mirror *mirror)
 
 /*
  * True if this node must read a newer superblock before it writes its slot. Leg changes do not wait for a
- * node that is activating or has halted, so a disk that it has open may have left the mirror, and hold other
- * data by now. A node that is still suspending or removing its devices does write, because it must first
- * release its range lock.
+ * node that is activating or has halted its I/O, so a disk that it has open may have left the mirror, and
+ * hold other data by now. A node that is still suspending or removing its devices does write, because it must
+ * first release its resync lock.
  */
 static bool defers_slot(const struct context *context)
 {
@@ -494,8 +495,8 @@ uint64_t mirror_list_side_effects(const struct mirror_list *list)
 /* --- I/O completions --- */
 
 /*
- * Returns the bytes of the superblock area that the event delivers. Returns NULL if the read has failed, or
- * if the disk has a newer format, because nothing on such a disk may be interpreted.
+ * Returns the bytes that a completed read of a disk's superblock area has delivered. Returns NULL if the read
+ * has failed, or if the disk has a newer format, because nothing on such a disk may be interpreted.
  */
 static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
 {
@@ -833,8 +834,9 @@ bool mirror_is_blocked(const struct mirror *mirror)
 }
 
 /*
- * A disk error that this daemon has not seen yet does not prevent the handover, because the next daemon finds
- * it in the table's status. But a reload would erase that error, so the tables must be current.
+ * A disk error that this daemon has not seen yet does not keep it from handing the mirror over to the next
+ * daemon, which finds the error in the dm-mirror table's status. But a table reload would erase that error,
+ * so no reload may be pending.
  */
 bool mirror_can_hand_over(const struct mirror *mirror)
 {

@@ -65,7 +65,8 @@ void mirror_handle_idle(struct mirror *mirror, const struct event *event);
 
 /*
  * mirror_distrust_tables() handles EVENT_DISTRUST: log requests may have failed in the kernel, so a table may
- * have written to only one leg (hazard K21). mirror_distrust_is_stored() is true once the disks record that.
+ * have written to only one leg (hazard K21). mirror_distrust_is_stored() is true once the disks record that
+ * the legs may differ for this reason.
  */
 void mirror_distrust_tables(struct mirror *mirror, struct distrust distrust);
 bool mirror_distrust_is_stored(const struct mirror *mirror);
@@ -95,7 +96,7 @@ void mirror_wake_now(struct mirror *mirror);
 
 /*
  * Returns a number that changes when a timer is armed or an effect is emitted. Invariants compare it before
- * and after a query, which must do neither.
+ * and after a read-only function, such as the status, to check that the function has done neither.
  */
 uint64_t mirror_side_effects(const struct mirror *mirror);
 uint64_t mirror_list_side_effects(const struct mirror_list *list);
@@ -128,7 +129,7 @@ bool mirror_is_standby(const struct mirror *mirror);
 
 /*
  * True if the mirror is still active, but this node is overdue with its part in a leg change, normally
- * because it lacks a disk. It halts only if that lets another node continue (halt.h).
+ * because it lacks a disk. The node halts its I/O only if that lets another node continue (halt.h).
  */
 bool mirror_is_isolated(const struct mirror *mirror);
 
@@ -141,13 +142,15 @@ uint64_t mirror_stranded_since_ns(const struct mirror *mirror);
 /* What an activation is waiting for, and since when. */
 struct condition mirror_wait(const struct mirror *mirror);
 uint64_t mirror_wait_since_ns(const struct mirror *mirror);
-bool mirror_is_blocked(const struct mirror *mirror); /* the wait is not a routine one */
+/* True if the activation waits because of a problem, and not just for one of its routine steps. */
+bool mirror_is_blocked(const struct mirror *mirror);
 
 /* A summary of the kernel's log requests that have not been answered yet. */
 struct request_summary {
 	unsigned count;
-	uint64_t oldest_ns;   /* when the oldest one arrived */
-	node_id_t blocked_by; /* the node whose range lock has blocked the oldest one, or NODE_NONE */
+	uint64_t oldest_ns; /* when the oldest unanswered request arrived */
+	/* The node whose resync lock has blocked the oldest unanswered request, or NODE_NONE. */
+	node_id_t blocked_by;
 };
 /* Checks whether another program has changed the mirror's devices; see devices_inspect(). */
 void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect);
@@ -161,10 +164,10 @@ bool mirror_can_hand_over(const struct mirror *mirror);
 struct request_summary mirror_requests(const struct mirror *mirror);
 
 /*
- * True while this node writes the slot header that records its recovery of another node's slot. Its report
- * stays incomplete until then, so a returning node waits before it reads whether its slot was recovered. The
- * result is false while a disk is failing, because all nodes read the headers during the leg change that
- * follows.
+ * True while this node writes the slot header which records that it has taken over another node's slot. This
+ * node does not complete its checkpoint broadcast until that write has ended, so a returning node waits
+ * before it reads whether its slot was taken over. The result is false while a disk is failing, because all
+ * nodes read the headers during the leg change that follows.
  */
 bool mirror_is_recording_recovery(const struct mirror *mirror);
 

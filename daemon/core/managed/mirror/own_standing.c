@@ -9,8 +9,9 @@
 /* --- deciding --- */
 
 /*
- * True if a deactivation has ended all I/O, but may take long: it lacks a disk, or its earlier vote keeps it
- * from following a ballot. The node then reports a halt, so that the others need not wait for its vote.
+ * True if a deactivation has ended all I/O, but may take long: it lacks a disk, or its earlier vote forbids
+ * it to vote in the current ballot. The node then reports that it has halted, so that the others need not
+ * wait for its vote.
  */
 static bool deactivation_is_stuck(const struct mirror *mirror)
 {
@@ -28,8 +29,9 @@ static enum standing decide(const struct mirror *mirror)
 	if (context_participates(context))
 		return STANDING_VOTING;
 	/*
-	 * A restarted daemon reports frozen devices only after its first search for the disks has ended,
-	 * because I/O of the previous daemon may be in flight until then (hazard R2).
+	 * A restarted daemon reports that its leg devices are frozen (all suspended) only after its first
+	 * search for the disks has ended, because I/O of the previous daemon may be in flight until then
+	 * (hazard R2).
 	 */
 	if (is_frozen && !phase_has(context, TRAIT_LOADED) &&
 	    (context_has_superblock(context) || lifecycle_is_blocked(mirror)))
@@ -37,8 +39,9 @@ static enum standing decide(const struct mirror *mirror)
 	if (!context_is_in_use(context))
 		return STANDING_NONE;
 	/*
-	 * While frozen devices are being changed, the node is neither surely frozen nor surely drained, so it
-	 * reports no halt.
+	 * While the table helper changes leg devices that were frozen (all suspended), it is neither certain
+	 * that they still hold their I/O nor that this I/O has ended. So the node does not report that it has
+	 * halted.
 	 */
 	if (service_is_frozen(context) && !is_frozen)
 		return STANDING_JOINING;
@@ -60,8 +63,8 @@ void own_standing_update(struct mirror *mirror)
 }
 
 /*
- * Checks that a node which reports a halt has really ended its I/O. Other nodes fail legs without its vote,
- * and ignore its range lock.
+ * Checks that a node which reports a halt has really ended its I/O. That matters because other nodes then
+ * fail legs without its vote, and ignore its resync lock.
  */
 static void check_halt(const struct mirror *mirror)
 {
@@ -108,8 +111,9 @@ struct record_mirror own_standing_mirror_record(const struct mirror *mirror)
 	};
 
 	/*
-	 * A frozen node omits its incarnation here. Other nodes would take that incarnation for drained and
-	 * ignore its marks, which must stay in force (hazard K25).
+	 * A frozen node, whose suspended leg devices may hold unfinished writes, omits its incarnation
+	 * (activation ID) here. Other nodes would otherwise assume that its writes have ended, and ignore its
+	 * marks, which must stay in force (hazard K25).
 	 */
 	if (own_standing(mirror) == STANDING_FROZEN)
 		record.life = 0;
@@ -119,9 +123,10 @@ struct record_mirror own_standing_mirror_record(const struct mirror *mirror)
 }
 
 /*
- * Lists the earlier incarnations that the legs in sync still show in a stopped node's slot header. A node
- * that has tried to resume may have stored its latest incarnation on only one leg, or on none, and its halt
- * counts only for the incarnation in the header (LEG-CHANGES 6.1).
+ * If this node has stopped its I/O, lists the earlier incarnations (activation IDs) that its slot header
+ * still shows on the legs in sync. Other nodes accept the report of a halt only for the incarnation that they
+ * read in the header, and a node that has tried to resume may have stored its latest one on only one leg, or
+ * on none (LEG-CHANGES 6.1).
  */
 struct record_ended own_standing_ended_record(const struct mirror *mirror)
 {

@@ -58,8 +58,8 @@ struct lifecycle {
 	char loss[STATUS_TEXT_BYTES];
 
 	/*
-	 * `command` is a plain `activate` that has superseded `activate --degraded`. It keeps waiting when
-	 * the consent to give up a disk lapses.
+	 * `command` is a plain `activate` that has superseded `activate --degraded`. It keeps waiting,
+	 * instead of failing, when the permission to start without a disk ends.
 	 */
 	bool is_plain;
 	/* `command` is `deactivate --force`, which does not wait for the last leg in sync to return. */
@@ -67,40 +67,56 @@ struct lifecycle {
 	enum phase abandoned; /* the phase that PHASE_ABANDONING has interrupted */
 	/* The legs that were flushed after the removal of the devices, or are being flushed now. */
 	leg_set_t flushed;
-	bool handed_over; /* the previous daemon has handed the mirror over; see core_hand_over() */
+	/* The previous daemon has exited in order, and its marks need no resync; see core_hand_over(). */
+	bool handed_over;
 	/* Whether the disks must be checked again because the activation has waited; see refresh_disks(). */
 	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness;
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
-	/* The version of the slot that begins or releases the incarnation, and that must become durable. */
+	/*
+	 * The version of this node's slot that marks it as in use or as released. The activation or
+	 * deactivation waits until that version is durable.
+	 */
 	uint64_t slot_version;
 	/* The generation of the superblock under which the whole slot was last written. */
 	uint64_t slot_generation;
-	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were reread */
+	/*
+	 * The nodes that have led a ballot of `activate --degraded`, and whose possible decision this
+	 * activation has already looked for by rereading the superblocks.
+	 */
+	node_set_t rereads;
 	uint64_t retry_ns, poll_ns, give_up_ns;
-	/* The token of a `deactivate` that waits until this node has halted; 0: none. */
+	/* The token of a `deactivate` that waits until this node has halted its I/O; 0: none. */
 	uint64_t deferred_token;
 	struct control_request deferred;
 	/*
-	 * Since when this node has been halted or hung while another node can serve the mirror; 0: it is not.
+	 * Since when this node's I/O has been halted or hung while another node can serve the mirror; 0 if
+	 * that is not the case.
 	 */
 	uint64_t stranded_ns;
 	/*
-	 * The number of nodes that used the mirror at the last check; 0 if one of them was unreachable, or
-	 * its report was incomplete.
+	 * The number of nodes that used the mirror when serve.c last counted them; 0 if one of them was
+	 * unreachable, or had not broadcast its whole state.
 	 */
 	unsigned members;
 };
 
-/* The state of halt.c, which decides when this node halts. */
+/* The state of halt.c, which decides when this node halts its I/O so that the others can continue. */
 struct halt {
-	/* Since when other nodes may have been waiting for this one; 0: they are not. */
+	/*
+	 * Since when other nodes may have been waiting for this node, such as for its vote; 0: they are not.
+	 */
 	uint64_t awaited_ns;
-	uint64_t excused_ns; /* the time of the last step if the halt timer is paused; otherwise 0 */
+	/* The time of the last step if the timeout that runs from `awaited_ns` is paused; otherwise 0. */
+	uint64_t excused_ns;
 	/* Since when this node has known that it cannot do its part in a leg change; 0: it can. */
 	uint64_t isolated_ns;
 	bool is_overdue;
-	uint64_t view_ticket; /* the ticket from nodes_check_view(); 0: no check has begun */
+	/*
+	 * Identifies the check, made before a halt, that this node knows the current CPG membership
+	 * (nodes_check_view()); 0: no check has begun.
+	 */
+	uint64_t view_ticket;
 };
 
 /* The state of own_standing.c. */

@@ -21,9 +21,15 @@ struct queued_request {
 	struct ulog_request request;
 	uint64_t arrived_ns, repeated_ns;
 	struct pending_write write; /* for MARK_REGION and FLUSH */
-	uint64_t reconnect_version; /* for CTR: the slot version that records the log reconnect */
-	uint64_t health_ticket;	    /* for RESUME and POSTSUSPEND: the ticket of the status query */
-	unsigned count_excess;	    /* for RESUME: table_count_excess() when that query began */
+	/*
+	 * For a CTR with which the kernel reconnects an existing table: the version of this node's slot that
+	 * records the reconnect.
+	 */
+	uint64_t reconnect_version;
+	/* For RESUME and POSTSUSPEND: identifies the query of the table's status that the reply awaits. */
+	uint64_t health_ticket;
+	/* For RESUME: the excess of GET_SYNC_COUNT over status requests when the status query began. */
+	unsigned count_excess;
 	uint8_t data[];
 };
 
@@ -110,8 +116,8 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 		return reply(mirror, request, -EINVAL);
 	}
 	/*
-	 * Refuse a table that this daemon is not loading. The table helper of a previous daemon may still be
-	 * running, with an outdated plan.
+	 * Refuse a table that this daemon is not loading. The process that loaded tables for a previous
+	 * daemon (its table helper) may still be running, and its table would be outdated.
 	 */
 	if (devices_applying(&mirror->devices) == NULL) {
 		log_mirror(context, LOG_NOTICE,
@@ -131,12 +137,16 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 	mirror->requests.reload_ns = context->host->now_ns;
 	slot_io_retry(context);
 	/*
-	 * Tell the I/O monitor of the coming requeue now, because the kernel removes held writes from its
-	 * statistics before it sends PRESUSPEND.
+	 * Tell the I/O monitor (dm/io_health.c) now that the reload will requeue the writes which dm-mirror
+	 * holds. PRESUSPEND would be too late, because the kernel removes those writes from its I/O
+	 * statistics before it sends that request.
 	 */
 	if (context_devices_exist(context))
 		io_health_note_requeue(&mirror->io_health, true);
-	/* The new table may have replaced one with the same LUID, whose log reconnect is then over. */
+	/*
+	 * The new table may have replaced one with the same LUID, which the kernel was reconnecting to this
+	 * daemon. That reconnect is then over.
+	 */
 	reconnect_check(&mirror->reconnect);
 	/* Reply with the source's device number. The kernel keeps that device open while the table exists. */
 	(void)snprintf(device, sizeof(device), "%u:%u", source->major, source->minor);
@@ -176,11 +186,13 @@ static bool read_status(struct devices *devices, struct queued_request *queued)
 }
 
 /*
- * True once a new table's first RESUME may be answered, which has two conditions. A status query must have
- * completed, because its full sync count restores the in-sync hint that the resume has reset (hazard K22).
- * And the kernel's own GET_SYNC_COUNT must have arrived (hazard K3). That request shows as an excess of
- * GET_SYNC_COUNT over status requests. So does a query that is half done, so an excess counts only if it
- * outlasts a whole query.
+ * True once a new table's first RESUME may be answered, which has two conditions. First, a query of the
+ * table's status must have completed. The reply to that query says that all regions are in sync, which keeps
+ * the kernel from sending IS_REMOTE_RECOVERING for each write after the resume (hazard K22). Second, the
+ * kernel's own GET_SYNC_COUNT must have arrived, or the kernel would never retry a failed read on another leg
+ * (hazard K3). A status query sends GET_SYNC_COUNT too, followed by a status request, so the kernel's own
+ * shows as an excess of GET_SYNC_COUNT over status requests. A query that is half done also causes an excess,
+ * so an excess counts only if it outlasts a whole query.
  */
 static bool is_ready_to_resume(struct devices *devices, struct queued_request *queued,
 			       const struct table *table)
@@ -204,8 +216,9 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 	    !context_is_due(context, queued->arrived_ns + KERNEL_REQUEST_NS))
 		return false;
 	/*
-	 * A previous daemon has accepted this table, and its table helper resumes the table only now. Like
-	 * any new devices, these must wait until no proposal is open. The table is then reloaded.
+	 * A previous daemon has accepted this table, and that daemon's helper process resumes the table only
+	 * now. Like any new devices, these must wait while a leg change is undecided. The table is then
+	 * reloaded.
 	 */
 	if (table == tables_inherited(&mirror->tables) && !context_devices_exist(context) &&
 	    devices_applying(&mirror->devices) == NULL) {
@@ -310,8 +323,9 @@ static bool defers_write(const struct mirror *mirror, const struct table *table)
 }
 
 /*
- * True if this request of the inherited table may be causing a deadlock. This daemon's table helper waits for
- * the helper of the previous daemon, whose suspend may be waiting for the reply (hazard S1).
+ * True if this request, for a table that the previous daemon has loaded, may be causing a deadlock. This
+ * daemon's table helper (the process that changes its devices) waits for the helper of the previous daemon,
+ * which may be in a suspend that waits for the reply to this request (hazard S1).
  */
 static bool may_block_previous_helper(struct mirror *mirror, const struct queued_request *queued,
 				      const struct table *table)
@@ -352,10 +366,11 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 }
 
 /*
- * Handles CLEAR_REGION, which normally makes the regions inactive. A table that is ending keeps its regions
- * active until its status shows whether all writes have succeeded, because after a failed FLUSH the kernel
- * also clears regions that it has not written. An inherited table keeps them until its reload, because they
- * may be routed through the write shortcut.
+ * Handles CLEAR_REGION, after which the regions normally count as no longer being written. There are two
+ * exceptions. A table that is being replaced or removed keeps its regions until its status shows whether all
+ * writes have succeeded, because after a failed FLUSH the kernel also clears regions that it has not written.
+ * A table of the previous daemon keeps them until its reload, because writes to them may still take the write
+ * shortcut, which bypasses the daemon.
  */
 static bool handle_clear(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
@@ -432,8 +447,8 @@ static bool may_reply(const struct context *context, const struct ulog_request *
 	case ULOG_STATUS_INFO:
 	case ULOG_GET_SYNC_COUNT: return context_has_superblock(context);
 	/*
-	 * Answer all requests of an ending table, because its suspend waits for the kernel's worker thread,
-	 * which waits for the reply.
+	 * Answer all requests of a table that is being replaced or removed, because its suspend waits for the
+	 * kernel's worker thread, which waits for the reply.
 	 */
 	default: return context_has_superblock(context) && table_is_ending(table);
 	}
@@ -484,9 +499,9 @@ static bool handle(struct mirror *mirror, struct queued_request *queued, struct 
 }
 
 /*
- * True if the inherited table appears to block this daemon's attempt to suspend the leg devices. A daemon
- * that cannot serve the mirror suspends them, but has to wait for any table reload that the previous daemon
- * has begun.
+ * True if the table that the previous daemon has left appears to block this daemon's attempt to suspend the
+ * leg devices. A daemon that cannot serve the mirror suspends them, but has to wait for any table reload that
+ * the previous daemon has begun.
  */
 static bool holds_up_stop(struct mirror *mirror, const struct table *table)
 {
@@ -498,8 +513,9 @@ static bool holds_up_stop(struct mirror *mirror, const struct table *table)
 
 /*
  * Answers the requests that a table reload of the previous daemon needs in order to end. This needs no
- * superblock, and admits no write and no new table. The CTR of a log reconnect stays unanswered, because it
- * would have to be recorded in the slot header first (hazard K2).
+ * superblock, and admits no write and no new table. A CTR with which the kernel reconnects an existing table
+ * stays unanswered, because the reconnect would have to be recorded in this node's slot header first
+ * (hazard K2).
  */
 static bool end_previous_reload(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
@@ -557,8 +573,9 @@ static bool changes_table(const struct ulog_request *request)
 
 /*
  * True if the queue has room for the request. CTR, RESUME and POSTSUSPEND do not count towards the limit, and
- * have room beyond it, because queued requests may depend on them. Those may be waiting for a log reconnect,
- * and NAME:flush is suspended and resumed while a write of NAME:logged waits.
+ * have room beyond it, because queued requests may depend on them. A queued request may wait until the kernel
+ * has reconnected its table with CTR and RESUME. And NAME:flush, a second dm-mirror that handles only
+ * flushes, is suspended and resumed while a write of NAME:logged waits.
  */
 static bool has_room(const struct mirror *mirror, const struct ulog_request *request)
 {

@@ -11,8 +11,9 @@
 struct requests {
 	TAILQ_HEAD(, queued_request) queue;
 	unsigned count;
-	uint64_t data_request_ns; /* when the last request that affects data arrived */
-	uint64_t reload_ns;	  /* when the last new table was constructed */
+	/* When the last log request arrived whose failure could affect data (ulog_affects_data()). */
+	uint64_t data_request_ns;
+	uint64_t reload_ns; /* when the CTR of a new table was last accepted */
 };
 
 void requests_fini(struct mirror *mirror);
@@ -26,7 +27,10 @@ bool requests_submit(struct mirror *mirror, const struct ulog_request *request);
 /* Retry the queued requests. Returns true if any was answered. */
 bool requests_advance(struct mirror *mirror);
 
-/* Call this when a new incarnation begins. It makes the queued requests repeat their changes to the slot. */
+/*
+ * Call this when the mirror is activated anew, also after a halt. It makes the queued log requests repeat
+ * their changes to this node's slot, such as their marks.
+ */
 void requests_restart(struct mirror *mirror);
 
 struct request_summary requests_summary(const struct requests *requests);

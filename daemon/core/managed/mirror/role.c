@@ -30,8 +30,8 @@ static bool has_one_writer(const struct context *context)
 }
 
 /*
- * True if an accept record on the disks limits the mirror to one writer. The next leader will complete that
- * change, even if no node requests it any more.
+ * True if a ballot has chosen to limit the mirror to one writer, and has stored that choice on the disks (as
+ * an accept record). The next leader will complete that change, even if no node requests it any more.
  */
 static bool one_writer_is_accepted(const struct context *context)
 {
@@ -41,9 +41,9 @@ static bool one_writer_is_accepted(const struct context *context)
 }
 
 /*
- * True if this node must check for other writers before it takes the role. That already applies while the
- * change to one writer is only requested, because the leader may have counted the writers by now (rule 7 of
- * WRITER).
+ * True if this node must check for other writers before it becomes a writer. That already applies while the
+ * change from a shared mirror to one writer is only requested, because the leader may have counted the
+ * writers by now (rule 7 of WRITER).
  */
 static bool needs_check(const struct context *context)
 {
@@ -73,8 +73,9 @@ void role_load(struct role_change *change, struct slot_header *header)
 	if (!context_devices_exist(context))
 		header->is_standby = has_one_writer(context);
 	/*
-	 * A restarted daemon stays the only writer only if the device NAME exists. Otherwise the header may
-	 * show a claim that the previous daemon had not yet checked against the other nodes.
+	 * A restarted daemon stays the only writer only if the device NAME exists. Without that device, the
+	 * slot header may show a claim to the writer's role that the previous daemon had not yet checked
+	 * against the other nodes.
 	 */
 	context->role = header->is_standby || (has_one_writer(context) && !change->inherits_device)
 			    ? ROLE_STANDBY
@@ -82,8 +83,9 @@ void role_load(struct role_change *change, struct slot_header *header)
 }
 
 /*
- * True if another node has recovered this node's slot in its current or a recent incarnation. Earlier
- * incarnations count because a halted node begins its next one before it reads the slot headers.
+ * True if another node has declared this node dead and taken over its slot, in the current or a recent
+ * incarnation (activation of the mirror). Earlier incarnations count because a node that has halted begins
+ * its next one before it reads the slot headers.
  */
 static bool was_declared_dead(const struct context *context)
 {
@@ -105,8 +107,8 @@ void role_watch(struct role_change *change)
 
 /*
  * True if this node began to activate as a writer of a shared mirror, has no devices yet, and the shared mode
- * may have ended meanwhile. It then reports only a claim. Other nodes still count that as a writer, but the
- * real writer raises no false alarm about a second one.
+ * may have ended meanwhile. The node then reports only that it claims the writer's role. Other nodes still
+ * count a claim as a writer, but the real writer raises no false alarm about a second one.
  */
 static bool is_overtaken(const struct context *context)
 {
@@ -119,8 +121,8 @@ struct record_role role_record(const struct context *context)
 	struct record_role record = {.mirror = context->id, .role = context->role};
 
 	/*
-	 * Report the end of the role as soon as the devices are gone, because a deactivation that has lost
-	 * all disks cannot release its slot.
+	 * Broadcast that this node is no longer the writer as soon as its devices are gone. The release of
+	 * the slot would show that too, but a deactivation that has lost all disks cannot release its slot.
 	 */
 	if (has_one_writer(context) && phase_has(context, TRAIT_PAST_REMOVAL))
 		record.role = ROLE_ENDED;
@@ -141,8 +143,9 @@ bool role_is_standby(const struct role_change *change)
 /* --- commands --- */
 
 /*
- * True if this node already has `role`, so that a command for it changes nothing. The standby of a shared
- * mirror counts only if a command has demoted it, because it would otherwise become a writer by itself.
+ * True if this node already has `role`, so that a command for it changes nothing. In a shared mirror, a node
+ * counts as a standby (a node without the device NAME) only if a command has demoted it, because the node
+ * would otherwise become a writer by itself.
  */
 static bool has_role(const struct role_change *change, enum role role)
 {
@@ -186,8 +189,8 @@ static bool answer(struct role_change *change, int error, const char *text)
 }
 
 /*
- * Fails the command, and restores the role that this node had before. That is safe for a failed `demote`,
- * because the slot header has never shown this node as a standby.
+ * Fails the waiting `promote` or `demote`, and restores the role that this node had before. That is safe for
+ * a failed `demote`, because the slot header has never shown this node as a standby.
  */
 static bool fail(struct role_change *change, int error, const char *text)
 {
@@ -237,7 +240,7 @@ static bool await_demotion(struct role_change *change)
 }
 
 /*
- * Returns the other nodes that are or claim to be the writer. Their reports count as well as their slot
+ * Returns the other nodes that are or claim to be the writer. Their broadcasts count as well as their slot
  * headers, because a disk that was just rolled back could show an earlier header.
  */
 static node_set_t rivals(const struct context *context)
@@ -294,8 +297,8 @@ static bool await_promotion(struct role_change *change)
 	if (change->previous == ROLE_WRITER || top_is_absent(top) || phase_has(context, TRAIT_DEACTIVATING))
 		return fail(change, -EBUSY, rival_text(context, node_set_first(rivals(context))));
 	/*
-	 * A table helper that has failed or still runs may have created NAME. So remove NAME first, and fail
-	 * the command only after that.
+	 * The helper process that was to create the device NAME may have done so, even if it has failed or
+	 * still runs. So remove NAME first, and fail the command only after that.
 	 */
 	if (change->is_undoing)
 		return false;
@@ -316,7 +319,10 @@ static bool wants_role(const struct role_change *change)
 	return !change->is_demoted && !needs_check(context);
 }
 
-/* True once this node's claim is durable on all member legs, and its broadcast has been delivered. */
+/*
+ * True once this node's claim to the writer's role is durable on all legs that have not failed, and the
+ * broadcast of the claim has been delivered.
+ */
 static bool claim_is_known(const struct role_change *change)
 {
 	const struct context *context = change->context;
@@ -326,8 +332,8 @@ static bool claim_is_known(const struct role_change *change)
 }
 
 /*
- * True if no leg has changed since this node began its claim, and no change is pending. After a leg change,
- * the slot headers may have been read from a leg that has missed another node's claim.
+ * True if no leg has changed since this node began to claim the writer's role, and no change is pending.
+ * After a leg change, the slot headers may have been read from a leg that has missed another node's claim.
  */
 static bool legs_are_unchanged(const struct role_change *change, enum superblock_result result)
 {
@@ -340,7 +346,7 @@ static bool legs_are_unchanged(const struct role_change *change, enum superblock
 
 /*
  * True once the disk from which the slot headers were read has passed a heartbeat check after that read. A
- * disk that was rolled back could hide a writer, and a writer whose daemon is not running sends no report
+ * disk that was rolled back could hide a writer, and a writer whose daemon is not running sends no broadcast
  * that would reveal it.
  */
 static bool headers_are_current(struct role_change *change)
@@ -355,8 +361,9 @@ static bool headers_are_current(struct role_change *change)
 }
 
 /*
- * Withdraws this node's claim. If another node is a running writer, the command fails. Otherwise this node
- * tries again after a pause, which depends on its ID so that two nodes do not keep claiming at the same time.
+ * Withdraws this node's claim to the writer's role. If another node is a running writer, `promote` fails.
+ * Otherwise this node tries again after a pause, which depends on its ID so that two nodes do not keep
+ * claiming at the same time.
  */
 static bool withdraw(struct role_change *change)
 {
@@ -425,7 +432,8 @@ static bool stand_by(struct role_change *change)
 		return false;
 	/*
 	 * A promotion that timed out cannot be undone, because NAME is open, so let it succeed. That is safe:
-	 * NAME was created under a checked claim, which the slot header has shown ever since.
+	 * before NAME was created, this node claimed the writer's role and found no rival, and its slot
+	 * header has shown the claim ever since.
 	 */
 	if (change->command != 0 && change->wanted == ROLE_WRITER) {
 		change->is_undoing = false;
@@ -443,8 +451,8 @@ bool role_advance(struct role_change *change)
 	change->is_demoted &= !has_one_writer(context);
 	if (context->role == ROLE_WRITER) {
 		/*
-		 * Become a standby if the shared mode has ended, or is about to end, before this activation
-		 * has created its devices.
+		 * Become a standby, which does not get the device NAME, if the shared mode has ended, or is
+		 * about to end, before this activation has created its devices.
 		 */
 		if (context_is_active(context) && context->devices.now == DEVICES_NONE &&
 		    devices_applying(change->devices) == NULL && needs_check(context)) {

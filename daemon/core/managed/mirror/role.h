@@ -4,8 +4,8 @@
  * has its device NAME. The others stand by (protocol/WRITER).
  *
  * A node claims the writer's role in its slot header, and creates NAME only if a later read shows no other
- * claim. It marks itself as a standby only after NAME is gone. A dead writer loses the role when its slot is
- * recovered.
+ * claim. It marks itself as a standby only after NAME is gone. A dead writer loses the role when another node
+ * takes over its slot.
  *
  * Example: nodes 1 and 2 claim the role together. At least one finds the other's claim and withdraws its own.
  * If both do, node 1 tries again first.
@@ -19,28 +19,36 @@ struct role_change {
 	struct context *context;
 	struct devices *devices;
 	bool inherits_device; /* the previous daemon has left the device NAME */
-	bool is_demoted;      /* `demote` has made this node a standby, although the mirror is shared */
+	/* `demote` has taken the device NAME from this node, although the mirror is shared. */
+	bool is_demoted;
 
 	uint64_t command; /* the token of the waiting `promote` or `demote`; 0: none */
 	enum role wanted, previous;
 	uint64_t begun_ns;
-	bool had_role;	 /* this node had the wanted role when the command began */
-	bool is_undoing; /* a promotion has timed out, and NAME is being removed */
+	bool had_role;	 /* This node already had the wanted role when `promote` or `demote` began. */
+	bool is_undoing; /* `promote` has timed out, and the device NAME is being removed */
 
-	/* The slot version that has the last change of the header's standby flag. */
+	/* The version of this node's slot in which it last claimed or gave up the writer's role. */
 	uint64_t slot_version;
-	uint64_t generation; /* the superblock's generation when the claim was begun */
-	/* The tickets of the reads of the slot headers and the superblocks that are in progress; 0: none. */
+	/* The superblock's generation (version) when this node began to claim the writer's role. */
+	uint64_t generation;
+	/*
+	 * These identify the reads of the slot headers and of the superblocks with which this node looks for
+	 * other writers; 0: no read is in progress.
+	 */
 	uint64_t headers_ticket, superblock_ticket;
-	/* The leg from which the slot headers were read after the claim; LEGS: none yet. */
+	/*
+	 * The leg from which the slot headers were read after this node claimed the writer's role. Its disk
+	 * must pass a heartbeat check. LEGS: none yet.
+	 */
 	unsigned verified_leg;
-	/* The time of the next attempt to claim the role, and the time of the first one that has failed. */
+	/* The time of the next attempt to claim the writer's role, and that of the first failed attempt. */
 	uint64_t retry_ns, waiting_ns;
 };
 
 /*
- * Chooses this node's initial role in an activation or after a restart of the daemon. `header` is the slot
- * header that was read from the disk; its standby flag is adjusted.
+ * Chooses this node's initial role, writer or standby, in an activation or after a restart of the daemon.
+ * `header` is the slot header that was read from the disk; its standby flag is adjusted.
  */
 void role_load(struct role_change *change, struct slot_header *header);
 
@@ -64,12 +72,12 @@ void role_watch(struct role_change *change);
 
 bool role_advance(struct role_change *change);
 
-/* True if the status should show this node as a standby. */
+/* True if the status should show this node as a standby, which is a node without the device NAME. */
 bool role_is_standby(const struct role_change *change);
 
 /*
- * Returns the role that this node reports to the others. It reports itself as a standby only once its slot
- * header says so.
+ * Returns the role, such as writer or standby, that this node broadcasts. The node reports itself as a
+ * standby only once its slot header says so.
  */
 struct record_role role_record(const struct context *context);
 

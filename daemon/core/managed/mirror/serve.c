@@ -12,7 +12,10 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/timers.h"
 
-/* Returns how many nodes use the mirror; 0 if one of them is unreachable, or a report is incomplete. */
+/*
+ * Returns how many nodes use the mirror; 0 if one of them is unreachable, or a daemon has not broadcast its
+ * whole state yet.
+ */
 static unsigned count_members(const struct context *context)
 {
 	if (standing_nodes(context, STANDING_ABSENT) != 0 || !lifecycle_group_is_complete(context))
@@ -21,8 +24,8 @@ static unsigned count_members(const struct context *context)
 }
 
 /*
- * True if a slot write has been in flight for too long. Such a write goes to all member disks at once, so the
- * caller must read each disk to learn which one hangs.
+ * True if a slot write has been in flight for too long. Such a write goes to the disks of all legs at once,
+ * so the caller must read each disk to learn which one hangs.
  */
 static bool slot_write_hangs(const struct context *context)
 {
@@ -33,9 +36,9 @@ static bool slot_write_hangs(const struct context *context)
 
 /*
  * Reads the slot headers and superblocks periodically, and more often while a node is unreachable or a slot
- * write hangs. The headers show whether a slot, even this node's, was recovered during a partition, and
- * whether a node has left regions to resync. They are read once more when all nodes are members again,
- * because all writes of those nodes have landed by then.
+ * write hangs. The headers show whether a slot, even this node's, was taken over by another node during a
+ * partition, and whether a node has left regions to resync. They are read once more when all nodes are back
+ * in the CPG group, because all writes of those nodes have landed by then.
  */
 static void poll_metadata(struct mirror *mirror)
 {
@@ -58,9 +61,9 @@ static void poll_metadata(struct mirror *mirror)
 }
 
 /*
- * Rebuilds the other legs after an interrupted log reconnect, during which the kernel may have written to the
- * source alone (hazard K2). The reconnect flag in the slot header is cleared once the affected table is gone
- * and only the source is still in sync.
+ * Rebuilds all legs but the source if a daemon died while the kernel was reconnecting a table to it, because
+ * the kernel may then have written to the source alone (hazard K2). The flag that records the reconnect in
+ * the slot header is cleared once the affected table is gone and only the source is still in sync.
  */
 static bool repair_interrupted_reconnect(struct mirror *mirror)
 {
@@ -72,8 +75,8 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	if (!slot_resync_is_durable(context->slot))
 		return false;
 	/*
-	 * Wait for the table reload, and for the end of any proposal that would put a rebuilt leg in sync.
-	 * This node may have voted for that proposal before the kernel wrote to the source alone.
+	 * Wait for the table reload, and for the end of any ballot that would declare a rebuilt leg in sync.
+	 * This node may have voted in that ballot before the kernel wrote to the source alone.
 	 */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
 	    (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD))

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Handles two phases. In PHASE_ACTIVE it watches for events that end the incarnation. In PHASE_HOLDING it
- * waits until the mirror is suspended, so that a new incarnation can begin.
+ * Handles two phases. In PHASE_ACTIVE it watches for events that end this node's activation, such as being
+ * declared dead. In PHASE_HOLDING it waits until the mirror's I/O is suspended, so that the mirror can be
+ * activated anew.
  */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_SERVE_H
 #define DAEMON_CORE_MANAGED_MIRROR_SERVE_H

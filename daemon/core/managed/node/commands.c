@@ -87,10 +87,10 @@ static void set_resync_limits(struct core *core, const struct event *event)
 }
 
 /*
- * Requests the mirror's disk-preparation lock (the reservation) for mirrorlogctl. If this node cannot request
- * it, the command succeeds unless another node is known to want it. That check suffices because mirrorlogctl
- * already holds its local file lock: a request that this node has not heard of yet will wait until
- * mirrorlogctl has exited (LEG-CHANGES 4).
+ * Requests the cluster-wide lock (the reservation) that mirrorlogctl needs before it prepares a disk for the
+ * mirror. If this node cannot request it, the command succeeds unless another node is known to want it. That
+ * check suffices because mirrorlogctl already holds its local file lock: a request that this node has not
+ * heard of yet will wait until mirrorlogctl has exited (LEG-CHANGES 4).
  */
 static void reserve_if_possible(struct core *core, const struct event *event)
 {
@@ -110,9 +110,9 @@ static void reserve_if_possible(struct core *core, const struct event *event)
 }
 
 /*
- * Answers whether any member uses the mirror. A node reports its use from before its last check of the disks
- * until its last write has ended. After a new view it has to report that again, so a member whose checkpoint
- * is incomplete counts as a user.
+ * Answers whether any node in the CPG group uses the mirror. A node reports its use from before its last
+ * check of the disks until its last write has ended. After a membership change it has to report that again,
+ * so a node whose checkpoint is incomplete counts as a user.
  */
 static void check_unused(struct core *core, const struct event *event)
 {
@@ -134,8 +134,8 @@ static void check_unused(struct core *core, const struct event *event)
 }
 
 /*
- * Records that `destroy` or `release` is ending the mirror. Nothing is recorded if a member uses the mirror,
- * because the mirror has then continued after an interrupted `release`.
+ * Records that `destroy` or `release` is ending the mirror. Nothing is recorded if a node in the CPG group
+ * uses the mirror, because the mirror has then continued after an interrupted `release`.
  */
 static void note_end(struct core *core, const struct event *event)
 {

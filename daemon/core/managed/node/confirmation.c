@@ -72,9 +72,9 @@ void confirmation_cancel(struct core *core, uint64_t token)
 }
 
 /*
- * Combines the liveness checks of `node` in all mirrors. A mirror that sees the node writing takes
- * precedence, and then one that is undecided. A mirror without a readable disk counts only if no other mirror
- * has a result.
+ * Combines the results of all mirrors' checks of whether the heartbeats of `node` have stopped. A mirror that
+ * sees the node writing takes precedence, and then one whose check has not finished. A mirror without a
+ * readable disk counts only if no other mirror has a result.
  */
 static enum liveness_result worst_result(const struct core *core, node_id_t node)
 {
@@ -93,9 +93,9 @@ static enum liveness_result worst_result(const struct core *core, node_id_t node
 }
 
 /*
- * Returns a mirror that cannot read the heartbeats of `node`, if that node has already written after an
- * earlier proof of its death; otherwise NULL. Such a node may still be writing until every mirror has seen
- * its heartbeats stop.
+ * Returns a mirror that cannot read the heartbeats of `node`, if that node has written to the disks after it
+ * was reported dead; otherwise NULL. Such a node may still be writing until every mirror has seen its
+ * heartbeats stop.
  */
 static const struct context *find_unread_mirror(const struct core *core, node_id_t node)
 {

@@ -12,8 +12,8 @@ void confirmation_begin(struct core *core, const struct event *event);
 void confirmation_cancel(struct core *core, uint64_t token);
 
 /*
- * Answers the commands whose checks have finished. Returns true if it has answered one. All mirrors must then
- * be stepped, because a node may now count as dead.
+ * Answers the `confirm-dead` commands whose checks of the heartbeats have finished. Returns true if it has
+ * answered one. All mirrors must then be stepped, because a node may now count as dead.
  */
 bool confirmation_advance(struct core *core);
 

@@ -39,8 +39,8 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 }
 
 /*
- * Makes a multipath map fail its queued I/O, if the last check has found a request in flight on it. A map
- * without paths queues again once its leg has failed, so one late request would otherwise hold up every
+ * Makes a multipath map fail its queued I/O, if the last check for unfinished I/O has found a request on it.
+ * A map without paths queues again once its leg has failed, so one late request would otherwise hold up every
  * command that prepares a disk (hazard K11).
  */
 static void fail_queued(struct drain *drain, struct host *host, const struct mirror *mirror)
@@ -59,8 +59,9 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 }
 
 /*
- * Advances one drain, and returns the time of its next poll or NEVER_NS. It checks for I/O in flight last,
- * when the mirror can no longer start new I/O to the disk.
+ * Advances one drain, which is the wait for this node's writes to a disk that mirrorlogctl wants to prepare.
+ * Returns the time of the next poll, or NEVER_NS. The check for I/O in flight comes last, when the mirror can
+ * no longer start new I/O to the disk.
  */
 static uint64_t advance(struct drains *drains, struct drain *drain, struct host *host,
 			const struct mirror_list *mirrors)

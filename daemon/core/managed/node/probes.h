@@ -13,18 +13,22 @@
 #include "daemon/core/managed/node/host.h"
 
 /*
- * Starts a probe of the node. It does nothing without quorum, for a member of the group, or if the node is
- * already being probed or known to be idle.
+ * Starts a probe, which asks fencing whether the node is idle (dead, or without any managed mirror). It does
+ * nothing without quorum, for a member of the group, or if the node is already being probed or known to be
+ * idle.
  */
 void probes_start(struct host *host, node_id_t node);
 
 /*
- * Records that the probe with this serial number has found the node idle. The answer to a cancelled probe is
- * ignored.
+ * Records that the probe with this serial number has found the node idle (dead, or without any managed
+ * mirror). The answer to a cancelled probe is ignored.
  */
 void probes_answer(struct host *host, node_id_t node, uint64_t serial);
 
-/* Records that an administrator has confirmed that a node outside the group is idle. */
+/*
+ * Records that an administrator has confirmed that a node outside the CPG group is dead or uses no managed
+ * mirror.
+ */
 void probes_confirm(struct host *host, node_id_t node);
 
 /*
@@ -34,9 +38,10 @@ void probes_confirm(struct host *host, node_id_t node);
 void probes_invalidate(struct host *host);
 
 /*
- * probes_set_modes() replaces what is known of a member's fencing mode with the mode that it has broadcast.
- * probes_add_modes() adds modes that were found otherwise, such as in heartbeats. It discards the node's
- * probe if that changes whether fencing can prove the node idle.
+ * These two record how a node is fenced, such as by DLM or by a fence program. probes_set_modes() replaces
+ * what is known with the fencing mode that the node has broadcast. probes_add_modes() adds modes that were
+ * found otherwise, such as in heartbeats. If that changes whether fencing can prove the node dead or without
+ * a mirror, it discards the pending request for that proof, and any result.
  */
 void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced);
 void probes_add_modes(struct host *host, node_id_t node, struct known_modes found);

@@ -12,10 +12,11 @@ struct own_record {
 	LIST_ENTRY(own_record) entry;
 	struct node_record record;
 	struct last_names names;
-	bool is_changed;  /* the record has changed since the last store began, or that store has failed */
-	bool was_written; /* this daemon has begun at least one store of the record */
+	/* The record has changed since its last write to the local disk began, or that write has failed. */
+	bool is_changed;
+	bool was_written; /* this daemon has begun at least one write of the record to the local disk */
 	bool is_unsent;
-	uint64_t token; /* the token of the store in progress; 0: none */
+	uint64_t token; /* the token of the record's write that is in progress; 0: none */
 	uint64_t retry_ns, unwritable_ns;
 };
 
@@ -99,7 +100,7 @@ const struct node_record *records_of(const struct host *host, node_id_t node, co
 	return report != NULL ? &report->record : NULL;
 }
 
-/* --- the horizon --- */
+/* --- the horizon: the latest epoch that a node has heard of, with the disks in sync --- */
 
 struct horizon records_horizon(const struct node_record *record)
 {
@@ -129,7 +130,8 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 		return;
 	own = records_open(host, &other->mirror);
 	/*
-	 * The horizon of a node that is using the mirror replaces this node's, even if it is earlier. A start
+	 * If the other node is using the mirror, its horizon (the latest epoch that it knows, and the disks
+	 * in sync) replaces this node's, even if that epoch is earlier. The epoch can go back because a start
 	 * without a disk may have been given up, or an administrator may have gone back to older disks.
 	 */
 	set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
@@ -222,7 +224,7 @@ static void store(struct host *host, struct own_record *own)
 	uint8_t *sector = effect_memory(&host->effects, SECTOR_BYTES);
 	struct effect *effect;
 
-	/* Only one store of a record may be in flight, because two could land in either order. */
+	/* Only one write of a record may be in flight, because two could land in either order. */
 	assert(own->token == 0);
 	INVARIANT(own->is_changed && host->now_ns >= own->retry_ns);
 	node_record_encode(&own->record, host->config.node, host->config.machine, sector);
@@ -300,8 +302,8 @@ struct record_remembered records_take_unsent(struct host *host)
 	own->is_unsent = false;
 	host->records.unsent--;
 	/*
-	 * A record that was only loaded is not reported as stored, because the previous daemon may have died
-	 * before it flushed the file.
+	 * A record that this daemon has only read from its file is not broadcast as durably stored, because
+	 * the previous daemon may have died before it flushed the file.
 	 */
 	return (struct record_remembered){.is_stored = records_is_stored(own) && own->was_written,
 					  .record = own->record};

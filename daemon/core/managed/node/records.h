@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The node records that this node keeps, one for each mirror that it knows, even an inactive one. Each change
- * is stored and broadcast in the background (protocol/RECORDS).
+ * The records that this node keeps on its local disk, one for each mirror that it knows, even an inactive
+ * one. Such a node record has the last epoch and the disks that the node has used, and so shows whether a
+ * start without a disk would lose data. Each change is stored and broadcast in the background
+ * (protocol/RECORDS).
  */
 #ifndef DAEMON_CORE_MANAGED_NODE_RECORDS_H
 #define DAEMON_CORE_MANAGED_NODE_RECORDS_H
@@ -12,8 +14,8 @@
 void records_fini(struct host *host);
 
 /*
- * Loads a record that an earlier daemon has stored. Returns false if it is damaged, or belongs to another
- * node or machine.
+ * Loads the record of a mirror that an earlier daemon has stored on the local disk. Returns false if it is
+ * damaged, or belongs to another node or machine.
  */
 bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES], const struct last_names *names);
 
@@ -26,28 +28,28 @@ const struct node_record *records_read(const struct own_record *own);
 struct node_record *records_change(struct host *host, struct own_record *own);
 
 /*
- * Returns the record of the mirror that `node` has, which is this node or another member; NULL if it has
- * none.
+ * Returns the record of the mirror that `node` has, which is this node or another one in the CPG group; NULL
+ * if it has none.
  */
 const struct node_record *records_of(const struct host *host, node_id_t node, const struct uuid *mirror);
 
 /* --- the horizon: the latest epoch that a node has heard of, with the disks in sync --- */
 
 /*
- * Returns the record's horizon. A record of release 0.5 has none, so its own epoch and disks are used
- * instead.
+ * Returns the record's horizon: the latest epoch that its node has heard of, and the disks in sync in that
+ * epoch. A record of release 0.5 has no horizon, so its own epoch and disks are used instead.
  */
 struct horizon records_horizon(const struct node_record *record);
 
 /*
- * True if `node` has just given this record a new stamp, which shows that it is using the mirror. Call this
- * before the record is applied to the replicated state.
+ * True if `node` has just given its record of a mirror a new stamp, a number that changes only while the node
+ * is using that mirror. Call this before the delivered record replaces the previous one in `host->replica`.
  */
 bool records_is_renewal(const struct host *host, node_id_t node, const struct node_record *record);
 
 /*
- * Merges the horizon of another node's record into this node's record, so that this knowledge survives if the
- * other node is removed from the cluster.
+ * Merges what another node's record says about the mirror's latest epoch and its disks in sync into this
+ * node's record, so that this knowledge survives if the other node is removed from the cluster.
  */
 void records_learn(struct host *host, const struct node_record *other, bool is_renewal);
 
@@ -58,7 +60,7 @@ bool records_end(struct host *host, const struct uuid *mirror);
 
 /*
  * Records that this node uses the mirror of `own` under `name`, and takes that name from all other records.
- * `disks` is the hash of the WWIDs of the member disks.
+ * `disks` is the hash of the WWIDs of the disks whose legs have not failed.
  */
 void records_take_name(struct host *host, struct own_record *own, const char *name, uint32_t disks);
 
@@ -76,8 +78,8 @@ void records_name_disk(struct own_record *own, unsigned leg, struct last_name na
 const char *records_disk_name(const struct host *host, const struct uuid *mirror, const struct uuid *disk);
 
 /*
- * Returns this node's record of another mirror that may still own the name under which a search has found a
- * mirror; NULL if there is none.
+ * Call this when a search by name has found a mirror. Returns this node's record of a different mirror that
+ * may still own that name; NULL if there is none.
  */
 const struct node_record *records_conflict(const struct host *host, const struct namesake *found);
 
@@ -86,8 +88,8 @@ const struct node_record *records_conflict(const struct host *host, const struct
 bool records_is_stored(const struct own_record *own);
 
 /*
- * Returns the time from which the record counts as unwritable, because a store has failed or hangs; NEVER_NS
- * while the record is stored.
+ * Returns the time from which the record counts as unwritable, because its write to the local disk has failed
+ * or hangs; NEVER_NS while the record is stored.
  */
 uint64_t records_unwritable_ns(const struct own_record *own);
 bool records_any_is_unwritable(const struct host *host, uint64_t now_ns);

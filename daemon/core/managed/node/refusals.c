@@ -15,8 +15,13 @@ struct refusal {
 	leg_set_t missing;
 	uint64_t since_ns, until_ns;
 	uint64_t failed_ns;
-	uint64_t current_in;	      /* the generation of visible disks that had all writes; 0: none */
-	struct status_refusal status; /* its text is empty until the first attempt has ended */
+	/*
+	 * The superblock generation (version) of the disks that the refused activation has found, if those
+	 * disks had all writes; otherwise 0.
+	 */
+	uint64_t current_in;
+	/* What the status shows. The text is empty until the first attempt to activate has ended. */
+	struct status_refusal status;
 };
 
 void refusals_fini(struct host *host)
@@ -34,8 +39,9 @@ static bool is_shown(const struct refusal *refusal, uint64_t now_ns)
 }
 
 /*
- * Returns the entry for the mirror, and adds one if necessary. Each name without a known mirror needs its own
- * entry, with a zero UUID. So such an entry is reused only when the status no longer shows it.
+ * Returns the mirror's entry in the list of refused activations, and adds one if necessary. Each name without
+ * a known mirror needs its own entry, with a zero UUID. So such an entry is reused only when the status no
+ * longer shows it.
  */
 static struct refusal *find_or_add(struct host *host, const struct uuid *mirror)
 {
@@ -96,7 +102,7 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 	/*
 	 * Drop the UUID if this node has no record of that mirror, or knows another mirror by its name. The
 	 * entry then expires like that of an unknown name. Otherwise it could stay for ever, because a
-	 * mistyped UUID or a namesake may never be activated here.
+	 * mistyped UUID, or a foreign mirror of the same name, may never be activated here.
 	 */
 	if (known != NULL ? !uuid_equal(&known->mirror, &status.mirror)
 			  : records_of(host, host->config.node, &status.mirror) == NULL)

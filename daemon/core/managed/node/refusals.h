@@ -18,7 +18,7 @@ uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg
 
 /*
  * Records a refused activation, which replaces any earlier refusal under the same mirror name. `current_in`
- * is the generation of the visible disks if they have all writes, and otherwise 0.
+ * is the superblock generation (version) of the visible disks if they have all writes, and otherwise 0.
  */
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
 
@@ -29,17 +29,21 @@ void refusals_note(struct host *host, const struct status_refusal *status, uint6
 void refusals_note_failure(struct host *host, const struct uuid *mirror, const char *name, const char *why);
 
 /*
- * Call this for each node record that is delivered. If the record shows a later generation than the visible
- * disks had, it withdraws a refusal which says that those disks have all writes.
+ * Call this whenever a node's broadcast record of a mirror is delivered. The status of a refused activation
+ * may say that the visible disks have all writes. That refusal is withdrawn if the record shows a newer
+ * superblock than those disks had.
  */
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal);
 
-/* Forgets the refusal of this mirror, and withdraws that of any other mirror with the same name. */
+/*
+ * Forgets that an activation of this mirror was refused, and removes the refusal of any other mirror with the
+ * same name from the status.
+ */
 void refusals_forget(struct host *host, const struct uuid *mirror, const char *name);
 
 /*
- * Adds the refusals to the status. One for a name that this node has never used is shown only for a while,
- * because the name may be a typing error.
+ * Adds the refused activations to the status. One for a name that this node has never used is shown only for
+ * a while, because the name may be a typing error.
  */
 void refusals_describe(const struct host *host, uint64_t now_ns, struct core_status *status);
 
