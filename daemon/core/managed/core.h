@@ -121,10 +121,11 @@ void core_refresh_spares(struct core *core, disk_is_gone_fn *is_gone, traits_ref
 typedef void hand_over_fn(void *context, const struct uuid *mirror, struct handover_note note);
 
 /*
- * Call this after the last event, when the daemon exits. It calls `each` for every mirror whose disks record
- * all differences between the legs that this daemon knows of. The next daemon then need not resync the marked
- * regions of that mirror (hazard C2). The note that `each` receives is valid only for that next daemon, and
- * must not reach a later one.
+ * Call this after the last event, when the daemon exits. It calls `each` for every active mirror whose disks
+ * record all differences between the legs that this daemon knows of, provided that its tables are current,
+ * all its disks work and no flush is in flight. The next daemon then need not resync the marked regions of
+ * that mirror (hazard C2). The note that `each` receives is valid only for that next daemon, and must not
+ * reach a later one.
  */
 void core_hand_over(const struct core *core, hand_over_fn *each, void *context);
 

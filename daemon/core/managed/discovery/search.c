@@ -131,9 +131,9 @@ static void close_unused(const struct context *context, const struct found_disk 
 
 /*
  * Returns the UUID of a disk for which the search must wait, or zero. That is a disk that is about to join,
- * or in an activation the last one that this node's local record has as in sync. Disks that have left the
- * mirror can look like a complete set, so the search could otherwise end before it has read the current
- * disks.
+ * or in an activation the last one that this node's local record has as in sync and not leaving. Disks that
+ * have left the mirror can look like a complete set, so the search could otherwise end before it has read the
+ * current disks.
  */
 static struct uuid awaited_disk(const struct context *context, const char *name)
 {
