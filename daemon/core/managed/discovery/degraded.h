@@ -87,24 +87,29 @@ bool degraded_is_possible(const struct context *context);
 bool degraded_is_needed(const struct context *context);
 
 /*
- * Records the consent to give up a missing disk, which begins the activation without it. CONSENT_NONE ends
- * that attempt.
+ * Records the consent to give up a missing disk, which begins the activation without that disk. The consent
+ * is either the administrator's `activate --degraded` (CONSENT_COMMAND), or with --start-after the daemon's
+ * own proof that nothing is lost (CONSENT_PROOF). CONSENT_NONE ends the attempt.
  */
 void degraded_allow(const struct context *context, enum consent consent);
 bool degraded_is_allowed(const struct context *context);
 bool degraded_is_commanded(const struct context *context);
-/* True if there is consent to give up a disk, and a leg that has not failed yet has no working disk. */
+/*
+ * True if `activate --degraded` or --start-after has allowed a start without a disk, and a leg that has not
+ * failed yet has no working disk.
+ */
 bool degraded_gives_up_disk(const struct context *context);
 
 /*
- * Call after a search has found the disks. Records which loss the consent to give up a disk covers. It
- * excludes any loss that becomes known later.
+ * Call after a search has found the disks. Records which loss of data is known now, and so is accepted by the
+ * `activate --degraded` or --start-after that has allowed a start without a disk. That permission does not
+ * cover any loss that becomes known later.
  */
 void degraded_note_disks(const struct context *context);
 
 /*
- * Seeks proof that the nodes outside the group cannot be using the missing disk, and ends the consent to give
- * up that disk if it no longer holds.
+ * Seeks proof that the nodes outside the group cannot be using the missing disk. Also ends the permission to
+ * give up that disk, which came from `activate --degraded` or --start-after, if it no longer holds.
  */
 void degraded_advance(struct context *context);
 

@@ -38,9 +38,12 @@ const struct screened_disk *selection_leg_disk(const struct context *context, un
 					       const struct screened_disk *disks, unsigned count);
 
 /*
- * True if another node can lead a ballot in this superblock's epoch, which shows that a missing disk has no
- * newer one. That node may be deactivating the mirror, and waiting for this node to vote for the disk's
- * failure.
+ * True if another node confirms that this node's superblock has the newest epoch, by reporting that it can
+ * lead a ballot in that epoch. A missing disk then cannot have a newer epoch, so a restarted daemon may take
+ * the mirror over without that disk.
+ *
+ * Waiting for the disk instead could block both nodes: the other one may be deactivating the mirror, and
+ * waiting for this node to vote for the disk's failure.
  */
 bool selection_is_confirmed(const struct context *context);
 

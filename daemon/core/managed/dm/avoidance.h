@@ -10,13 +10,18 @@
 #include "daemon/core/managed/intent/yield.h"
 
 /*
- * The regions whose writes must not bypass the daemon, because of one node's resync. The zone begins where
- * that node has asked for marks to be cleared. It reaches far ahead so that it rarely moves: each move
- * replaces the table of NAME:route, which holds up all writes.
+ * A zone is the range of regions at and ahead of one node's resync, in which all writes must pass through the
+ * daemon. Elsewhere, writes to busy regions may bypass the daemon (shortcut.h). But such a region stays
+ * marked, and a marked region cannot be resynced, so the resync would have to wait.
+ *
+ * The zone begins where the resyncing node has asked all nodes to clear their marks. It reaches far ahead so
+ * that it rarely moves: ending the bypass for further regions replaces the table of the device NAME:route,
+ * which holds up all writes.
  */
 struct avoided_zone {
 	struct window window;
-	uint32_t reach; /* the regions by which the zone exceeds the range that the resync asked for */
+	/* The number of regions by which the zone extends beyond those that the resync needs now. */
+	uint32_t reach;
 	uint64_t moved_ns, until_ns;
 };
 
@@ -24,11 +29,17 @@ struct avoidance {
 	const struct context *context;
 	const struct yield *yield;
 
-	node_set_t nodes;		      /* the nodes whose entry in `zones` was ever used */
-	struct avoided_zone zones[SLOTS_MAX]; /* indexed by node ID - 1 */
+	/* The nodes that have ever had a resync with an entry in `zones`. */
+	node_set_t nodes;
+	/* For each node, at its ID - 1: the regions near its resync, where no write may bypass the daemon. */
+	struct avoided_zone zones[SLOTS_MAX];
 };
 
-/* Creates or moves the zones to cover the ranges in which resyncs now ask for marks to be cleared. */
+/*
+ * Keeps writes from bypassing the daemon where a resync is about to copy, because the bypass keeps regions
+ * marked and so would block the resync. For each node whose resync now asks for marks to be cleared, this
+ * creates or moves a zone without bypass, which covers the requested range and the regions ahead of it.
+ */
 void avoidance_update(struct avoidance *avoidance);
 
 bool avoidance_contains(const struct avoidance *avoidance, region_t region);

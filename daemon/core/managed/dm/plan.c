@@ -46,9 +46,10 @@ bool plan_has_voted(const struct context *context)
 }
 
 /*
- * True if reads of this leg's device could reach a rejected disk. Besides the leg's own disk, that can be the
- * source's, from which a leg that is not in sync reads. The kernel can retry a failed read on such a leg
- * while two legs are in sync.
+ * True if reads of this leg's device could reach a disk that the heartbeat check has rejected, for example as
+ * rolled back. Besides the leg's own disk, that can be the source's disk, because the device of a leg that is
+ * not in sync reads from the source. The kernel can retry a failed read on such a leg while two legs are in
+ * sync.
  */
 static bool reads_rejected_disk(const struct context *context, unsigned leg)
 {
@@ -268,8 +269,9 @@ static bool disks_are_available(const struct context *context, const struct tabl
 }
 
 /*
- * Plans a table change that only suspends the legs that could read a rejected disk. That must happen even
- * while the tables may not change. Returns false if there is nothing to suspend.
+ * Plans a table change that only suspends the legs that could read a disk which the heartbeat check has
+ * rejected, for example as rolled back or overwritten. Such reads could return wrong data, so the legs must
+ * be suspended even while no other table change is allowed. Returns false if there is nothing to suspend.
  */
 static bool stop_rejected_legs(const struct context *context, const struct table_plan *applied,
 			       struct table_plan *ret_plan)

@@ -28,11 +28,20 @@ struct shortcut {
 	const struct pattern *pattern;
 
 	struct machine state;
-	struct holder routed; /* all regions whose writes may be bypassing the daemon */
-	/* The regions that the running table change adds to and removes from `routed`. */
+	/*
+	 * All regions whose writes may be going to NAME:direct, a second dm-mirror that sends no log
+	 * requests, and so may be bypassing the daemon.
+	 */
+	struct holder routed;
+	/*
+	 * The regions whose writes the table change in progress makes bypass the daemon (`adding`), and those
+	 * whose writes it sends through the daemon again (`leaving`).
+	 */
 	struct region_set adding, leaving;
-	struct region_set fresh; /* regions added to `routed` since the last poll for idle ones */
-	struct region_set idle;	 /* the regions in `routed` that the last poll found idle */
+	/* The regions whose writes have begun to bypass the daemon since the last poll for idle regions. */
+	struct region_set fresh;
+	/* The regions that bypass the daemon, and in which the last poll has found no writes. */
+	struct region_set idle;
 
 	struct traffic traffic;
 	struct avoidance avoidance;

@@ -235,9 +235,10 @@ static void choose_regions(struct linger *linger)
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
 		aging_set_retire(&linger->idle, linger->context->host->now_ns, &linger->clearing);
 		/*
-		 * After a daemon restart, all marks of the previous daemon become idle at once, as single
-		 * regions rather than extents. If they far exceed the limit, clear them next, without waiting
-		 * for `idle.current` to fill again.
+		 * The number of idle regions that stay marked is limited (generation_limit()), to keep the
+		 * resync after a crash short. But after a daemon restart, all marks of the previous daemon
+		 * become idle at once, as single regions rather than extents. If they exceed twice that
+		 * limit, make the next pass clear them, without waiting for further regions to become idle.
 		 */
 		linger->recent_count = linger->context->inherited &&
 					       region_set_count(&linger->idle.previous) >

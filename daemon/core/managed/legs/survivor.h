@@ -15,13 +15,20 @@
 
 struct survivor {
 	const struct context *context;
-	/* The generation of the superblock under which `checks` tests whether the remaining legs work. */
+	/*
+	 * The generation (sequence number) of the superblock for which `checks` tests whether the legs work
+	 * that would remain after a requested failure. A new superblock voids the results.
+	 */
 	uint64_t generation;
-	/* Since when a request to fail a leg has needed a test of the other legs; 0: none needs one. */
+	/*
+	 * When this node found that a request to fail a leg requires it to flush and read the other legs, so
+	 * that the leader keeps a leg that works. 0 if no request requires that test.
+	 */
 	uint64_t requested_ns;
 	/*
-	 * The nodes whose site has a leg of another mirror, but none with all of that mirror's data
-	 * (sites.h).
+	 * The nodes whose site could not continue alone because of another mirror: the site has a leg of that
+	 * mirror, but no leg with all of its data. This affects which site would win the quorum in a
+	 * partition (sites.h), and so which leg of this mirror is kept.
 	 */
 	node_set_t without_data;
 	struct machine checks[LEGS];

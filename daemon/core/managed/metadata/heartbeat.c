@@ -474,11 +474,14 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 }
 
 /*
- * Check the heartbeats of a re-added disk that lacks its new superblock (awaits_superblock()) as if it
- * already had that superblock. Missing heartbeats are excused only if they are older than the superblock,
- * because release 0.2 erased them when it wrote one. The awaited superblock is no newer than this node's, or
- * than the last one of format version 1, so heartbeats that were begun under that one must be present. This
- * holds even if other nodes have converted the mirror to version 2 since this node found the disks.
+ * Check the heartbeats of a re-added disk as if it already had the superblock that makes it a leg again
+ * (awaits_superblock()). Release 0.2 erased the heartbeats when it wrote a superblock, so missing heartbeats
+ * prove no rollback if they are older than the disk's superblock. The two can be compared because a node
+ * derives its first heartbeat count from a number in the superblock, the era (superblock_era()).
+ *
+ * The awaited superblock is given an era no higher than that of this node's superblock, or than that of the
+ * last superblock of format version 1. Heartbeats that began in that era or later must therefore be present,
+ * even if other nodes have converted the mirror to version 2 since this node found the disks.
  */
 static struct disk_fault judge_as_admitted(const struct context *context, unsigned leg)
 {

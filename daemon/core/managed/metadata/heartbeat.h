@@ -134,8 +134,12 @@ void heartbeat_remember(const struct context *context, bool in_use);
 
 /*
  * Set the stamp that further heartbeats carry: the version of the record that this node keeps of the mirror
- * on its local disk (protocol/RECORDS). Until the first call, a heartbeat repeats the stamp of the previous
- * heartbeat, provided that the record is at least that recent and names that heartbeat's boot.
+ * on its local disk (protocol/RECORDS). A start without a missing disk relies on those records to show which
+ * disks have failed. The stamp exposes a record that is outdated, for example because the node was restored
+ * from a backup, and so keeps the mirror from starting by itself on a stale disk.
+ *
+ * Until the first call, a heartbeat repeats the stamp of the previous heartbeat, provided that the record is
+ * at least that recent and names the boot in which that heartbeat was written.
  */
 void heartbeat_set_stamp(const struct context *context, uint64_t stamp);
 

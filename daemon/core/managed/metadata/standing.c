@@ -54,9 +54,12 @@ static bool reports_running(const struct context *context, node_id_t node, uint6
 }
 
 /*
- * True if the node reports that its activation with the ID `life` has ended its writes, with none in flight.
- * A node whose leg devices may still hold writes also reports that it has stopped. It does not match here,
- * because it names its activations only in a separate kind of broadcast (replica_is_frozen()).
+ * True if the node has broadcast that it has stopped using the mirror, and that no write of its activation
+ * with the ID `life` is still in flight.
+ *
+ * The result is false for a node that has stopped while writes may still be queued in its suspended leg
+ * devices. Such a node leaves the activation's ID out of the report that is read here, and sends it in a
+ * separate broadcast (replica_is_frozen()).
  */
 static bool reports_drained(const struct context *context, node_id_t node, uint64_t life)
 {

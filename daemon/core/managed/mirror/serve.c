@@ -75,8 +75,10 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	if (!slot_resync_is_durable(context->slot))
 		return false;
 	/*
-	 * Wait for the table reload, and for the end of any ballot that would declare a rebuilt leg in sync.
-	 * This node may have voted in that ballot before the kernel wrote to the source alone.
+	 * Postpone the request to rebuild the other legs until the table that may write to the source alone
+	 * has been replaced. Also wait for the end of any ballot that would declare a rebuilt leg in sync.
+	 * This node may have voted in that ballot before the kernel wrote to the source alone, so the leg
+	 * could come to count as in sync without those writes, and must then be rebuilt again.
 	 */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
 	    (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD))
