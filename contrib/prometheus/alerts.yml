@@ -166,7 +166,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A spare of mirror {{ $labels.mirror }} is missing or unusable on {{ $labels.instance }}"
+          summary: >-
+            A spare of mirror {{ $labels.mirror }} is missing or unusable on {{ $labels.instance }}
+            {{- range query (printf "mirrorlogd_spare_info{instance=%q,mirror=%q}" $labels.instance $labels.mirror) }}
+            ({{ .Labels.spare_text }}){{ end }}
           description: "It could not replace a leg that fails. Next: mirrorlogctl status {{ $labels.mirror }}"
 
       - alert: MirrorlogLegSlow

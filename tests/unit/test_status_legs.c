@@ -99,6 +99,9 @@ TEST_WITH(metrics_name_a_disk_also_when_it_is_gone, node_set_up, node_tear_down)
 			"mirrorlogd_leg_info{mirror=\"data\",leg=\"1\",device=\"/dev/b\",wwid=\"naa.b\"} 1\n"
 			"mirrorlogd_leg_info{mirror=\"data\",leg=\"2\",device=\"/dev/c\",wwid=\"\"} 1\n"
 			"mirrorlogd_leg_info{mirror=\"data\",leg=\"3\",device=\"\",wwid=\"naa.d\"} 1\n");
+	mirror.spares = (struct status_spares){.unusable = 1, .text = "/dev/e is too small"};
+	assert_contains(node_metrics(node),
+			"_spare_info{mirror=\"data\",spare_text=\"/dev/e is too small\"} 1\n");
 }
 
 TEST_WITH(slow_leg_is_named_and_stays_up, node_set_up, node_tear_down)

@@ -105,6 +105,8 @@ static const struct metric metrics[] = {
      "Spares that this node could use now."},
     {MANAGED, "unusable_spares", "gauge", "/unusable_spares", NUMBER, NULL,
      "Spares that it could not use, or does not see."},
+    {MANAGED, "spare_info", "gauge", "/spare_text", ONE, "spare_text",
+     "The first unusable spare, and why it is unusable; empty if there is none."},
     {MANAGED, "oldest_wait_seconds", "gauge", "/oldest_wait_ms", MILLISECONDS, NULL,
      "How long the oldest I/O of this node has waited."},
     {MANAGED, "write_backlog_seconds", "gauge", "/write_backlog_ms", MILLISECONDS, NULL,
