@@ -161,6 +161,11 @@ def controller(hosts: Failover) -> Node:
     return node
 
 
+def is_fenced(status: dict, node: Node) -> bool:
+    """A node is lost as soon as it has left corosync, and also silent until the fence program has ended."""
+    return node.number in status.get("lost_nodes", []) and node.number not in status["silent_nodes"]
+
+
 @failover_test
 def failover_while_degraded(hosts: Failover) -> None:
     """A leg is out, and Pacemaker's controller dies, first as the writer and then as the standby. No change of role waits."""
@@ -182,8 +187,7 @@ def failover_while_degraded(hosts: Failover) -> None:
     hosts.crm_mon_wait("leg-out")
     second.kill()
     # A node that boots before the daemon's fence program has ended would be fenced again.
-    wait_until("the daemon knows of the fencing",
-               lambda: second.number in (hosts.daemons[first].status() or {}).get("lost_nodes", []), CHANGE_SECONDS, 1)
+    wait_until("the daemon knows of the fencing", lambda: is_fenced(hosts.daemons[first].status() or {}, second), CHANGE_SECONDS, 1)
     hosts.rejoin(second)
     query = "cibadmin", "--query", "--xpath", "//lrm_rsc_op[@id='data_monitor_9000' and @rc-code='8']"
     wait_until("the writer's monitor has a successful result again", lambda: first.start(*query).wait(CHANGE_SECONDS) == 0, 60, 2)
