@@ -192,6 +192,19 @@ TEST(requeued_write_inherits_the_wait_of_reads)
 	assert_int_equal(io_wait_ns(&wait) / MS, 12000);
 }
 
+TEST(new_read_inherits_no_wait_from_a_requeued_write)
+{
+	const struct io_counters writing = {.queues[IO_WRITES].in_flight = 1, .open = true};
+	const struct io_counters reading = {.queues[IO_READS].in_flight = 1, .open = true};
+	struct io_wait wait = {.sampled_ns = 0};
+
+	for (uint64_t ms = 500; ms <= 12000; ms += 500)
+		io_wait_update(&wait, ms * MS, &writing);
+	wait.requeued = true;
+	io_wait_update(&wait, 12500 * MS, &reading);
+	assert_int_equal(io_wait_ns(&wait), 0);
+}
+
 TEST(new_write_inherits_no_wait_after_a_drain)
 {
 	FOR_BOTH_KERNELS(device)
