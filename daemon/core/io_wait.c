@@ -159,8 +159,10 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	 */
 	bool is_continuous = blocked || now_ns - wait->sampled_ns <= 2 * POLL_WATCH_NS;
 	uint64_t since_ns = was_busy && is_continuous ? wait->sampled_ns - io_wait_ns(wait) : now_ns;
-	/* If no read was in flight before a suspend between two samples, the present reads are new. */
-	bool had_reads = wait->queues[IO_READS].baseline_count > 0;
+	/* Reads that were not in flight before an unseen suspend have waited at most since it could begin. */
+	bool are_reads_new = !blocked && !wait->blocked && wait->queues[IO_READS].baseline_count == 0;
+	uint64_t reads_since_ns = are_reads_new && wait->undeferred_ns > since_ns ? wait->undeferred_ns
+										  : since_ns;
 
 	for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++) {
 		const struct io_queue_counters *now = &counters->queues[direction];
@@ -173,9 +175,8 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 			queue->backlog.in_flight = 0;
 			queue->backlog_ns = 0;
 			queue->inherited.in_flight = 0;
-		} else if (blocked || wait->blocked ||
-			   (wait->requeued && (direction == IO_WRITES || had_reads))) {
-			carry_over(queue, since_ns, now_ns, now);
+		} else if (blocked || wait->blocked || wait->requeued) {
+			carry_over(queue, direction == IO_READS ? reads_since_ns : since_ns, now_ns, now);
 		} else {
 			end_inheritance(queue, wait->sampled_ns, now);
 			update_baselines(queue, now_ns, now);

@@ -70,6 +70,8 @@ struct io_wait {
 	 * new ones. The next sample clears it.
 	 */
 	bool requeued;
+	/* The last sample before which no suspend was deferring new requests; 0 if that is unknown. */
+	uint64_t undeferred_ns;
 };
 
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters);

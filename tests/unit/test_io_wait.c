@@ -192,7 +192,7 @@ TEST(requeued_write_inherits_the_wait_of_reads)
 	assert_int_equal(io_wait_ns(&wait) / MS, 12000);
 }
 
-TEST(new_read_inherits_no_wait_from_a_requeued_write)
+TEST(new_read_has_waited_only_since_the_suspend)
 {
 	const struct io_counters writing = {.queues[IO_WRITES].in_flight = 1, .open = true};
 	const struct io_counters reading = {.queues[IO_READS].in_flight = 1, .open = true};
@@ -201,8 +201,9 @@ TEST(new_read_inherits_no_wait_from_a_requeued_write)
 	for (uint64_t ms = 500; ms <= 12000; ms += 500)
 		io_wait_update(&wait, ms * MS, &writing);
 	wait.requeued = true;
+	wait.undeferred_ns = 11000 * MS;
 	io_wait_update(&wait, 12500 * MS, &reading);
-	assert_int_equal(io_wait_ns(&wait), 0);
+	assert_int_equal(io_wait_ns(&wait) / MS, 1500);
 }
 
 TEST(new_write_inherits_no_wait_after_a_drain)

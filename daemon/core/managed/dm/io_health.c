@@ -35,6 +35,8 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
 	io_wait_limit(&health->mirror, top_drained_ns(&health->devices->top));
 	io_wait_update(&health->mirror, now_ns, &counters);
+	if (devices_applying(health->devices) == NULL)
+		health->mirror.undeferred_ns = now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		/*
 		 * Ignore the suspend of a leg device. The daemon does that for a leg change, so it does not
