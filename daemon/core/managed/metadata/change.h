@@ -10,7 +10,7 @@
 
 struct change {
 	struct leg_change request;
-	uint64_t command; /* the token of the command that waits for the leg change; 0: none */
+	uint64_t command; /* the ID of the administrator's command that waits for the leg change; 0: none */
 	uint64_t proposal_ns, first_round_ns;
 };
 
@@ -35,15 +35,15 @@ void change_end(const struct context *context, const char *why);
 
 /*
  * Withdraw this node's request for a leg change, although a ballot may still decide it: a leader may have
- * proposed it, even if this node has not read the proposal yet. Unless the change has happened, a waiting
- * command ends as undecided.
+ * proposed it, even if this node has not read the proposal yet. Unless the change has happened, a command
+ * that waits for it fails with the message `why`, and reports that the outcome is still open.
  */
 void change_abandon(const struct context *context, const char *why);
 
 /*
  * Request the rebuild of a leg in sync other than the source, because a kernel may have written to the source
- * alone. The caller must have durably set all regions in its resync bitmap. Returns true once only the source
- * is in sync.
+ * alone. The caller must have durably recorded in this node's slot that all regions need a resync. Returns
+ * true once only the source is in sync.
  */
 bool change_request_rebuild(const struct context *context);
 
@@ -70,8 +70,9 @@ bool change_failure_is_pending(const struct context *context);
 leg_set_t change_pending_failures(const struct context *context);
 
 /*
- * Record, and return, the time at which this node switched to its present superblock. That is when it first
- * saw the leg change, if any, that this superblock proposes.
+ * change_note_proposal() records that this node switches to another superblock now, and change_proposal_ns()
+ * returns that time. If the superblock proposes a leg change, this is when the node first saw that ballot.
+ * `is_further_round` is true if the previous superblock had a proposal in the same epoch.
  */
 void change_note_proposal(const struct context *context, bool is_further_round);
 uint64_t change_proposal_ns(const struct context *context);

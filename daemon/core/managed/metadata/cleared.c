@@ -11,8 +11,9 @@ void cleared_fini(struct cleared *cleared)
 }
 
 /*
- * True if recently cleared regions may be forgotten as they age. They are kept until this daemon has replaced
- * the tables of its predecessor, because such a table can still report a failed flush.
+ * True if regions whose bits were recently cleared may be forgotten as they age. They are kept, for a resync
+ * after a disk error, until this daemon has replaced the tables of its predecessor, because such a table can
+ * still report a failed flush.
  */
 static bool may_age(const struct context *context)
 {
@@ -60,8 +61,9 @@ void cleared_read_note(const struct context *context, struct handover_note note)
 }
 
 /*
- * The inherited regions are remembered for the whole of ERROR_KNOWN_NS again, because no daemon could learn
- * of a disk error during the restart.
+ * A cleared region is remembered for ERROR_KNOWN_NS, in case a disk reports a lost write late. For the
+ * regions from the previous daemon, that time starts again, because no daemon could learn of a disk error
+ * during the restart.
  */
 void cleared_inherit(const struct context *context, uint64_t incarnation)
 {

@@ -19,7 +19,8 @@ struct cleared {
 	/* The recently cleared regions that the previous daemon has handed over at its exit. */
 	struct region_set noted;
 	/*
-	 * The ID of the activation that `noted` belongs to; 0: the previous daemon has handed nothing over.
+	 * The ID of the activation for which the previous daemon has handed over its recently cleared regions
+	 * (`noted`); 0 if it has handed nothing over.
 	 */
 	uint64_t noted_incarnation;
 };

@@ -100,7 +100,10 @@ uint32_t context_window_regions(const struct context *context)
 
 	if (regions > context_regions(context) / WINDOWS_MIN)
 		regions = context_regions(context) / WINDOWS_MIN;
-	/* The window's write-intent bits must lie in at most two blocks. */
+	/*
+	 * Limit the regions that are resynced together, so that their write-intent bits lie in at most two
+	 * blocks of the bitmap.
+	 */
 	if (regions > (uint64_t)REGIONS_IN_BLOCK)
 		regions = (uint64_t)REGIONS_IN_BLOCK;
 	return regions == 0 ? 1 : (uint32_t)regions;

@@ -24,17 +24,28 @@ enum devices_state {
 	DEVICES_UNVERIFIED,
 	DEVICES_LIVE,
 	DEVICES_SUSPENDED,
-	DEVICES_FROZEN, /* all legs are suspended, with unknown tables and whatever I/O they hold */
+	/*
+	 * The device-mapper devices of all legs are suspended. Their tables are unknown, and they may hold
+	 * queued I/O.
+	 */
+	DEVICES_FROZEN,
 	DEVICES_REMOVED,
 };
 
 struct context {
 	/* Set once. Owner: mirror.c. */
 	struct host *host;
-	node_id_t node;	 /* this node */
-	uint32_t number; /* identifies the mirror in I/O tokens, and is never reused */
-	bool inherited;	 /* this daemon has taken the mirror over from a previous daemon */
-	/* The legs that the kernel ran as in sync when this daemon took over (struct standing_mirror). */
+	node_id_t node; /* this node */
+	/*
+	 * The mirror's number in this daemon, by which a completed I/O is matched to its mirror. It is never
+	 * reused.
+	 */
+	uint32_t number;
+	bool inherited; /* this daemon has taken the mirror over from a previous daemon */
+	/*
+	 * The legs that the kernel was using as legs in sync when this daemon took over from the previous one
+	 * (struct standing_mirror).
+	 */
 	leg_set_t legs_ran;
 	/*
 	 * The mirror was suspended when this daemon took it over, and the previous daemon may have begun to
@@ -46,7 +57,9 @@ struct context {
 	 * another leg the source.
 	 */
 	bool was_paused;
-	/* Points to the time of the mirror's next step; see context_wake(). */
+	/*
+	 * Points to the time at which the timer runs the mirror's state machines again; see context_wake().
+	 */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */
@@ -72,7 +85,10 @@ struct context {
 
 	/* Only a node in the writer role has the device /dev/mapper/NAME. Owner: mirror/role.c. */
 	enum role role;
-	/* Another node may have been the writer meanwhile, so this node must not resume as the writer. */
+	/*
+	 * Another node has declared this node dead, and may have been the mirror's only writer meanwhile. So
+	 * this node must not resume as the writer.
+	 */
 	bool role_is_lost;
 
 	/* Owner: dm/devices.c. */
@@ -90,13 +106,13 @@ struct context {
 	struct latency *latency;
 	struct voted_legs *voted_legs;
 	struct service_note *service;
-	struct own_blocks *own_blocks; /* by leg */
+	struct own_blocks *own_blocks; /* an array, indexed by leg */
 	struct heartbeat_writer *heartbeat;
 	struct liveness *liveness;
 	struct sightings *sightings;
 	struct admission *admission;
 	struct screening *screening;
-	struct departure *departures; /* by node ID - 1 */
+	struct departure *departures; /* an array, indexed by node ID - 1 */
 	struct degraded *degraded;
 	struct unreadable *unreadable;
 	struct superblock_reader *reader;
@@ -203,15 +219,17 @@ static inline bool context_is_identified(const struct context *context)
 	return !uuid_is_zero(&context->id);
 }
 
-/* True if the mirror is fully activated on this node, and has not begun to halt or to deactivate. */
+/*
+ * True if the mirror is fully activated on this node, and has not begun to stop its writes or to deactivate.
+ */
 static inline bool context_is_active(const struct context *context)
 {
 	return context_phase(context) == PHASE_ACTIVE;
 }
 
 /*
- * True if other nodes must take this node into account: its slot is in use, or it has ended one activation
- * (incarnation) and waits to begin the next.
+ * True if other nodes must take this node into account, because its slot is in use, or because it has stopped
+ * writing and waits to activate the mirror again.
  */
 static inline bool context_is_in_use(const struct context *context)
 {
@@ -224,8 +242,8 @@ static inline bool context_devices_exist(const struct context *context)
 }
 
 /*
- * True if the mirror is suspended, or all its leg devices are (frozen), so that the devices do no I/O until
- * their tables are replaced.
+ * True if the mirror is suspended, or the device-mapper devices of all its legs are, so that no I/O reaches
+ * the disks until the tables are replaced.
  */
 bool context_devices_are_halted(const struct context *context);
 
@@ -239,15 +257,16 @@ static inline bool context_needs_upgrade(const struct context *context)
 
 /*
  * The latest epoch that any node has reported, as the generation (sequence number) of that epoch's first
- * superblock. If an activation without a disk disregards that epoch (see `discarded`), only this node's own
- * epoch and those of running nodes count.
+ * superblock. An activation that lacks a disk may disregard the epochs that only the missing disk can have
+ * (see `discarded`). If the latest epoch is one of those, the result is the latest among this node and the
+ * nodes that still run the mirror.
  */
 uint64_t context_newest_epoch(const struct context *context);
 
 /*
  * True if this node's superblock is outdated: another member uses a later epoch, or a disk has a superblock
- * that needs a newer release. While legs can change without this node's vote (see context_participates()), a
- * later epoch also counts if the node that reported it has left since.
+ * that needs a newer release. A later epoch whose reporter has left the group counts only while legs can
+ * change without this node's vote (see context_participates()).
  */
 bool context_superblock_is_old(const struct context *context);
 
@@ -293,19 +312,19 @@ uint32_t context_window_regions(const struct context *context);
 
 /* --- windows --- */
 
-/* The first region after the window. */
+/* The first region after the window, which is a run of regions that are resynced together. */
 static inline uint64_t window_limit(struct window window)
 {
 	return (uint64_t)window.first + window.count;
 }
 
-/* The bytes that the window's regions occupy on each disk. */
+/* The bytes that the consecutive regions of a resync window occupy on each disk. */
 struct byte_range window_on_disk(const struct context *context, struct window window);
 
-/* The window's regions as a set. The caller frees the result with region_set_fini(). */
+/* The consecutive regions of a resync window, as a set. The caller frees it with region_set_fini(). */
 struct region_set window_regions(struct window window);
 
-/* True if `set` has a region in the window. */
+/* True if `set` contains any of the window's consecutive regions. */
 bool window_meets(struct window window, const struct region_set *set);
 
 #endif

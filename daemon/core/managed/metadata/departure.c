@@ -40,11 +40,11 @@ static bool may_own_slot(const struct context *context, node_id_t node)
 }
 
 /*
- * Record that the activation (incarnation) in a group member's slot header is over, because the member has
- * left the mirror. A node writes its slot only after it has told the group that it joins the mirror. So it
- * suffices that the member does not announce the mirror, provided that this node has confirmed its view of
- * the group to be current after it read the header. This also holds for an unreadable header, whatever it
- * contains.
+ * Record that the activation in a group member's slot header is over, because the member has left the mirror.
+ * A node writes its slot only after it has told the group that it joins the mirror. So a member whose
+ * broadcasts do not name the mirror has left it, provided that no broadcast is still on its way. A broadcast
+ * of this node that is sent after the read of the header proves that by its delivery. This also holds for an
+ * unreadable header, whatever it contains.
  */
 static void watch_node(const struct context *context, node_id_t node)
 {
@@ -52,8 +52,8 @@ static void watch_node(const struct context *context, node_id_t node)
 	uint64_t incarnation = peers_header(context->peers, node)->life;
 
 	/*
-	 * nodes_check_view() broadcasts that this node uses the mirror, so wait until this node has begun to
-	 * use its slot.
+	 * The check below, nodes_check_view(), broadcasts that this node uses the mirror. So do nothing until
+	 * this node has begun to use its slot.
 	 */
 	if (context_phase(context) == PHASE_STOPPED || !context_is_in_use(context))
 		return;

@@ -18,8 +18,8 @@ struct departure {
 void departure_advance(const struct context *context);
 
 /*
- * True if the node that has broadcast `standing` may have devices of the mirror that its daemon cannot take
- * over.
+ * True if the node that has broadcast `standing` may have device-mapper devices of the mirror that a previous
+ * daemon has left, and that its present daemon cannot take over.
  */
 bool departure_is_blocked(const struct record_standing *standing, const struct uuid *mirror);
 

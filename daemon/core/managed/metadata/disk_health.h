@@ -15,7 +15,10 @@ enum disk_access {
 	ACCESS_WORKING,
 	/* The disk has had an error. It counts as working again after DISK_ERROR_NS without another. */
 	ACCESS_FAILED,
-	/* Like ACCESS_FAILED, but only for an unreadable block, so disks_take_back() can undo it. */
+	/*
+	 * The disk is treated as failed, but only because a metadata block is unreadable. disks_take_back()
+	 * undoes this if no other leg is left.
+	 */
 	ACCESS_GIVEN_UP,
 	/*
 	 * The heartbeats have shown that the disk was rolled back, cloned or overwritten. Only a new search
@@ -30,11 +33,15 @@ enum disk_access {
  */
 enum disk_cache {
 	CACHE_TRUSTED,
-	CACHE_SUSPECT, /* a write or flush has failed */
-	CACHE_LOST,    /* a read that began after the failed write or flush has succeeded */
+	CACHE_SUSPECT, /* a write or flush has failed, so the disk may have lost its write cache */
+	/*
+	 * The disk has answered a read that began after the failed write or flush. So the path works, and the
+	 * disk is taken to have lost its write cache.
+	 */
+	CACHE_LOST,
 };
 
-/* All zeroes is the initial state. */
+/* What this node knows of one disk's errors and write cache. All zeroes is the initial state. */
 struct disk_health {
 	enum disk_access access;
 	/* When the disk's last error stops counting against it; kept if the disk is closed. */
@@ -46,7 +53,7 @@ struct disk_health {
 	uint64_t suspect_since_ns;
 	/*
 	 * Until this time, the disk counts as having lost its write cache recently, even if that cache is
-	 * trusted again. It is then no better than another disk that has just failed a write.
+	 * trusted again. Meanwhile it is not preferred to another disk that has just failed a write.
 	 */
 	uint64_t lost_until_ns;
 
@@ -80,7 +87,10 @@ void disk_health_open(struct disk_health *health);
 void disk_health_close(struct disk_health *health);
 void disk_health_reject(struct disk_health *health, enum disk_fault_kind kind);
 
-/* Record an error. `why` is ACCESS_FAILED or ACCESS_GIVEN_UP; ACCESS_FAILED takes precedence. */
+/*
+ * Record an error of the disk. `why` is ACCESS_GIVEN_UP for an unreadable metadata block, and ACCESS_FAILED
+ * for any other error. If the disk has had both recently, ACCESS_FAILED takes precedence.
+ */
 void disk_health_fail(struct disk_health *health, enum disk_access why, uint64_t now_ns);
 
 /* If the last error has not expired yet, make it count for DISK_ERROR_NS from now. */

@@ -97,7 +97,8 @@ int disk_io_error(const struct disk_request *request, const int errors[LEGS], un
 
 /*
  * Record the SCSI reservation conflicts (EBADE) among a request's errors. The errors of a resync copy name no
- * leg, and so are not recorded. But the slot write that unlocks the copied regions meets the same conflict.
+ * leg, and so are not recorded. Such a conflict is still noticed, because it also hits the slot write that
+ * releases the resync lock after the copy.
  */
 static void note_conflicts(const struct context *context, const struct disk_request *request,
 			   const int errors[LEGS])

@@ -3,7 +3,8 @@
  * Issues the daemon's metadata reads, metadata writes and flushes, and tracks which of them are in flight and
  * since when.
  *
- * Each purpose (enum purpose) has at most one request in flight on a disk.
+ * Each request has a purpose (enum purpose), such as a heartbeat write. A disk has at most one request in
+ * flight for each purpose.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_DISK_IO_H
 #define DAEMON_CORE_MANAGED_METADATA_DISK_IO_H
@@ -35,9 +36,10 @@ struct effect *disk_io_read(const struct context *context, enum purpose purpose,
 			    const struct extent *extents, size_t count);
 
 /*
- * Begin the write of a heartbeat or of this node's slot. The caller fills in the extents and data of the
- * returned effect. A slot write goes to several legs, and its single completion has an error code for each.
- * Its token names `read_leg`, from which the slot headers may be read afterwards.
+ * Begin the write of a heartbeat or of this node's slot. Returns the request to the I/O layer (struct
+ * effect), whose extents and data the caller fills in. A slot write goes to several legs, and its single
+ * completion has an error code for each. The caller may add a read of the slot headers from `read_leg`, which
+ * follows the write.
  */
 struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg);
 struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs, unsigned read_leg);
@@ -93,9 +95,10 @@ bool disk_io_is_flushing(const struct context *context);
 /* --- does the disk hang? timers.h has the waits after which it counts as slow, silent or hung --- */
 
 /*
- * The longest pace among `legs`. A disk's pace is the duration of its last heartbeat, which takes about three
- * requests. A wait no longer than the pace indicates neither a hanging disk nor a stuck node. A disk counts
- * as 0 if its pace is below PACE_MIN_NS, or if it has not answered for more than twice its pace.
+ * The duration of the last heartbeat, which takes about three requests, on the slowest disk among `legs`. A
+ * wait no longer than this indicates neither a hanging disk nor a stuck node. A disk counts as 0 if its
+ * heartbeat took less than PACE_MIN_NS, or if it has now not answered for more than twice the time of that
+ * heartbeat.
  */
 uint64_t disk_io_pace_ns(const struct context *context, leg_set_t legs);
 
@@ -119,20 +122,22 @@ bool disk_io_is_silent(const struct context *context, unsigned leg, uint64_t for
 uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
 
 /*
- * The legs among `legs` on which a request has been stuck (disk_io_stuck_since_ns()) for `for_ns`. Arms the
- * timer for the legs whose request is more recent.
+ * The legs among `legs` on which a metadata request has been in flight for `for_ns`; disk_io_stuck_since_ns()
+ * says which requests count. For a younger request, arms the timer for the moment when it reaches that age.
  */
 leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint64_t for_ns);
 
 /*
  * The legs that may be delaying the slot write in flight. The write has one completion for all its legs, so
- * all are suspects. But if some of their disks were given up and closed meanwhile, only those legs are.
+ * any of them may be the cause. But if this node has closed some of their disks meanwhile, only those legs
+ * are returned.
  */
 leg_set_t disk_io_slot_write_suspects(const struct context *context);
 
 /*
- * True if a heartbeat or superblock request in flight is about to show whether the disk works. Arms the timer
- * for the moment when that request counts as slow, and is false from then on.
+ * True if a heartbeat or superblock request is in flight on the leg's disk, and began so recently that its
+ * result is worth waiting for, to learn whether the disk works. Arms the timer for the moment when the
+ * request becomes too old (DISK_SLOW_NS).
  */
 bool disk_io_is_probing(const struct context *context, unsigned leg);
 

@@ -11,7 +11,8 @@
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
 
-#define HANDLE_MASK 0xffffffu /* the bits of a disk handle that fit into an I/O token */
+/* The bits of a disk handle that fit into the token that identifies an I/O request. */
+#define HANDLE_MASK 0xffffffu
 
 static struct leg_disk *disk_of(const struct context *context, unsigned leg)
 {
@@ -290,8 +291,9 @@ static void fail(const struct context *context, unsigned leg, enum disk_access w
 	disk_health_fail(health_of(context, leg), why, context->host->now_ns);
 	for (unsigned each = 0; each < LEGS; each++) {
 		/*
-		 * Extend the recent errors of all legs. Otherwise a disk could seem to work again only
-		 * because it was not retried.
+		 * A disk counts as working again some time after its last error. Restart that time for every
+		 * leg with a recent error. Otherwise such a disk could seem to work again only because it was
+		 * not retried.
 		 */
 		disk_health_prolong_error(health_of(context, each), context->host->now_ns);
 		if (each != leg && !has_sound_leg)
@@ -309,17 +311,17 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
 
 	/*
-	 * If no other working leg in sync with a trusted write cache would remain, go back to the legs that
-	 * were given up for an unreadable metadata block. Such a block is a smaller fault than a failed
-	 * write.
+	 * If no other working leg in sync with a trusted write cache would remain, use those legs again that
+	 * were treated as failed only for an unreadable metadata block. Such a block is a smaller fault than
+	 * a failed write.
 	 */
 	for (unsigned other = 0; other < LEGS; other++)
 		if (leg_set_has(others, other) && !has_sound_leg_besides(context, leg))
 			disks_take_back(context, other);
 	disks_fail(context, leg, what);
 	/*
-	 * Suspect the disk's cache only if another working leg in sync has not lost its own cache recently.
-	 * Otherwise a node whose flushes all fail would object to each leg in turn.
+	 * Suspect that the disk has lost its write cache only if some other working leg in sync has not lost
+	 * its own cache recently. Otherwise a node whose flushes all fail would distrust each leg in turn.
 	 */
 	for (unsigned other = 0; other < LEGS && context->superblock.legs[leg].state == LEG_GOOD; other++)
 		if (leg_set_has(others & disks_working(context), other) &&
@@ -459,9 +461,9 @@ bool disks_can_serve(const struct context *context)
 }
 
 /*
- * The source is indispensable while a kernel is reconnecting to its daemon, because that kernel may write to
- * the source alone (hazard K2). A leg with a write error is no substitute for `leg`, because its disk may
- * have lost its cache.
+ * The source is indispensable while a kernel is restoring its connection to the daemon, because that kernel
+ * may meanwhile write to the source alone (hazard K2). A leg with a write error is no substitute for `leg`,
+ * because its disk may have lost its cache.
  */
 bool disks_is_dispensable(const struct context *context, unsigned leg)
 {

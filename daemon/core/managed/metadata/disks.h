@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The open disk of each leg and its error state, and the tokens of the mirror's I/O. */
+/*
+ * The open disk of each leg and its error state. Also makes the tokens that identify the mirror's I/O
+ * requests when they complete.
+ */
 #ifndef DAEMON_CORE_MANAGED_METADATA_DISKS_H
 #define DAEMON_CORE_MANAGED_METADATA_DISKS_H
 
@@ -8,7 +11,7 @@
 #include "daemon/core/managed/metadata/disk_health.h"
 
 struct leg_disk {
-	uint32_t handle; /* 0: not open */
+	uint32_t handle; /* the handle by which I/O addresses the open disk; 0: not open */
 	uint32_t major, minor;
 	/*
 	 * The disk to which the leg's device-mapper device pointed when this daemon took over from the
@@ -22,20 +25,24 @@ struct leg_disk {
 	 */
 	struct fit fit;
 	struct uuid id;
-	char path[128];	       /* empty: not known, or the device is gone */
+	/* The path of the disk's device; empty if it is not known, or the device is gone. */
+	char path[128];
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	struct disk_health health;
-	/* The kernel may use the disk: it has passed the heartbeat check, or a leg device maps it. */
+	/*
+	 * The kernel may use the disk, because its heartbeats show no fault, or because a device-mapper table
+	 * of the mirror already points to it.
+	 */
 	bool mapped;
 	/*
 	 * For a rebuilding leg: its disk is not a new or returning one, but went straight from in sync to
 	 * rebuilding (superblock_was_in_sync()).
 	 */
 	bool was_in_sync;
-	/* A block of the disk's slots was unreadable while the mirror was not active. */
+	/* A block with the nodes' slots was unreadable on this disk while the mirror was not active. */
 	bool has_bad_slot;
 
-	/* For the status. */
+	/* The following fields only serve `mirrorlogctl status`. */
 	const char *failure; /* the first error since the leg was last put into use; NULL: none */
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
@@ -52,19 +59,23 @@ static inline const struct leg_disk *disks_get(const struct context *context, un
 
 /* --- opening and closing --- */
 
-/* Record the disks to which the running leg devices of the previous daemon write. */
+/* Record the disks to which the kernel writes through the tables that the previous daemon has loaded. */
 void disks_inherit(const struct context *context, const struct device_number devices[LEGS]);
 
 /*
  * Record the disk that a search of the block devices has found for the leg. The disk stays closed if its
- * heartbeats show a fault, or if it does not fit the mirror and no leg device maps it. With `forgives`, a
- * recent error of the leg no longer counts.
+ * heartbeats show a fault. It also stays closed if it does not suit the mirror (`fit`), for example in its
+ * size, unless the kernel already uses it as a leg. With `forgives`, a recent error of the leg no longer
+ * counts.
  */
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
 		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit, bool forgives);
 void disks_close_leg(const struct context *context, unsigned leg);
 
-/* Update the traits of an open disk that a search has found again. The disk fails if it no longer fits. */
+/*
+ * Update the properties of an open disk that a search has found again. If the disk no longer suits the mirror
+ * (`fit`), for example in its size, that counts as an error of the disk.
+ */
 void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
 		  struct fit fit);
 
@@ -78,7 +89,10 @@ void disks_admit(const struct context *context, unsigned leg);
 /* Require another heartbeat check before anything but a heartbeat is written to the disk. */
 void disks_require_check(const struct context *context, unsigned leg);
 
-/* Forget the path and WWID of a recorded disk that is not the leg's, so that messages do not name it. */
+/*
+ * Forget the path and WWID that are stored for the leg, so that messages do not show them. Call this if they
+ * belong to a replaced disk, or to a replacement that has not joined the mirror.
+ */
 void disks_forget_name(const struct context *context, unsigned leg);
 
 /*
@@ -92,7 +106,7 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 
 /* --- errors --- */
 
-/* True if the leg's disk is open, fits the mirror, and has had no recent error. */
+/* True if the leg's disk is open, suits the mirror (for example in its size), and has had no recent error. */
 static inline bool disks_works(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
@@ -104,10 +118,13 @@ static inline bool disks_works(const struct context *context, unsigned leg)
 leg_set_t disks_working(const struct context *context);
 leg_set_t disks_present(const struct context *context); /* the legs whose disk is open */
 
-/* True if the disk of every member leg works. */
+/* True if the disk of every leg that has not failed works. */
 bool disks_all_work(const struct context *context);
 
-/* True if no leg in sync works. No leg can then be failed, because none could be kept. */
+/*
+ * True if no leg in sync works. No leg can then be failed, because that needs a working leg that stays in
+ * sync.
+ */
 bool disks_lack_data(const struct context *context);
 
 /*
@@ -117,8 +134,9 @@ bool disks_lack_data(const struct context *context);
 bool disks_lack_usable_data(const struct context *context);
 
 /*
- * If no leg in sync works, return a working disk whose leg went straight from in sync to rebuilding. Such a
- * disk is almost complete, so `mirrorlogctl keep` accepts it. Otherwise return NULL.
+ * If no leg in sync works, return a working disk that was in sync until its rebuild began, as opposed to a
+ * new or returning one. Such a disk has almost all data, so `mirrorlogctl keep` accepts it. Otherwise return
+ * NULL.
  */
 const struct leg_disk *disks_last_resort(const struct context *context);
 
@@ -133,9 +151,9 @@ bool disks_can_serve(const struct context *context);
 bool disks_is_dispensable(const struct context *context, unsigned leg);
 
 /*
- * True if the source does not work while a slot header records that a kernel is reconnecting to its daemon.
- * Such a kernel may write to the source alone, so the source may have writes that no other leg has (hazard
- * K2).
+ * True if the source does not work while a slot header records that a kernel has lost its connection to the
+ * daemon and is restoring it. Meanwhile that kernel may write to the source alone, so the source may have
+ * writes that no other leg has (hazard K2).
  */
 bool disks_lack_reconnecting_source(const struct context *context);
 
@@ -143,7 +161,10 @@ bool disks_lack_reconnecting_source(const struct context *context);
 bool disks_has_conflict(const struct context *context, unsigned leg);
 uint64_t disks_conflict_since_ns(const struct context *context, unsigned leg);
 
-/* True if the mirror has grown, and the last search found this member disk too small for the new size. */
+/*
+ * True if the mirror has grown beyond the size that the leg's open disk had when this node last searched for
+ * the disks. The result is false for a failed leg.
+ */
 bool disks_is_too_small(const struct context *context, unsigned leg);
 bool disks_any_is_too_small(const struct context *context);
 
@@ -162,7 +183,10 @@ bool disks_any_has_rejection(const struct context *context);
  */
 bool disks_is_rejected(const struct context *context, unsigned leg);
 
-/* True if disks_is_rejected() holds for every leg in sync, so that I/O has stopped for good. */
+/*
+ * True if the heartbeats have shown a fault, such as a rollback, on every leg in sync (disks_is_rejected()),
+ * so that I/O has stopped for good.
+ */
 bool disks_data_is_rejected(const struct context *context);
 
 /* Record an I/O error on the leg's disk. `what` describes the error, and must be a static string. */
@@ -172,8 +196,9 @@ void disks_fail(const struct context *context, unsigned leg, const char *what);
 void disks_note_conflict(const struct context *context, unsigned leg);
 
 /*
- * Record that a write of the kernel has failed on the leg. The last leg in sync may still accept other
- * writes, as a thin LUN with a full pool does. So for that leg, a read decides whether the disk works.
+ * Record that a data write of the kernel has failed on the leg. If this is the last leg in sync, its disk
+ * does not count as failed yet, because it may still accept other writes, as a thin LUN with a full pool
+ * does. A read of the slot headers then decides whether the disk works.
  */
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what);
 
@@ -181,15 +206,18 @@ void disks_fail_data_write(const struct context *context, unsigned leg, const ch
 void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
 
 /*
- * Reject as overwritten the disk to which a leg device of the previous daemon points, because that disk has
- * lost its superblock.
+ * Reject the leg's disk as overwritten, because it has lost its superblock since the previous daemon began to
+ * use it. The disk is identified by the device number in the kernel's table for the leg.
  */
 void disks_reject_inherited(const struct context *context, unsigned leg);
 
 /* Treat a disk as failed although its only fault is an unreadable metadata block. */
 void disks_give_up(const struct context *context, unsigned leg, const char *what);
 
-/* Undo disks_give_up(), because no other leg is left. Does nothing if the disk has had a real error. */
+/*
+ * Use a disk again that disks_give_up() has treated as failed for an unreadable block, because no other leg
+ * is left. Does nothing if the disk has had any other error.
+ */
 void disks_take_back(const struct context *context, unsigned leg);
 
 /* Arm the timer for the moment when a disk's last error expires, and the disk counts as working again. */
@@ -212,8 +240,9 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns);
 
 /*
- * The legs whose disk has lost its write cache (CACHE_LOST). A cache is distrusted only while its leg is in
- * sync, and another working leg in sync, whose cache is trusted, could take over.
+ * The legs whose disk has failed a write but still answers reads, and so counts as having lost its write
+ * cache (CACHE_LOST). A leg is included only while it is in sync, and another working leg in sync, whose
+ * cache is trusted, could take over.
  */
 leg_set_t disks_without_cache(const struct context *context);
 
@@ -239,21 +268,22 @@ unsigned disks_read_leg(const struct context *context);
 uint32_t disks_read_handle(const struct context *context);
 
 /*
- * Keep reading the slots from one leg for as long as that leg works and stays in sync, even if the source,
- * which is normally read, works again. If possible, that leg is one of `among`. Passing 0 restores the normal
- * choice.
+ * Keep reading the slots from the same leg, preferably one of `among`, for as long as that leg works and
+ * stays in sync. Without this call, the reads return to the source as soon as it works again. Passing 0
+ * restores that normal choice.
  */
 void disks_keep_read_leg(const struct context *context, leg_set_t among);
 
 /*
- * Record that this leg has an unreadable slot block, so that other legs are preferred until the mirror is
- * active. Returns false if every usable leg (disks_serving()) has such a block.
+ * Record that a block of the slots is unreadable on this leg, so that metadata is read from other legs until
+ * the mirror is active. Returns false if every usable leg (disks_serving()) has such a block.
  */
 bool disks_avoid_slots(const struct context *context, unsigned leg);
 
 /*
  * The legs to which this node's slot can be written: those that have not failed, and whose open disk has
- * passed the heartbeat check. The slot is not durable until all other legs that have not failed have it, too.
+ * passed the heartbeat check. A write to these legs makes the slot durable only if they are all the legs that
+ * have not failed.
  */
 leg_set_t disks_for_slot(const struct context *context);
 
@@ -297,10 +327,13 @@ enum purpose {
 
 uint64_t disks_token(const struct context *context, enum purpose purpose);
 
-/* The token for I/O with this purpose on the leg's present disk. */
+/* The token, an ID that returns with the completion, for I/O with this purpose on the leg's present disk. */
 uint64_t disks_leg_token(const struct context *context, enum purpose purpose, unsigned leg);
 
-/* False if the token's leg has another disk handle by now. A disk that hung can complete a read that late. */
+/*
+ * False if the leg's disk was closed or reopened since the I/O with this token began. A disk that hung can
+ * complete a read that late.
+ */
 bool disks_token_is_current(const struct context *context, uint64_t token);
 
 void disks_check_waits(const struct context *context);

@@ -39,8 +39,9 @@ static enum evidence_kind judge_by(const struct context *context, node_id_t node
 		if (disk == NULL || !disk->is_in_sync)
 			return EVIDENCE_OUTDATED;
 		/*
-		 * Compare the heartbeats only while no node uses the mirror. Otherwise a recorded count can
-		 * be newer than this node's last read of the disk.
+		 * A heartbeat count on the disk below the one in the node's record shows a rollback. Compare
+		 * them only while no node uses the mirror. Otherwise the record can be newer than this node's
+		 * last read of the disk.
 		 */
 		if (heartbeats != NULL && nodes_using(context) == 0 && !context_is_in_use(context) &&
 		    heartbeats_lack_count(heartbeats, node,
@@ -139,17 +140,18 @@ struct traces {
 	 */
 	node_set_t unstamped;
 	/*
-	 * The nodes whose local record of the mirror is missing, or is older or from another boot than their
-	 * last heartbeat requires.
+	 * The nodes whose record of the mirror on their local disk is missing, or does not match their last
+	 * heartbeat: it is older than the version that the heartbeat names, or does not know the heartbeat's
+	 * boot.
 	 */
 	node_set_t forgetful;
-	bool has_visitor; /* a node of another cluster may have been the last user */
+	bool has_visitor; /* a node of another cluster may have been the last to use the disks */
 };
 
 /*
- * True if some group member's local record of the mirror shows that this cluster was the last to use the
- * disk. A record does not count if, when it was made, the cluster had a node that used the disk and has been
- * removed since. That node may have given up this disk while no other member ran.
+ * True if the record that some group member keeps of the mirror on its local disk shows that this cluster was
+ * the last to use `disk`. A record does not count if, when it was made, the cluster had a node that used the
+ * disk and has been removed since. That node may have failed this disk while no other member ran.
  */
 static bool was_last_used_here(const struct context *context, const struct heartbeats *disk, node_set_t users)
 {
@@ -183,9 +185,10 @@ static void add_traces(const struct context *context, const struct heartbeats *d
 }
 
 /*
- * The nodes among `nodes` whose slot header has an unknown boot ID: it is neither in the node's local record
- * of the mirror, nor that of a group member. A disk that has just had an error gets a slot header but no
- * heartbeat, so the header may be the only trace of another machine with that node ID.
+ * The nodes among `nodes` whose slot header has an unknown boot ID: the ID is neither in the record of the
+ * mirror on that node's local disk, nor that of a group member. Another machine may then have used the node
+ * ID. The header can be its only trace, because a node writes its slot header, but no heartbeat, to a disk
+ * that has just had an error.
  */
 static node_set_t unrecorded_boots(const struct context *context, node_set_t nodes)
 {
@@ -203,9 +206,9 @@ static node_set_t unrecorded_boots(const struct context *context, node_set_t nod
 }
 
 /*
- * True if `start-after` is set, which makes nodes record a leg's failure on their local disks before it is
- * decided. The result is false if a ballot has chosen to turn the setting off, even if these disks do not
- * show that change in force yet, because the missing disk may.
+ * True if the mirror has the setting `start-after`, which makes nodes record a leg's failure on their local
+ * disks before it is decided. The result is false if a ballot has chosen to turn the setting off, even if the
+ * available disks do not show that change in force yet, because the missing disk may show it.
  */
 static bool leg_changes_were_recorded(const struct context *context, leg_set_t judged)
 {
@@ -217,8 +220,8 @@ static bool leg_changes_were_recorded(const struct context *context, leg_set_t j
 }
 
 /*
- * The nodes that may have led a ballot without the disks that are available now: those whose slot is in use.
- * A node that is no longer in corosync's node list counts only until its slot is recovered.
+ * The nodes whose slot is in use, and which may therefore have led a ballot on the missing disks alone. A
+ * node that is no longer in corosync's node list counts only until another node has taken over its slot.
  */
 static node_set_t participants(const struct context *context)
 {
@@ -232,9 +235,9 @@ static node_set_t participants(const struct context *context)
 
 /*
  * True if the metadata shows that a missing disk may have better data than the legs in `judged`. For example,
- * the source may be missing while a slot header records that a kernel is reconnecting to its daemon, and such
- * a kernel may write to the source alone (hazard K2). An unreadable slot header counts as a reconnect,
- * because it may record one.
+ * the source may be missing while a slot header records that a kernel is restoring its connection to the
+ * daemon, and such a kernel may write to the source alone (hazard K2). An unreadable slot header has the same
+ * effect, because it may hold such a record.
  */
 static bool is_flawed(const struct context *context, leg_set_t judged)
 {

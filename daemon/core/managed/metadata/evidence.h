@@ -18,7 +18,10 @@ enum evidence_kind {
 	EVIDENCE_NO_ANSWER,
 	EVIDENCE_OUTSIDER,
 	EVIDENCE_NO_RECORD,
-	/* Only the slot headers could still show a missing write, but they have not been read. */
+	/*
+	 * No node has recorded that the leg lacks writes, but the slot headers, which could still show that,
+	 * have not been read.
+	 */
 	EVIDENCE_UNREAD,
 	EVIDENCE_INCOMPLETE,
 	EVIDENCE_FLAWED,
@@ -53,8 +56,8 @@ leg_set_t evidence_legs(const struct context *context);
 struct evidence evidence_judge(const struct context *context, leg_set_t judged, bool has_headers);
 
 /*
- * Check whether some node's local record of the mirror shows that one of evidence_legs() may lack writes.
- * Returns EVIDENCE_CURRENT if none does, without asking whether a record is missing or outdated.
+ * Check whether the record of the mirror on some node's local disk shows that one of evidence_legs() may lack
+ * writes. Returns EVIDENCE_CURRENT if none does, even if some node's record is missing or outdated.
  */
 struct evidence evidence_against(const struct context *context);
 
@@ -66,15 +69,18 @@ bool evidence_is_discarded(const struct context *context);
 
 /*
  * True if the disks are left over from a mirror that no longer exists: some node has recorded on its local
- * disk that the mirror was destroyed or released, and the superblock has a failed leg. A full set of disks is
- * no leftover, because it counts as restored on purpose.
+ * disk that the mirror was destroyed or released, and the superblock has a failed leg. Disks without a failed
+ * leg are a full set, which is assumed to have been restored on purpose.
  */
 bool evidence_is_leftover(const struct context *context);
 
-/* The evidence as a sentence without a full stop. */
+/* The judgement whether a leg has all writes, as a sentence without a full stop. */
 struct evidence_text evidence_text(struct evidence evidence);
 
-/* The keyword for struct status_refusal: "current", "outdated" or "unknown". */
+/*
+ * The judgement whether a leg has all writes, as the keyword for struct status_refusal: "current", "outdated"
+ * or "unknown".
+ */
 const char *evidence_keyword(struct evidence evidence);
 
 /*

@@ -219,9 +219,10 @@ static bool has_unknown_leg(const struct context *context)
 }
 
 /*
- * Schedule the two consecutive heartbeats that each leg gets at an activation or deactivation. One more
- * precedes them if this node does not know its last heartbeat on some leg yet. Until it does, the heartbeats
- * on the other legs may not advance the counter (`shared`) by which they are compared with that leg.
+ * Schedule the two consecutive heartbeats that each leg gets at an activation or deactivation. The second
+ * records on each leg that the other legs have acknowledged the first. Schedule three if this node does not
+ * know its last heartbeat on some leg yet, because the counters by which the other legs are compared with
+ * that leg (`shared`) stand still until it does.
  */
 static void owe_two_rounds(const struct context *context)
 {
@@ -250,8 +251,9 @@ bool heartbeat_is_settled(const struct context *context)
 }
 
 /*
- * True if a heartbeat read is in flight on a very slow disk. Such a disk must not get a new check in each
- * round: heartbeat_verify() disregards the read in flight, so the disk could never pass.
+ * True if a heartbeat read is in flight on a very slow disk. The periodic round must not request a new check
+ * of such a disk. Only a read that begins after the latest request counts (heartbeat_verify()), so a disk
+ * whose reads take longer than a round would never pass.
  */
 static bool is_read_at_its_pace(const struct context *context, unsigned leg)
 {
@@ -260,8 +262,8 @@ static bool is_read_at_its_pace(const struct context *context, unsigned leg)
 }
 
 /*
- * Begin the next round of heartbeats. An open disk that gets no heartbeats is still checked, because data or
- * this node's slot can be written to it at any moment.
+ * Begin the next round, which writes one heartbeat to every leg. An open disk to which no heartbeats may be
+ * written is still read and checked, because data or this node's slot can be written to it at any moment.
  */
 static void begin_periodic_round(const struct context *context)
 {
@@ -300,8 +302,9 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 			return true;
 	}
 	/*
-	 * Read the blocks of all nodes until this node has written its first heartbeats. Before those can
-	 * expose a rollback, another node may have used the mirror and left again unseen.
+	 * Read the heartbeat blocks of all nodes until this node has written its first heartbeats. Until
+	 * then, only the heartbeats of other nodes can expose a rollback, and any node may have used the
+	 * mirror and left again without this node noticing.
 	 */
 	if (context->heartbeat->state == WRITER_NEW ||
 	    (context->heartbeat->state == WRITER_RUNNING && context->heartbeat->rounds_owed > 0))
@@ -320,8 +323,8 @@ static bool read_is_due(const struct context *context, unsigned leg)
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	/*
-	 * Begin no cycle while a heartbeat request is in flight. A hanging write must end before the next one
-	 * begins, even if its disk was reopened (hazard R8).
+	 * Begin no read while a heartbeat read or write is in flight on the disk. A hanging write can still
+	 * land, even if its disk was reopened (hazard R8), so it must end before the next write begins.
 	 */
 	if (!cycle->open || disk_io_silence_ns(context, leg) != 0)
 		return false;
@@ -337,10 +340,10 @@ static bool read_is_due(const struct context *context, unsigned leg)
 }
 
 /*
- * Save the heartbeat counts that this leg must have reached according to the other legs (their receipts), as
- * a second read begins to confirm a rollback. That read is compared only with the saved counts. Otherwise a
- * slow disk could never pass, because its answer is always older than the receipts that have arrived
- * meanwhile.
+ * Each leg stores the heartbeat counts that the other legs have acknowledged. Save what the other legs store
+ * about `leg`, as a second read of `leg` begins in order to confirm a rollback. That read is compared only
+ * with the saved counts. Otherwise a slow disk could never pass, because the other legs would have newer
+ * counts by the time that it answers.
  */
 static void note_receipts(const struct context *context, unsigned leg)
 {
@@ -363,8 +366,10 @@ static void read_begin(const struct context *context, unsigned leg)
 	node_id_t nodes = context->superblock.slots;
 
 	/*
-	 * Omit the blocks of the highest node IDs if they are unused. But a read that is to confirm a fault
-	 * of the disk needs all blocks, because the newest superblock may be in those of an unknown node.
+	 * Each node has its own heartbeat blocks. Shorten the read by omitting those of the highest node IDs
+	 * while they are unused. But a second read that must confirm a fault of the disk covers all blocks,
+	 * because they also hold superblocks, and a node that is unknown here may have written the newest
+	 * one.
 	 */
 	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
 		nodes--;
@@ -420,10 +425,10 @@ static enum disk_fault_kind judge_own(const struct context *context, const struc
 }
 
 /*
- * True if `re-add` of release 0.2 may have erased the disk's heartbeats, and the superblock that makes the
- * disk a leg again is not on it yet. That command does not raise the generation (sequence number) of the
- * disk's superblock. So if the disk had failed during a rebuild, heartbeats_were_erased() cannot recognise
- * the erasure yet.
+ * True if `mirrorlogctl re-add` of release 0.2 may have erased the disk's heartbeats, and the superblock that
+ * makes the disk a leg again is not on it yet. heartbeats_were_erased() recognises an erasure by a newer
+ * superblock. But that command keeps the superblock's sequence number and only flags the disk as rebuilding,
+ * which changes nothing if the disk had failed during a rebuild.
  */
 static bool awaits_superblock(const struct context *context, unsigned leg)
 {
@@ -476,12 +481,12 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 /*
  * Check the heartbeats of a re-added disk as if it already had the superblock that makes it a leg again
  * (awaits_superblock()). Release 0.2 erased the heartbeats when it wrote a superblock, so missing heartbeats
- * prove no rollback if they are older than the disk's superblock. The two can be compared because a node
- * derives its first heartbeat count from a number in the superblock, the era (superblock_era()).
+ * prove no rollback if they are older than the disk's superblock. To make the ages comparable, each
+ * superblock has a number, its era (superblock_era()), from which a node derives its first heartbeat count.
  *
- * The awaited superblock is given an era no higher than that of this node's superblock, or than that of the
- * last superblock of format version 1. Heartbeats that began in that era or later must therefore be present,
- * even if other nodes have converted the mirror to version 2 since this node found the disks.
+ * The era assumed here is that of this node's superblock, or that of the last superblock of format version 1
+ * if this node's already has version 2. Heartbeats that began in that era or later must be present, even if
+ * other nodes have converted the mirror to version 2 since this node found the disks.
  */
 static struct disk_fault judge_as_admitted(const struct context *context, unsigned leg)
 {
@@ -493,8 +498,10 @@ static struct disk_fault judge_as_admitted(const struct context *context, unsign
 }
 
 /*
- * True if this node's last heartbeat may have landed after a rollback, and only an unreadable block could
- * show that. The disk then counts as rolled back, but only if another leg can replace it.
+ * True if the disk must count as rolled back because a rollback cannot be ruled out. Each heartbeat write is
+ * followed by a read of the previous heartbeat, to see that the disk was not rolled back just before the
+ * write. If the block of that heartbeat is unreadable, the disk is rejected, provided that another leg can
+ * replace it.
  */
 static bool is_unproven(const struct context *context, unsigned leg)
 {
@@ -522,9 +529,10 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 }
 
 /*
- * Forget this node's heartbeats on the disk if release 0.2, which erased heartbeats when it wrote a
- * superblock, may have done so here. Missing heartbeats are excused only by a superblock that is newer both
- * than they are and than this node's last check of the disk.
+ * Forget this node's heartbeats on the disk if release 0.2 may have erased them, so that their absence does
+ * not count as a rollback. That release erased the heartbeats whenever it wrote a superblock. The disk's
+ * superblock must therefore be newer than the missing heartbeats, and must have appeared since this node last
+ * checked the disk.
  */
 static void forget_erased(const struct context *context, struct leg_cycle *cycle, unsigned leg)
 {
@@ -532,9 +540,10 @@ static void forget_erased(const struct context *context, struct leg_cycle *cycle
 		       heartbeats_were_erased(&cycle->disk, context->node, cycle->own.last.count);
 
 	/*
-	 * Keep what this node knows of its heartbeats on a disk that shows a fault, because raise_receipts()
-	 * needs it. A late heartbeat can bring a newer superblock to a rolled-back disk, which then looks
-	 * erased.
+	 * If the disk shows a fault, keep this node's last heartbeat counts: raise_receipts() derives from
+	 * them the evidence that the other legs store against the disk. Such a disk may only seem to have
+	 * been erased by release 0.2, because a heartbeat write that lands after a rollback also brings a
+	 * newer superblock.
 	 */
 	if (cycle->disk.fault.kind != DISK_INTACT)
 		return;
@@ -551,9 +560,9 @@ static void reject_leg(const struct context *context, unsigned leg, enum disk_fa
 }
 
 /*
- * Raise the heartbeat counts that this node expects of a rejected disk above what the disk shows. The other
- * legs then store counts (receipts) that the disk cannot satisfy, even if one of its blocks becomes
- * unreadable and could be taken to hide a later heartbeat.
+ * Raise the heartbeat counts that this node expects of a rejected disk to at least two more than the disk
+ * shows. The other legs store these counts, and so keep proving that the disk is stale. One more would not
+ * suffice, because an unreadable block on the disk is assumed to hide the next heartbeat.
  */
 static void raise_receipts(struct own_history *own, const struct heartbeat *found)
 {
@@ -603,9 +612,10 @@ static bool check(const struct context *context, unsigned leg)
 		fault = rejections_judge(context, &cycle->disk, false);
 	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected)) {
 		/*
-		 * Record the rejection with this node's own heartbeat count if possible. Another node may
-		 * have a heartbeat in flight, and a higher count than the recorded one would make the disk
-		 * pass as the original of a rejected copy.
+		 * Record the rejection with this node's own heartbeat count if possible. A device that later
+		 * shows a higher count than the recorded one is accepted again, on the assumption that only a
+		 * copy of it was rejected. Another node's count could still rise on this very disk, through a
+		 * write in flight.
 		 */
 		rejections_note(context, &cycle->disk, fault.kind,
 				cycle->own.acknowledged > 0 ? context->node : fault.node);
@@ -618,8 +628,9 @@ static bool check(const struct context *context, unsigned leg)
 		return false;
 	}
 	/*
-	 * Adopt this node's last heartbeat from the disk. It does not count as known while an unreadable
-	 * block may hide a later one, which could still be read until it is overwritten.
+	 * If this node does not know its last heartbeat on the disk yet, continue from the newest one that
+	 * was read. `known` stays false if an unreadable block may hide a later heartbeat, because that block
+	 * could become readable again before this node overwrites it.
 	 */
 	if (!cycle->own.known)
 		cycle->own = (struct own_history){.known = !found->hidden, .last = found->newest};
@@ -674,7 +685,8 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 
 /*
  * True if this node's first heartbeat on a new or re-added disk must wait until the disk has the superblock
- * that makes it a leg. In format version 1, the first heartbeat count is derived from that superblock.
+ * that makes it a leg. This applies only to the old on-disk format, version 1, in which the first heartbeat
+ * count is derived from that superblock.
  */
 static bool awaits_first_count(const struct context *context, unsigned leg)
 {
@@ -696,11 +708,13 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 	if (is_first || (pair->shared == 0 && !superblock_is_plain(&context->superblock)))
 		pair->shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
 	/*
-	 * `shared` is the counter by which this leg and the partner leg are compared: the partner stores the
-	 * last value that this disk has acknowledged. The counter normally advances only while the partner
-	 * gets heartbeats, too. It also advances in a first heartbeat, because the starting value would prove
-	 * nothing. And it advances if this heartbeat may replace an unreadable one, whose value the partner
-	 * may have stored.
+	 * Each pair of legs has a heartbeat counter, `shared`. The partner leg stores the last value that
+	 * this disk has acknowledged, so a lower value on this disk exposes a rollback. The counter advances
+	 * in three cases:
+	 *
+	 *   - The partner gets heartbeats too, which is the normal case.
+	 *   - This is the node's first heartbeat on the disk, because the starting value would prove nothing.
+	 *   - This heartbeat may replace an unreadable one, whose value the partner may have stored.
 	 */
 	pair->shared += is_first || !cycle->own.known || (other->known && takes_heartbeats(context, partner));
 	if (other->acknowledged > 0 && !other->is_lone)
@@ -710,9 +724,10 @@ static void advance_pair(const struct context *context, unsigned leg, unsigned p
 }
 
 /*
- * True if the next heartbeat may repeat the stamp of `last`. A stamp names a version of the record that a
- * node keeps of the mirror on its local disk (protocol/RECORDS). The new heartbeat carries this boot's ID, so
- * a stamp from another machine or from a lost record would pass as one of this node's present record.
+ * True if the next heartbeat may repeat the stamp of `last`. Each node keeps a record of the mirror on its
+ * local disk (protocol/RECORDS), and the stamp in its heartbeats is the version of that record. A stamp from
+ * another machine, or from a record that was lost, must not be repeated: the new heartbeat has this boot's
+ * ID, so the stamp would seem to describe this node's present record.
  */
 static bool may_repeat_stamp(const struct context *context, const struct heartbeat *last)
 {
@@ -736,9 +751,10 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		uint64_t offset_bytes = heartbeat_block_offset(context->node, 0);
 
 		/*
-		 * Restore the block as it was read, without the superblock and ballot result that
-		 * write_begin() has copied from this node's other block. This write only makes the block
-		 * non-blank, and must not put a superblock on a disk that was just zeroed.
+		 * Before its first heartbeat, a node writes a placeholder to its other heartbeat block, so
+		 * that the block is not blank. Keep the rest of the block as it was read. This drops the
+		 * superblock and ballot result that write_begin() has copied in, which must not reach a disk
+		 * that was just zeroed.
 		 */
 		block = memcpy(write_begin(context, leg, bytes, offset_bytes), bytes + offset_bytes,
 			       BLOCK_BYTES);
@@ -747,8 +763,9 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		return;
 	}
 	/*
-	 * If the block with this node's last heartbeat is unreadable, repair it first by writing that
-	 * heartbeat again. The next heartbeat would otherwise overwrite the only readable one.
+	 * A node writes its heartbeats to two blocks in turn. If the block with this node's last heartbeat is
+	 * unreadable, repair it first by writing that heartbeat again. The next heartbeat would otherwise
+	 * overwrite the only readable one, which is in the other block.
 	 */
 	if (!cycle->is_preparing && heartbeats_may_hide(&cycle->disk.nodes[context->node - 1], next.count)) {
 		heartbeat_encode(&next, context->node,
@@ -801,9 +818,9 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 		return;
 	cycle->reading = (struct heartbeat_reading){cycle->reading.number + 1, request->begun_ns};
 	/*
-	 * During an activation, write no heartbeat after a read that began before the checks of
-	 * discovery/admission.c allowed this node to join. The write could erase the only heartbeat of
-	 * another host with this node's ID.
+	 * During an activation, write a heartbeat only after a read that began once discovery/admission.c had
+	 * allowed this node to join. Another host with this node's ID may have written its only heartbeat
+	 * since an earlier read, and the write would erase that evidence.
 	 */
 	if (context_phase(context) == PHASE_LOADING && !heartbeat_is_verified(context, leg) &&
 	    !has_record(context, leg))

@@ -23,18 +23,24 @@ struct own_history {
 	/* This node's last heartbeat (`last`) was read from the disk, or the disk has acknowledged it. */
 	bool known;
 	/*
-	 * The disk has acknowledged `last` with stamp 0, which warns that this node's local record of the
-	 * mirror may be out of date. No later heartbeat had another stamp.
+	 * The disk has acknowledged the heartbeat `last`, which warns that the record of the mirror on this
+	 * node's local disk may be out of date: it has 0 in place of that record's version (stamp). No
+	 * heartbeat without this warning was attempted since.
 	 */
 	bool is_unstamped;
-	struct heartbeat last; /* the heartbeat that the next one follows, even after a failed write */
+	/*
+	 * The heartbeat from which this node's next one on the disk is derived. A failed write does not
+	 * change it.
+	 */
+	struct heartbeat last;
 	/* The heartbeat that was written last, which may have landed without an acknowledgement. */
 	struct heartbeat tried;
 	/* How many heartbeats of this daemon the disk has acknowledged, counted up to BLOCKS_PER_NODE. */
 	unsigned acknowledged;
 	/*
-	 * The highest heartbeat count that was older than the disk's superblock (heartbeats_base()) when the
-	 * disk last passed the heartbeat check.
+	 * The limit up to which heartbeat counts are older than the disk's superblock (heartbeats_base()), as
+	 * of the disk's last successful check. A higher limit reveals a new superblock, with which release
+	 * 0.2 may have erased the heartbeats.
 	 */
 	uint64_t base;
 	/*
@@ -43,19 +49,20 @@ struct own_history {
 	 */
 	bool is_lone;
 	/*
-	 * The heartbeat `tried` may have landed after a rollback of the disk, because no read since that
-	 * write has found the previous heartbeat.
+	 * The disk may have been rolled back just before the last heartbeat write (`tried`) landed, which
+	 * would hide the rollback. This is ruled out once a read after that write finds the previous
+	 * heartbeat.
 	 */
 	bool may_be_late;
 };
 
 /*
- * The last read of a disk's heartbeats that has passed the heartbeat check. Until one has, it is the read by
- * which the disk was found.
+ * Identifies the last read of a disk's heartbeats that has found no fault. Until there is one, it stands for
+ * the read by which the search for the mirror's disks has found this disk.
  */
 struct heartbeat_reading {
 	uint64_t number;
-	uint64_t begun_ns; /* when the read began; 0 for the read by which the disk was found */
+	uint64_t begun_ns; /* when the read began; 0 for the read of the search that found the disk */
 };
 
 struct leg_cycle {
@@ -79,8 +86,8 @@ struct leg_cycle {
 	uint64_t owed[LEGS][SLOTS_MAX];
 
 	/*
-	 * The last write only put a placeholder into a blank heartbeat block, or repaired an unreadable
-	 * block, so the heartbeat itself comes next.
+	 * The last write to the disk only prepared a heartbeat block, by filling a blank one with a
+	 * placeholder or by repairing an unreadable one. The next write is the heartbeat itself.
 	 */
 	bool is_preparing;
 	uint64_t retry_ns;
@@ -98,9 +105,12 @@ struct leg_cycle {
 struct heartbeat_writer {
 	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
 	uint64_t round, round_ns;
-	/* How many heartbeats each leg has yet to get for heartbeat_start() or heartbeat_stop(). */
+	/* How many of the consecutive heartbeats at an activation or deactivation each leg has yet to get. */
 	unsigned rounds_owed;
-	/* The number of the round (one heartbeat on every leg) in progress, while `rounds_owed` > 0. */
+	/*
+	 * While heartbeats of an activation or deactivation remain (`rounds_owed` > 0): the number of the
+	 * round in progress. A round is one heartbeat on every leg.
+	 */
 	uint64_t owed_round;
 	uint64_t spread_generation; /* the last epoch that this node has seen on every leg in sync */
 	bool has_stamp;
@@ -114,7 +124,10 @@ struct heartbeat_writer {
  */
 void heartbeat_inherit(const struct context *context, const struct standing_mirror *standing);
 
-/* Note that each leg in sync has the current epoch. The next heartbeat_remember() records that epoch. */
+/*
+ * Note that every leg in sync has stored the current epoch. The next heartbeat_remember() saves that epoch in
+ * the run directory, for the next daemon.
+ */
 void heartbeat_note_spread(const struct context *context);
 
 /*
@@ -134,9 +147,9 @@ void heartbeat_remember(const struct context *context, bool in_use);
 
 /*
  * Set the stamp that further heartbeats carry: the version of the record that this node keeps of the mirror
- * on its local disk (protocol/RECORDS). A start without a missing disk relies on those records to show which
- * disks have failed. The stamp exposes a record that is outdated, for example because the node was restored
- * from a backup, and so keeps the mirror from starting by itself on a stale disk.
+ * on its local disk (protocol/RECORDS). When the mirror starts although a disk is missing, those records must
+ * show which disks have failed. The stamp exposes a record that is outdated, for example because the node was
+ * restored from a backup, and so keeps the mirror from starting by itself on a stale disk.
  *
  * Until the first call, a heartbeat repeats the stamp of the previous heartbeat, provided that the record is
  * at least that recent and names the boot in which that heartbeat was written.
@@ -144,8 +157,9 @@ void heartbeat_remember(const struct context *context, bool in_use);
 void heartbeat_set_stamp(const struct context *context, uint64_t stamp);
 
 /*
- * The legs whose disk has acknowledged a heartbeat with stamp 0. That stamp warns readers that the record of
- * the mirror on this node's local disk may be out of date.
+ * The legs on which this node's acknowledged heartbeat warns that the record of the mirror on this node's
+ * local disk may be out of date. Such a heartbeat has 0 as its stamp, which is otherwise the version of that
+ * record.
  */
 leg_set_t heartbeat_unstamped_legs(const struct context *context);
 
@@ -169,8 +183,8 @@ void heartbeat_verify(const struct context *context, unsigned leg);
 bool heartbeat_is_verified(const struct context *context, unsigned leg);
 
 /*
- * Read and check the disk's heartbeats again. Unlike heartbeat_verify(), this leaves the disk verified
- * meanwhile.
+ * Read and check the disk's heartbeats again. Unlike after heartbeat_verify(), the result of the previous
+ * check stays valid meanwhile.
  */
 void heartbeat_poll(const struct context *context, unsigned leg);
 
@@ -189,8 +203,8 @@ void heartbeat_start(const struct context *context);
 void heartbeat_stop(const struct context *context);
 
 /*
- * True if the heartbeats of heartbeat_start() or heartbeat_stop() were attempted on each leg to which
- * heartbeats may be written, and no heartbeat write is in flight.
+ * True if the extra heartbeats that follow heartbeat_start() or heartbeat_stop() were attempted on each leg
+ * to which heartbeats may be written, and no heartbeat write is in flight.
  */
 bool heartbeat_is_settled(const struct context *context);
 

@@ -95,10 +95,11 @@ struct record_latency latency_record(const struct context *context)
 /* --- load --- */
 
 /*
- * Record which legs are under load in this sample. Writes queue on the slowest leg, however small the
- * difference, but real write load keeps the other legs busy, too. So writes normally count as load only if
- * all legs in sync have some in flight. On the source, any write in flight counts, because a source that is
- * wrongly found slow would be replaced, which holds all I/O.
+ * Record which legs are under load in this sample of the kernel's I/O statistics. Load excuses a leg's slow
+ * heartbeats. Writes queue on the slowest leg, however small the difference, but real write load keeps the
+ * other legs busy, too. So writes normally count as load only if all legs in sync have some in flight. On the
+ * source, any write in flight counts, because a source that is wrongly found slow would be replaced, and all
+ * I/O waits during that change.
  */
 void latency_sample(const struct context *context, const struct io_sample *sample)
 {
@@ -158,8 +159,8 @@ static void compare(const struct context *context, unsigned leg, unsigned other)
 		own->behind_round = context->latency->rounds;
 	own->behind |= leg_bit(other);
 	/*
-	 * Wait a few more heartbeats before calling the leg slow, so that other mirrors can report a lag that
-	 * has the same cause.
+	 * Wait a few more heartbeats before calling the leg slow. Another mirror may meanwhile report a busy
+	 * leg with slow heartbeats, whose load could explain this leg's delay too.
 	 */
 	if (context->latency->rounds >= own->behind_round + rounds / 8 &&
 	    leg_set_has(latency_faster_legs(context, leg), other) &&
@@ -190,8 +191,8 @@ static void end_round(const struct context *context)
 }
 
 /*
- * A heartbeat is timed from the start of its read to the end of its write. The write begins as soon as the
- * read ends, which also gives the duration of the read.
+ * Each heartbeat is a read followed by a write, and is timed from the start of the read to the end of the
+ * write. The write begins as soon as the read ends, so its start also gives the duration of the read.
  */
 void latency_io_ended(const struct context *context, const struct disk_request *request, int error)
 {

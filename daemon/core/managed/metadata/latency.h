@@ -14,7 +14,10 @@
 #define LAG_ROUNDS    16 /* the default and maximum number of heartbeats over which legs are compared */
 #define RECENT_ROUNDS 5
 
-/* All zeroes is the initial state. Each history has its newest entry in bit 0. */
+/*
+ * The measured heartbeat times and load of each leg. All zeroes is the initial state. The fields named
+ * `*_history` have their newest entry in bit 0.
+ */
 struct latency {
 	struct leg_latency {
 		uint64_t read_begun_ns;
@@ -29,10 +32,18 @@ struct latency {
 		/* A bit for each sample of the kernel's I/O statistics: set if the leg was busy. */
 		uint64_t load_history;
 		leg_set_t behind;
-		uint64_t behind_round; /* the heartbeat round in which this leg began to lag behind another */
-		uint64_t normal_ns;    /* the heartbeat time of a faster leg when this one was found slow */
+		/*
+		 * The value of `rounds`, the count of comparisons, when this leg's heartbeats began to be
+		 * consistently much slower than another leg's.
+		 */
+		uint64_t behind_round;
+		uint64_t normal_ns; /* the heartbeat time of a faster leg when this one was found slow */
 	} legs[LEGS];
-	leg_set_t timed; /* the legs whose heartbeat was timed since all legs in sync last had one */
+	/*
+	 * The legs that have completed a heartbeat in the present round. The round ends, and this set is
+	 * emptied, when all legs in sync have completed one.
+	 */
+	leg_set_t timed;
 	leg_set_t loaded, slow;
 	uint64_t round_ns, rounds;
 };
@@ -42,7 +53,10 @@ void latency_io_ended(const struct context *context, const struct disk_request *
 
 void latency_sample(const struct context *context, const struct io_sample *sample);
 
-/* The legs in sync that this node has found slow. */
+/*
+ * The legs in sync whose heartbeats keep taking several times as long as another leg's on all nodes, although
+ * neither load nor distance explains that.
+ */
 leg_set_t latency_slow_legs(const struct context *context);
 
 /*
@@ -51,7 +65,7 @@ leg_set_t latency_slow_legs(const struct context *context);
  */
 leg_set_t latency_faster_legs(const struct context *context, unsigned leg);
 
-/* True if the read of the last heartbeat was faster on `leg` than on `other`. */
+/* True if the read that precedes each heartbeat write was last faster on `leg` than on `other`. */
 bool latency_reads_faster(const struct context *context, unsigned leg, unsigned other);
 
 /* The duration of the longest recent heartbeat on any leg in sync. */
@@ -61,8 +75,8 @@ uint64_t latency_longest_ns(const struct context *context);
 uint64_t latency_lasting_ns(const struct context *context, unsigned leg);
 
 /*
- * What this node broadcasts about the legs that lag and their load. legs/source_change.c adds the fields
- * about making another leg the source.
+ * What this node broadcasts about the legs whose heartbeats are much slower than another leg's, and about the
+ * load on the legs. legs/source_change.c adds the fields about making another leg the source.
  */
 struct record_latency latency_record(const struct context *context);
 

@@ -74,10 +74,11 @@ static bool needs_fencing(const struct context *context, node_id_t node)
 }
 
 /*
- * True if fencing of the node may be requested now. The fence program must spare a node that has shut down
- * cleanly, so it waits for a new read of the slot header, or for an active heartbeat if that header is
- * unreadable. The superblock must be current, because a disk that other nodes have failed would not show the
- * release of the slot (rule 8 of protocol/FENCING).
+ * True if fencing of the node may be requested now. The fence program must spare a node that has released its
+ * slot in a clean shutdown, so it runs only after a new read of the slot header. If that header is
+ * unreadable, a new read of the heartbeats must show the mirror as active on the node. This node's superblock
+ * must also be current, because a disk that other nodes have failed would not show the release of the slot
+ * (rule 8 of protocol/FENCING).
  */
 static bool may_ask(const struct context *context, node_id_t node)
 {
@@ -151,8 +152,9 @@ static uint64_t first_heartbeat_missed_ns(const struct context *context, node_id
 }
 
 /*
- * True once the node that fencing has reported dead has also written no heartbeat for long enough. The death
- * will hold for all mirrors, so a heartbeat on any mirror (`alive_ns`) restarts the required silence.
+ * True once the node that fencing has reported dead has also written no heartbeat for long enough. The node
+ * will then count as dead for all mirrors, so the silence is measured from its last heartbeat on any mirror
+ * (`alive_ns`).
  */
 static bool vet_verdict(const struct context *context, const struct fence_watch *watch)
 {
@@ -257,9 +259,10 @@ static void track_slot(const struct context *context, node_id_t node)
 }
 
 /*
- * Handle a heartbeat of a node that already counted as dead: stop resync, and count a false death, which
- * raises the alarm for lost writes (rule 7 of protocol/FENCING). This needs quorum and current, readable
- * metadata. Otherwise this node may merely have missed that the other node has rejoined.
+ * Handle a heartbeat of a node that already counted as dead. A resync may have run during its writes, so stop
+ * resync, and raise the alarm that writes may have been lost (rule 7 of protocol/FENCING). Do so only with
+ * quorum and current, readable metadata. Otherwise this node may merely have missed that the other node has
+ * rejoined.
  */
 static void note_revival(const struct context *context, node_id_t node)
 {
@@ -295,9 +298,9 @@ static void judge_by_proof(const struct context *context, node_id_t node)
 }
 
 /*
- * No false death is counted if this node has no devices, or all its legs are suspended (frozen), because it
- * has then not written. Nor is one counted if its slot header is unreadable, because the other node may have
- * taken over the slot of an earlier activation.
+ * The wrong declaration of this node's death is not counted if this node has no devices, or all its legs are
+ * suspended, because it has then not written. Nor is it counted if this node's slot header is unreadable,
+ * because the other node may have taken over the slot of an earlier activation.
  */
 void liveness_note_own_revival(const struct context *context)
 {
@@ -314,8 +317,9 @@ static bool stays_revived(const struct context *context, node_id_t node)
 }
 
 /*
- * The result can include a group member, because a member that has not reported its boot ID yet may be
- * another machine with the same node ID.
+ * Returns the nodes whose heartbeats must be checked for a pending `confirm-dead`. They can include a group
+ * member, because a member that has not reported its boot ID yet may be another machine with the same node
+ * ID.
  */
 node_set_t liveness_being_confirmed(const struct context *context)
 {
@@ -323,8 +327,8 @@ node_set_t liveness_being_confirmed(const struct context *context)
 			   (peers_in_use(context->peers) | context->liveness->revived);
 
 	/*
-	 * A mirror that needs a newer release, or whose devices are being removed without a release of this
-	 * node's slot, reads no heartbeats and decides nothing.
+	 * Check no node's heartbeats if the mirror needs a newer release, or if its devices are being removed
+	 * while this node's slot is unreadable. Such a mirror reads no heartbeats.
 	 */
 	if (context_needs_upgrade(context) || context_phase(context) == PHASE_ABANDONING)
 		return 0;
@@ -353,10 +357,9 @@ static struct liveness_question before_activation(const struct context *context,
 }
 
 /*
- * While the alarm for lost writes is raised, the nodes outside the group whose slots were taken over as dead
- * nodes' slots. Their heartbeats must be checked again: the alarm may be for a node that was wrongly declared
- * dead without this daemon seeing it, so the takeover of a slot does not prove that its node has stopped
- * writing.
+ * Returns the nodes outside the group whose slots were taken over because they counted as dead, but only
+ * while the alarm is raised that writes may have been lost. Their heartbeats must be checked again. The alarm
+ * may mean that one of them was wrongly declared dead, without this daemon seeing it, and still writes.
  */
 static node_set_t doubted_recoveries(const struct context *context)
 {
@@ -455,8 +458,9 @@ bool liveness_awaits_own_mode(const struct context *context)
 	const struct core_config *config = &context->host->config;
 
 	/*
-	 * A restarted daemon does not wait: its predecessor has written the fencing mode to the disks, and
-	 * I/O may be waiting for this slot.
+	 * A new daemon writes its slot header only after heartbeats that name its fencing mode. But a
+	 * restarted daemon need not wait: its predecessor has written the fencing mode to the disks, and I/O
+	 * may be waiting for this slot.
 	 */
 	if (context->inherited && (context_devices_exist(context) ||
 				   peers_header(context->peers, context->node)->state != SLOT_EMPTY))
@@ -476,9 +480,9 @@ node_id_t liveness_successor(const struct context *context, node_id_t node)
 
 /*
  * Set the advice that the status gives while the mirror waits for a node, if the cause may be a machine that
- * was cloned, replaced, given another node ID or dropped from corosync's node list. A member with the awaited
- * node's machine ID counts as that node renumbered only if the node can no longer return under its old ID,
- * and does not write. Otherwise the member is a clone.
+ * was cloned, replaced, given another node ID or dropped from corosync's node list. Another member may have
+ * the awaited node's machine ID. The advice calls it the same machine with a new node ID only if the awaited
+ * node does not write, and can no longer return under its old ID. Otherwise the member may be a clone.
  */
 static void explain_identity(const struct context *context, enum watch_state state, struct condition *wait)
 {

@@ -47,7 +47,8 @@ struct slot_watch {
 	uint64_t found_ns;
 	/*
 	 * Since when the host that wrote the slot header, identified by its boot ID, is known to be outside
-	 * the group. An activation waits if that host writes a later heartbeat.
+	 * the group. If that host writes a heartbeat after this time, this node's activation of the mirror
+	 * waits.
 	 */
 	uint64_t outside_ns;
 	/*
@@ -58,7 +59,8 @@ struct slot_watch {
 	/*
 	 * Since when the node is both outside the group and reported dead (`outside_ns` and `proof_ns` are
 	 * set). A heartbeat written HEARTBEAT_NS or more after this time refutes the death. The time stays 0
-	 * if the only proof of death is the node's own report that it has left the mirror.
+	 * if the node counts as dead only because it has reported that it has left the mirror, since it may
+	 * then activate the mirror again.
 	 */
 	uint64_t refutable_ns;
 };
@@ -67,18 +69,23 @@ struct liveness {
 	struct slot_watch slots[SLOTS_MAX];
 	node_set_t revived; /* the nodes that have written a heartbeat after they counted as dead */
 	/*
-	 * The nodes whose slot was taken over as a dead node's, but whose heartbeats must be seen to have
-	 * stopped once more, because the alarm for lost writes is raised.
+	 * While the alarm is raised that writes may have been lost: the nodes whose slot was taken over
+	 * because they counted as dead, and whose heartbeats this daemon has not yet seen to have stopped.
+	 * Such a node may have been declared dead wrongly.
 	 */
 	node_set_t doubted;
 	unsigned false_deaths;
 	/* The nodes that were outside the group, but not known to be dead, at the last liveness_advance(). */
 	node_set_t unreachable;
-	/* The nodes of `unreachable` whose slot header was read again after they had left the group. */
+	/*
+	 * The unreachable nodes whose slot header was read again after they had left the group. That read
+	 * shows that they did not release the slot in a clean shutdown, so the fence program may run for
+	 * them.
+	 */
 	node_set_t confirmed;
 	/*
-	 * With the fence program: when a node last became unreachable, and the ticket for the read of the
-	 * slot headers that was requested then.
+	 * Only if fencing uses a fence program: when a node last became unreachable, and the ID of the read
+	 * of the slot headers that was requested then (peers_ask()).
 	 */
 	uint64_t lost_ns, headers_ticket;
 };
@@ -86,18 +93,22 @@ struct liveness {
 /* The nodes whose heartbeats this mirror checks for a pending `confirm-dead`. */
 node_set_t liveness_being_confirmed(const struct context *context);
 
-/* Whether a node of liveness_being_confirmed() still writes heartbeats, as far as is known yet. */
+/*
+ * For a node that an administrator is declaring dead with `confirm-dead`: whether it still writes heartbeats,
+ * as far as is known yet.
+ */
 enum liveness_result liveness_of_confirmed(const struct context *context, node_id_t node);
 
 /*
  * Before an activation, check whether any node outside the group whose slot is in use still writes
- * heartbeats. Returns the worst result, and sets `*ret_node` to its node, or to NODE_NONE if all are silent.
+ * heartbeats. Returns the worst result among these nodes (the last in enum liveness_result), and sets
+ * `*ret_node` to that node, or to NODE_NONE if all are silent.
  */
 enum liveness_result liveness_watch_outsiders(const struct context *context, node_id_t *ret_node);
 
 /*
- * True if the node's slot is in use under a boot ID that no group member has, and another machine has had the
- * node ID since.
+ * True if another machine has replaced the one that wrote the node's slot: the slot is in use under a boot ID
+ * that no group member has, and another machine has had the node ID since.
  */
 bool liveness_is_replaced(const struct context *context, node_id_t node);
 
@@ -125,9 +136,10 @@ static inline bool liveness_allows_copying(const struct context *context)
 }
 
 /*
- * Count a false death, because this node has found that another one has declared it dead and taken over its
- * slot. This node must raise the alarm for lost writes itself, since the other nodes may have seen none of
- * its heartbeats before it rejoined.
+ * Call when this node finds that another one has wrongly declared it dead and taken over its slot. A resync
+ * may have run during this node's writes, so the event is counted, which raises the alarm that writes may
+ * have been lost. This node must do so itself, since the other nodes may have seen none of its heartbeats
+ * before it rejoined.
  */
 void liveness_note_own_revival(const struct context *context);
 
@@ -142,9 +154,9 @@ void liveness_advance(const struct context *context);
 bool liveness_awaits(const struct context *context, const struct fence_watch *watch);
 
 /*
- * True while this node, which does not use DLM, must not write its slot header yet. Its heartbeats carry its
- * fencing mode, and must come first: other nodes would otherwise test its DLM lock, which is always free, and
- * declare it dead.
+ * True while this node, which does not use DLM for fencing, must not write its slot header yet. Other nodes
+ * take a free DLM lock as proof of a node's death, unless its heartbeats name another fencing mode. This node
+ * never holds that lock, so its heartbeats must reach the disks before its slot header.
  */
 bool liveness_awaits_own_mode(const struct context *context);
 

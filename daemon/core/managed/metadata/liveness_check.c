@@ -115,8 +115,8 @@ void liveness_keep_polling(const struct context *context)
 
 /*
  * True if `boot` is the boot ID of another group member. A heartbeat under this node's own ID never counts as
- * a member's, even with this boot: this node checks its own ID only before it writes, and a copy of a running
- * machine has the same boot ID.
+ * a member's, even if it has this node's boot ID. This node looks for heartbeats under its own ID only before
+ * it writes any, and a clone of a running machine has the same boot ID.
  */
 static bool is_of_peer(const struct context *context, node_id_t node, uint64_t boot)
 {
@@ -154,8 +154,8 @@ uint64_t liveness_longest_pace_ns(const struct context *context)
 
 /*
  * The earliest time at which a read of this leg can begin and show that the node's heartbeats have stopped.
- * Returns NEVER_NS unless the leg is open and in sync: a rebuilding leg may lack the node's heartbeats, and
- * with them its fencing mode.
+ * Returns NEVER_NS unless the leg is open and in sync. A rebuilding leg may not have the node's heartbeats
+ * yet, which are also needed to learn how that node is fenced.
  */
 static uint64_t silent_at_ns(const struct context *context, struct liveness_question question, unsigned leg)
 {

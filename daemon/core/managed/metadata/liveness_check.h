@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The liveness check: whether a node outside the group still writes heartbeats. Fencing and administrators
- * can be wrong, and another cluster may use the same disks, so only the disks show who writes.
+ * can be wrong, and another cluster may use the same disks, so only the disks show who writes. The check is
+ * made before a node counts as dead, and before this node activates the mirror (protocol/FENCING).
  *
  * A host outside the group counts as silent only after a read of a leg in sync shows no new heartbeat. That
- * read must begin 4.5 s after the last new heartbeat was seen, and 4.5 s after the disk was first read. For a
- * slow writer, the duration of its heartbeats (its pace) is added. A single read can suffice if the last
- * heartbeat is a member's or records a deactivation. Proofs of death and activations must pass this check
- * (protocol/FENCING).
+ * read must begin 4.5 s after the last new heartbeat was seen, and 4.5 s after the disk was first read. If
+ * the host has stated that its heartbeats are slow, their duration is added. A single read can suffice if the
+ * last heartbeat is a member's or records a deactivation.
  *
  * Example: an activation first reads the disks at 0 s, and finds a slot in use. At 2 s the heartbeat count of
  * that slot's node has advanced, so the activation waits.
@@ -24,7 +24,10 @@ struct observed_disk {
 	uint64_t since_ns;
 	struct heartbeat_reading reading;
 	uint32_t counts[SLOTS_MAX]; /* the low bits of each node's heartbeat count, by node ID - 1 */
-	/* The nodes whose next heartbeat may be in a block that `reading` could not read. */
+	/*
+	 * The nodes with a heartbeat block that was unreadable in the last read of this disk (`reading`), and
+	 * that may hold a newer heartbeat.
+	 */
 	node_set_t hidden;
 };
 
@@ -40,8 +43,8 @@ struct sightings {
 	struct sighting nodes[SLOTS_MAX];
 	uint64_t polled_ns;
 	/*
-	 * The longest time that any node has stated for writing one heartbeat, since the mirror was last
-	 * active on this node.
+	 * The longest time that any node needs to write one heartbeat, as the nodes state in their
+	 * heartbeats. It is reset while the mirror is active on this node.
 	 */
 	uint8_t longest_pace_s;
 };
@@ -60,8 +63,9 @@ struct liveness_question {
 	/* Only a read that began at this time or later can show that the node's heartbeats have stopped. */
 	uint64_t until_ns;
 	/*
-	 * If set, one read from `until_ns` on shows the node as silent without a wait, provided that the last
-	 * heartbeat under its ID is a group member's or records a deactivation.
+	 * If set, and the last heartbeat under the node's ID is a group member's or records a deactivation,
+	 * one read that begins at `until_ns` or later shows that the node is silent. Otherwise the heartbeats
+	 * must stay unchanged for several seconds.
 	 */
 	bool trusts_last;
 };
@@ -72,7 +76,10 @@ struct liveness_question {
  */
 enum liveness_result liveness_watch(const struct context *context, struct liveness_question question);
 
-/* The result that liveness_watch() would return, without scheduling further reads. */
+/*
+ * Whether the node still writes heartbeats, as far as is known. Unlike liveness_watch(), this schedules no
+ * reads.
+ */
 enum liveness_result liveness_answer(const struct context *context, struct liveness_question question);
 
 /* True if the node has written a heartbeat after `question.since_ns`, even if it is silent now. */

@@ -107,9 +107,10 @@ bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
 }
 
 /*
- * A resync lock can be ignored while all legs but the source have failed and no leg change is proposed: there
- * is nothing to copy, and no leg can join without the vote of this active node. A lock from an earlier epoch
- * has ended with that epoch, unless its holder runs an old release that has no ballots.
+ * Another node's resync lock can be ignored while all legs but the source have failed and no leg change is
+ * proposed: there is nothing to copy, and no leg can join without the vote of this active node. A lock that
+ * remains from an earlier epoch is void, because a copy ends with its epoch. That does not hold if the lock's
+ * holder runs an old release, which has no ballots.
  */
 bool nodes_may_be_copying(const struct context *context, node_id_t node)
 {

@@ -45,7 +45,10 @@ static inline node_set_t nodes_using(const struct context *context)
 	return context->reports->users;
 }
 
-/* The members that request a leg change. change.h explains whose requests count for which purpose. */
+/*
+ * The members that request a leg change, including those whose request is outdated. change_nodes_failing() in
+ * change.h lists the ways to narrow this set.
+ */
 static inline node_set_t nodes_requesting(const struct context *context)
 {
 	return context->reports->leg_requests;
@@ -68,12 +71,12 @@ node_set_t nodes_left_behind(const struct context *context);
 node_set_t nodes_unreported(const struct context *context);
 
 /*
- * Other nodes outside the group that fencing has not shown to be dead or without any managed mirror
- * (node/probes.h). They may have begun to use the mirror, even if the disks do not show that.
+ * The other nodes outside the group, except those that fencing has shown to be dead or to use no managed
+ * mirror (node/probes.h). They may have begun to use this mirror, even if the disks do not show that.
  */
 node_set_t nodes_unaccounted(const struct context *context);
 
-/* The members that use the mirror and report this role. */
+/* The members that use the mirror and report this role, for example that of the writer. */
 node_set_t nodes_reporting_role(const struct context *context, enum role role);
 
 /*
@@ -97,7 +100,7 @@ node_set_t nodes_writing(const struct context *context);
 
 /* --- questions --- */
 
-/* The lowest member that can lead a leg change; NODE_NONE if there is none. */
+/* The member with the lowest node ID among those that can lead a leg change; NODE_NONE if there is none. */
 node_id_t nodes_leader(const struct context *context);
 
 /*
@@ -121,12 +124,15 @@ bool nodes_is_recovered(const struct context *context, node_id_t node);
 /* Another member has broadcast that it uses the mirror. */
 bool nodes_others_are_present(const struct context *context);
 
-/* True if another member uses the mirror and has not halted, so it writes or may write again. */
+/*
+ * True if another member uses the mirror and has not reported the end of its writes, so it writes or may
+ * write again.
+ */
 bool nodes_others_are_running(const struct context *context);
 
 /*
- * True if another running member can lead a ballot in the newest epoch, and so reaches a leg that has all
- * data.
+ * True if another running member knows the newest epoch, and reports that it can lead a ballot. A node
+ * reports that only while it reaches a leg that has all data.
  */
 bool nodes_others_can_serve(const struct context *context);
 
@@ -138,9 +144,9 @@ bool nodes_others_can_serve(const struct context *context);
 bool nodes_others_gain_by_stop(const struct context *context);
 
 /*
- * Confirm that the view of the group is current. Corosync takes seconds to notice a lost member, and delivers
- * nothing meanwhile, so the delivery of a new broadcast of this node is the proof. nodes_check_view() causes
- * such a broadcast, and returns the ticket for nodes_view_is_checked().
+ * Confirm that this node's list of the group's members is current. Corosync takes seconds to notice a lost
+ * member, and delivers nothing meanwhile, so the delivery of a new broadcast of this node is the proof.
+ * nodes_check_view() causes such a broadcast, and returns the ticket for nodes_view_is_checked().
  */
 uint64_t nodes_check_view(const struct context *context);
 bool nodes_view_is_checked(const struct context *context, uint64_t ticket);
@@ -166,13 +172,16 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node);
  */
 const struct region_set *nodes_marks(const struct context *context, node_id_t node);
 
-/* A node, this one included, for which nodes_marks() overlaps the window; NODE_NONE if there is none. */
+/*
+ * A node, possibly this one, that has marked one of the window's regions for writing, according to
+ * nodes_marks(); NODE_NONE if there is none.
+ */
 node_id_t nodes_marking(const struct context *context, struct window window);
 
 /*
- * True if some node may still have to resync the window's regions between the legs in sync, by the last read
- * of the slot headers. Those legs may then differ there even where no running node has a mark. Only in a
- * mirror with more than two legs do the headers show enough to rule that out.
+ * True if, by the last read of the slot headers, some node may still have to resync one of the window's
+ * regions between the legs in sync. Those legs may then differ there even where no running node has a mark.
+ * The headers say which regions await a resync only if the mirror has more than two legs.
  */
 bool nodes_may_owe_resync(const struct context *context, struct window window);
 

@@ -68,9 +68,9 @@ uint64_t own_blocks_stored(const struct context *context, unsigned leg)
 }
 
 /*
- * The generation (sequence number) of the superblock in `block`; 0 if there is none. A superblock of format
- * version 1 counts as none, so that it is never copied to the node's other block: its generation determines
- * the block in which it must stay.
+ * The generation (sequence number) of the superblock in `block`; 0 if there is none. The caller copies the
+ * newer superblock between this node's two blocks. A superblock of format version 1 counts as none, so that
+ * it is never copied, because that format assigns each generation to a fixed block.
  */
 static uint64_t generation_in(const uint8_t *block)
 {

@@ -14,25 +14,33 @@
 
 enum store_state { STORE_NONE, STORE_PENDING, STORE_DONE, STORE_FAILED };
 
-/* The last superblock or ballot result (accept record) that this node was to store on one leg. */
+/*
+ * The latest superblock or ballot result (accept record) that this node must store on one leg, and how far
+ * that has got.
+ */
 struct own_blocks {
 	enum store_state state;
 	/*
-	 * The generations (sequence numbers) of the record to store, and of the last record that the disk has
-	 * stored.
+	 * The generation (sequence number) of the superblock or ballot result to store, and that of the last
+	 * one that the disk has stored.
 	 */
 	uint64_t generation, stored;
 	unsigned copies;
-	/* Which of this node's two blocks was written last, as an offset on the disk. */
+	/*
+	 * The disk offset of the block that this node wrote last, of the two in the superblock area that it
+	 * writes in turn.
+	 */
 	uint64_t offset_bytes;
-	bool in_flight;		    /* the heartbeat write in flight also carries the record in `block` */
-	uint8_t block[BLOCK_BYTES]; /* the encoded superblock or accept record, without a heartbeat */
+	/* The heartbeat write in flight also carries the superblock or ballot result in `block`. */
+	bool in_flight;
+	/* The encoded superblock or ballot result to store, without a heartbeat. */
+	uint8_t block[BLOCK_BYTES];
 };
 
 /*
  * Begin storing a superblock, or the result of a ballot (an accept record), on the leg, whose disk must be
- * open. This replaces any record that is still pending there. The superblock is encoded as that leg's own
- * copy.
+ * open. This replaces any that is still waiting to be stored there. The stored copy names `leg` as the leg on
+ * which it lies.
  */
 void own_blocks_store(const struct context *context, unsigned leg, const struct superblock *superblock);
 void own_blocks_store_accept(const struct context *context, unsigned leg,
@@ -68,7 +76,10 @@ uint64_t own_blocks_stored(const struct context *context, unsigned leg);
 void own_blocks_write_begins(const struct context *context, unsigned leg, const uint8_t *bytes,
 			     uint64_t offset_bytes, bool is_first, uint8_t ret_block[BLOCK_BYTES]);
 
-/* Call when a write has ended. Also call it, with an error, if the disk could not be read or was closed. */
+/*
+ * Call when a heartbeat write, which may also carry a superblock or ballot result, has ended. Also call it,
+ * with an error, if the disk could not be read or was closed.
+ */
 void own_blocks_write_ended(const struct context *context, unsigned leg, int error);
 
 void own_blocks_check_invariants(const struct context *context);

@@ -84,8 +84,8 @@ void progress_advance(const struct context *context, bool helper_runs)
 						     .generation = context->superblock.generation,
 						     .begun_ns = now_ns};
 	/*
-	 * Arm the timer so that the progress counter gets broadcast. progress_sample() advances the counter,
-	 * but causes no broadcast.
+	 * Arm the timer, so that the counter that shows the other nodes this node's progress with its queued
+	 * writes gets broadcast. progress_sample() advances the counter, but causes no broadcast.
 	 */
 	if (drains && progress->last.in_flight > 0)
 		context_wake(context, now_ns + REACTION_NS);

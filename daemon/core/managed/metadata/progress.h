@@ -5,8 +5,8 @@
  * broadcasts a counter that advances while they complete. A timeout that waits for the node then runs from
  * its last progress. The counter also advances while a very slow disk delays the node's part in a ballot.
  *
- * The broadcast with that counter also names the legs that hang on the node. Each other node answers by
- * reporting whether it is well, that is, able to take over the work (protocol/LEG-CHANGES 6.6).
+ * The broadcast with that counter also names the legs whose I/O hangs on the node. Each other node answers by
+ * reporting whether it could serve the mirror in that node's place (protocol/LEG-CHANGES 6.6).
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_PROGRESS_H
 #define DAEMON_CORE_MANAGED_METADATA_PROGRESS_H
@@ -14,7 +14,7 @@
 #include "daemon/core/io_wait.h"
 #include "daemon/core/managed/metadata/context.h"
 
-/* All zeroes is the initial state. */
+/* The progress that this node and the others report while writes drain. All zeroes is the initial state. */
 struct progress {
 	/*
 	 * A counter that this node advances and broadcasts while it makes slow progress, so that the other
@@ -26,7 +26,8 @@ struct progress {
 		bool is_running;
 		uint64_t generation, begun_ns;
 		/*
-		 * The number of writes completed since `begun_ns`, and the most that were in flight at once.
+		 * The number of the kernel's writes that have completed since this node began to wait for its
+		 * queued writes (`begun_ns`), and the most that were in flight at once.
 		 */
 		uint64_t passed, most_in_flight;
 	} drain;
@@ -38,17 +39,24 @@ struct progress {
 		leg_set_t hanging;
 		/* A hanging leg holds I/O that must end before this node can vote or stop its writes. */
 		bool is_stuck;
-		bool is_well; /* this node could take over the work of a node whose disks hang */
+		/*
+		 * No leg hangs on this node, and it could serve the mirror in place of a node whose disks
+		 * hang.
+		 */
+		bool is_well;
 	} health;
-	/* By node ID - 1: the last progress counter of each node, and when this node first saw that value. */
+	/*
+	 * By node ID - 1: the counter that each node advances while its queued writes complete, as last
+	 * broadcast, and when this node first saw that value.
+	 */
 	uint32_t seen_counts[SLOTS_MAX];
 	uint64_t seen_ns[SLOTS_MAX];
 };
 
 /*
- * Take a sample of the kernel's write counters for the mirror, and advance the progress counter if queued
- * writes for which this node waits are completing. `is_flowing` is true if the legs are working through a
- * backlog (io_flow.h).
+ * Take a sample of the kernel's write counters for the mirror. If this node waits for its queued writes and
+ * they are completing, advance the counter that keeps other nodes from timing out. `is_flowing` is true if
+ * the legs are working through a backlog (io_flow.h).
  */
 void progress_sample(const struct context *context, uint64_t now_ns, const struct io_queue_counters *writes,
 		     bool is_flowing);
@@ -68,9 +76,9 @@ void progress_advance(const struct context *context, bool helper_runs);
 void progress_note_ballot(const struct context *context, bool is_in_ballot, uint64_t own_ballot);
 
 /*
- * Advance this node's progress counter after a slow search for a disk that is being added. Call this if the
- * search has found that disk or is repeated at once. Until the disk has been read once more,
- * disk_io_pace_ns() does not know how slow it is.
+ * Advance this node's progress counter, which keeps other nodes from timing out, after a slow search for a
+ * disk that is being added. Call this if the search has found that disk or is repeated at once. The usual
+ * allowance for a slow disk (disk_io_pace_ns()) applies only once the disk's heartbeats have been read.
  */
 void progress_note_search(const struct context *context);
 
@@ -85,12 +93,13 @@ node_set_t progress_hung_nodes(const struct context *context, leg_set_t legs);
  */
 node_set_t progress_stuck_voters(const struct context *context, leg_set_t failing);
 
-/* True if another node has reported that it could take over the work of a node whose disks hang. */
+/* True if another node has reported that it could serve the mirror in place of a node whose disks hang. */
 bool progress_other_is_well(const struct context *context);
 
 /*
- * True if this node waits for its queued writes, and may count completed writes as progress. That ends once
- * many more have completed than were ever queued, because those cannot be the writes for which it waits.
+ * True if this node waits for its queued writes to complete, and may report completed writes to the other
+ * nodes as progress. The result turns false once many more writes have completed than were ever queued at
+ * once, because those cannot be the writes for which it waits.
  */
 bool progress_is_credible(const struct context *context);
 
@@ -99,7 +108,10 @@ uint64_t progress_pace_ns(const struct context *context);
 
 struct record_progress progress_record(const struct context *context);
 
-/* The later of `since_ns` and the last time at which one of these nodes has reported progress. */
+/*
+ * The later of `since_ns` and the last time at which one of `nodes` has reported progress with its queued
+ * writes or its part in a ballot.
+ */
 uint64_t progress_since_ns(const struct context *context, node_set_t nodes, uint64_t since_ns);
 
 /*

@@ -23,10 +23,10 @@ static bool was_used(const struct host *host, const struct heartbeats *disk)
 }
 
 /*
- * True if the recorded rejection applies to this device, and not just to a copy with its UUID. A higher
- * heartbeat count than the recorded one shows that the device is the original. An overwritten disk may have
- * been recorded without a count. Its rejection then applies only while a heartbeat block is unreadable,
- * because readable blocks without the foreign data show that the device is the original.
+ * True if the recorded rejection applies to this device. The rejected device may have been a copy with the
+ * same UUID, and a higher heartbeat count than the recorded one shows that this is the original. An
+ * overwritten disk may have been recorded without a count. Its rejection then applies only while a heartbeat
+ * block is unreadable, because the foreign data would otherwise be visible on this device.
  */
 static bool applies(const struct rejection *rejection, const struct heartbeats *disk)
 {
@@ -58,8 +58,9 @@ static void store(const struct context *context, const struct heartbeats *disk, 
 }
 
 /*
- * Only rolled-back (stale) and overwritten disks are recorded. The other faults concern a host or a device
- * number, and not the data on the disk.
+ * Only disks that were rolled back (DISK_STALE) or overwritten are recorded as rejected. The other faults,
+ * such as a second host with the same node ID, concern a host or a device number, and not the data on the
+ * disk.
  */
 void rejections_note(const struct context *context, const struct heartbeats *disk, enum disk_fault_kind kind,
 		     node_id_t node)
@@ -84,9 +85,9 @@ void rejections_adopt(const struct context *context, const struct heartbeats *di
 }
 
 /*
- * If the mirror is in use and all heartbeats on the disk are readable, only a rejection that this node has
- * recorded itself counts. The heartbeats are then better evidence than the record of another node, which may
- * have seen a copy.
+ * Normally a rejection that any node has recorded counts. But if the mirror is in use and all heartbeats on
+ * the disk are readable, only this node's own record does. The heartbeats are then better evidence than the
+ * record of another node, which may have rejected a copy of the disk.
  */
 struct disk_fault rejections_judge(const struct context *context, const struct heartbeats *disk,
 				   bool is_mapped)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Lists the disks that the heartbeat check has rejected in the record that this node keeps of the mirror on
- * its local disk (protocol/RECORDS), because a bad sector or a lost leg can later hide the evidence against
- * them.
+ * Remembers the disks whose heartbeats have shown that they were rolled back or overwritten, because a bad
+ * sector or a lost leg can later hide that evidence. They are listed in the record that this node keeps of
+ * the mirror on its local disk (protocol/RECORDS).
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_REJECTIONS_H
 #define DAEMON_CORE_MANAGED_METADATA_REJECTIONS_H
@@ -25,7 +25,7 @@ void rejections_adopt(const struct context *context, const struct heartbeats *di
 
 /*
  * The fault for which some node has rejected `disk` earlier, and has recorded that on its local disk;
- * DISK_INTACT if there is none. `is_mapped` is true if this node's leg devices use the disk.
+ * DISK_INTACT if there is none. `is_mapped` is true if this node's kernel already uses the disk as a leg.
  */
 struct disk_fault rejections_judge(const struct context *context, const struct heartbeats *disk,
 				   bool is_mapped);

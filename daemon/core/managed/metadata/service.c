@@ -57,8 +57,8 @@ void service_update(const struct context *context)
 }
 
 /*
- * The next daemon relies on the stored note about the mirror's devices, so the note must be up to date
- * whenever this daemon waits.
+ * Assert that the note in the run directory about the mirror's devices is up to date. It must be so whenever
+ * this daemon waits for events, because the next daemon relies on it.
  */
 void service_check_waits(const struct context *context)
 {

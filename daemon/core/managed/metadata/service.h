@@ -17,8 +17,8 @@
 void service_update(const struct context *context);
 
 /*
- * True if all leg devices were suspended with the I/O that they held (frozen), perhaps by a previous daemon,
- * and have not run since.
+ * True if the device-mapper devices of all legs were suspended with I/O possibly queued in them, perhaps by a
+ * previous daemon, and have not been resumed since.
  */
 bool service_is_frozen(const struct context *context);
 

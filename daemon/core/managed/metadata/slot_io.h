@@ -21,7 +21,10 @@ bool slot_io_write_ended(const struct context *context, const struct disk_reques
 /* Begin a read of the slot headers if one was requested with peers_ask(). */
 void slot_io_read_headers(const struct context *context);
 
-/* True if the last slot write or the last read of the headers has failed, and its retry is not due yet. */
+/*
+ * True if the last slot write or the last read of the slot headers has failed, and the back-off before its
+ * retry has not ended.
+ */
 bool slot_io_fails(const struct context *context);
 
 /* End the back-off, so that a failed slot write or read of the headers is retried at once. */

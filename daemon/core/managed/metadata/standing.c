@@ -17,10 +17,10 @@ bool standing_has_proof(const struct context *context, node_id_t node)
 }
 
 /*
- * A proof of death counts only once the node's heartbeats have been seen to stop, either by this mirror or by
- * a check that holds for all mirrors. A slot that its node has released needs no check, and this node's own
- * slot is checked during its activation (discovery/admission.c). Without a proof, a slot stays in use until
- * its node releases it.
+ * A proof of death, such as fencing or a reboot, counts only once the node's heartbeats have been seen to
+ * stop, either by this mirror or by a check that holds for all mirrors. There are two exceptions. A slot that
+ * its node has released needs no check. And heartbeats under this node's own ID are checked when it activates
+ * the mirror (discovery/admission.c). Without a proof, a slot stays in use until its node releases it.
  */
 bool standing_is_proven_dead(const struct context *context, node_id_t node)
 {
@@ -57,8 +57,8 @@ static bool reports_running(const struct context *context, node_id_t node, uint6
  * True if the node has broadcast that it has stopped using the mirror, and that no write of its activation
  * with the ID `life` is still in flight.
  *
- * The result is false for a node that has stopped while writes may still be queued in its suspended leg
- * devices. Such a node leaves the activation's ID out of the report that is read here, and sends it in a
+ * The result is false for a node that has stopped while writes may still be queued in the suspended devices
+ * of its legs. Such a node leaves the activation's ID out of the report that is read here, and sends it in a
  * separate broadcast (replica_is_frozen()).
  */
 static bool reports_drained(const struct context *context, node_id_t node, uint64_t life)
@@ -225,8 +225,9 @@ bool standing_self_is_declared_dead(const struct context *context)
 	node_id_t node = context->node;
 
 	/*
-	 * If this node's header is unreadable, other nodes record the takeover of its slot under a hash of
-	 * the sector, and not under the real ID of its activation.
+	 * The takeover of a slot is recorded with the activation ID from the slot's header. If this node's
+	 * header is unreadable, the other nodes use a hash of the sector in place of that ID, so look for
+	 * both.
 	 */
 	return peers_recovered_incarnation(peers, node, slot_header(context->slot)->life) ||
 	       (peers_unreadable(peers, node) &&

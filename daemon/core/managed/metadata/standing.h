@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The standing (state) of each node: what has become of the activation (incarnation) that its slot header
- * names, according to the members' broadcasts and the proofs of death. This node is included, as the others
- * see it. mirror/own_standing.c decides what this node reports to them.
+ * The standing (state) of each node, such as running, unreachable or dead. It says what has become of the
+ * activation of the mirror that the node's slot header names, according to the members' broadcasts and the
+ * proofs of death. This node is included, as the others see it. mirror/own_standing.c decides what this node
+ * reports to them.
  *
  * STANDING_DEAD is assigned only in compute() in standing.c, if standing_is_proven_dead() holds. liveness.h
  * describes the paths by which a node gets there.
  *
- * Each step caches the standings, with the version of their inputs. If an input has changed since, a query
- * computes the standings again without caching them. So a result is never stale, even in an I/O handler or
- * after another mirror has declared a node dead.
+ * The standings are cached before each run of the mirror's state machines. If one of their inputs has changed
+ * since, a query computes them again without caching them. So a result is never stale, even in an I/O handler
+ * or after another mirror has declared a node dead.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_STANDING_H
 #define DAEMON_CORE_MANAGED_METADATA_STANDING_H
@@ -17,8 +18,9 @@
 #include "daemon/core/managed/metadata/context.h"
 
 /*
- * A node has the first of these standings that applies, or none if its slot is not in use. As an exception, a
- * slot that was released with regions left to resync can still be dead or drained.
+ * The state of a node that uses the mirror. A node is in the first of these states that applies, or in none
+ * if its slot is not in use. As an exception, a node that has released its slot with regions left to resync
+ * can still be STANDING_DEAD or STANDING_DRAINED.
  */
 enum standing {
 	STANDING_NONE = 0,
@@ -27,13 +29,13 @@ enum standing {
 	/* Unreachable: the host that wrote the slot is not in the group, and may still be writing. */
 	STANDING_ABSENT = 1 << 1,
 	/*
-	 * Stopped: the node has ended the writes of its activation, with none in flight, and consents to
-	 * every leg change.
+	 * Stopped: the node has ended the writes of its activation, with none in flight, and so counts as
+	 * consenting to every leg change.
 	 */
 	STANDING_DRAINED = 1 << 2,
 	/*
-	 * The node has ended its activation, but writes may still wait in its suspended leg devices. It
-	 * consents only to the failure of a leg.
+	 * The node has stopped writing, but writes may still be queued in the suspended device-mapper devices
+	 * of its legs. A leg can be failed without its vote, but no other leg change is possible.
 	 */
 	STANDING_FROZEN = 1 << 3,
 	/* Running: the node broadcasts the same activation ID (incarnation) as its slot header has. */
@@ -47,9 +49,9 @@ enum standing {
 #define STANDINGS 6
 
 #define STANDING_HALTED (STANDING_DRAINED | STANDING_FROZEN)
-/* The standings of a node whose writes can no longer reach a disk. */
+/* The states (enum standing) of a node whose writes can no longer reach a disk. */
 #define STANDING_FINISHED (STANDING_DEAD | STANDING_DRAINED)
-/* The standings of a node without whose vote no leg can change. */
+/* The states (enum standing) of a node without whose vote no leg can change. */
 #define STANDING_AWAITED (STANDING_ABSENT | STANDING_VOTING | STANDING_JOINING)
 
 struct standing_sets {
@@ -59,7 +61,11 @@ struct standing_sets {
 
 struct standings {
 	struct standing_sets sets;
-	uint64_t version; /* the version of the inputs from which `sets` was computed; 0: not valid */
+	/*
+	 * The version of the broadcasts, known deaths and slot headers from which the cached node states in
+	 * `sets` were computed; 0: the cache is not valid.
+	 */
+	uint64_t version;
 	node_set_t departed;
 	/*
 	 * By node ID - 1: the ID of the activation (incarnation) that standing_note_ended() has recorded as
@@ -79,7 +85,7 @@ struct standings {
  */
 void standing_update(const struct context *context);
 
-/* The nodes that have one of `standings`, which is a mask of enum standing. */
+/* The nodes that are in one of the states in `standings`, which is a mask of enum standing. */
 node_set_t standing_nodes(const struct context *context, unsigned standings);
 
 static inline bool standing_is(const struct context *context, node_id_t node, unsigned standings)
@@ -88,10 +94,10 @@ static inline bool standing_is(const struct context *context, node_id_t node, un
 }
 
 /*
- * The nodes whose resync lock is ignored, and the nodes whose marks are ignored. A node that has halted, that
- * is, stopped writing and copying until it reactivates the mirror, may be unable to update its slot. So its
- * lock is ignored, and so are its marks if it has no write left in flight. This lasts as long as the node
- * reports its halt, even if it counts as dead or its slot is no longer in use.
+ * The nodes whose resync lock is ignored, and the nodes whose marks are ignored. A node that has stopped
+ * writing and copying until it reactivates the mirror may be unable to update its slot. So its lock is
+ * ignored, and so are its marks if it has no write left in flight. This lasts as long as the node reports
+ * that it has stopped, even if it counts as dead or its slot is no longer in use.
  */
 node_set_t standing_void_locks(const struct context *context);
 node_set_t standing_void_marks(const struct context *context);
@@ -111,7 +117,10 @@ bool standing_self_is_declared_dead(const struct context *context);
 
 /* --- the members that use the mirror, by their broadcasts alone, whatever their slot headers show --- */
 
-/* The members that use the mirror and have not halted, so they write or may write again. */
+/*
+ * The members that use the mirror and have not reported the end of their writes, so they write or may write
+ * again.
+ */
 static inline node_set_t nodes_running(const struct context *context)
 {
 	return replica_running(context->reports);
@@ -133,8 +142,9 @@ static inline node_set_t nodes_waiting_to_lead(const struct context *context)
 }
 
 /*
- * The members that have stopped writing (halted), and do not wait to lead `activate --degraded`. They begin
- * no leg change. They consent to every one, unless writes still wait in their leg devices (STANDING_FROZEN).
+ * The members that have stopped writing until they reactivate the mirror, and do not wait to lead
+ * `activate --degraded`. They begin no leg change, and count as consenting to every one. But a member with
+ * writes still queued in its suspended legs (STANDING_FROZEN) consents only to the failure of a leg.
  */
 static inline node_set_t nodes_resigned(const struct context *context)
 {

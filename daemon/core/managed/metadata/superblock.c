@@ -104,8 +104,9 @@ uint64_t superblock_next_generation(const struct context *context, uint64_t ball
 	if (superblock_in_sync(&accepted.next) == generation_kept(ballot))
 		return accepted.next.generation;
 	/*
-	 * An earlier ballot of `activate --degraded` has kept other legs, and may have published its decision
-	 * on a disk that is missing now. Take the epoch after that decision.
+	 * An earlier ballot of `activate --degraded` has kept other legs in sync, and may have published its
+	 * result on a disk that is missing now. Take the epoch after that result, so that this ballot
+	 * supersedes it.
 	 */
 	return accepted.next.generation + GENERATION_EPOCH;
 }
@@ -200,8 +201,8 @@ void superblock_forget_read(const struct context *context, unsigned leg)
 }
 
 /*
- * The time from which the leg's superblock read counts as late. If no read is in flight, the next one is
- * about to begin, so the wait runs from now.
+ * The time from which a read of the leg's superblocks has taken so long that the disk seems to hang. If no
+ * read is in flight, the next one is about to begin, so the time allowed is counted from now.
  */
 static uint64_t late_from_ns(const struct context *context, unsigned leg)
 {

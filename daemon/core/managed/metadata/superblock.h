@@ -34,8 +34,8 @@ struct superblock_reader {
 	struct context *context;
 	struct superblock newest; /* the newest superblock that was read or stored */
 	/*
-	 * A later read has supplied fields that `newest` lacked, because its read had overlapped a write; see
-	 * superblock_amend().
+	 * A read that overlaps a write can miss some fields of a superblock. True if a later read has
+	 * supplied such fields for `newest`; see superblock_amend().
 	 */
 	bool is_amended;
 	uint64_t last_ticket;
@@ -65,15 +65,15 @@ enum superblock_result {
 enum superblock_result superblock_read_result(const struct context *context, uint64_t ticket, leg_set_t legs);
 
 /*
- * The ballots of this node's epoch on `legs`, combined from their last reads. `highest` in the result can
- * also be the generation (sequence number) of a superblock or ballot of a later epoch.
+ * A summary of the ballots of this node's epoch that the last reads have found on `legs`. Its field `highest`
+ * is the highest generation (sequence number) found, even if that belongs to a later epoch.
  */
 struct ballots superblock_ballots(const struct context *context, leg_set_t legs);
 
 /*
- * The generation (sequence number) of the superblock that `ballot` will publish, unless it must adopt what an
- * earlier ballot has chosen. For `activate --degraded`, this depends on the last read of the legs that the
- * ballot keeps in sync.
+ * The generation (sequence number) of the superblock that `ballot` will publish as the next epoch, unless the
+ * ballot must adopt the result of an earlier one. For a ballot of `activate --degraded`, the number depends
+ * on the earlier results that were last read from the legs that it keeps in sync.
  */
 uint64_t superblock_next_generation(const struct context *context, uint64_t ballot);
 
@@ -84,8 +84,8 @@ uint64_t superblock_next_generation(const struct context *context, uint64_t ball
 bool superblock_is_unfinished(const struct context *context);
 
 /*
- * The nodes that have led a ballot of `activate --degraded` in the newest epoch of some open disk whose leg
- * has not failed.
+ * The nodes that have led a ballot of `activate --degraded`, according to the open disks of the legs that
+ * have not failed. On each disk, only the ballots of its newest epoch count.
  */
 node_set_t superblock_forcers(const struct context *context);
 
@@ -100,9 +100,12 @@ void superblock_read_ended(const struct context *context, const struct disk_requ
 			   const uint8_t *bytes, size_t size);
 
 /*
- * Learn a new epoch from the superblocks that were read along with the heartbeats, in the two cases in which
- * superblock_read() may not bring it. Either an active node's read of the superblocks is stuck while the disk
- * answers other requests. Or a node waits outside the group, where no member tells it of the epoch.
+ * Look for a new epoch in `bytes`, which a heartbeat read has returned; the heartbeats share their blocks
+ * with the superblocks. This is done only in the two cases in which superblock_read() may not find the epoch:
+ *
+ *   - The mirror is active, and the read of the superblocks is stuck while the disk answers other requests.
+ *   - This node waits to activate the mirror, and may be outside the group, where no member tells it of the
+ *     epoch.
  */
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
 
@@ -118,16 +121,21 @@ void superblock_forget_read(const struct context *context, unsigned leg);
  */
 void superblock_learn(const struct context *context, const struct superblock *found);
 
-/* A superblock that is newer than the one in the context; NULL if there is none. */
+/*
+ * A superblock that was read or stored, and is newer than the one that this node uses; NULL if there is none.
+ */
 const struct superblock *superblock_newer(const struct context *context);
 
-/* Call after the context has switched to the result of superblock_newer(). */
+/* Call after this node has begun to use the superblock that superblock_newer() has returned. */
 void superblock_followed(const struct context *context);
 
-/* A superblock that was read has a larger size than the one in the context. */
+/* True if a superblock that was read gives the mirror a larger size than the one that this node uses. */
 bool superblock_has_grown(const struct context *context);
 
-/* The smallest size that an open leg in sync records for the mirror; at most that in the context. */
+/*
+ * The smallest size that the superblock of an open leg in sync gives for the mirror. The result is at most
+ * the size in the superblock that this node uses.
+ */
 uint64_t superblock_smallest_bytes(const struct context *context);
 
 /*
@@ -138,7 +146,7 @@ uint64_t superblock_smallest_bytes(const struct context *context);
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
 				    size_t size);
 
-/* Begin the reads of superblocks that had to wait for an earlier one. */
+/* Begin each requested read of a leg's superblocks that had to wait for the leg's previous read. */
 void superblock_advance(const struct context *context);
 
 /*

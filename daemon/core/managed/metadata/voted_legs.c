@@ -26,9 +26,10 @@ void voted_legs_vote(const struct context *context, leg_set_t kept)
 }
 
 /*
- * True if this node's votes still bind it under the superblock `next`. A vote under format version 1, which
- * has no epochs, also binds the node for a proposal of the first epoch. It does not bind the node under a
- * later superblock of version 1, because a leader of an older release replaces a proposal by its own rules.
+ * True if this node must still honour its votes under the superblock `next`, which normally means that `next`
+ * proposes a change in the same epoch. The old on-disk format, version 1, has no epochs. A vote under it also
+ * holds for a proposal of the first epoch. It does not hold under a later superblock of version 1, because a
+ * leader of an older release replaces a proposal by its own rules.
  */
 static bool continues_epoch(const struct context *context, const struct superblock *next)
 {

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Tracks which legs this node's votes oblige it to keep. Two ballots that keep disjoint legs cannot see each
- * other, so both could be decided.
+ * Tracks which legs this node's votes oblige it to keep in sync. A ballot is stored on the legs that it keeps
+ * in sync. Two ballots that keep disjoint legs therefore cannot see each other, so both could be decided.
  *
- * Votes are therefore binding: all proposals for which a node votes in one epoch must share a kept leg,
+ * Votes are therefore binding: all proposals for which a node votes in one epoch must keep a common leg,
  * unless `activate --degraded` overrides that. superblock_learn() refuses any other proposal, and
  * legs/follow.c handles the case of a restarted daemon.
  *
- * The voted legs are not stored, because the slot header with a vote may be on the very disk that a restarted
- * daemon lacks. Instead, a node learns them from the open ballots on all member legs. Until then its only
- * evidence is the kernel's state: a voter keeps the legs that it has voted to fail suspended.
+ * A restarted daemon cannot read its votes back, because the slot header with a vote may be on the very disk
+ * that it lacks. Instead, it derives the legs from the undecided ballots on all legs that have not failed.
+ * Until then its only evidence is the kernel's state: a voter keeps the legs that it has voted to fail
+ * suspended.
  *
  * Example: node 2 votes to keep only leg 0, and then loses that disk. It refuses a proposal to keep only leg
  * 1, because node 1 may already be writing to leg 0 alone.
@@ -23,15 +24,16 @@ struct voted_legs {
 	/* The legs that stay in sync under every proposal for which this node is known to have voted. */
 	leg_set_t voted;
 	/*
-	 * The legs that provably stay in sync under every earlier vote of this node that this daemon may not
-	 * know of.
+	 * The legs that this node has provably not voted to fail, even in votes that this daemon does not
+	 * know of, such as those of a previous daemon.
 	 */
 	leg_set_t proven;
 };
 
 /*
- * Assume that this node may have voted for any proposal. This is the initial state of a new daemon, and also
- * of a new activation, because the undecided ballots bind it as if it had voted in them.
+ * Forget what is known of this node's votes, and assume that it may have voted for any proposed leg change. A
+ * new daemon starts in this state. So does a new activation, which must honour the undecided ballots on the
+ * disks as if it had voted in them.
  */
 void voted_legs_reset(const struct context *context);
 
@@ -42,9 +44,9 @@ void voted_legs_reset(const struct context *context);
 void voted_legs_inherit(const struct context *context, leg_set_t running);
 
 /*
- * Work out which legs this node's earlier votes oblige it to keep in sync. Call this once all legs in use
- * were read after this activation's slot was written to them. `kept` has the legs that all undecided ballots
- * on those disks keep in sync.
+ * Work out which legs this node's earlier votes oblige it to keep in sync. Call this after the activation has
+ * written this node's slot to all legs in use, and has then read their ballots. `kept` has the legs that
+ * every undecided ballot on those disks keeps in sync.
  */
 void voted_legs_learn(const struct context *context, leg_set_t kept);
 
@@ -68,7 +70,10 @@ leg_set_t voted_legs_proven(const struct context *context);
  */
 leg_set_t voted_legs_known(const struct context *context);
 
-/* True if this daemon knows every vote that binds its node in this epoch. */
+/*
+ * True if this daemon knows every vote that its node must honour in this epoch, including the votes of a
+ * previous daemon.
+ */
 bool voted_legs_are_complete(const struct context *context);
 
 #endif
