@@ -12,10 +12,11 @@
 #include "daemon/core/timers.h"
 
 /*
- * Returns the time of the next attempt. `*since_ns` holds the time of the first attempt; the caller sets it
- * to 0 when the wait is over. The pause is a third of the time that has passed, but at least `first_ns` and
- * at most HEARTBEAT_NS. Several waits often begin together, and each makes at most 25 attempts before its
- * pause reaches that maximum.
+ * Returns the time of the next poll or retry. The pause until then is a third of the time since the first
+ * attempt, but at least `first_ns` and at most HEARTBEAT_NS. The pause reaches that maximum after at most 25
+ * attempts, which matters because several waits often begin together.
+ *
+ * `*since_ns` holds the time of the first attempt. The caller resets it to 0 when the wait is over.
  */
 static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns)
 {

@@ -12,12 +12,13 @@
 #define STREAK_MIN 4
 
 /*
- * Updates one leg with a sample of its I/O statistics. If the leg is working through a backlog of writes,
- * returns how much of the wait of queued requests its newly completed writes explain; otherwise 0.
+ * Updates `leg` with a sample of its I/O statistics. If the leg is working through a backlog of writes,
+ * returns the time that queued requests may have spent behind the writes that it has just completed.
+ * Otherwise returns 0.
  *
- * Progress is measured by the sum of the writes' durations, because only that shows completions on all
- * kernels (hazard K20). The number in flight would not do either: the kernel's worker submits to one leg
- * after the other, so a busy leg may be idle at any one sample.
+ * The leg's progress is measured by `total_ms`, the sum of the durations of its writes, because only that
+ * counter shows completions on all kernels (hazard K20). The number of writes in flight would not show that a
+ * leg is busy: dm-mirror submits to one leg after the other, so a busy leg may be idle at any one sample.
  */
 static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, uint32_t total_ms, bool has_writes)
 {
@@ -29,8 +30,8 @@ static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, uint32_t total
 		return 0;
 	}
 	/*
-	 * The leg counts as busy only if its completed writes account for over half of the elapsed time.
-	 * Quick writes that overtake a stuck one do not.
+	 * The leg counts as busy only if the durations of its completed writes add up to over half of the
+	 * elapsed time. So a few quick writes that overtake a stuck one do not make the leg seem busy.
 	 */
 	if (explained_ns <= elapsed_ns)
 		return 0;

@@ -21,10 +21,12 @@ struct io_flow {
 };
 
 /*
- * Takes a sample of the kernel's I/O statistics. Returns for how long requests have merely queued behind the
- * writes that a busy leg has just completed, or 0. The caller deducts that time from the mirror's wait with
- * io_wait_excuse(). This function deducts each leg's own share in `leg_waits`, which must already have been
- * updated with the sample.
+ * Processes a sample of the kernel's I/O statistics for a mirror and its legs. Returns the time that requests
+ * have merely spent queued behind writes that a busy leg has just completed, or 0. That time is no sign of a
+ * fault, so the caller deducts it from the mirror's estimated I/O wait with io_wait_excuse().
+ *
+ * This function makes the same deduction for each leg in `leg_waits`. The caller must already have passed the
+ * sample to io_wait_update() for those legs.
  */
 uint64_t io_flow_update(struct io_flow *flow, uint64_t now_ns, const struct io_sample *sample,
 			struct io_wait *leg_waits, unsigned leg_count);

@@ -19,9 +19,10 @@
 #include "daemon/core/timers.h"
 
 /*
- * Time in which a device is busy counts as the wait of a stuck request, unless completed requests explain
- * that time. Each of them explains this many times its own duration. So a healthy device seems stuck only if
- * it is less than half busy, and yet 20 or more samples in a row find it busy.
+ * The time in which a device has requests in flight is attributed to a stuck request, except for the part
+ * that completed requests account for. Each completed request accounts for this many times its own duration.
+ * With this margin, a healthy device seems stuck only in an unlikely case: it is busy for less than half of
+ * the time, and yet 20 or more samples in a row find it busy.
  */
 #define COMPLETED_WEIGHT 2
 
@@ -57,9 +58,9 @@ static void add_baseline(struct io_queue_wait *queue, uint64_t at_ns, const stru
 }
 
 /*
- * True if a request that was in flight at the earlier sample `baseline` must still be in flight. The first
- * comparison proves that if the kernel counts requests as they complete, and the second if it counts them as
- * they start.
+ * True if a request that was in flight at the earlier sample `baseline` must still be in flight. Some kernels
+ * count a request in `requests` when it completes, and others when it starts. The first comparison is the
+ * proof for the former, and the second for the latter.
  */
 static bool is_outstanding(const struct io_baseline *baseline, const struct io_queue_counters *now)
 {
@@ -78,8 +79,9 @@ static void update_baselines(struct io_queue_wait *queue, uint64_t now_ns,
 			queue->baselines[kept++] = queue->baselines[i];
 	queue->baseline_count = kept;
 	/*
-	 * Keep this sample as a baseline, from which later waits are measured. Skip it if the counters are
-	 * unchanged, because the earlier baseline then proves a longer wait.
+	 * Remember this sample, so that later samples can show how long its requests have waited. Skip it if
+	 * the counters have not changed, because the previous sample then had the same requests, and proves a
+	 * longer wait.
 	 */
 	if (kept == 0 || (kept < IO_BASELINES &&
 			  (now->in_flight != queue->last.in_flight || now->requests != queue->last.requests)))
@@ -91,21 +93,25 @@ static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 {
 	uint64_t completed_ns = (uint32_t)(now->total_ms - queue->last.total_ms) * NS_PER_MS *
 				COMPLETED_WEIGHT;
-	/* Count at most one sampling period, because the device may have been idle during a longer gap. */
+	/*
+	 * Add at most one sampling period to the time for which the device has been busy. If the samples are
+	 * further apart, the device may have been idle between them.
+	 */
 	uint64_t busy_ns = queue->unexplained_ns + (elapsed_ns < POLL_WATCH_NS ? elapsed_ns : POLL_WATCH_NS);
 
 	queue->unexplained_ns = queue->was_busy && busy_ns > completed_ns ? busy_ns - completed_ns : 0;
 	/*
-	 * Count busy time only from the second busy sample on. The first may have found a request that then
-	 * completed, so the period after it proves nothing.
+	 * Count a device as continuously busy only from the second sample in a row with requests in flight.
+	 * The request that the first sample found may have completed right afterwards.
 	 */
 	queue->was_busy = queue->last.in_flight > 0;
 }
 
 /*
- * Lets the requests in flight inherit the wait that began at `since_ns`. A suspend takes requests out of the
- * statistics as if they had completed, and the resume counts them as new ones. Reads and writes both inherit
- * the longer of their waits, because writes leave the statistics first.
+ * Treats the requests in flight as having waited since `since_ns`. This is needed around a suspend of the
+ * device: the suspend removes waiting requests from the kernel's statistics as if they had completed, and the
+ * resume counts them as new ones. Callers normally pass the start of the longest wait for both reads and
+ * writes, because a suspend removes the writes from the statistics before the reads.
  */
 static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t now_ns,
 		       const struct io_queue_counters *now)
@@ -118,9 +124,10 @@ static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t 
 }
 
 /*
- * Requests that were in flight across a suspend inherit the wait from before it (carry_over()). Once that
- * many requests have completed, this cuts the inherited wait to IO_OUTAGE_NS. Their durations do not include
- * that wait, so it would otherwise prolong the report of an outage.
+ * After a suspend, carry_over() attributes the wait from before the suspend to the N requests that are then
+ * in flight. Once N requests have completed, this function cuts that part of the wait to IO_OUTAGE_NS. The
+ * kernel's durations of those requests omit the earlier wait, so their completion does not cancel it, and an
+ * outage would be reported for too long.
  */
 static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
 			    const struct io_queue_counters *now)
@@ -136,9 +143,9 @@ static void end_inheritance(struct io_queue_wait *queue, uint64_t previous_ns,
 }
 
 /*
- * Ends the current measurement of how long requests take to pass through a busy device's queue, once those in
- * flight at its first sample may all have completed. The result stays in `backlog_ns` until the next
- * measurement ends, or exceeds it.
+ * Ends the current measurement of how long requests take to pass through a busy device's queue, if the
+ * requests that were in flight at its start may all have completed. The result stays in `backlog_ns` until
+ * the next measurement ends or has lasted longer.
  */
 static void end_backlog(struct io_queue_wait *queue, uint64_t previous_ns,
 			const struct io_queue_counters *now)
@@ -154,12 +161,17 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	bool blocked = counters->suspended && counters->open;
 	bool was_busy = wait->queues[IO_READS].baseline_count + wait->queues[IO_WRITES].baseline_count > 0;
 	/*
-	 * Let requests keep their wait across a suspend only if the samples are close together, or the device
-	 * is still suspended. In a long gap, all requests that a suspend had held up may have completed.
+	 * After a suspend, continue the wait that the previous sample showed only if that sample is recent,
+	 * or the device is still suspended. In a long gap between samples, all requests that the suspend had
+	 * held up may have completed.
 	 */
 	bool is_continuous = blocked || now_ns - wait->sampled_ns <= 2 * POLL_WATCH_NS;
 	uint64_t since_ns = was_busy && is_continuous ? wait->sampled_ns - io_wait_ns(wait) : now_ns;
-	/* Reads that were not in flight before an unseen suspend have waited at most since it could begin. */
+	/*
+	 * A suspend can begin and end between two samples. If no read was in flight at the previous sample,
+	 * the present reads can only have been held up by that suspend. So count their wait from
+	 * `undeferred_ns` at the earliest, the last time at which no suspend can have been in progress.
+	 */
 	bool are_reads_new = !blocked && !wait->blocked && wait->queues[IO_READS].baseline_count == 0;
 	uint64_t reads_since_ns = are_reads_new && wait->undeferred_ns > since_ns ? wait->undeferred_ns
 										  : since_ns;

@@ -11,14 +11,18 @@
 
 #include "protocol/kernel/mirror_target.h"
 
-/* The number of earlier samples that are kept: enough for IO_OUTAGE_NS at the shortest sampling period. */
+/*
+ * The number of earlier samples of the I/O statistics that are kept. They span IO_OUTAGE_NS even at the
+ * shortest sampling period.
+ */
 #define IO_BASELINES 40
 
 enum io_direction { IO_READS, IO_WRITES, IO_DIRECTIONS }; /* flushes and discards count as writes */
 
 /*
- * The kernel's statistics for one direction of a device. `requests` and `total_ms` wrap around. For a mirror
- * and its legs, these two are needed only while the mirror has I/O in flight.
+ * The kernel's statistics for either the reads or the writes of a device. `requests` and `total_ms` wrap
+ * around. In a sample of a mirror and its legs, those two fields are needed only while the mirror has I/O in
+ * flight.
  */
 struct io_queue_counters {
 	uint32_t in_flight;
@@ -31,8 +35,8 @@ struct io_counters {
 	struct io_queue_counters queues[IO_DIRECTIONS];
 	bool open;
 	/*
-	 * The device is suspended, or about to be. If it is open, requests may then wait without being
-	 * counted.
+	 * The device is suspended, or about to be. If it is also open, applications' requests may be waiting
+	 * although the statistics do not show them.
 	 */
 	bool suspended;
 };
@@ -43,20 +47,32 @@ struct io_sample {
 
 struct io_queue_wait {
 	struct io_queue_counters last;
-	/* Earlier samples, oldest first. Each had a request that is known to be still in flight. */
+	/*
+	 * Earlier samples of the statistics, oldest first. A sample is kept while one of the requests that
+	 * were in flight at its time is known to be still in flight.
+	 */
 	struct io_baseline {
 		uint64_t at_ns;
 		uint32_t in_flight, requests;
 	} baselines[IO_BASELINES];
 	unsigned baseline_count;
-	struct io_baseline inherited; /* the last sample during or just after a suspend */
-	uint64_t unexplained_ns;      /* busy time that completed requests do not account for */
 	/*
-	 * The sample that began the current measurement of how long requests take to pass through a busy
-	 * queue. io_wait_excuse() deducts nothing from that time. No measurement runs if `in_flight` is 0.
+	 * The last sample of the statistics that was taken during or just after a suspend of the device. Its
+	 * requests are assumed to have waited since before the suspend.
+	 */
+	struct io_baseline inherited;
+	/*
+	 * The time in which the device had requests in flight, less the time that completed requests account
+	 * for. The remainder is taken as the wait of a stuck request.
+	 */
+	uint64_t unexplained_ns;
+	/*
+	 * The sample of the statistics that began the current measurement of how long requests take to pass
+	 * through the queue of a busy device. Unlike the estimate for a stuck request, this measurement
+	 * includes the time spent behind other requests. `in_flight` is 0 if no measurement runs.
 	 */
 	struct io_baseline backlog;
-	uint64_t backlog_ns; /* how long writes last took to pass through the busy queue */
+	uint64_t backlog_ns; /* how long writes last took to pass through the busy device's queue */
 	bool was_busy;	     /* the last two samples both had requests in flight */
 };
 
@@ -66,19 +82,22 @@ struct io_wait {
 	uint64_t sampled_ns;
 	bool blocked; /* the device was suspended and open in the last sample */
 	/*
-	 * The caller sets this when a suspend begins, after which the kernel may count waiting requests as
-	 * new ones. The next sample clears it.
+	 * The caller sets this flag when a suspend of the device begins, because the kernel may afterwards
+	 * count requests that were already waiting as new ones. io_wait_update() clears the flag.
 	 */
 	bool requeued;
-	/* The last sample before which no suspend was deferring new requests; 0 if that is unknown. */
+	/*
+	 * The time of the last sample at which no suspend of the device can have been holding up new
+	 * requests; 0 if unknown. The caller sets it.
+	 */
 	uint64_t undeferred_ns;
 };
 
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters);
 
 /*
- * Extends the estimated wait of the oldest request back to `blocked_ns`. Call on learning that the device was
- * open and being suspended in all samples since the one at that time.
+ * Extends the estimated wait of the oldest request, so that it begins at `blocked_ns`. Call this on learning
+ * afterwards that a suspend has held up the I/O of the open device ever since the sample at that time.
  */
 void io_wait_backdate(struct io_wait *wait, uint64_t blocked_ns);
 
@@ -94,12 +113,15 @@ void io_wait_limit(struct io_wait *wait, uint64_t drained_ns);
  */
 void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t excused_ns);
 
-/* Returns how long the oldest request had waited, at least, at the time of the last sample. */
+/*
+ * Returns a lower bound for how long the device's oldest request had waited at the time of the last sample.
+ */
 uint64_t io_wait_ns(const struct io_wait *wait);
 
 /*
- * Returns about how long writes take to pass through the device, if they queue behind others that keep
- * completing, as reported with io_wait_excuse(); otherwise 0.
+ * Returns roughly how long writes take to pass through the device while it works through a backlog; 0 if it
+ * has none. A backlog means that writes queue behind others that keep completing, which the caller reports
+ * with io_wait_excuse().
  */
 uint64_t io_backlog_ns(const struct io_wait *wait);
 

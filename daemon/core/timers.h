@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The durations that both cores use, and the relations between them. Each name stands for a meaning, so look
- * for one that fits before you add another. tests/lint/layers keeps durations out of the other files of the
- * cores.
+ * The durations that the protocols of managed mirrors and of external tables use, and the relations between
+ * those durations. Each name stands for a purpose, so look for one that fits before you add another.
+ * tests/lint/layers keeps durations out of the other files in daemon/core.
  *
- * Data depends on the assumptions that are marked SAFETY, also on nodes with the previous release. The other
- * values decide how long I/O waits, and which leg or node is given up. The manual quotes many of them.
+ * A comment that begins with SAFETY states an assumption whose violation can lose or corrupt data. Nodes that
+ * run the previous release rely on these assumptions too. The other values only decide how long I/O waits,
+ * and which leg or node is given up. The manual quotes many of them.
  */
 #ifndef DAEMON_CORE_TIMERS_H
 #define DAEMON_CORE_TIMERS_H
@@ -20,7 +21,9 @@
 
 /* The time that a healthy node needs to learn of an event and act on it. */
 #define REACTION_NS NS_PER_S
-/* Each active node reads and writes each disk this often. */
+/*
+ * Each node on which a mirror is active writes its heartbeat to each disk, and reads each disk, this often.
+ */
 #define HEARTBEAT_NS (HEARTBEAT_INTERVAL_S * NS_PER_S)
 /* The time that corosync needs to notice a lost member and deliver messages again, 7 s by default. */
 #define MEMBERSHIP_NS (10 * NS_PER_S)
@@ -31,23 +34,32 @@
 
 /* --- a disk that does not answer; managed/metadata/disk_io.h measures the wait --- */
 
-/* If a disk's heartbeats take at least this long, the timeouts that wait for that disk are extended. */
+/*
+ * If a heartbeat to a disk takes at least this long, the timeouts of operations that need that disk are
+ * extended.
+ */
 #define PACE_MIN_NS (REACTION_NS / 2)
 /* After this wait for a disk, an operation that can do without the disk's answer continues. */
 #define DISK_SLOW_NS HEARTBEAT_NS
-/* Load does not explain a wait this long, so the disk is reported as the cause and is not relied on. */
+/*
+ * If a request has waited this long for a disk, mere load cannot be the cause. The status then reports the
+ * disk as hanging, and the daemon does not rely on it.
+ */
 #define DISK_SILENT_NS (IO_OUTAGE_NS / 2)
-/* After this wait, a disk has used up its own retries, and counts as failed. */
+/* A disk that has not answered a request for this long has used up its own retries, and counts as failed. */
 #define DISK_HUNG_NS (HANG_TIMEOUT_DEFAULT_S * NS_PER_S)
-/* A disk is avoided for this long after an error. */
+/* After an I/O error, a disk counts as working again only when this time has passed without another error. */
 #define DISK_ERROR_NS (5 * HEARTBEAT_NS)
 /* SAFETY: within this time of a failure of a disk, or of a request to it, every node knows of the failure. */
 #define ERROR_KNOWN_NS (2 * DISK_HUNG_NS)
-/* When the storage link is cut, I/O across it can fail this much later at one site than at the other. */
+/*
+ * When the storage link between two sites is cut, the I/O across that link can fail this much later at one
+ * site than at the other.
+ */
 #define SITE_SKEW_NS (20 * NS_PER_S)
 /*
- * The interval at which the daemon asks a multipath map to fail the I/O that it has queued. Each request
- * stays in effect for a second (hazard K11).
+ * While a multipath map hangs, the daemon repeatedly tells it to fail the I/O that it has queued, at this
+ * interval. Each time, the daemon sets fail_if_no_path for only one second (hazard K11).
  */
 #define FAIL_QUEUED_NS (1250 * NS_PER_MS)
 
@@ -64,32 +76,38 @@ static_assert(DISK_ERROR_NS > HEARTBEAT_NS + DISK_SILENT_NS, "the next heartbeat
 /* SAFETY: an active node writes at least one heartbeat within this time. */
 #define HEARTBEAT_WATCH_NS (HEARTBEAT_WATCH_S * NS_PER_S)
 /*
- * SAFETY: a node that is reported as fenced counts as dead only after this time without a heartbeat, in which
- * it has missed two.
+ * SAFETY: a node that is reported as fenced counts as dead only once it has written no heartbeat for this
+ * long. A live node would have written two heartbeats in this time.
  */
 #define HEARTBEAT_MISSED_NS (2 * HEARTBEAT_NS + REACTION_NS / 2)
 /*
- * SAFETY: a node that reads from other legs than the source returns to the source if its own broadcast has
- * not been delivered within this time. Another node may have died and left the legs different, and the reader
- * must have returned before that node can be fenced (DATA-PATH 2.3).
+ * SAFETY: a node may read from other legs than the source only while the legs are equal, and another node
+ * that dies during a write can leave them different. The reading node must therefore return to the source
+ * before a dead node can be fenced. So it keeps broadcasting to the CPG group, and returns to the source if
+ * corosync has not delivered one of these messages within this time (DATA-PATH 2.3).
  */
 #define ECHO_NS REACTION_NS
 /*
- * Where nodes act in turn, each gets this long before the next one acts without it. That allows for a slow
- * read and a slow write.
+ * Where the nodes try a task one after the other, such as taking over the marks of a node that has left, each
+ * node gets this long before the next one tries. The time allows for a slow disk read and a slow write.
  */
 #define TURN_NS (2 * DISK_SLOW_NS + REACTION_NS)
 /*
- * A node halts, which means that it stops all writes to the mirror, once it has been unable for this long to
- * reach the disk on which it must vote. By then, other nodes have noticed whether they lack a disk too.
+ * A node stops all its writes to the mirror if it must vote on a leg change, and has been unable for this
+ * long to reach a disk on which it could store its vote. The delay gives the other nodes time to notice
+ * whether they have lost a disk too.
  */
 #define ISOLATION_NS (HEARTBEAT_NS + DISK_SLOW_NS + REACTION_NS)
 /*
- * A node whose vote the others await halts (stops all writes to the mirror) after this time, whatever keeps
- * it from voting. By then, it knows whether it has lost contact with the other members.
+ * A node stops all its writes to the mirror if the other nodes have waited this long for its vote on a leg
+ * change, whatever keeps it from voting. The delay gives the node time to learn whether it has lost contact
+ * with the other nodes.
  */
 #define HALT_NS (MEMBERSHIP_NS + ISOLATION_NS)
-/* The time within which a node that was lost or expelled is expected to be fenced, on all disks. */
+/*
+ * A node that has dropped out of the cluster, or was expelled from it, is expected to be fenced within this
+ * time. If fencing cuts the node off from the disks, the time covers all disks.
+ */
 #define FENCED_NS (MEMBERSHIP_NS + 20 * NS_PER_S)
 
 static_assert(HEARTBEAT_MISSED_NS > HEARTBEAT_NS + DISK_SLOW_NS && HEARTBEAT_WATCH_NS >= HEARTBEAT_MISSED_NS,
@@ -110,14 +128,14 @@ static_assert(ISOLATION_NS + REACTION_NS < TIMEOUT_MIN_S * NS_PER_S,
 #define HAND_OVER_NS (VOTE_NS + DISK_SLOW_NS)
 /* The limit for a whole leg change, including the new ballot that each new leader begins. */
 #define LEG_CHANGE_NS (3 * VOTE_NS)
-/* The time that a command is given for one search for disks, or for one ballot. */
+/* The time that a mirrorlogctl command allows the daemon for one search for disks, or for one ballot. */
 #define COMMAND_NS (VOTE_NS + TURN_NS)
 /*
- * Background work, such as a verify, is ended after this time without progress, because it blocks that of
- * other nodes.
+ * Background work, such as the comparison of the legs by `verify`, is ended after this time without progress,
+ * because other nodes cannot start such work while it runs.
  */
 #define STALL_NS (10 * LEG_CHANGE_NS)
-/* A leg that fails sooner than this after its last fault or change is flapping. */
+/* A leg counts as flapping if it fails within this time of its last failure or other change of state. */
 #define FLAPPING_NS (3600 * NS_PER_S)
 
 static_assert(HAND_OVER_NS + VOTE_NS < LEG_CHANGE_NS, "the second leader gets a whole round");
@@ -136,8 +154,8 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 #define LAG_MIN_NS (3 * NS_PER_MS)
 
 /*
- * The automatic replacement of a slow source by another leg holds I/O for at most MOVE_HOLD_NS. It is aborted
- * if the votes take half of that time.
+ * When the source is slow, the daemon holds a ballot to make another leg the source. That ballot holds up I/O
+ * for at most MOVE_HOLD_NS, and is aborted if a vote is still missing after MOVE_VOTE_NS.
  */
 #define MOVE_HOLD_NS (IO_OUTAGE_NS / 2)
 #define MOVE_VOTE_NS (MOVE_HOLD_NS / 2)
@@ -148,8 +166,8 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 #define MOVE_HEARTBEAT_MAX_NS (MOVE_HOLD_NS / BALLOT_HEARTBEATS)
 
 /*
- * After another leg has become the source, the pause before the next attempt to replace a slow source is at
- * least MOVE_PAUSE_NS. It doubles with each attempt, up to MOVE_PAUSE_MAX_NS.
+ * After the daemon has replaced a slow source by another leg, it waits at least MOVE_PAUSE_NS before it tries
+ * to change the source again. The pause doubles with each attempt, up to MOVE_PAUSE_MAX_NS.
  */
 #define MOVE_PAUSE_NS	  (FLAPPING_NS / 6)
 #define MOVE_PAUSE_MAX_NS (24 * FLAPPING_NS)
@@ -159,54 +177,64 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 /* A call to device-mapper or DLM takes effect within this time, unless it is blocked. */
 #define KERNEL_CALL_NS (2 * REACTION_NS)
 /*
- * A log request that the kernel is about to send arrives within this time, even if several tables share the
- * kernel's rate limit (hazard K22).
+ * A log request that the kernel is about to send reaches the daemon within this time. This allows for the
+ * kernel's limit of one IS_REMOTE_RECOVERING request in 250 ms, which all tables share (hazard K22).
  */
 #define KERNEL_REQUEST_NS (KERNEL_REPEAT_NS / 3)
 /*
- * When the kernel reconnects to the daemon by repeating CTR, its RESUME follows within this time. Otherwise
- * the table is reloaded.
+ * A kernel that has lost its connection to the daemon reconnects by sending the log requests CTR and RESUME
+ * again. If the RESUME does not follow the CTR within this time, the daemon reloads the mirror's table.
  */
 #define RECONNECT_NS (2 * KERNEL_REPEAT_NS)
 /*
- * For an external table that has failed, the daemon delays the reply to a log request for at most this long.
- * A suspend may be waiting for that request, and the daemon cannot see the suspend if its PRESUSPEND was
- * lost.
+ * The daemon can delay the reply to a log request of an external table until a region has been copied. If the
+ * table has failed on some node, the delay is limited to this time. The copy may then need a reload of the
+ * table, and the suspend for that reload waits for the reply. The daemon does not even know of such a suspend
+ * if the kernel's PRESUSPEND request was lost.
  */
 #define FAILED_TABLE_NS (8 * KERNEL_REPEAT_NS)
 
 /* --- polls and retries, by the cost of an attempt. A growing pause (backoff.h) may reach a multiple --- */
 
 /*
- * The first pause between a leader's reads of the other nodes' votes from the disks. These polls follow its
- * own vote, and all writes wait meanwhile. The pause doubles, and these polls end when it reaches
- * POLL_DISK_NS.
+ * After its own vote, the leader of a ballot polls the disks for the votes of the other nodes. The first
+ * pause between these polls is this short, because all writes wait for the ballot. The pause then doubles,
+ * and the quick polls end when it reaches POLL_DISK_NS.
  */
 #define POLL_VOTE_NS (2 * NS_PER_MS)
-/* The first pause between polls while a write waits for a resync lock, or a resync for a mark. */
+/*
+ * The first pause between polls while a write waits for another node to release a resync lock, or while a
+ * resync waits for another node to clear a mark.
+ */
 #define POLL_LOCK_NS (5 * NS_PER_MS)
 /* The pause between polls while waiting for a few disk requests of another node or process. */
 #define POLL_DISK_NS (20 * NS_PER_MS)
-/* The pause between polls for a change that raises no event. */
+/*
+ * The pause between polls of a state whose changes are not announced to the daemon, such as I/O statistics.
+ */
 #define POLL_WATCH_NS (REACTION_NS / 2)
 /*
- * An idle node reads its own slot header this often, because damage to it would block the other nodes'
- * writes.
+ * An idle node reads the header of its own slot this often to check it, because a damaged header would block
+ * the writes of the other nodes.
  */
 #define POLL_HEADER_NS IO_OUTAGE_NS
 /* The pause between polls if nothing waits for the result, or if an attempt reads all disks of the host. */
 #define POLL_IDLE_NS (15 * HEARTBEAT_NS)
-/* The interval for renewing information that ages even without a fault, such as a node's local record. */
+/*
+ * The interval for renewing information that becomes outdated even without a fault, such as the record of a
+ * mirror's last use that each node keeps on its local disk.
+ */
 #define REFRESH_NS (2 * POLL_IDLE_NS)
-/* The pause before a retry if the obstacle is probably gone already. */
+/* The pause before retrying an operation whose obstacle is probably gone already. */
 #define RETRY_SOON_NS (50 * NS_PER_MS)
-/* The pause before a retry if the obstacle may last, and an attempt is cheap. */
+/* The pause before retrying a cheap operation whose obstacle may last. */
 #define RETRY_LATER_NS REACTION_NS
-/* The pause before a retry if an attempt holds up the writes to some regions. */
+/* The pause before retrying an operation that holds up the writes to some regions. */
 #define RETRY_REGION_NS (5 * REACTION_NS)
 /*
- * The pause before a retry if an attempt holds up all writes, as a table reload or a ballot does. Writes then
- * run for as long as an aborted leg change can hold them.
+ * The pause before retrying an operation that holds up all writes, such as a table reload or a ballot. The
+ * pause equals the timeout of a ballot, so that writes can run for at least as long as a failed attempt has
+ * held them up.
  */
 #define DISRUPTION_NS VOTE_NS
 /* The longest pause between searches for a disk while I/O or another node may be waiting for that disk. */
@@ -219,67 +247,75 @@ static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before
 /* A delay too short to be noticed, used to collect events or to let writes end by themselves. */
 #define MOMENT_NS (100 * NS_PER_MS)
 /*
- * A resync should hold up a write for at most this long at a time, whether by copying a range of regions, by
- * claiming regions of an external table, or by asking the nodes to clear their marks in a range.
+ * A resync should hold up a write for at most this long at a time. That applies to each way in which it
+ * blocks writes: copying a range of regions, reserving regions of an external table for a copy, and asking
+ * the nodes to keep a range free of marks.
  */
 #define RESYNC_SLICE_NS (250 * NS_PER_MS)
 /* If a resync takes longer than this to acquire its lock, it copies more regions under each lock. */
 #define SLOW_LOCK_NS (RESYNC_SLICE_NS / 5)
 /*
- * A resync asks all nodes to clear their marks in the range that it will copy next (a yield request). It
- * waits YIELD_WHOLE_NS for the whole range before it copies the regions that are free, or YIELD_SLIDING_NS if
- * it asks ahead while it copies the previous range. After YIELD_NARROW_NS it narrows the range to the size of
- * --copy-window (DATA-PATH 3.1).
+ * A resync cannot copy a region that a node has marked, so it asks all nodes to clear their marks in the
+ * range that it will copy next (DATA-PATH 3.1).
+ *
+ * It waits up to YIELD_WHOLE_NS for the whole range to become free of marks, and then copies those regions
+ * that are free. It waits up to YIELD_SLIDING_NS instead if it has asked in advance, while it was still
+ * copying the previous range. If it can copy nothing for YIELD_NARROW_NS, it shrinks the range to the size of
+ * --copy-window.
  */
 #define YIELD_WHOLE_NS	 (50 * NS_PER_MS)
 #define YIELD_SLIDING_NS (150 * NS_PER_MS)
 #define YIELD_NARROW_NS	 (200 * NS_PER_MS)
 /*
- * The limits for how long new writes are held so that those in flight can end. The time doubles after each
- * failed attempt.
+ * The daemon sometimes holds new writes so that the writes in flight can end, for example before it changes
+ * which regions' writes bypass it. The first attempt holds them for at most QUIESCE_MIN_NS. That time doubles
+ * after each attempt that was too short, up to QUIESCE_MAX_NS.
  */
 #define QUIESCE_MIN_NS (25 * NS_PER_MS)
 #define QUIESCE_MAX_NS (32 * QUIESCE_MIN_NS)
 /*
- * The longest that a reload of the top device, NAME, may hold new I/O while it drains. That timeout begins at
- * 1 s, and doubles after each failure (hazard S4).
+ * To reload /dev/mapper/NAME, the daemon suspends it, which holds new I/O until the I/O in flight has ended.
+ * That I/O may be stuck, so the suspend has a timeout (hazard S4). The timeout begins at 1 s, and doubles
+ * after each failed attempt up to this many seconds.
  */
 #define RESTACK_MAX_S 16
 /*
- * The activity of a writer or a resync is judged over this period. It counts as ended after one or two idle
- * periods.
+ * The period over which the daemon judges whether writes or a resync are going on. They count as ended after
+ * one or two such periods without activity.
  */
 #define ACTIVITY_NS NS_PER_S
 /*
- * The writes to a region are counted over this period to recognise a log, such as a file system's journal,
- * which commits about once a second or more often.
+ * The writes to a region are counted over this period, to recognise regions that hold a file system's journal
+ * or a database's log. Such a region is written about once a second or more often.
  */
 #define LOG_PERIOD_NS (10 * ACTIVITY_NS)
 /*
- * After one to two of these periods without a write, the mark of a region or of a group of regions (an
- * extent) is cleared, and a region whose writes bypass the daemon stops doing so.
+ * A mark stays set for a while after the last write to its region, and is cleared after one to two of these
+ * periods without a write. The same delay applies to a group of regions that were marked together. A region
+ * that is so busy that its writes bypass the daemon also loses that shortcut after this idle time.
  */
 #define LINGER_NS (30 * ACTIVITY_NS)
 /*
- * The marks that stay set after their writes have ended are limited, so that their resync after a crash
- * should take no longer than this.
+ * Marks stay set for a while after their writes have ended. Their number is limited, so that resyncing their
+ * regions after a crash should take at most this many seconds.
  */
 #define CRASH_RESYNC_S 30
 /*
- * A node that often needs new marks sets them in larger groups (widening.h). In that rate, a mark counts once
- * more for each SLOW_MARK_NS that it took to store. Slow disks limit the rate of new marks, which would
- * otherwise hide a busy writer.
+ * A node that needs many new marks per second marks whole groups of regions at once (widening.h). When the
+ * node counts its new marks, each one counts once more for each SLOW_MARK_NS that it took to store. Otherwise
+ * a busy writer on slow disks would never reach the necessary rate.
  */
 #define SLOW_MARK_NS (8 * NS_PER_MS)
 /*
- * The dirty page cache is limited to what the device writes in WRITEBACK_QUEUE_MS (hazard K24). The write
- * rate is measured over at least WRITEBACK_PERIOD_MS.
+ * The dirty page cache of a mirror is limited to what the mirror writes in WRITEBACK_QUEUE_MS, because any
+ * other write can have to queue behind all of that cache (hazard K24). The write rate is measured over at
+ * least WRITEBACK_PERIOD_MS.
  */
 #define WRITEBACK_QUEUE_MS  1400
 #define WRITEBACK_PERIOD_MS 750
 /*
- * Reads that take at most WRITEBACK_READ_MS never cause a cap on writeback. Their latency is measured over at
- * least WRITEBACK_READ_PERIOD_MS.
+ * The daemon lowers the limit on dirty page cache while writeback slows down reads, but never for reads that
+ * take at most WRITEBACK_READ_MS. It measures the latency of reads over at least WRITEBACK_READ_PERIOD_MS.
  */
 #define WRITEBACK_READ_MS	 8
 #define WRITEBACK_READ_PERIOD_MS 200

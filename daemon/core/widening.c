@@ -7,27 +7,30 @@
 #include "daemon/core/timers.h"
 
 #define EXTENT_BYTES (UINT64_C(64) << 20)
-/* Extents, the groups of regions that are marked together, shrink until a mirror has at least this many. */
+/*
+ * A busy writer marks whole groups of regions (extents) at once. On a small mirror, the extents are made
+ * smaller, so that the mirror has at least this many.
+ */
 #define EXTENTS_MIN 64
 
 /*
- * The marking of whole extents (groups of regions) ends only when new marks are needed this many times less
- * often than at the rate at which it begins. Otherwise the last extents of a working set would never be
- * marked.
+ * A node begins to mark whole groups of regions at once when it needs `busy_misses` new marks in a second. It
+ * stops only when the rate falls below `busy_misses` / HYSTERESIS. The rate drops as more of the working set
+ * is marked, so with a single threshold the last groups would never be marked.
  */
 #define HYSTERESIS 8
 
 /*
- * A new mark stalls all writes of the node, so a faster writer gets more extents (groups of regions) marked
- * at once. Their number doubles with each further SPAN_STEP_FACTOR * `busy_misses` new marks in a second, at
- * most SPAN_DOUBLINGS_MAX times.
+ * Storing a new mark stalls all writes of the node. So the more new marks a node needs, the more groups of
+ * regions (extents) it marks at once. The number of extents doubles for every SPAN_STEP_FACTOR *
+ * `busy_misses` new marks per second, but at most SPAN_DOUBLINGS_MAX times.
  */
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
 
 /*
- * In a writer's rate of new marks, a slow mark counts once more for each SLOW_MARK_NS that it took, but at
- * most this many times more.
+ * When a node counts its new marks per second, a mark counts once more for each SLOW_MARK_NS that it took to
+ * store. This is the most that is added for one mark.
  */
 #define SLOW_MARK_MISSES 6
 
@@ -53,9 +56,9 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 	}
 	widening->load += load;
 	/*
-	 * At `full_load` new marks in a second, a writer gets the largest number of regions marked at once.
-	 * One that reaches half of that in a quarter of a second has twice that rate, so do not let it wait
-	 * for the rest.
+	 * A writer that needs `full_load` new marks in a second gets the largest number of regions marked at
+	 * once. If a writer needs half as many in the first quarter of a second, its rate is twice as high.
+	 * So give it that largest number now, without waiting for the count to reach `full_load`.
 	 */
 	if (now_ns < widening->second_ns + ACTIVITY_NS / 4 && widening->load >= full_load / 2 &&
 	    widening->load < full_load)

@@ -20,8 +20,9 @@ static uint64_t allowed_us(const struct writeback_cap *cap)
 }
 
 /*
- * True if the period had too little writeback to delay reads. If no write has completed, none may be in
- * flight either: a large write may take several periods, and the totals do not show it before it completes.
+ * True if the period of measurement had too little writeback to delay reads. A period in which no write has
+ * completed qualifies only if none is in flight either, because a large write may take several periods, and
+ * the kernel's totals do not show it before it completes.
  */
 static bool has_little_writeback(const struct writeback_cap *cap, struct request_totals writes,
 				 bool is_writing, uint64_t period_ms)
@@ -33,10 +34,13 @@ static bool has_little_writeback(const struct writeback_cap *cap, struct request
 }
 
 /*
- * Updates the base latency, which is what reads take without writeback. It becomes `read_us` if `is_base`
- * says that there was little writeback. It also does if reads stay slow at the smallest cap on dirty pages
- * although earlier writeback has had time to drain, as happens beside direct writes. A base above the present
- * latency decays, because it was that of another reader.
+ * Updates `base_us`, the estimate of how long reads take without writeback. The measured latency `read_us`
+ * replaces the estimate in two cases:
+ *   - `is_base` says that the period had little writeback.
+ *   - Reads have stayed slow at the smallest cap on dirty pages for so long that earlier writeback must have
+ *     ended. Their delay then has another cause, such as direct writes.
+ * Otherwise, an estimate above `read_us` sinks slowly towards it, because that estimate was measured for a
+ * different reader.
  */
 static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_base, uint64_t period_ms)
 {
@@ -50,10 +54,12 @@ static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_bas
 }
 
 /*
- * Returns the next cap on dirty page cache: larger if the reads are fast enough, and otherwise smaller. A
- * reduction starts from the bytes that are queued, because the unused part of a limit has no effect on reads.
- * Each step has a minimum size. Otherwise a disk whose idle latency is close to the allowed one would keep
- * its writer at a small cap for long.
+ * Returns the next cap on dirty page cache: a larger one if the reads are fast enough, and otherwise a
+ * smaller one. A reduction is computed from `queued`, the bytes of writes in flight, if the cap is unset or
+ * far above that, because lowering an unused part of the cap would not help the reads.
+ *
+ * The cap grows by at least an eighth, or shrinks by at least a quarter. With smaller steps, the cap would
+ * stay low for long on a disk whose idle latency is close to the allowed latency.
  */
 static uint64_t next_bytes(const struct writeback_cap *cap, uint64_t read_us, uint64_t queued)
 {
@@ -76,17 +82,17 @@ void writeback_cap_adapt(struct writeback_cap *cap, struct io_totals before, str
 	uint64_t uncapped_bytes = writes.sectors * STAT_SECTOR_BYTES * WRITEBACK_QUEUE_MS / period_ms;
 	uint64_t queued = queued_bytes(writes, period_ms);
 	/*
-	 * Reads that occupy less than a quarter of the period neither cause a cap on writeback, nor serve as
-	 * the measure of the latency without writeback.
+	 * Ignore reads whose durations add up to less than a quarter of the period. Such a light load neither
+	 * justifies a cap on dirty page cache, nor shows how long reads take without writeback.
 	 */
 	bool has_reader = reads.total_ms >= period_ms / 4;
 
 	update_base(cap, read_us, has_reader && has_little_writeback(cap, writes, now.has_writes, period_ms),
 		    period_ms);
 	/*
-	 * Begin to cap the dirty page cache only if reads are slow, enough writes are queued for it to help,
-	 * and the reads continue. Brief reads, such as those of a mount or of a writer for its metadata, get
-	 * none.
+	 * Begin to cap the dirty page cache only if reads are slow, reads are still in flight, and enough
+	 * writes are queued for a cap to help. A brief burst of reads, as from a mount or from a writer that
+	 * needs metadata, thus causes no cap.
 	 */
 	if (cap->bytes == 0 && (!has_reader || !now.has_reads || read_us <= allowed_us(cap) ||
 				queued <= WRITEBACK_CAP_MIN_BYTES))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Caps the writeback limits (writeback_size.h) of a mirror and the devices on it while writeback delays the
- * mirror's reads. Writeback fills the disk's own queue, where no I/O scheduler can let a read pass (hazard
- * K28).
+ * Caps the dirty page cache of a mirror, and of the devices on top of it, while writeback delays the mirror's
+ * reads. The lower of this cap and the usual limit (writeback_size.h) applies. The cap is needed because
+ * writeback fills the disk's own queue, where no I/O scheduler can let a read pass (hazard K28).
  *
  * This is delay-based congestion control. The cap shrinks while reads take over twice their base latency, and
  * grows otherwise. The base latency is what the same reads take without writeback, so it includes the effect
@@ -17,9 +17,10 @@
 
 /* Initialize this structure with zeroes. */
 struct writeback_cap {
-	uint64_t bytes;	     /* the cap on dirty page cache; 0: no cap */
-	uint64_t base_us;    /* the latency of reads without writeback; 0: not known */
-	uint64_t minimal_ms; /* for how long reads have stayed slow at WRITEBACK_CAP_MIN_BYTES */
+	uint64_t bytes;	  /* the cap on dirty page cache; 0: no cap */
+	uint64_t base_us; /* the latency of reads without writeback; 0: not known */
+	/* How long reads have stayed slow although the cap is at its minimum, WRITEBACK_CAP_MIN_BYTES. */
+	uint64_t minimal_ms;
 };
 
 struct in_flight {

@@ -18,9 +18,10 @@ struct request_totals request_totals_between(struct request_totals before, struc
 }
 
 /*
- * Returns how many bytes the device writes in WRITEBACK_QUEUE_MS at the rate of this period. The mean
- * duration of a write replaces the period if it is longer, because the totals count a large request all at
- * once, although it may have taken several periods.
+ * Returns how many bytes the device would write in WRITEBACK_QUEUE_MS, at the rate that it had between the
+ * samples `before` and `after`. If a write took longer than `period_ms` on average, the rate is computed over
+ * that duration instead. The kernel counts all bytes of a write at its completion, which would otherwise
+ * overstate the rate.
  */
 static uint64_t rate_bytes(struct request_totals before, struct request_totals after, uint64_t period_ms)
 {
@@ -41,9 +42,10 @@ uint64_t writeback_quick_bytes(struct request_totals before, struct request_tota
 }
 
 /*
- * The limit on dirty page cache rises at once to match a high rate, which proves that the disks are that
- * fast. A low rate shows their speed only if writes had to wait, so only then is the limit halved. An unused
- * limit decays slowly, because the next writer may write randomly, or share the disks with others.
+ * If the measured write rate is high, the limit on dirty page cache rises at once to match it, because the
+ * disks have proved to be that fast. A low rate may only mean that there was little to write, so the limit is
+ * halved only if writes have waited long. A high limit that is not used sinks slowly, because the next writer
+ * may be slower: it may write randomly, or share the disks with others.
  */
 uint64_t writeback_next_bytes(uint64_t limit_bytes, struct request_totals before, struct request_totals after,
 			      uint64_t period_ms)

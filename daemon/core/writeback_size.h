@@ -34,8 +34,9 @@ uint64_t writeback_next_bytes(uint64_t limit_bytes, struct request_totals before
 			      uint64_t period_ms);
 
 /*
- * Returns how many bytes the device writes in WRITEBACK_QUEUE_MS at the rate of this period, if its writes
- * have hardly queued; otherwise 0.
+ * Returns how many bytes the device would write in WRITEBACK_QUEUE_MS, at the rate that it had between the
+ * samples `before` and `after`. Returns 0 unless the writes were quick, that is, took less than a quarter of
+ * WRITEBACK_QUEUE_MS on average.
  */
 uint64_t writeback_quick_bytes(struct request_totals before, struct request_totals after, uint64_t period_ms);
 

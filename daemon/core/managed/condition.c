@@ -29,9 +29,10 @@
 	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
 
 /*
- * The state, keyword, sentence and advice of each condition. write_value() replaces the names in braces.
- * MIRROR_GOOD means that the condition does not affect the mirror's state. status.c then derives the state
- * from the legs, and from how long I/O has waited.
+ * What the status shows for each problem or wait: the mirror's state, a keyword, a sentence of explanation,
+ * and advice. write_value() supplies the values for the names in braces. The state MIRROR_GOOD means that the
+ * entry does not affect the mirror's state, which status.c then derives from the legs and from how long I/O
+ * has waited.
  */
 static const struct {
 	enum mirror_state state;

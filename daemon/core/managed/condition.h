@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A condition says why a mirror waits, or why it is not healthy. A module reports a condition as a code and
- * its values. The table in condition.c gives each code its mirror state, keyword, sentence and advice.
+ * A condition is a reason why a mirror waits or is not healthy. A module reports one as a code, with values
+ * such as the node or leg concerned. For each code, the table in condition.c has what `mirrorlogctl status`
+ * shows: the mirror's state, a keyword such as leg-out, a sentence that explains the problem, and advice on
+ * what to do next.
  */
 #ifndef DAEMON_CORE_MANAGED_CONDITION_H
 #define DAEMON_CORE_MANAGED_CONDITION_H
@@ -12,7 +14,7 @@
 enum condition_code {
 	CONDITION_NONE,
 
-	/* Routine waits of an activation. */
+	/* What the activation of a mirror waits for in the normal course of events. */
 	WAIT_DLM,
 	WAIT_FENCE_PROGRAM,
 	WAIT_SILENCE,
@@ -25,7 +27,7 @@ enum condition_code {
 	WAIT_DISK_USERS,
 	WAIT_DISK_REACH,
 
-	/* Waits that block an activation. */
+	/* Obstacles that block the activation of a mirror. */
 	WAIT_QUORUM,
 	WAIT_OLD_DAEMON,
 	WAIT_REFUSED,
@@ -102,7 +104,10 @@ enum condition_code {
 	CONDITIONS_END
 };
 
-/* Advice that replaces the default advice of a condition, where the situation calls for another command. */
+/*
+ * Alternatives to the default advice that the status prints after "Next:" for a problem. They are used where
+ * the situation calls for another command.
+ */
 enum advice {
 	ADVICE_DEFAULT,
 	ADVICE_DEGRADED,
@@ -139,13 +144,17 @@ enum advice {
 struct condition {
 	enum condition_code code;
 	enum advice advice;
-	node_id_t node;		     /* the node that the condition concerns; NODE_NONE: none */
-	unsigned leg;		     /* the index of the leg, if the condition's message names one */
-	uint64_t count;		     /* the number for {count} in the condition's message */
-	const char *detail, *remedy; /* borrowed texts for {detail} and {remedy} in the message */
+	node_id_t node; /* the node that the problem or wait concerns; NODE_NONE: none */
+	unsigned leg;	/* the index of the leg that the status message names, if any */
+	uint64_t count; /* the number that replaces {count} in the status message */
+	/* Borrowed texts that replace {detail} and {remedy} in the status message. */
+	const char *detail, *remedy;
 };
 
-/* Builds a condition from its code and values, for example CONDITION(WAIT_RIVAL, .node = 2). */
+/*
+ * Builds the description of a problem or wait from its code and values, for example
+ * CONDITION(WAIT_RIVAL, .node = 2).
+ */
 #define CONDITION(...) ((struct condition){.code = __VA_ARGS__})
 
 #define LEG_NAME_BYTES (128 + WWID_BYTES + 32)
@@ -156,19 +165,25 @@ struct condition {
  */
 const char *condition_leg_name(const struct context *context, unsigned leg, char ret_name[LEG_NAME_BYTES]);
 
-/* Returns the best state that the status can show for a mirror while the condition holds. */
+/* Returns the healthiest state that the status can show for a mirror that has this problem or wait. */
 enum mirror_state condition_state(enum condition_code code);
 
-/* True if the condition tells the administrator what to do, in its advice or in its sentence. */
+/*
+ * True if the status message for this problem or wait tells the administrator what to do, either as separate
+ * advice or within the explanation.
+ */
 bool condition_has_advice(struct condition condition);
 
-/* Sets the keyword, node, sentence and advice of `trouble`. */
+/*
+ * Fills in `trouble` with what the status shows for the problem or wait `condition`: its keyword, the node
+ * concerned, the explanation and the advice.
+ */
 void condition_describe(const struct context *context, struct condition condition,
 			struct status_trouble *trouble);
 
 /*
- * Returns the condition's sentence and advice as one text, for the answer to a command. The text is valid
- * until the next call of core_step().
+ * Returns the explanation of a problem or wait, and the advice for it, as one text for the answer to a
+ * command. The text is valid until the next call of core_step().
  */
 const char *condition_text(const struct context *context, struct condition condition);
 

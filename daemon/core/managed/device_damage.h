@@ -20,8 +20,9 @@ struct device_damage {
 };
 
 /*
- * Compares the mirror's devices with the plan, and returns any damage. It must not block. If the plan's size
- * is 0, it only checks that the top device NAME exists.
+ * Compares the mirror's device-mapper devices with `plan`, which describes how they should be, and returns
+ * any change that another program has made. It must not block. If the size in `plan` is 0, it only checks
+ * that the device NAME exists.
  */
 typedef struct device_damage inspect_fn(const struct table_plan *plan);
 

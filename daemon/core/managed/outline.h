@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The facts about a mirror that the trace of `mirrorlogd -D` needs to explain events and effects. Unlike the
- * status, they are cheap enough to compute for every step.
+ * The facts about a mirror that the trace of `mirrorlogd -D` needs to explain the daemon's inputs and
+ * actions. Unlike the status, these facts are cheap enough to compute for every event.
  */
 #ifndef DAEMON_CORE_MANAGED_OUTLINE_H
 #define DAEMON_CORE_MANAGED_OUTLINE_H
@@ -9,7 +9,10 @@
 #include "daemon/core/managed/core.h"
 #include "protocol/node_set.h"
 
-/* A mirror's name, superblock and leg numbers. The pointers are valid until the core's next step. */
+/*
+ * A mirror's name, superblock and leg numbers, for the trace of `mirrorlogd -D`. The pointers are valid until
+ * the next call of core_step().
+ */
 struct outline {
 	const char *name; /* NULL: this node has no such mirror */
 	const struct superblock *superblock;
@@ -20,12 +23,12 @@ struct outline {
 struct outline outline_by_id(const struct core *core, const struct uuid *id);
 struct outline outline_by_token(const struct core *core, uint64_t token);
 
-/* What an I/O effect is for. */
+/* The purpose of one of the daemon's own disk requests, for the trace of `mirrorlogd -D`. */
 enum io_role {
 	IO_OTHER, /* heartbeats, superblocks, and most reads */
 	IO_FOR_WRITES,
 	IO_FOR_RESYNC,
-	IO_FOR_CHANGE, /* a change of the legs or of the tables */
+	IO_FOR_CHANGE, /* I/O for a change of the legs or of the device-mapper tables */
 };
 
 enum io_role outline_io_role(const struct core *core, const struct effect *effect);
@@ -41,8 +44,8 @@ struct tally {
 };
 
 /*
- * Stores up to `room` tallies, the counts of votes, one for each mirror with an undecided leg change. Returns
- * the number of such mirrors, which may exceed `room`.
+ * For each mirror with an undecided leg change, stores in `ret_tallies` which nodes have voted and which have
+ * not. Stores at most `room` entries, but returns the number of all such mirrors.
  */
 size_t outline_tallies(const struct core *core, struct tally *ret_tallies, size_t room);
 

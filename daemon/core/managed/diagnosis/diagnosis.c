@@ -37,8 +37,9 @@ static bool explain_last_ballot(const struct mirror *mirror, struct status_mirro
 }
 
 /*
- * Explains a hanging disk of a mirror that is not active. If the node waits for such a disk while it
- * activates the mirror or halts its I/O, the status would otherwise show only the name of that phase.
+ * Reports a hanging disk of a mirror that is not active, for example because its activation has not finished,
+ * or this node has stopped its I/O. If the node waits for that disk, the status would otherwise show only the
+ * name of the mirror's current phase, and not the cause of the wait.
  */
 static bool explain_hang_of_inactive(const struct mirror *mirror, uint64_t now_ns,
 				     struct status_mirror *status)
@@ -67,9 +68,9 @@ static bool explain_start(const struct mirror *mirror, uint64_t now_ns, struct s
 }
 
 /*
- * Explains a device-mapper device of the mirror that another program has changed. The remedy is `activate`,
- * which needs the disks and waits for any leg change. So this reports nothing while a disk fails or a leg
- * change is proposed.
+ * Reports a device-mapper device of the mirror that another program has changed. The remedy is `mirrorlogctl
+ * activate`, which needs the disks, and waits for any leg change. So this function reports nothing while a
+ * disk does not work or a leg change is undecided.
  */
 static bool explain_damage(const struct mirror *mirror, struct status_mirror *status)
 {

@@ -10,15 +10,17 @@
 #include "daemon/core/managed/status.h"
 
 /*
- * Fills in `status->trouble`, and sets `status->state` to the healthiest state that a mirror with this
- * problem can have. The other fields of `status` must be set already.
+ * Describes the mirror's most important problem, if any, in `status->trouble`, and sets `status->state` to
+ * the healthiest state that a mirror with that problem can have. The other fields of `status` must be set
+ * already.
  */
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);
 void diagnose_node(const struct host *host, struct core_status *status);
 
 /*
- * True until the daemon's helper process has created the device-mapper devices that this node should have,
- * and udev has seen them. A mirror counts as active, and a node as its writer, before that.
+ * True until the daemon's helper process has created the mirror's device-mapper devices on this node, and
+ * udev has seen them. The daemon already counts the mirror as active, and this node as its writer if it is to
+ * be one, before those devices exist.
  */
 bool diagnosis_awaits_device(const struct mirror *mirror);
 

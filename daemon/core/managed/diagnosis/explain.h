@@ -9,7 +9,10 @@
 
 #include "daemon/core/managed/mirror/mirror.h"
 
-/* Sets the problem and the state in `status` from the condition. Always returns true. */
+/*
+ * Puts the problem or wait `condition` into `status`, with its explanation and advice, and sets the mirror's
+ * state accordingly. Always returns true.
+ */
 bool explain(const struct mirror *mirror, struct status_mirror *status, struct condition condition);
 
 void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)

@@ -52,8 +52,8 @@ bool explain_doubt(const struct mirror *mirror, struct status_mirror *status)
 }
 
 /*
- * Reports a disk that hangs. It advises making the queued I/O fail only if another leg can take over, because
- * applications would otherwise get the errors.
+ * Reports a disk that hangs. The status advises the administrator to make the disk's queued I/O fail only if
+ * another leg can take over, because applications would otherwise get the I/O errors.
  */
 static bool explain_hang(const struct mirror *mirror, struct status_mirror *status, leg_set_t hanging,
 			 struct condition condition)
@@ -130,7 +130,7 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 	if (writing == 0 || now_ns < begun_ns + DISK_SLOW_NS)
 		return explain_hanging_read(mirror, now_ns, status);
 	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, status))
-		return true; /* a hanging superblock read shows which of these disks is at fault */
+		return true; /* a hanging superblock read has shown which disk holds up the slot write */
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(writing, leg))
 			explain_append(names, "%s%s", *names == '\0' ? "" : " or ",
@@ -141,9 +141,9 @@ bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct s
 }
 
 /*
- * Reports that the disks of all legs in sync were rejected, because their heartbeats show that they were, for
- * example, rolled back, cloned or overwritten. Only an administrator's decision ends this condition, so it
- * takes precedence over almost all others.
+ * Reports that the daemon will use none of the disks of the legs in sync, because heartbeats show that each
+ * was, for example, rolled back, cloned or overwritten. Only an administrator's decision ends this problem,
+ * so the status shows it in preference to almost all others.
  */
 bool explain_rejected_data(const struct mirror *mirror, struct status_mirror *status)
 {
@@ -223,8 +223,8 @@ bool explain_disk(const struct mirror *mirror, struct status_mirror *status)
 }
 
 /*
- * Reports a disk that this node still sees with its size from before a `grow`. The resync of the new regions
- * is left to the nodes that see the full size.
+ * Reports a disk that this node still sees with its old size, although `mirrorlogctl grow` has enlarged the
+ * mirror. This node leaves the resync of the new regions to the nodes that see the full size.
  */
 bool explain_small_disk(const struct mirror *mirror, struct status_mirror *status)
 {

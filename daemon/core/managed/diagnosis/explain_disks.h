@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds the problems for the status that concern the disks of legs that have not failed. */
+/*
+ * Explains in the status what is wrong with the disk of a leg that still belongs to the mirror (is not out).
+ */
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_DISKS_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_DISKS_H
 

@@ -37,8 +37,8 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 }
 
 /*
- * Returns another node whose vote is needed to bring in a disk, and that cannot vote now; NODE_NONE if there
- * is none.
+ * Returns another node that would have to vote on adding a disk to the mirror, but cannot vote now; NODE_NONE
+ * if there is none.
  */
 static node_id_t unready_node(const struct context *context)
 {
@@ -177,8 +177,8 @@ bool explain_copying(const struct mirror *mirror, struct status_mirror *status)
 }
 
 /*
- * Reports a leg that is still rebuilding although nothing is left to resync. The daemons verify that in a
- * ballot before the leg counts as in sync.
+ * Reports a leg that still counts as rebuilding although nothing is left to resync. Such a leg counts as in
+ * sync only after the nodes have confirmed in a ballot that the rebuild is complete.
  */
 bool explain_building(const struct mirror *mirror, struct status_mirror *status)
 {

@@ -13,9 +13,9 @@
 #include "daemon/core/timers.h"
 
 /*
- * Chooses the advice for the unreadable slot header of `node`. It may advise `confirm-dead` even for a node
- * that is in the CPG group. That command then affects only the unreadable header, and the node's present boot
- * still counts as alive.
+ * Chooses the advice that the status gives when the header of the slot of `node` is unreadable. The advice
+ * may be `confirm-dead` even for a node that is in the CPG group. For such a node, that command only declares
+ * the unknown writer of the header dead; the running node still counts as alive.
  */
 static enum advice advice_for_header(const struct context *context, node_id_t node)
 {
@@ -67,9 +67,9 @@ static bool leg_change_is_due(const struct mirror *mirror)
 }
 
 /*
- * Reports a wait for a node that is unreachable, or that has written after it was declared dead. If this node
- * lacks corosync or quorum, it reports that instead, because it cannot tell whether the other node has a
- * problem.
+ * Reports that the mirror waits for a node that is unreachable, or that has written to the disks after it was
+ * declared dead. If this node has lost corosync or quorum, the function reports that loss instead, because
+ * this node then cannot tell whether the other one has a problem.
  */
 bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 {
@@ -97,8 +97,9 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 }
 
 /*
- * True while a planned leg change is too recent to report a node that has not voted. A healthy node may need
- * seconds to finish its queued writes, and a status that names a remedy would count as a warning.
+ * True while a planned leg change is so recent that the status should not blame a node for a missing vote. A
+ * healthy node may need seconds to finish its queued writes before it votes. Naming that node and a remedy
+ * would turn the status into a warning.
  */
 static bool is_routine(const struct context *context)
 {
@@ -117,8 +118,9 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 	node_id_t late;
 
 	/*
-	 * If a leg that is to stay in sync does not work on this node, leave the report to a later check in
-	 * diagnose_mirror(). The missing disk explains more than the vote that this node cannot give.
+	 * Report nothing here if this node cannot use the disk of a leg that the proposed change keeps in
+	 * sync. A later check in diagnose_mirror() then reports that disk, which is more helpful than
+	 * reporting this node's missing vote.
 	 */
 	if (!proposal->wanted ||
 	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
@@ -136,8 +138,9 @@ bool explain_leg_change(const struct mirror *mirror, struct status_mirror *statu
 }
 
 /*
- * Reports another node that has halted its I/O to the mirror. A rebuild ends only when the regions that each
- * node had marked are resynced, and a halted node cannot resync its own.
+ * Reports another node that has stopped all its writes to the mirror after a fault. Such a node can hold up a
+ * rebuild: the rebuild ends only when the regions that each node had marked are resynced, and that node
+ * cannot resync its own.
  */
 bool explain_stopped_node(const struct mirror *mirror, struct status_mirror *status)
 {

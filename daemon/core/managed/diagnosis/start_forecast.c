@@ -6,9 +6,9 @@
 #include "daemon/core/managed/metadata/evidence.h"
 
 /*
- * The texts for each obstacle to starting the mirror automatically without a missing disk (--start-after).
- * The list of the nodes concerned is appended to `text`. If `help_end` is set, the advice consists of `help`,
- * the mirror's name and `help_end`.
+ * The status texts for each obstacle that would keep the mirror from starting by itself while a disk is
+ * missing (--start-after). The list of the nodes concerned is appended to `text`. If `help_end` is set, the
+ * advice consists of `help`, the mirror's name and `help_end`.
  */
 static const struct wording {
 	const char *name, *text, *help, *help_end;

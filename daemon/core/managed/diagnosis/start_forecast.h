@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Predicts whether the mirror would start by itself if any one of its disks did not return after a power cut
- * (the safe start, see protocol/RECORDS).
+ * Predicts whether the mirror would start by itself (--start-after) if any one of its disks did not return
+ * after a power cut. protocol/RECORDS has the conditions for such a start.
  */
 #ifndef DAEMON_CORE_MANAGED_DIAGNOSIS_START_FORECAST_H
 #define DAEMON_CORE_MANAGED_DIAGNOSIS_START_FORECAST_H
@@ -10,8 +10,8 @@
 #include "daemon/core/managed/status.h"
 
 /*
- * Writes what would keep the mirror from starting by itself without one of its disks, if anything, and the
- * remedy. The mirror must be active.
+ * Writes to `ret_forecast` what, if anything, would keep the mirror from starting by itself while one of its
+ * disks is missing, and the remedy. The mirror must be active.
  */
 void start_forecast(const struct context *context, struct status_forecast *ret_forecast);
 

@@ -87,10 +87,13 @@ static void set_resync_limits(struct core *core, const struct event *event)
 }
 
 /*
- * Requests the cluster-wide lock (the reservation) that mirrorlogctl needs before it prepares a disk for the
- * mirror. If this node cannot request it, the command succeeds unless another node is known to want it. That
- * check suffices because mirrorlogctl already holds its local file lock: a request that this node has not
- * heard of yet will wait until mirrorlogctl has exited (LEG-CHANGES 4).
+ * Requests the cluster-wide lock that mirrorlogctl needs before it writes a mirror's metadata to a disk. If
+ * this node cannot request the lock, for example because it does not have the mirror, the command succeeds
+ * without it, unless another node is known to want it.
+ *
+ * That is safe even if this node has not yet heard of another node's request. The mirrorlogctl that sent this
+ * command holds a local file lock until it exits, and the other node may use the cluster-wide lock only once
+ * that file lock is free (LEG-CHANGES 4).
  */
 static void reserve_if_possible(struct core *core, const struct event *event)
 {
@@ -110,9 +113,9 @@ static void reserve_if_possible(struct core *core, const struct event *event)
 }
 
 /*
- * Answers whether any node in the CPG group uses the mirror. A node reports its use from before its last
- * check of the disks until its last write has ended. After a membership change it has to report that again,
- * so a node whose checkpoint is incomplete counts as a user.
+ * Answers whether any node in the CPG group uses the mirror. Each node broadcasts that it uses a mirror, from
+ * before its last check of the disks during activation until its last write has ended. After a membership
+ * change, it has to repeat that in its checkpoint. So a node whose checkpoint is incomplete counts as a user.
  */
 static void check_unused(struct core *core, const struct event *event)
 {
@@ -134,8 +137,9 @@ static void check_unused(struct core *core, const struct event *event)
 }
 
 /*
- * Records that `destroy` or `release` is ending the mirror. Nothing is recorded if a node in the CPG group
- * uses the mirror, because the mirror has then continued after an interrupted `release`.
+ * Records on this node's local disk that the mirror ceases to exist, through `destroy`, or through `release`,
+ * which turns a leg into a plain disk. Nothing is recorded if a node in the CPG group uses the mirror,
+ * because an interrupted `release` has then left the mirror in service.
  */
 static void note_end(struct core *core, const struct event *event)
 {

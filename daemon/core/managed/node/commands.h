@@ -5,7 +5,7 @@
 
 #include "daemon/core/managed/core.h"
 
-/* Each EVENT_COMMAND gets exactly one answer, now or later. */
+/* Handles a command from mirrorlogctl (EVENT_COMMAND). Each one gets exactly one answer, now or later. */
 void commands_handle(struct core *core, const struct event *event);
 void commands_handle_end(struct core *core, uint64_t token);
 

@@ -72,9 +72,10 @@ void confirmation_cancel(struct core *core, uint64_t token)
 }
 
 /*
- * Combines the results of all mirrors' checks of whether the heartbeats of `node` have stopped. A mirror that
- * sees the node writing takes precedence, and then one whose check has not finished. A mirror without a
- * readable disk counts only if no other mirror has a result.
+ * For `confirm-dead`, each mirror checks whether the heartbeats of `node` have stopped. This function
+ * combines the results. If any mirror sees the node writing, that is the result. Otherwise the result is
+ * undecided while any check is unfinished. The result is LIVENESS_UNREADABLE only if none of the checking
+ * mirrors could read a disk.
  */
 static enum liveness_result worst_result(const struct core *core, node_id_t node)
 {

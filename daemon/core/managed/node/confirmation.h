@@ -12,8 +12,9 @@ void confirmation_begin(struct core *core, const struct event *event);
 void confirmation_cancel(struct core *core, uint64_t token);
 
 /*
- * Answers the `confirm-dead` commands whose checks of the heartbeats have finished. Returns true if it has
- * answered one. All mirrors must then be stepped, because a node may now count as dead.
+ * Answers each `confirm-dead` command for which the mirrors have finished checking the node's heartbeats.
+ * Returns true if it has answered one. The caller must then let all mirrors reconsider their state, because a
+ * node may now count as dead.
  */
 bool confirmation_advance(struct core *core);
 

@@ -39,9 +39,10 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 }
 
 /*
- * Makes a multipath map fail its queued I/O, if the last check for unfinished I/O has found a request on it.
- * A map without paths queues again once its leg has failed, so one late request would otherwise hold up every
- * command that prepares a disk (hazard K11).
+ * Makes a multipath map fail its queued I/O, if the last check has found I/O in flight on that map. No disk
+ * can be prepared for the mirror until that I/O has ended. The daemon stops failing the I/O of a map without
+ * paths once its leg is out (hazard K11), so a request that arrives later would otherwise stay queued, and
+ * block every command that prepares a disk.
  */
 static void fail_queued(struct drain *drain, struct host *host, const struct mirror *mirror)
 {
@@ -59,9 +60,9 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 }
 
 /*
- * Advances one drain, which is the wait for this node's writes to a disk that mirrorlogctl wants to prepare.
- * Returns the time of the next poll, or NEVER_NS. The check for I/O in flight comes last, when the mirror can
- * no longer start new I/O to the disk.
+ * Advances this node's wait for its own writes to a disk on which mirrorlogctl wants to write new metadata.
+ * Returns the time of the next poll, or NEVER_NS. The function first waits until the mirror can start no new
+ * I/O to the disk, and only then checks for I/O in flight.
  */
 static uint64_t advance(struct drains *drains, struct drain *drain, struct host *host,
 			const struct mirror_list *mirrors)

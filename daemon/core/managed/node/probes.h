@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A probe asks fencing whether a node outside the CPG group is idle, which means dead or without any managed
- * mirror. An activation without a disk needs that proof, because such a node could be using the missing disk
- * (hazard A11).
+ * A probe asks the fencing mechanism to prove that a node outside the CPG group is idle, which means dead or
+ * without any managed mirror. A mirror is activated with a disk missing only after that proof, because a node
+ * outside the group could be using the missing disk (hazard A11).
  *
- * A node can activate a mirror only as a member of the quorate group. A result therefore holds until the node
- * joins, or until this node loses quorum and could miss that join.
+ * A node can activate a mirror only as a member of the CPG group that has quorum. The proof therefore holds
+ * until the node joins the group, or until this node loses quorum and could miss that join.
  */
 #ifndef DAEMON_CORE_MANAGED_NODE_PROBES_H
 #define DAEMON_CORE_MANAGED_NODE_PROBES_H
@@ -13,15 +13,14 @@
 #include "daemon/core/managed/node/host.h"
 
 /*
- * Starts a probe, which asks fencing whether the node is idle (dead, or without any managed mirror). It does
- * nothing without quorum, for a member of the group, or if the node is already being probed or known to be
- * idle.
+ * Asks the fencing mechanism to prove that `node` is dead or has no managed mirror. Does nothing if this node
+ * lacks quorum, if `node` is in the CPG group, or if that proof is already requested or known.
  */
 void probes_start(struct host *host, node_id_t node);
 
 /*
- * Records that the probe with this serial number has found the node idle (dead, or without any managed
- * mirror). The answer to a cancelled probe is ignored.
+ * Records that fencing has proved `node` to be dead or without any managed mirror. `serial` identifies the
+ * request from probes_start(). The answer to a cancelled request is ignored.
  */
 void probes_answer(struct host *host, node_id_t node, uint64_t serial);
 
@@ -32,16 +31,19 @@ void probes_answer(struct host *host, node_id_t node, uint64_t serial);
 void probes_confirm(struct host *host, node_id_t node);
 
 /*
- * Discards the probes and results for nodes that have joined the group, or for all nodes if quorum is lost.
- * Call it after each EVENT_VIEW.
+ * Discards the proofs that nodes are dead or have no managed mirror, and the pending requests for such
+ * proofs, where they no longer hold: for nodes that have joined the CPG group, and for all nodes if this one
+ * has lost quorum. Call it after each change of membership or quorum (EVENT_VIEW).
  */
 void probes_invalidate(struct host *host);
 
 /*
- * These two record how a node is fenced, such as by DLM or by a fence program. probes_set_modes() replaces
- * what is known with the fencing mode that the node has broadcast. probes_add_modes() adds modes that were
- * found otherwise, such as in heartbeats. If that changes whether fencing can prove the node dead or without
- * a mirror, it discards the pending request for that proof, and any result.
+ * These two functions record how `node` is fenced, such as by DLM or by a fence program. probes_set_modes()
+ * replaces the known methods with what the node has broadcast. probes_add_modes() adds methods that were
+ * found elsewhere, such as in the node's heartbeats.
+ *
+ * The methods decide whether fencing can prove that the node is dead or has no managed mirror. If
+ * probes_add_modes() changes that, it discards any such proof, and any pending request for one.
  */
 void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced);
 void probes_add_modes(struct host *host, node_id_t node, struct known_modes found);

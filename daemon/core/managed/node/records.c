@@ -12,11 +12,15 @@ struct own_record {
 	LIST_ENTRY(own_record) entry;
 	struct node_record record;
 	struct last_names names;
-	/* The record has changed since its last write to the local disk began, or that write has failed. */
+	/*
+	 * This node's record of the mirror must be written to the local disk: it has changed since its last
+	 * write began, or that write has failed.
+	 */
 	bool is_changed;
 	bool was_written; /* this daemon has begun at least one write of the record to the local disk */
 	bool is_unsent;
-	uint64_t token; /* the token of the record's write that is in progress; 0: none */
+	/* The ID of the write of this record to the local disk that is in progress; 0: none. */
+	uint64_t token;
 	uint64_t retry_ns, unwritable_ns;
 };
 
@@ -130,9 +134,10 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 		return;
 	own = records_open(host, &other->mirror);
 	/*
-	 * If the other node is using the mirror, its horizon (the latest epoch that it knows, and the disks
-	 * in sync) replaces this node's, even if that epoch is earlier. The epoch can go back because a start
-	 * without a disk may have been given up, or an administrator may have gone back to older disks.
+	 * If the other node is using the mirror (`is_renewal`), it knows the current epoch and the disks that
+	 * are in sync. So adopt its values even if this node has heard of a later epoch. That later epoch may
+	 * be obsolete, because a start without a disk was abandoned, or an administrator has gone back to
+	 * older disks.
 	 */
 	set_horizon(host, own, is_renewal ? heard : horizon_merge(&own->record.horizon, &heard));
 }
@@ -302,8 +307,9 @@ struct record_remembered records_take_unsent(struct host *host)
 	own->is_unsent = false;
 	host->records.unsent--;
 	/*
-	 * A record that this daemon has only read from its file is not broadcast as durably stored, because
-	 * the previous daemon may have died before it flushed the file.
+	 * Tell the other nodes that this node's record of the mirror is durable only if this daemon has
+	 * written it. A record that was only read from its file may not be durable, because the previous
+	 * daemon may have died before it flushed the file.
 	 */
 	return (struct record_remembered){.is_stored = records_is_stored(own) && own->was_written,
 					  .record = own->record};

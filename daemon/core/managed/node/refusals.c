@@ -11,16 +11,22 @@
 
 struct refusal {
 	LIST_ENTRY(refusal) entry;
-	/* The legs that were missing from `since_ns` to `until_ns`; 0 if a node has used the mirror since. */
+	/*
+	 * The legs whose disks the attempts to activate the mirror have lacked from `since_ns` to `until_ns`;
+	 * 0 if a node has used the mirror since.
+	 */
 	leg_set_t missing;
 	uint64_t since_ns, until_ns;
 	uint64_t failed_ns;
 	/*
-	 * The superblock generation (version) of the disks that the refused activation has found, if those
-	 * disks had all writes; otherwise 0.
+	 * If the disks that the refused activation has found were known to have all of the mirror's writes,
+	 * this field is the version number (generation) of their superblock; otherwise 0.
 	 */
 	uint64_t current_in;
-	/* What the status shows. The text is empty until the first attempt to activate has ended. */
+	/*
+	 * What the status shows about the refused activation. The text is empty until the first attempt to
+	 * activate has ended.
+	 */
 	struct status_refusal status;
 };
 
@@ -39,9 +45,9 @@ static bool is_shown(const struct refusal *refusal, uint64_t now_ns)
 }
 
 /*
- * Returns the mirror's entry in the list of refused activations, and adds one if necessary. Each name without
- * a known mirror needs its own entry, with a zero UUID. So such an entry is reused only when the status no
- * longer shows it.
+ * Returns the mirror's entry in the list of refused activations, and adds one if necessary. `mirror` is zero
+ * if the activation named a mirror that this node does not know. Each such name needs its own entry, so an
+ * entry with a zero UUID is reused only when the status no longer shows it.
  */
 static struct refusal *find_or_add(struct host *host, const struct uuid *mirror)
 {
@@ -100,9 +106,9 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 	if (uuid_is_zero(mirror) && !uuid_from_text(name, &status.mirror) && known != NULL)
 		status.mirror = known->mirror;
 	/*
-	 * Drop the UUID if this node has no record of that mirror, or knows another mirror by its name. The
-	 * entry then expires like that of an unknown name. Otherwise it could stay for ever, because a
-	 * mistyped UUID, or a foreign mirror of the same name, may never be activated here.
+	 * The status shows a refused activation with a UUID until that mirror is activated, but one without a
+	 * UUID only for a while. So drop the UUID if this node has no record of that mirror, or knows another
+	 * mirror by the same name. Such a UUID may be mistyped or foreign, and never be activated here.
 	 */
 	if (known != NULL ? !uuid_equal(&known->mirror, &status.mirror)
 			  : records_of(host, host->config.node, &status.mirror) == NULL)

@@ -9,29 +9,33 @@
 void refusals_fini(struct host *host);
 
 /*
- * Notes that an attempt to activate the mirror lacks these legs, and returns since when they are known to be
- * missing. A new attempt keeps that time from the last attempt only if it follows soon, lacks no further leg,
- * and no node has used the mirror in between.
+ * Notes that an attempt to activate the mirror lacks the disks of the legs in `missing`. Returns the time
+ * since which they have been missing, from which the delay of --start-after runs. A new attempt restarts that
+ * time unless it follows the last attempt soon, lacks no further leg, and no node has used the mirror in
+ * between.
  */
 uint64_t refusals_note_missing(struct host *host, const struct uuid *mirror, leg_set_t missing,
 			       bool is_new_attempt);
 
 /*
- * Records a refused activation, which replaces any earlier refusal under the same mirror name. `current_in`
- * is the superblock generation (version) of the visible disks if they have all writes, and otherwise 0.
+ * Records a refused activation, which replaces any earlier refusal under the same mirror name. If the disks
+ * that the activation has found are known to have all of the mirror's writes, `current_in` is the version
+ * number (generation) of their superblock; otherwise it is 0.
  */
 void refusals_note(struct host *host, const struct status_refusal *status, uint64_t current_in);
 
 /*
- * Records an activation that has failed for any reason, without judging whether the visible disks have all
- * writes. `mirror` is zero if no disk was found.
+ * Records for the status that an activation has failed, for the reason `why`. The status will say that it is
+ * unknown whether the disks that were found have all of the mirror's writes. `mirror` is zero if no disk was
+ * found.
  */
 void refusals_note_failure(struct host *host, const struct uuid *mirror, const char *name, const char *why);
 
 /*
- * Call this whenever a node's broadcast record of a mirror is delivered. The status of a refused activation
- * may say that the visible disks have all writes. That refusal is withdrawn if the record shows a newer
- * superblock than those disks had.
+ * Call this whenever a node has broadcast its record of a mirror's last epoch and disks. After a refused
+ * activation, the status may say that the disks that were found have all of the mirror's writes. If `record`
+ * shows a newer superblock than those disks had, that claim is outdated, so this function removes the refusal
+ * from the status.
  */
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal);
 
@@ -42,8 +46,8 @@ void refusals_check(struct host *host, const struct node_record *record, bool is
 void refusals_forget(struct host *host, const struct uuid *mirror, const char *name);
 
 /*
- * Adds the refused activations to the status. One for a name that this node has never used is shown only for
- * a while, because the name may be a typing error.
+ * Adds the refused activations to the status. A refusal for a name that this node has never used is shown
+ * only for a while, because the name may be a typing error.
  */
 void refusals_describe(const struct host *host, uint64_t now_ns, struct core_status *status);
 
