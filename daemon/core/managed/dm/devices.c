@@ -72,9 +72,10 @@ static bool is_applying(const struct devices *devices)
 }
 
 /*
- * Returns the legs that a vote on the proposed leg change would suspend, but that must run until
- * /dev/mapper/NAME has its new table, because NAME cannot be reloaded over a suspended leg. A leg in use is
- * included only if its disk is open and has passed the heartbeat check, since it must not run otherwise.
+ * This node may have to reload /dev/mapper/NAME before it votes on the proposed leg change, and NAME cannot
+ * be reloaded over a suspended leg. Returns the legs whose suspend for the vote must therefore wait. A leg in
+ * use is left out unless its disk is open and has passed the heartbeat check, because it must not run
+ * otherwise.
  */
 static leg_set_t legs_to_run_for_restack(const struct context *context)
 {
@@ -327,9 +328,9 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 }
 
 /*
- * Adjusts a table change that does not reload the mirror: the live table keeps its legs and their order. A
- * leg that is about to be added is thus not listed yet, and this node cannot vote for it before a reload.
- * Requests that reload if the legs have changed.
+ * Adjusts a table change that does not reload the mirror, so that it lists the legs as the live table does,
+ * and in the same order. If the legs have changed, it also requests a reload for later. A leg that is about
+ * to be added is not listed before that reload, so this node cannot vote for it until then.
  */
 static void postpone_reload(struct devices *devices, struct table_plan *plan)
 {
@@ -502,9 +503,9 @@ static bool may_route(const struct devices *devices)
 }
 
 /*
- * Hurries the suspend of a leg whose disk was rejected, because nothing else keeps reads from that disk
- * (hazard S5). A new rejection ends the pause after an earlier failed table change. If a change has failed
- * and no other is possible, all legs are suspended with their present tables.
+ * Hurries the suspend of a leg whose disk the heartbeat check has rejected, because nothing else keeps reads
+ * away from that disk (hazard S5). A new rejection ends the pause that follows a failed table change. If a
+ * table change has failed and no other is possible, all legs are suspended with their present tables.
  */
 static void track_rejections(struct devices *devices)
 {
@@ -683,8 +684,8 @@ void devices_applied(struct devices *devices, const struct event *event)
 	devices->error = error;
 	devices->failures = error != 0 ? devices->failures + 1 : 0;
 	/*
-	 * Let the queued writes fail only once, even if this table change did not succeed. The disk may work
-	 * again by the time that the change is repeated.
+	 * A request to fail the queued writes applies to one table change only, even if that change did not
+	 * succeed. The disk may work again by the time that the change is repeated.
 	 */
 	if (devices->plan.fail_held) {
 		devices->errors_ns = devices->context->host->now_ns;
@@ -813,9 +814,10 @@ static bool status_shows_failed_io(const struct devices *devices)
 }
 
 /*
- * A status that shows failed I/O advances `errors_ns`, even the last status of a table that is being
- * replaced. But the status of a suspended mirror only repeats its earlier errors, and so does not count. It
- * does count if only the leg devices are suspended (DEVICES_FROZEN).
+ * Takes a new status of the dm-mirror table. If it shows failed I/O, the present time is recorded in
+ * `errors_ns`, even if the table is being replaced. The exception is a suspended mirror, whose status only
+ * repeats its earlier errors. A mirror of which only the leg devices are suspended (DEVICES_FROZEN) is no
+ * exception.
  */
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
@@ -896,7 +898,10 @@ void devices_check_invariants(const struct devices *devices)
 	INVARIANT(IMPLIES(state == DEVICES_LIVE, !applied->suspended));
 	INVARIANT(IMPLIES(state == DEVICES_SUSPENDED, applied->suspended));
 	INVARIANT(IMPLIES(state == DEVICES_REMOVED, applied->remove));
-	/* Unknown tables are replaced before anything relies on them. */
+	/*
+	 * While the kernel's tables are unknown, none is recorded as applied, and a reload is pending to
+	 * replace them.
+	 */
 	INVARIANT(IMPLIES(state == DEVICES_PARTIAL || state == DEVICES_UNVERIFIED || state == DEVICES_FROZEN,
 			  applied->listed == 0 && devices->reload));
 }

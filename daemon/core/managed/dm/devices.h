@@ -33,8 +33,8 @@ struct devices {
 	uint64_t begun_ns, retry_ns, reloaded_ns;
 	leg_set_t rejected; /* the legs whose disk the kernel must no longer use */
 	/*
-	 * The pause before the last retry of a failed table change; 0 once the devices have the right tables,
-	 * or a disk is rejected.
+	 * The pause before the last retry of a failed table change. It is reset to 0 once the devices have
+	 * the right tables, or when the heartbeat check rejects a further disk.
 	 */
 	uint64_t pause_ns;
 	int error;
@@ -211,7 +211,7 @@ bool devices_have_read_error(const struct devices *devices);
 /* True if a read of the source has failed, so that all reads now take the slow path through NAME:logged. */
 bool devices_reads_are_diverted(const struct devices *devices);
 
-/* True if reads through NAME:logged have failed too, so that all reads fail. */
+/* True if a read has failed on the source and then also through NAME:logged, so that all reads fail. */
 bool devices_reads_fail(const struct devices *devices);
 
 /*

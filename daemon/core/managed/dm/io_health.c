@@ -55,8 +55,9 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	worked_ns = io_flow_update(&health->flow, now_ns, sample, health->legs, LEGS);
 	io_wait_excuse(&health->mirror, IO_WRITES, worked_ns);
 	/*
-	 * A backlog of writes explains the wait of reads only while a table change waits for those writes, or
-	 * if the reads pass through NAME:logged.
+	 * Reads normally do not queue behind writes, so their wait counts even while the legs work on a
+	 * backlog of writes. It does not count while a table change waits for that backlog, or if the reads
+	 * pass through NAME:logged, where they do queue behind the writes.
 	 */
 	if ((progress_is_credible(health->context) && devices_applying(health->devices) != NULL) ||
 	    devices_reads_follow_writes(health->devices))
@@ -201,8 +202,9 @@ struct io_hang io_health_hang(const struct io_health *health, uint64_t now_ns)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		add_if_hanging(context, leg_bit(leg), io_health_leg_wait_ns(health, leg, now_ns), &hang);
 	/*
-	 * A stuck slot write does not show which of its disks hangs, so blame those already known to hang, or
-	 * else all. It is the only sign of the hang once the disk is closed for a leg failure.
+	 * A stuck write of this node's slot goes to several disks, and does not show which one hangs. So
+	 * blame those of its disks that are already known to hang, or else all of them. Once a disk has been
+	 * closed because its leg is being failed, that write is the only sign of the hang.
 	 */
 	add_if_hanging(context, (writing & hang.legs) != 0 ? writing & hang.legs : writing,
 		       slot_write_wait_ns(health, now_ns), &hang);

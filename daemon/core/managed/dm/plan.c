@@ -72,15 +72,18 @@ static bool keeps_tables(const struct context *context, bool last_failed)
 /*
  * True if the next table change must leave this leg's device suspended.
  *
- * Before this node votes on a leg change, it suspends all legs but those that are in sync and stay so. That
- * includes failed and rebuilding legs, because they read from the source's disk, which may be the one that
- * fails. Before a leg joins or becomes in sync, those legs first get the tables of the current superblock,
- * and the mirror is reloaded (hazards K5 and K9).
+ * Before this node votes on a leg change, it suspends every leg except those that are in sync and stay so.
+ * Even failed and rebuilding legs are suspended, because their devices read from the source's disk, which may
+ * be the one that fails.
  *
- * A failing leg is suspended with the table that it has, because the kernel loads no table for a dead disk.
- * But the devices that a previous daemon has left may have the tables of a much older superblock. So this
- * daemon first tries to replace those, unless this node may have voted to fail the leg. It cannot replace
- * them if that disk is missing, or has not passed the heartbeat check.
+ * If the change adds a leg or declares one in sync, two steps precede the suspend. The legs that will be
+ * suspended get the tables of the current superblock, and the mirror is reloaded, so that it keeps no old leg
+ * errors or write cache flag (hazards K5 and K9).
+ *
+ * A leg that is being failed is suspended with the table that it has, because the kernel loads no table for a
+ * dead disk. But devices that a previous daemon has left may have the tables of a much older superblock, so
+ * this daemon first tries to replace those tables. It does not try if this node may have voted to fail the
+ * leg. Nor does it try if the leg's disk is missing, or has not passed the heartbeat check.
  */
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
@@ -101,8 +104,8 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		return false;
 	/*
 	 * Neither the superblock nor the proposed leg change lists this leg, but its device may have to stay
-	 * suspended. This node may have voted to add the leg. Or the leg has just been removed, and its next
-	 * table would read from a disk that is failing.
+	 * suspended, for either of two reasons. This node may have voted earlier to add the leg. Or the leg
+	 * has just been removed, and the next table of its device would read from a disk that is failing.
 	 */
 	if (!leg_set_has(plan_legs_to_suspend(context), leg))
 		return keeps_tables(context, last_failed) &&
@@ -120,12 +123,14 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 }
 
 /*
- * True if the tables must not change yet. No devices are created before this node has the newest superblock
- * and no leg change is proposed. Suspended devices wait for that too, because they would write before the
- * failing leg is suspended. So do the devices of a previous daemon that had voted for the change.
+ * True if the tables must not change yet, for either of two reasons.
  *
- * Also, no leg resumes before all disks in sync have the new epoch. Otherwise a restarted daemon that finds
- * only a disk without it could decide that epoch again (LEG-CHANGES 2, rule 6).
+ * First, this node lacks the newest superblock, or a leg change is proposed. No devices are created then, and
+ * suspended ones are not resumed, because they would write before a failing leg could be suspended. The
+ * devices of a previous daemon that had voted for the change are left alone too.
+ *
+ * Second, a disk in sync does not have the new epoch yet. No leg is resumed then, because a restarted daemon
+ * that finds only that disk could decide the epoch a second time (LEG-CHANGES 2, rule 6).
  */
 static bool waits_for_superblock(const struct context *context, const struct table_plan *applied)
 {
@@ -142,8 +147,8 @@ static bool waits_for_superblock(const struct context *context, const struct tab
 }
 
 /*
- * Returns the size for the tables. After a `grow`, that stays below the mirror's size while this node still
- * sees a disk with its previous size.
+ * Returns the size for the tables, which is normally the mirror's size. After a `grow`, this node may still
+ * see a disk with its previous size. The result is then limited to what fits on that disk.
  */
 static uint64_t usable_bytes(const struct context *context)
 {
@@ -160,10 +165,12 @@ static uint64_t usable_bytes(const struct context *context)
 }
 
 /*
- * True if no node can be writing without the leg whose failure is proposed. Either no other node can serve
- * the mirror, or a later ballot keeps the leg, and its leader knows that the failure was not decided. This
- * node can then resume that leg as it is, to let the queued writes complete. This matters because the kernel
- * may be unable to open the other disk for a new table.
+ * True if the leg whose failure is proposed cannot be missing writes, because no node can be writing without
+ * it. That holds if no other node can serve the mirror. It also holds if a later ballot keeps the leg,
+ * because that ballot's leader knows that the failure was not decided.
+ *
+ * This node can then resume the leg with its present table, to let the queued writes complete. That matters
+ * because the kernel may be unable to open the other disk for a new table.
  */
 static bool leg_stays_current(const struct context *context)
 {
@@ -178,8 +185,8 @@ static bool leg_stays_current(const struct context *context)
 }
 
 /*
- * True if this node cannot have voted in this epoch. No leg changes without its vote, so all legs in sync are
- * then current.
+ * True if this node cannot have voted on a leg change in this epoch. No leg can be failed without this node's
+ * vote, so every leg that its superblock lists as in sync then still has all writes.
  */
 static bool has_given_up_nothing(const struct context *context)
 {
@@ -188,10 +195,12 @@ static bool has_given_up_nothing(const struct context *context)
 }
 
 /*
- * True if a node that must stop its writes may drain the mirror, which completes the queued ones. Otherwise
- * it suspends the legs with their present tables (LEG-CHANGES 6.2). A drain resumes all legs, but other nodes
- * may already write without a leg that this node has voted to fail. Redirecting that leg to one that stays in
- * sync is no remedy: if that disk is lost, reads and flushes would fail.
+ * True if a node that must stop its writes may first complete the queued ones (a drain). Otherwise it
+ * suspends the legs with their present tables (LEG-CHANGES 6.2).
+ *
+ * A drain resumes all legs. That is unsafe for a leg that this node has voted to fail, because other nodes
+ * may already be writing without it. Pointing that leg's device at a disk that stays in sync is no remedy: if
+ * that disk is lost, reads and flushes would fail.
  */
 static bool may_drain(const struct context *context)
 {
@@ -225,9 +234,9 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 }
 
 /*
- * True if another leg can serve the I/O that waits in the legs with rejected disks. While the kernel of a
- * node reconnects to its daemon, only the source can, because the kernel may have written to it alone (hazard
- * K2).
+ * True if another leg can serve the I/O that waits in legs whose disks the heartbeat check has rejected.
+ * While any node's kernel is reconnecting to its daemon, only the source can serve that I/O, because the
+ * kernel may have written to the source alone (hazard K2).
  */
 static bool has_intact_data(const struct context *context)
 {
@@ -236,9 +245,9 @@ static bool has_intact_data(const struct context *context)
 }
 
 /*
- * Gives each leg with a rejected disk a table that returns errors, so that the I/O waiting in it never
- * reaches that disk while the mirror is being suspended. The kernel then retries the reads and requeues the
- * writes.
+ * Gives a table that returns errors to each leg whose disk the heartbeat check has rejected, for example as
+ * rolled back. The I/O that waits in such a leg then never reaches the disk while the mirror is being
+ * suspended. The kernel retries the failed reads, and requeues the writes.
  */
 static void cut_off_rejected_disks(const struct context *context, struct table_plan *plan)
 {
@@ -440,8 +449,9 @@ void plan_check(const struct context *context, const struct table_plan *applied,
 	INVARIANT(plan->size_bytes <= context->superblock.size_bytes &&
 		  leg_set_has(plan->listed, plan->source));
 	/*
-	 * Legs that were all suspended to stop this node's writes resume only once the mirror is active
-	 * again. Stopped or new devices run only under the newest superblock, with no leg change proposed.
+	 * If this node has stopped its writes by suspending all legs, those resume only once the mirror is
+	 * active again. Devices that are suspended or new begin to run only under the newest superblock, and
+	 * with no leg change proposed.
 	 */
 	INVARIANT(IMPLIES(service_is_frozen(context), context_is_active(context)));
 	INVARIANT(IMPLIES(is_idle && !plan->suspended, context_is_active(context) &&
@@ -451,8 +461,9 @@ void plan_check(const struct context *context, const struct table_plan *applied,
 		/* A reload would wait for ever for the writes in a leg that stays suspended. */
 		INVARIANT(!(plan->replace && plan->legs[leg].suspended && applied->legs[leg].suspended));
 		/*
-		 * Skip the check of the leg's table for a change that only suspends a rejected leg. It leaves
-		 * the other legs as they were, whatever the superblock says.
+		 * Do not compare the leg's table with the superblock if this change only suspends a leg whose
+		 * disk the heartbeat check has rejected. Such a change leaves the other legs as they were,
+		 * whatever the superblock says.
 		 */
 		if (!plan->legs[leg].suspended &&
 		    !(disks_any_has_rejection(context) && plans_have_same_legs(plan, applied)))

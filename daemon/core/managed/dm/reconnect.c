@@ -115,8 +115,9 @@ bool reconnect_is_suspected(const struct reconnect *reconnect)
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
 	/*
-	 * A suspected failure of log requests never counts as stored while its table exists, because the
-	 * disks do not record that the resync must wait for a reload.
+	 * If log requests may have failed, return false until the affected table has been replaced. All
+	 * regions must be resynced after that reload, and the disks do not record that the resync has to wait
+	 * for it.
 	 */
 	if (reconnect->suspicion.state != DOUBT_NONE ||
 	    !slot_is_durable(reconnect->context->slot, reconnect->suspicion.version))
@@ -127,8 +128,8 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 }
 
 /*
- * Returns the legs that remain if another leg is being failed, or given up by an activation. Otherwise
- * returns the empty set.
+ * If a ballot proposes to fail a leg, or an activation is starting without a disk, returns the legs that will
+ * remain. Otherwise returns the empty set.
  */
 static leg_set_t staying_legs(const struct context *context)
 {
@@ -167,20 +168,20 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 	const struct context *context = reconnect->context;
 
 	/*
-	 * The kernel sends CTR yet again if the first reply came too late. Answer at once, although a disk
-	 * does not work. The reconnect flag that was stored in the slot header for the first reply stays set
-	 * until the running table change is done, and keeps the source from being failed. So a wait for that
-	 * disk to be failed would never end.
+	 * The kernel repeats the CTR of a reconnect if the first reply came too late. Answer this repetition
+	 * at once, although a disk does not work, because waiting for that leg to be failed would never end.
+	 * The slot header has recorded the reconnect since the first reply. That record keeps the source from
+	 * being failed, and stays until the running table change is done.
 	 */
 	if (!disks_all_work(context) && helper_runs && awaits_resume(reconnect)) {
 		table_reconnect_begin(table);
 		return true;
 	}
 	/*
-	 * Before the reply to CTR, the slot header must record the reconnect. That is impossible on a disk
-	 * that does not work, so defer the reply until that leg has been failed. But the failure may wait for
-	 * a table change, which may in turn wait for this reply. So if a table change is running
-	 * KERNEL_CALL_NS after the failure was proposed, continue with the legs that remain.
+	 * The slot header must record the reconnect before CTR is answered. That is impossible on a disk that
+	 * does not work, so defer the reply until that leg has been failed. But failing the leg may need a
+	 * table change, which may in turn wait for this reply. To break that deadlock, continue with the
+	 * remaining legs if a table change is running KERNEL_CALL_NS after the failure was proposed.
 	 */
 	if (!disks_all_work(context) &&
 	    !(helper_runs && staying_legs(context) != 0 &&
@@ -242,9 +243,9 @@ void reconnect_table_ended(struct reconnect *reconnect, bool is_removed)
 		return;
 	reconnect->suspicion.state = DOUBT_NONE;
 	/*
-	 * Schedule the resync of all regions again, now that the table that may have written without marks is
-	 * gone. If a leg has joined meanwhile, the leader of that change has taken the regions over, and may
-	 * have copied them too early.
+	 * The table that may have written without marks is gone now, so schedule the resync of all regions a
+	 * second time. The first time may not suffice: if a leg has joined meanwhile, the leader of that
+	 * change has taken over the resync, and may have copied regions while that table still wrote.
 	 */
 	if (phase_has(reconnect->context, TRAIT_LOADED))
 		schedule_resync(reconnect);

@@ -30,8 +30,10 @@ struct reconnect {
 	const struct context *context;
 	const struct tables *tables;
 	struct machine state;
-	struct doubt distrust;	/* log requests have failed; ends when the other legs are rebuilding */
-	struct doubt suspicion; /* log requests may have failed; ends when the table is gone */
+	/* Log requests have failed. This lasts until all legs but the source are rebuilding. */
+	struct doubt distrust;
+	/* Log requests may have failed. This lasts until the affected table is gone. */
+	struct doubt suspicion;
 };
 
 void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables);
@@ -67,16 +69,20 @@ void reconnect_suspect(struct reconnect *reconnect);
 bool reconnect_is_suspected(const struct reconnect *reconnect);
 
 /*
- * True if the disks record all effects of reconnect_distrust() and reconnect_suspect(), so that the next
- * daemon need not repeat those calls.
+ * True if the disks record every rebuild or resync that failed, or possibly failed, log requests have made
+ * necessary. The next daemon then need not repeat the calls of reconnect_distrust() and reconnect_suspect().
  */
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
 
 /*
- * True if the table must be reloaded, which has two causes. First, a RESUME is overdue: the kernel repeats an
- * unanswered CTR after 15 s, but sends only one RESUME (hazard B12), so only a reload ends the wait for the
- * second. Second, log requests may have failed: such a table keeps writing to one leg, or holding all writes,
- * until a reload that begins after the failure.
+ * True if the table must be reloaded, for either of two reasons.
+ *
+ * The kernel has reconnected to the daemon, and a RESUME is overdue. The kernel repeats an unanswered CTR
+ * after 15 s, but sends only one RESUME for both (hazard B12). The daemon expects one for each CTR, and only
+ * a reload ends that wait.
+ *
+ * Or log requests may have failed. The table then keeps writing to one leg, or holding all writes, until a
+ * reload that begins after the failure.
  */
 bool reconnect_needs_reload(const struct reconnect *reconnect);
 void reconnect_reload_begins(struct reconnect *reconnect);

@@ -92,8 +92,9 @@ void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *
 		region_t region = (region_t)ulog_region(write->request, i);
 
 		/*
-		 * Skip regions that must not bypass the daemon because a resync is near. Below, the first
-		 * `misses` regions count as those that needed a new mark, because only their number matters.
+		 * Skip regions that must not bypass the daemon because a resync is near. For the others, the
+		 * sample needs to know only how many have needed a new mark, and not which. So the first
+		 * `write->misses` regions of the request stand for those.
 		 */
 		if (avoidance_contains(&shortcut->avoidance, region))
 			continue;

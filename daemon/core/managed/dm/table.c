@@ -130,9 +130,9 @@ unsigned table_count_excess(const struct table *table)
 }
 
 /*
- * Only a table that is not live yet is told that all regions are in sync, and any other gets one less. The
- * full count makes the kernel read from any leg and forget a leg failure (hazard K3). The count uses the
- * table's own size, because the mirror may have grown since the table was constructed.
+ * Before its first resume, a table is told that all its regions are in sync. Afterwards it is told one region
+ * less, because the full count makes the kernel read from any leg and forget a leg failure (hazard K3). The
+ * count is based on the table's own size, because the mirror may have grown since the table was constructed.
  */
 uint64_t table_sync_count(struct table *table)
 {
@@ -160,10 +160,10 @@ void table_resume(struct table *table)
 }
 
 /*
- * Each suspend discards whether the previous one ended without errors. After a daemon restart, one entry
- * stands for both NAME:logged and NAME:flush, a second dm-mirror that gets only flushes. A clean POSTSUSPEND
- * of NAME:flush says nothing about the writes that end in the suspend of NAME:logged, whose own POSTSUSPEND
- * may be lost.
+ * Each PRESUSPEND forgets that the previous suspend has ended without errors. This matters after a daemon
+ * restart, when one `struct table` stands for both NAME:logged and NAME:flush, a second dm-mirror that gets
+ * only flushes. If the POSTSUSPEND of NAME:logged is then lost, a clean suspend of NAME:flush must not pass
+ * for proof that the writes of NAME:logged have succeeded.
  */
 void table_presuspend(struct table *table, bool by_daemon)
 {

@@ -62,9 +62,10 @@ struct holder *table_holder(struct table *table);
 bool table_is_new(const struct table *table);
 
 /*
- * Returns 0 unless the table has sent more GET_SYNC_COUNT than STATUS_INFO requests. A status query sends one
- * of each, so an excess is either the kernel's own request for the count (hazard K3) or a query that is half
- * done. The number returned stays the same for as long as one excess lasts.
+ * Helps to recognise the GET_SYNC_COUNT that the kernel sends for its own use (hazard K3). A status query
+ * sends GET_SYNC_COUNT and then STATUS_INFO, but the kernel's own request has no STATUS_INFO after it.
+ * Returns nonzero while the table has sent more GET_SYNC_COUNT than STATUS_INFO requests, which is also the
+ * case in the middle of a status query. The number stays the same for as long as one such excess lasts.
  */
 unsigned table_count_excess(const struct table *table);
 

@@ -102,9 +102,10 @@ bool top_is_stale(const struct top *top)
 }
 
 /*
- * A leg in sync must get flushes, which NAME may drop while it has stale queue limits (hazard S6). So before
- * a vote that a rebuilt leg is in sync, NAME is reloaded first, since that is impossible once legs are
- * suspended for the vote.
+ * NAME may drop the flushes that a new disk needs until NAME is reloaded, because only a reload updates its
+ * write cache flag (hazard S6). So this node reloads NAME before it votes that a rebuilt leg is in sync. The
+ * reload must also precede the suspend of legs for that vote, because NAME cannot be reloaded over a
+ * suspended leg.
  */
 bool top_delays_proposal(const struct top *top)
 {
@@ -115,15 +116,16 @@ bool top_delays_proposal(const struct top *top)
 }
 
 /*
- * A reload of NAME (a restack) suspends that device, which waits for all writes. So none begins while a leg
- * is suspended or rejected, or while a leg failure is proposed, which is more urgent.
+ * A reload of NAME suspends that device, which waits for all writes. So no reload begins while a leg is
+ * suspended, or the heartbeat check has rejected a leg's disk. Nor does one begin while a ballot proposes to
+ * fail a leg, which is more urgent.
  */
 bool top_may_restack(const struct top *top, const struct table_plan *next)
 {
 	const struct context *context = top->context;
 	/*
-	 * Use the shorter pause between attempts if a leg change awaits this reload of NAME, because the
-	 * other nodes' writes wait too.
+	 * Retry a failed reload of NAME sooner if a leg change awaits it, because the other nodes' writes
+	 * then wait too.
 	 */
 	uint64_t due_ns = top_delays_proposal(top) ? top->urgent_restack_ns : top->restack_ns;
 

@@ -19,8 +19,9 @@ struct top {
 	struct table_plan stacked; /* the tables from whose legs NAME has taken its queue limits */
 	bool is_open;
 	/*
-	 * NAME needs another table reload, for example because it may still have writes that it has accepted
-	 * without their FUA flag.
+	 * NAME needs another table reload, even if the legs do not change again. For example, writes that
+	 * arrived during the last reload may have lost their FUA flag, and the next reload waits until they
+	 * have completed (hazard S6).
 	 */
 	bool undrained;
 	unsigned restack_s;
@@ -56,8 +57,9 @@ bool top_is_open(const struct top *top);
 void top_hurry(struct top *top);
 
 /*
- * Records that NAME has its queue limits from the legs in `top->applied`, as after its creation. After an
- * error, `top->applied` is empty, which stands for unknown legs.
+ * Records that NAME has taken its queue limits from the legs of the last successful table change
+ * (`top->applied`), as it does when it is created. After a failed change, `top->applied` is empty, so the
+ * origin of the limits is recorded as unknown.
  */
 void top_adopt_legs(struct top *top);
 

@@ -6,8 +6,8 @@
 #include "daemon/core/timers.h"
 
 /*
- * When a new route (the regions whose writes bypass the daemon) was not worth a table change, the pause
- * before the next one is computed is the time since the first such refusal, divided by this number.
+ * Sets the pause after a decision that letting more regions bypass the daemon is not worth a table change.
+ * The pause is the time since the first of these negative decisions, divided by this number.
  */
 #define RETRY_DIVISOR 4
 
@@ -75,8 +75,8 @@ static void begin_pause(struct traffic *traffic)
 
 /*
  * True if more regions should bypass the daemon, however small the gain. That holds at once for the writes to
- * a journal or database log. It holds for a steady writer once the change has been refused for DISRUPTION_NS,
- * so that its writes can continue without the daemon.
+ * a journal or database log. For other steady writers, it holds once the table change has been judged not
+ * worthwhile for DISRUPTION_NS, so that their writes too can continue while the daemon is not running.
  */
 static bool is_overdue(const struct traffic *traffic)
 {

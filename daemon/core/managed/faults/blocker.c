@@ -72,8 +72,8 @@ static uint64_t heartbeat_count(const struct context *context, node_id_t node, u
 
 /*
  * True if the node has a resync lock in force, and could be fenced for not releasing it. A node outside the
- * group must be known to write heartbeats, because its slow copy could otherwise not be told from a stuck
- * one.
+ * CPG group qualifies only if it is known to write heartbeats. Without those, a slow resync on that node
+ * could not be told from a stuck one.
  */
 static bool lock_blocks(const struct context *context, node_id_t node)
 {
@@ -84,9 +84,9 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the leg has not failed, no ballot proposes to change it, and its disk works here. Only on such a
- * disk do missing heartbeats count against a node. Any other disk may take no heartbeats, or not show them to
- * this node.
+ * True if the leg has not failed, no ballot proposes to change it, and its disk works on this node. Only on
+ * such a disk do missing heartbeats show that another node is stuck. On any other disk, the heartbeats may
+ * fail to be written, or this node may fail to read them.
  */
 static bool stays_and_works(const struct context *context, unsigned leg)
 {
@@ -138,8 +138,8 @@ static bool headers_are_outdated(const struct context *context)
 }
 
 /*
- * True unless the node's slot header is unreadable, and nothing else shows that the node uses the mirror. Its
- * broadcast that it uses or is joining the mirror does show that, and so does its heartbeat.
+ * True if the node's slot header is readable, or something else shows that the node uses the mirror: its
+ * heartbeat, or its broadcast that it uses or is joining the mirror.
  */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
@@ -181,10 +181,11 @@ static void restart(struct blocker *blocker, node_id_t node)
 }
 
 /*
- * Returns the nodes whose progress in completing their in-flight writes restarts --fence-timeout (LEG-CHANGES
- * 6.4). That is normally only the node that is blamed. But if a proposal does not fail a leg, all members
- * count, because the leader keeps it open while any of them completes its writes. If the wait is for a resync
- * lock, no node counts, because the lock does not wait for writes.
+ * Returns the nodes that restart --fence-timeout whenever they complete some of their in-flight writes,
+ * because the wait is then making progress (LEG-CHANGES 6.4). That is normally only the node for which this
+ * one waits. For a proposed leg change other than a failure, it is every node in the CPG group, because the
+ * leader keeps such a proposal open while any node makes progress. For a wait on a resync lock it is no node,
+ * because the release of a lock does not wait for writes.
  */
 static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
 {
@@ -246,9 +247,9 @@ static const char *lock_text(const struct context *context, node_id_t node)
 }
 
 /*
- * True if the timeout for a node that is stuck with a resync lock keeps running although a ballot has
- * proposed a leg change. A proposal that fails no leg in use can time out and be repeated, and must not
- * restart that timeout each time.
+ * True if --fence-timeout keeps running against a node that does not release its resync lock, although a
+ * ballot has now proposed a leg change. That applies to a proposal that fails no leg in use. Such a proposal
+ * can time out and be repeated, and must not restart --fence-timeout each time.
  */
 static bool outlasts_proposal(const struct blocker *blocker, node_id_t locked_by)
 {

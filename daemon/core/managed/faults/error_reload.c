@@ -7,8 +7,9 @@
 #include "daemon/core/timers.h"
 
 /*
- * True if the leg's disk works, or has had no error since the last table reload. An earlier error is no
- * reason to fail the writes of the present table. If the fault lasts, the next heartbeat shows it again.
+ * True if the leg's disk works, or has had no error since the last table reload. An error from before that
+ * reload is no reason to fail the writes of the present table. If the disk is still faulty, the next
+ * heartbeat write causes a new error.
  */
 static bool may_take_writes(const struct error_reload *reload, unsigned leg)
 {

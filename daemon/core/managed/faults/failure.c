@@ -15,10 +15,10 @@
 #include "daemon/core/timers.h"
 
 /*
- * True if a ballot to fail a leg is stuck because a disk that it would keep has failed too, and the table's
- * status shows write errors on all legs that another ballot could keep. Those errors must then be ignored.
- * Only a table reload clears them, and there is none while a proposal is open, so they would prevent a new
- * ballot for ever.
+ * True if the write errors in the table's status must be ignored, because they would block every ballot for
+ * ever. That is so if a ballot to fail a leg is stuck, because a disk that it would keep has failed too, and
+ * the status shows write errors on all legs that a new ballot could keep. Only a table reload would clear
+ * those errors, and the table is not reloaded while a leg change is proposed.
  */
 static bool status_blocks_proposal(const struct failure *failure)
 {
@@ -35,10 +35,10 @@ static bool status_blocks_proposal(const struct failure *failure)
 }
 
 /*
- * True if a write error in the table's status is a reason to fail this leg. A table keeps reporting errors
- * that are over, and the reload that clears them may have to wait until another leg has been failed. So the
- * error does not count while another leg that has not been failed is unusable, or while this node has halted
- * the mirror's I/O or is suspending it.
+ * True if a write error in the table's status is a reason to fail this leg. The error may be long over,
+ * because a table reports it until the next reload. So the error is ignored while the disk of another leg in
+ * use is unusable, because the reload may have to wait until that leg has been failed. It is also ignored
+ * while this node has halted the mirror's I/O, or is suspending it.
  */
 static bool status_is_current(const struct failure *failure, unsigned leg)
 {
@@ -46,9 +46,10 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
 	const struct leg_change *proposal = &context->superblock.proposal;
 	/*
-	 * The reload waits until the current epoch was read from each leg in sync, and while a ballot
-	 * proposes anything but a leg's failure. Neither wait ends without the other legs, so their disks
-	 * must then work, and not merely be open.
+	 * A table reload, which clears old errors, waits in two cases: until the current epoch is known to be
+	 * on every leg in sync, and while a ballot proposes anything but a leg's failure. Neither wait can
+	 * end without I/O to the other legs. So in these cases their disks count as usable only if they work,
+	 * and not if they are merely open.
 	 */
 	bool can_reload = superblock_is_spread(context) &&
 			  (!proposal->wanted || leg_change_is_failure(proposal));
@@ -60,8 +61,8 @@ static bool status_is_current(const struct failure *failure, unsigned leg)
 
 /*
  * True if the superblock still has the leg in use, but its disk does not work on this node or the kernel
- * cannot write to it. A disk that a new superblock names does not count as failed until this node's search
- * for it has ended, unless this node has already rejected the disk.
+ * cannot write to it. A disk that a new superblock names does not count as failed until this node's first
+ * search for it has ended, unless the heartbeat check has already rejected the disk.
  */
 static bool leg_has_failed(const struct failure *failure, unsigned leg)
 {
@@ -151,9 +152,10 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 }
 
 /*
- * Returns those of the `failed` legs whose failure this node may request now. A disk error counts only for a
- * while, but a leg whose failure this node has already requested stays in the request until the epoch ends.
- * Such a leg is dropped only if this node's votes and the open ballot allow no other leg to be kept.
+ * Returns the legs whose failure this node should request now: those of `failed` that may be failed, and
+ * those that its present request names. The latter stay in the request until the epoch ends, even if their
+ * disk errors have expired. They are dropped only if no leg would remain that this node's votes and the open
+ * ballot allow it to keep.
  */
 static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed, leg_set_t kept)
 {
@@ -170,9 +172,10 @@ static leg_set_t legs_to_request(const struct failure *failure, leg_set_t failed
 }
 
 /*
- * True if this node already asks the leader to fail exactly these legs. The request of a `fail` command does
- * not count while other legs are failing, because the leader never merges a command into another failure. It
- * must be repeated as a disk error, or the leader may keep a leg that this node has lost.
+ * True if this node already asks the leader to fail exactly these legs. While other legs are failing too, a
+ * request made by the `fail` command does not count, because the leader never merges a command's request with
+ * other failures. This node must then request the failure again, with a disk error as the cause, or the
+ * leader might keep a leg that this node has lost.
  */
 static bool is_requested(const struct context *context, leg_set_t legs)
 {
@@ -210,9 +213,10 @@ void failure_request_change(struct failure *failure)
 	if (legs == 0)
 		return;
 	/*
-	 * The request below waits for I/O that shows whether the remaining legs work. Restart that wait only
-	 * when a further leg fails. Any other ballot ends the epoch and with it the request, so a series of
-	 * ballots could otherwise postpone the request for ever.
+	 * The request to fail `legs` first waits for I/O that shows whether the remaining legs work. Restart
+	 * that wait only when a further leg fails, and not with each new epoch. Every decided ballot ends the
+	 * epoch and discards the request, so a series of unrelated ballots could otherwise postpone the
+	 * request for ever.
 	 */
 	if ((legs & ~failure->waiting_legs) != 0)
 		waiting_ns = context->host->now_ns;

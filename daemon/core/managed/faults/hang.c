@@ -45,8 +45,10 @@ static bool search_may_hang(const struct hang *hang, unsigned leg)
 }
 
 /*
- * True if a group member requests the failure of the leg. The request counts whatever its epoch, unless a
- * decision has overruled it: without a superblock, this node cannot tell whether it is still possible.
+ * True if a node in the CPG group requests the failure of the leg. A request of any epoch counts, because
+ * this node has no superblock yet, and cannot tell which requests are still valid. Only nodes that have
+ * stopped writing and missed the newest epoch are ignored, because they may keep broadcasting an outdated
+ * request.
  */
 static bool member_requests_failure(const struct context *context, unsigned leg)
 {
@@ -74,9 +76,9 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 }
 
 /*
- * Make the leg's multipath map fail its queued I/O. Until its first search for the disks has ended, this
- * daemon cannot tell whether another leg's disk answers. The request then names that other disk, so that the
- * code in daemon/port checks its paths first.
+ * Make the leg's multipath map fail its queued I/O. That is allowed only if another leg's disk answers, which
+ * a restarted daemon cannot tell until its first search for the disks has ended. Until then, this function
+ * passes the other disk along, so that the code in daemon/port checks that disk's paths first.
  */
 static void fail_queued(const struct hang *hang, unsigned leg)
 {
@@ -104,15 +106,16 @@ static void watch_leg(struct hang *hang, unsigned leg)
 
 	if (suspicion != suspect->suspicion) {
 		/*
-		 * Fail the queued I/O once more when a ballot has failed the leg. Reads that hang on the
-		 * closed disk would keep the next daemon waiting (hazard R2).
+		 * Make the multipath map fail its queued I/O once more when a ballot has failed the leg.
+		 * Otherwise reads could still hang on the disk after this daemon has closed it, and a
+		 * restarted daemon would have to wait for them (hazard R2).
 		 */
 		if (suspect->suspicion == SUSPICION_FAILING && context->superblock.legs[leg].state == LEG_OUT)
 			fail_queued(hang, leg);
 		suspect->suspicion = suspicion;
 		/*
-		 * If all disks hung and another has just returned, this one gets a third of --hang-timeout to
-		 * return too.
+		 * Allow a disk with pending I/O at least a third of --hang-timeout from now. If all disks
+		 * hung and another has just returned, this disk may be about to return too.
 		 */
 		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING ? timeout_ns / 3 : FAIL_QUEUED_NS);
 	}
@@ -160,9 +163,9 @@ static bool could_take_over(const struct hang *hang)
 }
 
 /*
- * Publish this node's health, and compute since when its I/O has hung while another node could take over.
- * That time begins again whenever no other node could. Otherwise, after a disk has hung for all nodes, the
- * last node to get it back would be fenced at once.
+ * Broadcast whether this node's disks hang, and compute since when its I/O has hung while another node could
+ * take over. That period starts again whenever no other node could take over. Otherwise, after a disk has
+ * hung for all nodes, the last node to get the disk back would be fenced at once.
  */
 static void compare_with_others(struct hang *hang)
 {

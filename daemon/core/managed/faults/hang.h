@@ -36,8 +36,8 @@ struct hang {
 		enum suspicion suspicion;
 		uint64_t due_ns;
 		/*
-		 * The disk that the leg's table from the previous daemon keeps open, and that this daemon has
-		 * not opened.
+		 * The disk that the previous daemon's table for this leg keeps open, as long as this daemon
+		 * has not opened that disk itself.
 		 */
 		struct device_number inherited;
 	} legs[LEGS];

@@ -43,9 +43,9 @@ static void learn(struct lost_writes *lost, struct loss_alarm alarm)
 }
 
 /*
- * Whenever the set of members has changed, search for a lost-writes alarm in the record of the mirror that
- * each member keeps locally and broadcasts. The slot headers are not enough: the only one with the alarm may
- * be torn or unreadable, or may never have been written.
+ * Whenever the nodes in the CPG group have changed, look for an alarm about lost writes in their broadcasts.
+ * Each node keeps such an alarm in a local record of the mirror, and broadcasts that record. The slot headers
+ * are not enough: the only one with the alarm may be torn or unreadable, or may never have been written.
  */
 static void recall(struct lost_writes *lost)
 {
@@ -98,9 +98,10 @@ static bool others_have_used_mirror(const struct context *context)
 }
 
 /*
- * The slot headers could be read from a disk after its write error. So the path works, and the error may mean
- * a lost write cache. Use those headers too: another node may have used the mirror, or cleared the previous
- * alarm, since this node last read them.
+ * Handles a successful test read of a disk that has had a write error. The path to the disk works, so the
+ * error may mean that the disk has lost its write cache. The test has read the slot headers, so examine them
+ * too. Since this node last read them, another node may have used the mirror, or cleared the previous alarm
+ * about lost writes.
  */
 static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 {
@@ -120,8 +121,9 @@ static void probe_succeeded(struct lost_writes *lost, const struct event *event)
 		return;
 	lost->doubted |= lost->probed & leg;
 	/*
-	 * If all other legs have failed, no full resync is needed: they get whatever was written to this leg
-	 * when they return.
+	 * If other nodes have used the mirror, this leg's cache may have lost their writes too, which takes a
+	 * full resync. That is needless if all other legs have failed, because those get whatever was written
+	 * to this leg when they return.
 	 */
 	if (is_shared && superblock_members(&context->superblock) != leg)
 		lost->outdated |= leg;
@@ -140,13 +142,13 @@ void lost_writes_io_ended(struct lost_writes *lost, const struct disk_request *r
 }
 
 /*
- * The kernel shows a failed flush like any failed write, and without the cause. So a new error causes a write
- * of the slot header, which would reveal a SCSI reservation conflict.
+ * Looks for new write errors in the dm-mirror table's status. The status does not give an error's cause. So
+ * after a new error, this node writes its slot header, which would reveal a SCSI reservation conflict.
  *
- * A table keeps reporting an error until it is replaced, perhaps after the path has returned, so the disk
- * normally gets only one test read for each error. It gets another if a reload repeats the failed I/O instead
- * of returning the error to the application. The error may then also hide a failed flush, whose repetition
- * would succeed.
+ * The disk also gets a test read, which tells a lost path from a lost write cache. It normally gets only one
+ * for each error, because a table keeps reporting an error until it is replaced, perhaps after the path has
+ * returned. It gets another if a reload is about to repeat the failed I/O (`is_repeated`). The error may then
+ * hide a failed flush, whose repetition would succeed, so that the application would never learn of the loss.
  */
 void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_health *letters,
 				bool is_repeated)
@@ -165,8 +167,9 @@ void lost_writes_health_arrived(struct lost_writes *lost, const struct mirror_he
 }
 
 /*
- * True if a disk's write cache may have held writes of any node. For this node's writes, its bitmaps show
- * that: a mark is cleared only after a flush, and an error turns the recently cleared marks into resync bits.
+ * True if a disk's write cache may have held writes of any node. This node can have had cached writes only if
+ * its slot has marks, or regions that await a resync. That is because a mark is cleared only after a flush,
+ * and a disk error schedules the regions of recently cleared marks for resync.
  */
 static bool may_have_cached_writes(const struct context *context)
 {
@@ -175,9 +178,9 @@ static bool may_have_cached_writes(const struct context *context)
 }
 
 /*
- * Read the slot headers from the leg, to see whether its disk is reachable. If the disk had no write cache at
- * the last search, also ask whether it has one now. If it had one, that counts even if it has since been
- * disabled, because it may still have lost writes.
+ * Read the slot headers from the leg, to see whether its disk is reachable. If the disk had no write cache
+ * when it was found, also ask whether it has one now. A disk that had a cache then is not asked: even if the
+ * cache has since been disabled, it may have lost writes before.
  */
 static void probe(const struct lost_writes *lost, unsigned leg)
 {
@@ -204,8 +207,9 @@ static bool loss_is_final(const struct lost_writes *lost)
 }
 
 /*
- * Resync all regions, because a disk may have lost cached writes of other nodes. Only each writer knows the
- * regions that it has cleared recently (metadata/cleared.h), and it may be gone before it has stored them.
+ * Resync all regions, because a disk may have lost cached writes of other nodes. Only each of those nodes
+ * knows where it has written recently (metadata/cleared.h), and it may be gone before it has scheduled those
+ * regions for resync.
  */
 static void schedule_full_resync(struct lost_writes *lost)
 {
@@ -258,8 +262,8 @@ bool lost_writes_awaits_conflict(const struct lost_writes *lost)
 bool lost_writes_is_busy(const struct lost_writes *lost)
 {
 	/*
-	 * Wait for the flushes of a leg change too. They may yet report a loss, and nothing else makes a
-	 * deactivation wait for them.
+	 * Also count as busy while disks are being flushed for a leg change. Such a flush may yet reveal a
+	 * lost write cache, and nothing else makes a deactivation wait for it.
 	 */
 	if (disk_io_is_pending(lost->context, FOR_SURVIVOR_FLUSH, ALL_LEGS) ||
 	    disk_io_is_pending(lost->context, FOR_LEG_FLUSH, ALL_LEGS))

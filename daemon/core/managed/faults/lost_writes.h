@@ -28,7 +28,10 @@ struct lost_writes {
 	leg_set_t probed;
 	/* The legs that could be read after a write error, and so may have lost cached writes. */
 	leg_set_t doubted;
-	/* The legs in use that could be read after a write error, and may have lost other nodes' writes. */
+	/*
+	 * The legs that need a full resync, because their disk's cache may have lost writes of other nodes.
+	 * Each has had a write error, and could still be read afterwards.
+	 */
 	leg_set_t outdated;
 	leg_set_t flagged;   /* the legs with a failed write or flush in the table's last status */
 	uint64_t flagged_ns; /* when a leg was last added to `flagged` */

@@ -33,8 +33,9 @@ struct pending_write {
 	const struct ulog_request *request;
 	struct machine stage;
 	/*
-	 * The version of this node's slot that stores the write's marks, and the number from peers_ask() that
-	 * identifies the following read of the slot headers.
+	 * `version` is the version of this node's slot that stores the write's marks. Once that version is
+	 * durable, the slot headers are read to check for resync locks. `ticket`, from peers_ask(),
+	 * identifies that read.
 	 */
 	uint64_t version, ticket;
 	uint64_t marked_ns, retry_ns, blocked_since_ns;
@@ -44,7 +45,8 @@ struct pending_write {
 	 */
 	bool is_log, is_bulk;
 	node_id_t blocked_by;
-	uint64_t blocker_version;   /* the slot version that `blocked_by` has last broadcast */
+	/* The slot version last broadcast by `blocked_by`, the node whose resync lock blocks the write. */
+	uint64_t blocker_version;
 	struct window blocker_lock; /* the resync lock that `blocked_by` has last broadcast */
 	struct window ahead;	    /* the regions marked in advance for a sequential writer */
 	/* The regions marked as part of whole extents (aligned groups of regions) around the write. */

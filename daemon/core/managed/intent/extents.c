@@ -80,8 +80,9 @@ void extents_note_wait(struct extents *extents, uint64_t waited_ns)
 }
 
 /*
- * Returns false while a failed leg has a disk that may return. `re-add` copies every region that was marked
- * in the meantime, so extents that are not written should not be marked then.
+ * True if a write may also mark the unwritten regions of its extent (an aligned group of regions). It may not
+ * while a failed leg has a disk that may return, because `re-add` copies every region that was marked in the
+ * meantime.
  */
 static bool may_mark_unwritten(const struct extents *extents)
 {

@@ -125,9 +125,10 @@ bool linger_is_checked(const struct linger *linger, region_t region)
 }
 
 /*
- * A run of regions whose marks are due to be cleared (`expired`) is not added with its extent, unless the
- * caller's set shows new writes in that run. This matters when only one leg is left: no mark is cleared then,
- * so regions stay in `expired`, and can be written again without a new mark.
+ * An extent in use is normally added as a whole. But its runs of regions whose marks are due to be cleared
+ * (`expired`) are left out, unless `regions` shows new writes in the run. Such writes occur when only one leg
+ * is left: no mark is cleared then, so regions stay in `expired`, and can be written again without a new
+ * mark.
  */
 void linger_select_routable(const struct linger *linger, struct region_set *regions)
 {
@@ -160,8 +161,9 @@ void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
 }
 
 /*
- * Returns how many idle regions may stay marked in each of `idle.current` and `idle.previous`. Unless
- * --linger-regions sets the number, it is what can be resynced in half of CRASH_RESYNC_S.
+ * Idle regions that are still marked are kept in two sets, the newer `idle.current` and the older
+ * `idle.previous`. Returns how many regions each set may hold. Unless --linger-regions sets the number, it is
+ * what can be resynced in half of CRASH_RESYNC_S.
  */
 static uint64_t generation_limit(const struct linger *linger)
 {

@@ -35,7 +35,10 @@ struct linger {
 	 */
 	struct aging_set idle;
 	struct region_set expired; /* the regions whose marks are to be cleared without the usual delay */
-	/* The number of regions in `idle.current`; UINT64_MAX forces the clearing of `idle.previous`. */
+	/*
+	 * The number of regions that have recently become idle and are still marked (`idle.current`).
+	 * UINT64_MAX forces the marks of the older idle regions (`idle.previous`) to be cleared.
+	 */
 	uint64_t recent_count;
 
 	struct machine state;
@@ -85,8 +88,9 @@ void linger_set_all_checked(struct linger *linger, struct window window);
 bool linger_is_checked(const struct linger *linger, region_t region);
 
 /*
- * Turn `regions` into the set whose writes may bypass the daemon. This adds the extents in use, and then
- * keeps only the regions for which linger_is_checked() holds and whose marks are not being cleared.
+ * Turn `regions` into the set whose writes may bypass the daemon. This first adds the extents (aligned groups
+ * of regions) that were written recently. It then keeps only the regions whose mark is durable and not being
+ * cleared, and that no resync has locked (linger_is_checked()).
  */
 void linger_select_routable(const struct linger *linger, struct region_set *regions);
 

@@ -136,9 +136,10 @@ static struct window recognise_pattern(struct writes *writes, struct pending_wri
 }
 
 /*
- * Mark the regions of the write, and any extents or following regions, and begin to store the marks.
- * `log_span` has the extents to mark for a journal or database log. They reach well ahead of its position,
- * because its writes will soon bypass the daemon, which then cannot follow it.
+ * Mark the regions of the write, and begin to store the marks. So that later writes need not wait for marks,
+ * this may also mark the surrounding extents (aligned groups of regions), or the regions that follow.
+ * `log_span` has the extents to mark for a journal or database log. They reach well ahead of the log's
+ * position, because its writes will soon bypass the daemon, which then cannot see it advance.
  */
 static void mark_all(struct writes *writes, struct pending_write *write, struct window log_span)
 {
@@ -249,9 +250,10 @@ static bool defer_if_locked(struct writes *writes, struct pending_write *write)
 /* --- admitting and releasing --- */
 
 /*
- * Record the extents that the write has marked as in use. Where no resync has locked them, also let later
- * writes pass without metadata I/O. The extents may have timed out while the write waited, but the waiting
- * write has kept their marks from being cleared.
+ * Record that the extents (aligned groups of regions) that this write has marked are in use, so that their
+ * marks stay. Where no resync has locked them, also let later writes pass without metadata I/O. The marks are
+ * still set even if the extents have timed out meanwhile, because a waiting write keeps its marks from being
+ * cleared.
  */
 static void hold_extents(struct writes *writes, const struct pending_write *write)
 {

@@ -55,8 +55,9 @@ bool yield_is_owed(const struct yield *yield);
 void yield_add_marks(const struct yield *yield, struct region_set *regions);
 
 /*
- * Call after the marks of `regions` were cleared. If that has freed a range for which a resync waits (an
- * urgent request), new writes there are deferred for RESYNC_SLICE_NS, so that the resync can lock it first.
+ * Call after the marks of `regions` were cleared. If that has removed this node's marks from a range for
+ * which a resync urgently waits, new writes to the range are deferred for RESYNC_SLICE_NS, so that the resync
+ * can lock it first.
  */
 void yield_cleared(struct yield *yield, const struct region_set *regions);
 

@@ -276,10 +276,10 @@ static bool enter(struct mirror *mirror)
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
 	/*
-	 * Forget which regions the kernel was allowed to write before this activation; their marks are in the
-	 * resync bitmap by now. Writes that dm-mirror has queued will mark their regions again. But if the
-	 * node has frozen (suspended its leg devices), writes that wait in those devices will not, so the
-	 * regions are then kept.
+	 * Forget which regions the kernel was allowed to write before this activation; those regions are
+	 * already scheduled for resync. Writes that dm-mirror has queued will mark their regions again. The
+	 * exception is a node that has stopped its I/O by suspending its leg devices. Writes that wait in
+	 * those devices will not mark their regions again, so the regions are then kept.
 	 */
 	if (!service_is_frozen(context))
 		region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
@@ -334,8 +334,8 @@ static bool wait_if_rival(struct mirror *mirror)
 
 /*
  * Returns true while a host outside the CPG group may be using the disks. If that host keeps writing, the
- * activation fails after a timeout. Two clusters that start together each find the other's slot. The node
- * with the higher ID times out first, so that the other one can serve the mirror.
+ * activation fails after a timeout. If two clusters start on the same disks at once, each sees the other as
+ * such a host. The node with the higher ID then times out first, so that the other node can serve the mirror.
  */
 static bool wait_if_outsider(struct mirror *mirror)
 {
@@ -513,8 +513,8 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 }
 
 /*
- * A running ballot is allowed to end first. If it has stored its accept record, the start without the disk is
- * committed, and nothing is left to refuse.
+ * A ballot that is running is allowed to end first. Once that ballot has stored its choice on the disks, the
+ * start without the missing disk is committed, and can no longer be refused.
  */
 bool activate_refuse_if_lapsed(struct mirror *mirror)
 {
@@ -537,8 +537,8 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 	if (context_phase(context) == PHASE_SETTLING)
 		return lifecycle_move(mirror, PHASE_LEAVING);
 	/*
-	 * A safe start is deactivated instead of halted, because only a new activation gathers the evidence
-	 * for it again.
+	 * An automatic start without a disk (--start-after) is deactivated, and not merely halted. Such a
+	 * start needs proof that it loses no data, and only a new activation gathers that proof again.
 	 */
 	if (is_safe_start && context_is_in_use(context))
 		lifecycle_begin_removal(mirror);
@@ -562,8 +562,8 @@ bool activate_advance(struct mirror *mirror)
 }
 
 /*
- * Once its I/O is suspended, the mirror stays in PHASE_STOPPED, so that this node keeps reporting its halt to
- * the others.
+ * Handles a disk whose superblock needs a newer release. Once I/O is suspended for that reason, the mirror
+ * stays in PHASE_STOPPED, so that this node keeps telling the others that it writes no more.
  */
 bool activate_halt(struct mirror *mirror)
 {
@@ -581,8 +581,9 @@ bool activate_halt(struct mirror *mirror)
 	}
 	devices_stop_inherited(&mirror->devices);
 	/*
-	 * Only a node that has begun a new incarnation is sure that its inherited devices are suspended. Any
-	 * other must not enter PHASE_STOPPED, which would report a halt.
+	 * PHASE_STOPPED tells the other nodes that this node writes no more. So enter it only if this daemon
+	 * has begun an activation of its own (INCARNATION_NEW). Only then are the devices that a previous
+	 * daemon has left known to be suspended.
 	 */
 	if (context->incarnation != INCARNATION_NEW)
 		return lifecycle_wait_refused(mirror, why);

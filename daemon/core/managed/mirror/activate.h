@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The phases before a mirror is active: finding (finding.h), loading (loading.h), settling, stopped, entering
- * and surveying. metadata/phase.h describes them.
+ * Activates a mirror on this node. An activation finds the disks (finding.h), reads this node's slot
+ * (loading.h), waits until the node may use the mirror, records that use in the slot, and then reads the
+ * other slots and the superblocks. metadata/phase.h describes these phases.
  */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_ACTIVATE_H
 #define DAEMON_CORE_MANAGED_MIRROR_ACTIVATE_H
@@ -26,8 +27,8 @@ bool activate_refuse_if_lapsed(struct mirror *mirror);
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 
 /*
- * Call this when a disk has a superblock that needs a newer release. It refuses the activation, or suspends
- * the mirror's I/O permanently. Returns true if it has made progress.
+ * Call this when a disk has a superblock that needs a newer release of mirrorlogd. The function refuses the
+ * activation, or suspends the mirror's I/O permanently. Returns true if it has made progress.
  */
 bool activate_halt(struct mirror *mirror);
 

@@ -211,8 +211,9 @@ static bool flush_marked_writes(struct mirror *mirror)
 }
 
 /*
- * True if no leg in sync works, and one was rejected because another host has written to it with this node's
- * ID. Unlike disks_data_is_rejected(), this can also hold on a node that has never had the mirror's devices.
+ * True if no leg in sync works, and this node has stopped using one of them because another host has written
+ * to its disk under this node's ID. Unlike disks_data_is_rejected(), this can also hold on a node that has
+ * never had the mirror's devices.
  */
 static bool data_is_contended(const struct context *context)
 {
@@ -228,7 +229,8 @@ bool deactivate_if_contended(struct mirror *mirror)
 	const char *why;
 
 	/*
-	 * A new activation whose slot is not in use yet is left to discovery/admission.c, which refuses it. A
+	 * Another host may be writing to the disks under this node's ID. A new activation that has not yet
+	 * recorded its slot as in use needs no action here, because discovery/admission.c refuses it. But a
 	 * mirror inherited from the previous daemon must be ended here, because it could never read its slot.
 	 */
 	if (!(context_is_in_use(context) || context->inherited) || context_devices_exist(context) ||
@@ -260,7 +262,10 @@ static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	/* After the release other nodes no longer wait for this node, so it must have stopped writing. */
+	/*
+	 * Other nodes no longer wait for a node that has released its slot, so this node must have stopped
+	 * writing.
+	 */
 	assert(copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot));
 	INVARIANT(!context_devices_exist(context) && slot_recovery_is_idle(&mirror->recovery));
 	INVARIANT(!reservation_has_tool(&mirror->reservation) &&
@@ -324,9 +329,9 @@ static bool leave(struct mirror *mirror)
 	      !slot_is_stored(mirror, slot_resync_version(slot)))))
 		return false;
 	/*
-	 * A disk error has added regions to the slot's resync bitmap since the slot was released. Another
-	 * node may already have taken over that bitmap without those regions, so the slot must be released
-	 * again.
+	 * A disk error has scheduled further regions for resync since this node released its slot. Another
+	 * node may already have taken over the slot's resync work without those regions, so the slot must be
+	 * released again.
 	 */
 	if (context->incarnation == INCARNATION_RELEASED &&
 	    slot_resync_version(slot) > lifecycle->slot_version)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The phases of a deactivation: abandoning, removing, dropping, leaving and finishing. metadata/phase.h
- * describes them.
+ * Deactivates a mirror on this node. A deactivation removes the devices, clears this node's marks, records in
+ * the node's slot that it is no longer in use, and writes the last heartbeats. metadata/phase.h describes
+ * these phases.
  */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_DEACTIVATE_H
 #define DAEMON_CORE_MANAGED_MIRROR_DEACTIVATE_H

@@ -14,9 +14,11 @@
 
 /*
  * True if this node can use a leg that stays in sync under the proposed leg change. One such leg suffices,
- * because any other that this node lacks will be failed too. The exception is the source while a kernel
- * reconnects to its daemon: the source may then have the only copy of a write, and so is not failed
- * (hazard K2).
+ * because any other leg that this node lacks will be failed too.
+ *
+ * But while any node's kernel is reconnecting to its daemon, the source may have the only copy of a write,
+ * and so cannot be failed (hazard K2). If the change keeps the source, this node then needs the source
+ * itself.
  */
 static bool reaches_kept_leg(const struct context *context)
 {
@@ -28,8 +30,8 @@ static bool reaches_kept_leg(const struct context *context)
 
 /*
  * True if other nodes follow a newer superblock than this node, or if this node blocks another node's
- * `activate --degraded`. That command waits until no node runs the mirror, and this node still runs it
- * although it lacks a disk and cannot lead a ballot.
+ * `activate --degraded`. That command waits until no other node runs the mirror. This node blocks it by still
+ * running the mirror although it lacks a disk, and cannot lead a ballot to fail that leg.
  */
 static bool is_left_out(const struct mirror *mirror)
 {
@@ -59,10 +61,10 @@ static bool owes_slot_write(const struct mirror *mirror)
 }
 
 /*
- * True if this node's delay in voting for a leg failure counts towards the timeout after which it halts its
- * I/O. Another node that can lead the ballot must have voted already, because a cause that delays all nodes
- * must not halt them all. This node's flush of the legs must also have ended, because the node has to
- * withhold its vote if that flush reveals a lost write cache.
+ * True if this node is late with its vote to fail a leg, so that the timeout runs after which it halts its
+ * I/O. There are two conditions. Another node that can lead the ballot must have voted already, because a
+ * cause that delays all nodes must not halt them all. And this node's flush of the legs must have ended,
+ * because the node has to withhold its vote if that flush reveals a lost write cache.
  */
 static bool is_last_to_vote(const struct context *context)
 {
@@ -130,9 +132,10 @@ bool halt_now(struct mirror *mirror)
 }
 
 /*
- * Handles a restarted daemon that has not loaded its slot yet. Such a daemon can neither see who waits for
- * it, nor check that it knows the current CPG membership. So it suspends all leg devices if other nodes
- * appear to have waited for HALT_NS. It also repeats the search for the disks if it has no usable leg.
+ * Halts the I/O under a restarted daemon that has not read its slot yet. It suspends all leg devices once
+ * other nodes appear to have waited for this node for HALT_NS. Such a daemon has to go by appearances: it can
+ * neither see who waits for it, nor check that it knows the current CPG membership. This function also
+ * repeats the search for the disks if no leg is usable.
  */
 static bool halt_takeover(struct mirror *mirror)
 {

@@ -29,8 +29,9 @@ void lifecycle_end_incarnation(struct mirror *mirror);
 bool lifecycle_wait(struct mirror *mirror, struct condition wait);
 
 /*
- * Like lifecycle_wait(), where the reason is a refusal that would have ended a new activation. The text is
- * copied, because it may name disks that the mirror does not keep.
+ * Records for the status that the activation waits because of `refusal`, a problem that would have ended a
+ * new activation. The text is copied, because it may name disks that the mirror does not keep. Always returns
+ * false (no progress).
  */
 bool lifecycle_wait_refused(struct mirror *mirror, const char *refusal);
 

@@ -27,8 +27,8 @@ static node_id_t foreign_user(const struct context *context)
 		const struct slot_header *header = peers_header(context->peers, node);
 
 		/*
-		 * Although the header is unreadable, the existing devices show that this machine owns the
-		 * slot.
+		 * This node's own slot header is unreadable, and so does not name its machine. But the
+		 * mirror's devices exist here, which shows that this machine owns the slot.
 		 */
 		if (node == context->node && context_devices_exist(context) &&
 		    peers_unreadable(context->peers, node))
@@ -143,11 +143,12 @@ static bool request_admission(struct mirror *mirror)
 }
 
 /*
- * True if a restarted daemon may continue its predecessor's activation (the incarnation in its slot) instead
- * of beginning a new one. The devices must exist, the slot must be in use by this boot, and no other node may
- * have taken the slot over. Neither the mirror nor its leg devices may have been suspended for a halt,
- * because the previous daemon may then have reported that its I/O has ended, after which other nodes may
- * ignore its marks.
+ * True if a restarted daemon may continue its predecessor's activation of the mirror, under the same
+ * activation ID (incarnation), instead of beginning a new one. The devices must exist, the slot must be in
+ * use by this boot, and no other node may have taken the slot over.
+ *
+ * Also, neither the mirror nor its leg devices may have been suspended to stop this node's I/O. The previous
+ * daemon may then have reported that its I/O has ended, after which other nodes may ignore its marks.
  */
 static bool incarnation_continues(const struct context *context, const struct slot_header *header)
 {
@@ -158,9 +159,10 @@ static bool incarnation_continues(const struct context *context, const struct sl
 	    peers_is_recovered(context->peers, context->node))
 		return false;
 	/*
-	 * If the header is unreadable, the devices prove that the slot was in use by this boot. But the
-	 * header may hide a vote for a leg change that is still undecided. The daemon can honour such a lost
-	 * vote only if the change is a leg failure (metadata/voted_legs.h).
+	 * If this node's slot header is unreadable, the existing devices still prove that the slot was in use
+	 * by this boot. But the header may have held a vote for a leg change that is still undecided, and
+	 * votes are binding. The daemon can keep to an unknown vote only if that change is a leg failure
+	 * (metadata/voted_legs.h).
 	 */
 	if (peers_unreadable(context->peers, context->node))
 		return !proposal->wanted || leg_change_is_failure(proposal);
@@ -181,8 +183,9 @@ static bool take_over_slot(struct mirror *mirror)
 	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
 				 context_devices_exist(context);
 	/*
-	 * Drop the resync bits of a released slot that another node has taken over. That node has resynced
-	 * those regions, or has them in its own slot.
+	 * Forget the regions that awaited a resync when this node last left the mirror, if another node has
+	 * since taken over the slot's bitmaps. That node has resynced those regions, or lists them in its own
+	 * slot.
 	 */
 	if (header.state == SLOT_LEFT && peers_is_recovered(context->peers, context->node))
 		region_set_clear(&own->resync_bits);
@@ -239,8 +242,9 @@ bool loading_advance(struct mirror *mirror)
 		return phase_has(context, TRAIT_DEACTIVATING);
 	}
 	/*
-	 * Since the search, another node has broadcast its local record of the mirror, and that record
-	 * forbids a start on these disks. Search again, so that the search reports the refusal.
+	 * Each node keeps a local record of the mirror, and broadcasts it. If a record that has arrived since
+	 * the search for the disks forbids a start on these disks, search again, so that the search reports
+	 * the refusal.
 	 */
 	if (search_is_refuted(context))
 		return loading_restart(mirror);

@@ -183,8 +183,8 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	hang_inherit(&mirror->hang, standing->leg_disks);
 	reservation_inherit(&mirror->reservation);
 	/*
-	 * A mirror without devices is activated again, because its slot may still be in use, and leg changes
-	 * would wait for this node.
+	 * If the previous daemon has left the mirror without devices, activate it again. This node's slot may
+	 * still be recorded as in use, and every leg change would then wait for this node's vote.
 	 */
 	if (!standing->stands)
 		log_mirror(&mirror->context, LOG_NOTICE,
@@ -476,7 +476,10 @@ void mirror_wake_now(struct mirror *mirror)
 	mirror->wake_ns = 0;
 }
 
-/* The result grows with each new effect, and also when the timer is set to an earlier time. */
+/*
+ * The result grows with each action that the core asks the rest of the daemon to perform (an effect), and
+ * also when the mirror's timer is set to an earlier time.
+ */
 uint64_t mirror_side_effects(const struct mirror *mirror)
 {
 	return mirror->context.host->effects.count - mirror->wake_ns;

@@ -95,8 +95,9 @@ uint64_t mirror_wake_ns(const struct mirror *mirror);
 void mirror_wake_now(struct mirror *mirror);
 
 /*
- * Returns a number that changes when a timer is armed or an effect is emitted. Invariants compare it before
- * and after a read-only function, such as the status, to check that the function has done neither.
+ * Returns a number that changes when a timer is armed, or the core requests an action such as disk I/O (an
+ * effect). Invariants compare it before and after a read-only function, such as the status, to check that the
+ * function has done neither.
  */
 uint64_t mirror_side_effects(const struct mirror *mirror);
 uint64_t mirror_list_side_effects(const struct mirror_list *list);

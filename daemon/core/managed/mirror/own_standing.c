@@ -9,9 +9,9 @@
 /* --- deciding --- */
 
 /*
- * True if a deactivation has ended all I/O, but may take long: it lacks a disk, or its earlier vote forbids
- * it to vote in the current ballot. The node then reports that it has halted, so that the others need not
- * wait for its vote.
+ * True if a deactivation has ended all I/O, but may take long to finish. That happens if this node lacks a
+ * disk, or if its earlier vote forbids it to vote in the current ballot. The node then reports that it writes
+ * no more, so that the others need not wait for its vote.
  */
 static bool deactivation_is_stuck(const struct mirror *mirror)
 {
@@ -39,9 +39,9 @@ static enum standing decide(const struct mirror *mirror)
 	if (!context_is_in_use(context))
 		return STANDING_NONE;
 	/*
-	 * While the table helper changes leg devices that were frozen (all suspended), it is neither certain
-	 * that they still hold their I/O nor that this I/O has ended. So the node does not report that it has
-	 * halted.
+	 * All leg devices were suspended to stop this node's writes, and a helper process is now changing
+	 * their tables. It is then neither certain that they still hold their I/O, nor that this I/O has
+	 * ended. So the node does not report that it writes no more.
 	 */
 	if (service_is_frozen(context) && !is_frozen)
 		return STANDING_JOINING;
@@ -123,10 +123,10 @@ struct record_mirror own_standing_mirror_record(const struct mirror *mirror)
 }
 
 /*
- * If this node has stopped its I/O, lists the earlier incarnations (activation IDs) that its slot header
- * still shows on the legs in sync. Other nodes accept the report of a halt only for the incarnation that they
- * read in the header, and a node that has tried to resume may have stored its latest one on only one leg, or
- * on none (LEG-CHANGES 6.1).
+ * If this node has stopped its I/O, lists the IDs of its earlier activations (incarnations) that its slot
+ * header still shows on the legs in sync. Other nodes believe that this node has stopped only if it names the
+ * ID that they read in the header. That need not be the latest ID, which a failed attempt to resume may have
+ * stored on only one leg, or on none (LEG-CHANGES 6.1).
  */
 struct record_ended own_standing_ended_record(const struct mirror *mirror)
 {

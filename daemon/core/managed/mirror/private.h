@@ -52,14 +52,15 @@
 struct lifecycle {
 	uint64_t command; /* the token of the waiting `activate` or `deactivate`; 0: none */
 	struct condition wait;
-	uint64_t wait_ns;		 /* when the condition in `wait` began */
-	char refusal[STATUS_TEXT_BYTES]; /* the text of a WAIT_REFUSED condition */
+	uint64_t wait_ns; /* when the condition in `wait` began */
+	/* Why the activation was refused, while it waits to try again (WAIT_REFUSED). */
+	char refusal[STATUS_TEXT_BYTES];
 	/* The text for the answer to `activate` that says what a start without a disk has given up. */
 	char loss[STATUS_TEXT_BYTES];
 
 	/*
-	 * `command` is a plain `activate` that has superseded `activate --degraded`. It keeps waiting,
-	 * instead of failing, when the permission to start without a disk ends.
+	 * The waiting command is a plain `activate` that has superseded `activate --degraded`. If the start
+	 * without a disk is then given up, this command normally keeps waiting instead of failing.
 	 */
 	bool is_plain;
 	/* `command` is `deactivate --force`, which does not wait for the last leg in sync to return. */
@@ -81,8 +82,8 @@ struct lifecycle {
 	/* The generation of the superblock under which the whole slot was last written. */
 	uint64_t slot_generation;
 	/*
-	 * The nodes that have led a ballot of `activate --degraded`, and whose possible decision this
-	 * activation has already looked for by rereading the superblocks.
+	 * The nodes that have led a ballot of `activate --degraded`, as of the last time that this activation
+	 * read the superblocks again to see whether such a ballot has written a new epoch.
 	 */
 	node_set_t rereads;
 	uint64_t retry_ns, poll_ns, give_up_ns;
@@ -107,7 +108,10 @@ struct halt {
 	 * Since when other nodes may have been waiting for this node, such as for its vote; 0: they are not.
 	 */
 	uint64_t awaited_ns;
-	/* The time of the last step if the timeout that runs from `awaited_ns` is paused; otherwise 0. */
+	/*
+	 * The time at which the timeout for halting this node's I/O, which runs from `awaited_ns`, was last
+	 * found to be paused; 0 while it is not paused.
+	 */
 	uint64_t excused_ns;
 	/* Since when this node has known that it cannot do its part in a leg change; 0: it can. */
 	uint64_t isolated_ns;
@@ -119,9 +123,10 @@ struct halt {
 	uint64_t view_ticket;
 };
 
-/* The state of own_standing.c. */
+/* The state that this node broadcasts for the mirror, as own_standing.c has last computed it. */
 struct own_standing {
-	enum standing standing; /* never STANDING_ABSENT or STANDING_DEAD */
+	/* Never STANDING_ABSENT (unreachable) or STANDING_DEAD, which describe only other nodes. */
+	enum standing standing;
 	bool would_lead;
 };
 

@@ -186,13 +186,16 @@ static bool read_status(struct devices *devices, struct queued_request *queued)
 }
 
 /*
- * True once a new table's first RESUME may be answered, which has two conditions. First, a query of the
- * table's status must have completed. The reply to that query says that all regions are in sync, which keeps
- * the kernel from sending IS_REMOTE_RECOVERING for each write after the resume (hazard K22). Second, the
- * kernel's own GET_SYNC_COUNT must have arrived, or the kernel would never retry a failed read on another leg
- * (hazard K3). A status query sends GET_SYNC_COUNT too, followed by a status request, so the kernel's own
- * shows as an excess of GET_SYNC_COUNT over status requests. A query that is half done also causes an excess,
- * so an excess counts only if it outlasts a whole query.
+ * True once a new table's first RESUME may be answered, which has two conditions.
+ *
+ * First, a query of the table's status must have completed. The reply to that query says that all regions are
+ * in sync, which keeps the kernel from sending IS_REMOTE_RECOVERING for each write after the resume (hazard
+ * K22).
+ *
+ * Second, the kernel must have sent GET_SYNC_COUNT for its own use, or it would never retry a failed read on
+ * another leg (hazard K3). A status query sends GET_SYNC_COUNT too, but follows it with a status request. So
+ * the kernel's own request shows as an excess of GET_SYNC_COUNT over status requests. A query that is half
+ * done also causes an excess, so an excess counts only if it outlasts a whole query.
  */
 static bool is_ready_to_resume(struct devices *devices, struct queued_request *queued,
 			       const struct table *table)
@@ -211,14 +214,18 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 {
 	const struct context *context = &mirror->context;
 
-	/* Limit the wait, because requests that the kernel repeats can falsify table_count_excess(). */
+	/*
+	 * The first RESUME waits until the kernel has asked for the count of regions in sync (hazard K3).
+	 * Limit that wait, because repeated requests can keep table_count_excess() from showing that the
+	 * kernel has asked.
+	 */
 	if (table_is_new(table) && !is_ready_to_resume(&mirror->devices, queued, table) &&
 	    !context_is_due(context, queued->arrived_ns + KERNEL_REQUEST_NS))
 		return false;
 	/*
-	 * A previous daemon has accepted this table, and that daemon's helper process resumes the table only
-	 * now. Like any new devices, these must wait while a leg change is undecided. The table is then
-	 * reloaded.
+	 * A previous daemon has accepted this table, but its helper process, which still runs, resumes the
+	 * table only now. Like any new devices, the resulting ones must not run while a leg change is
+	 * undecided, so delay the reply until it is decided. Afterwards this daemon reloads the table.
 	 */
 	if (table == tables_inherited(&mirror->tables) && !context_devices_exist(context) &&
 	    devices_applying(&mirror->devices) == NULL) {
@@ -255,8 +262,9 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 	if (table_is_ending(table))
 		table_postsuspend(table, devices_have_no_errors(devices));
 	/*
-	 * Update the I/O monitor here too, because it may have missed a request: PRESUSPEND may have gone to
-	 * the previous daemon, and RESUME is lost if the log is not connected.
+	 * Tell dm/io_health.c, which measures how long I/O waits, that a suspend may have requeued writes. It
+	 * may have missed the other signs of that: PRESUSPEND may have gone to the previous daemon, and
+	 * RESUME is lost if the kernel is not connected to the daemon.
 	 */
 	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
@@ -301,10 +309,13 @@ static bool error_reaches_writer(const struct mirror *mirror)
 }
 
 /*
- * True if a write must be deferred to the next table, by replying without a mark. A suspend waits for the
- * kernel's worker thread, which waits for this reply (hazard K8). The write is not deferred if that would
- * fail it and the disks can still store its mark. After a disk error, only a new attempt to write the slot
- * shows whether they can.
+ * True if a write must be left to the next table, by answering its FLUSH with an error and setting no mark.
+ * That prevents a deadlock: the suspend of the old table waits for the kernel's worker thread, which waits
+ * for this reply (hazard K8).
+ *
+ * In some cases that error makes the kernel fail the write instead of queueing it. The write then waits for
+ * its mark, provided that the disks can still store the mark. After a disk error, only a new attempt to write
+ * the slot shows whether they can.
  */
 static bool defers_write(const struct mirror *mirror, const struct table *table)
 {
@@ -340,8 +351,8 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 	if (may_block_previous_helper(mirror, queued, table))
 		table_presuspend(table, true);
 	/*
-	 * To defer the write, only FLUSH gets an error, which makes the kernel queue the write. An error to
-	 * MARK_REGION would make the kernel drop the write.
+	 * To leave the write to the next table, answer FLUSH with an error, which makes the kernel queue the
+	 * write. MARK_REGION must succeed, because an error to it would make the kernel drop the write.
 	 */
 	if (defers_write(mirror, table))
 		return reply(mirror, &queued->request, queued->request.type == ULOG_FLUSH ? -EIO : 0);
@@ -367,10 +378,13 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 
 /*
  * Handles CLEAR_REGION, after which the regions normally count as no longer being written. There are two
- * exceptions. A table that is being replaced or removed keeps its regions until its status shows whether all
- * writes have succeeded, because after a failed FLUSH the kernel also clears regions that it has not written.
- * A table of the previous daemon keeps them until its reload, because writes to them may still take the write
- * shortcut, which bypasses the daemon.
+ * exceptions.
+ *
+ * A table that is being replaced or removed keeps its regions until its status shows whether all writes have
+ * succeeded. After a failed FLUSH, the kernel also clears regions that it has not written.
+ *
+ * A table of the previous daemon keeps its regions until it is reloaded, because writes to those regions may
+ * still bypass the daemon (dm/shortcut.h).
  */
 static bool handle_clear(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
@@ -483,8 +497,8 @@ static bool handle(struct mirror *mirror, struct queued_request *queued, struct 
 	case ULOG_CLEAR_REGION: return handle_clear(mirror, request, table);
 	case ULOG_GET_RESYNC_WORK: return reply_numbers(mirror, request, 0, 0);
 	/*
-	 * SET_REGION_SYNC reports a failed write, and needs no action. The region stays active until the
-	 * table is reloaded, and the table's status shows which leg has failed.
+	 * SET_REGION_SYNC reports a failed write, and needs no action. The region counts as being written,
+	 * and so stays marked, until the table is reloaded. The table's status shows which leg has failed.
 	 */
 	case ULOG_SET_REGION_SYNC: return reply(mirror, request, 0);
 	case ULOG_GET_SYNC_COUNT: return reply_number(mirror, request, table_sync_count(table));

@@ -41,9 +41,9 @@ static bool one_writer_is_accepted(const struct context *context)
 }
 
 /*
- * True if this node must check for other writers before it becomes a writer. That already applies while the
- * change from a shared mirror to one writer is only requested, because the leader may have counted the
- * writers by now (rule 7 of WRITER).
+ * True if this node must check for other writers before it becomes a writer, because the mirror is limited to
+ * one. The check is needed as soon as that limit is requested for a shared mirror. The leader may already
+ * have counted the writers, and would miss a new one (rule 7 of WRITER).
  */
 static bool needs_check(const struct context *context)
 {
@@ -106,9 +106,10 @@ void role_watch(struct role_change *change)
 }
 
 /*
- * True if this node began to activate as a writer of a shared mirror, has no devices yet, and the shared mode
- * may have ended meanwhile. The node then reports only that it claims the writer's role. Other nodes still
- * count a claim as a writer, but the real writer raises no false alarm about a second one.
+ * True if this node began to activate a shared mirror as a writer and has no devices yet, and the mirror may
+ * since have been limited to one writer. The node then broadcasts only that it wants to be the writer
+ * (ROLE_CLAIMING). Other nodes still count it as a writer, but the real writer raises no false alarm about a
+ * second one.
  */
 static bool is_overtaken(const struct context *context)
 {

@@ -61,8 +61,9 @@ struct heal {
 	struct outage outages[LEGS];
 	/* The failed leg whose disk is being looked for, re-added or replaced; the legs take turns. */
 	unsigned leg;
-	struct outage *outage; /* the entry of `outages` for `leg` */
-	bool is_probing;       /* the nodes are looking for the disk of `leg` */
+	/* The state of the automatic re-add or replacement of `leg`, which is an entry of `outages`. */
+	struct outage *outage;
+	bool is_probing; /* the nodes are looking for the disk of `leg` */
 };
 
 struct heal *heal_new(const struct context *context, struct visibility *visibility)
@@ -269,9 +270,9 @@ static bool start(struct heal *heal)
 	if (verdict == CLAIM_LOST || !may_heal(heal) || !is_due(heal, heal->method))
 		return move(heal, HEAL_IDLE);
 	/*
-	 * Wait until CPG has delivered this node's claim to be the only one that restores a leg, and for a
-	 * new read of the slot headers. Older headers may not show a node that has activated the mirror and
-	 * is unreachable now.
+	 * Wait until CPG has delivered this node's claim to be the only one that restores a leg. Also wait
+	 * for a new read of the slot headers, because older ones may not show a node that has activated the
+	 * mirror and is unreachable now.
 	 */
 	if (verdict == CLAIM_PENDING || !peers_answered(context->peers, heal->headers_ticket))
 		return false;

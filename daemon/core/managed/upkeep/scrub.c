@@ -39,8 +39,9 @@ struct scrub {
 	 */
 	uint64_t age_s;
 	/*
-	 * The regions that are compared so far, and those that await a resync on any node. The two times
-	 * below say when the comparison and the resync have last made progress.
+	 * The number of regions that the comparison of the legs has covered so far, and the number that await
+	 * a resync on any node. The two times below say when the comparison and the resync have last made
+	 * progress.
 	 */
 	uint64_t verified_regions, dirty_regions;
 	uint64_t verified_ns, resynced_ns;
@@ -287,9 +288,9 @@ static const char *summary(const struct scrub *scrub)
 }
 
 /*
- * Answer the `verify` command once its result and the bad blocks that it has found are in the superblock, or
- * when that has timed out or is impossible. Even after the answer, this node keeps asking the leader to store
- * them.
+ * Answer the `verify` command once the superblock records its result and the bad blocks that it has found.
+ * Also answer if recording them has timed out or is impossible; this node then keeps asking the leader to
+ * record them.
  */
 static bool await_record(struct scrub *scrub)
 {
