@@ -27,19 +27,20 @@ void admission_init(struct admission *admission)
 void admission_reset(const struct context *context)
 {
 	/*
-	 * If this node was never admitted to write and has no device-mapper devices, nothing has used its
-	 * disks. Mark them as unchecked, so that the rejection of a clone does not extend to the original,
-	 * which has the same UUID.
+	 * If this node has never passed the checks for writing and has no device-mapper devices, nothing has
+	 * used its disks. Record that. If one of them turns out to be a clone, only that device is then
+	 * rejected, and not also the original, which has the same UUID.
 	 */
 	if (context->admission->state.now != ADMITTED && !context->inherited &&
 	    !context_devices_exist(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			disks_require_check(context, leg);
 	/*
-	 * Repeat the checks that admit this node as a writer if they had not passed, or if this daemon has
-	 * taken the mirror over from a previous one and has no devices. In the second case the node must stop
-	 * broadcasting that it was admitted. Otherwise the other nodes would keep waiting for the activation
-	 * that the previous daemon has left in the slot (departure.h).
+	 * Repeat the checks that this node must pass before it writes, if they had not passed. Also repeat
+	 * them if this daemon has taken the mirror over from a previous one, but the mirror has no
+	 * device-mapper devices. The node then stops broadcasting that it has passed them. While it
+	 * broadcasts that, the other nodes assume that the previous daemon's activation continues, and wait
+	 * for it (departure.h).
 	 */
 	if (context->admission->state.now != ADMITTED ||
 	    (context->inherited && !context_devices_exist(context)))
@@ -55,8 +56,9 @@ struct record_heartbeat admission_record(const struct context *context)
 		record.role = HEARTBEAT_ADMITTED;
 		record.challenge = admission->answered;
 		/*
-		 * Broadcast the last heartbeat counts only for legs that have not failed. A failed disk may
-		 * have been activated alone since, and must not pass as one in use.
+		 * Broadcast the count of this node's last heartbeat only for legs that have not failed. A
+		 * joining node takes these counts as proof that it sees the disks in use. A failed disk may
+		 * have been activated on its own since, and must not pass that test.
 		 */
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (context->superblock.legs[leg].state != LEG_OUT)
@@ -72,9 +74,9 @@ struct record_heartbeat admission_record(const struct context *context)
 
 /*
  * Each joining node broadcasts a random number, its challenge, to ask the active nodes for new heartbeats.
- * Returns one number that stands for all open challenges, or 0 if no node is joining. This is the number that
- * was stored when the last joiner arrived. It does not change while earlier joiners are admitted, so the
- * active nodes need not answer again.
+ * They answer all joining nodes at once, with one number that stands for all open challenges. Returns that
+ * number, or 0 if no node is joining. It is fixed when the last joiner arrives. So it stays the same when
+ * earlier joiners finish, and the active nodes need not answer again.
  */
 static uint64_t open_challenges(const struct context *context)
 {
@@ -103,9 +105,9 @@ static bool is_catching_up(const struct context *context)
 }
 
 /*
- * For each disk that this node has rejected as rolled back, updates the heartbeat count that it broadcasts as
- * proof of what the disk once had (its receipt). That count may be the only evidence of the rollback for
- * another node: one that has lost none of its own heartbeats, and cannot read the other legs.
+ * For each disk that this node has rejected as rolled back, broadcast the count of the last heartbeat that it
+ * wrote there. Another node then sees that the disk has a lower count. That may be its only evidence of the
+ * rollback, if none of its own heartbeats were lost and it cannot read the other legs.
  */
 static void renew_stale_receipts(const struct context *context)
 {
@@ -140,9 +142,9 @@ bool admission_advance(const struct context *context)
 	if (admission->state.now != ADMITTED)
 		return false;
 	/*
-	 * After each change of membership, all daemons broadcast their state anew. Include the current
-	 * heartbeat count of each disk (the receipts) then, because nodes that were partitioned may have used
-	 * different disks.
+	 * After each change of membership, all daemons broadcast their state anew. Include the count of this
+	 * node's last heartbeat on each disk. The other nodes can then check that they see the same disks,
+	 * which after a partition they may not.
 	 */
 	if (context->reports->heartbeats[context->node - 1].record.role == HEARTBEAT_INACTIVE)
 		heartbeat_receipts(context, admission->receipts);
@@ -242,16 +244,19 @@ node_id_t admission_diverged_node(const struct context *context)
 /* --- writers outside the group --- */
 
 /*
- * True if this joining node need not finish watching for another host that writes heartbeats under its node
- * ID. That needs an answer from an active node, and this node's slot must be unused, in use by the present
- * boot, or recovered by another node. An active node recovers a slot only after its heartbeats have stopped,
- * and keeps watching them.
+ * A joining node watches the disks for a while, in case another host writes heartbeats under its node ID.
+ * True if it may skip the rest of that time, because an active node would have noticed such a host.
+ *
+ * An active node must have answered the request for new heartbeats. And this node's slot must be unused, be
+ * in use by the present boot, or have been taken over by another node. An active node takes over a slot only
+ * after its heartbeats have stopped, and keeps watching them.
  */
 static bool is_vouched_for(const struct context *context)
 {
 	/*
-	 * The active node watches only the heartbeats of the boot ID in this node's slot header, so it cannot
-	 * vouch for a last heartbeat from another boot.
+	 * The active nodes watch only the heartbeats that carry the boot ID in this node's slot header. If
+	 * the last heartbeat under this node's ID is from another boot, they would not notice that host, so
+	 * this node must watch for it itself.
 	 */
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
@@ -267,9 +272,10 @@ static bool is_vouched_for(const struct context *context)
 }
 
 /*
- * True if the previous daemon on this node was already admitted to write. The evidence is a heartbeat that it
- * is known to have written, the mirror's devices, or a slot that is in use by this boot. A daemon that ended
- * while it still watched for another host with its node ID has left none of these.
+ * True if the previous daemon on this node had already passed the checks for writing to the disks. Any of
+ * these proves that: a heartbeat that it is known to have written, the mirror's device-mapper devices, or a
+ * slot that is in use by this boot. A daemon that ended before it had passed the checks has left none of
+ * them.
  */
 static bool inherits_admission(const struct context *context)
 {
@@ -287,8 +293,8 @@ static bool inherits_admission(const struct context *context)
 }
 
 /*
- * Watches for another host that writes heartbeats under this node's ID, or without a cluster under any ID.
- * Returns the worst result among those IDs.
+ * Watches for another host that writes heartbeats under this node's ID. If the daemon runs without a cluster,
+ * it watches all node IDs, and returns the result that comes closest to showing a writer.
  */
 static enum liveness_result watch_for_duplicate(const struct context *context)
 {
@@ -315,9 +321,9 @@ static enum liveness_result watch_for_duplicate(const struct context *context)
 }
 
 /*
- * True if a writer with this node ID cannot join the group: there is no cluster, the ID is not in corosync's
- * node list, or a member has it already. Any other writer may be a node of this cluster that is about to
- * return, or to be fenced.
+ * True if a host that writes heartbeats under the ID `node` cannot join the CPG group: there is no cluster,
+ * the ID is not in corosync's node list, or a member has it already. Any other such host may be a node of
+ * this cluster that is about to return, or to be fenced.
  */
 static bool is_stranger(const struct context *context, node_id_t node)
 {
@@ -339,9 +345,9 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 	case LIVENESS_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
 	case LIVENESS_SILENT:
 		/*
-		 * Wait for the checkpoint of each group member whose slot is in use. Only that broadcast
-		 * shows whether the boot ID in the slot is the member's own, or that of a host outside the
-		 * group.
+		 * No heartbeats from outside the CPG group were seen. But a slot under a member's node ID may
+		 * still belong to a host outside the group. So wait for the checkpoint of each member whose
+		 * slot is in use, which shows whether the boot ID in the slot is that member's own.
 		 */
 		if ((replica_incomplete(&context->host->replica) & peers_in_use(context->peers) &
 		     nodes_others(context)) == 0)
@@ -353,12 +359,13 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 }
 
 /*
- * Checks for writers outside the group before this node writes its slot header. Once such a writer has
- * stopped, the result is ADMISSION_REJECTED, because it may have changed the disks.
+ * Checks for hosts outside the CPG group that write heartbeats, before this node writes its slot header. If
+ * one was seen and has stopped, the result is ADMISSION_REJECTED, because it may have changed the disks.
  *
- * Two cases are left to the second check, which follows the write of the slot header. One is a mirror taken
- * over from a previous daemon, for whose slot other nodes may be waiting. The other is a disk whose
- * heartbeats are unreadable, because this node must get far enough to fail that leg.
+ * The activation repeats the check after it has written the slot header, and two cases are left to that
+ * repetition. One is a mirror taken over from a previous daemon, because other nodes may be waiting for this
+ * node's slot. The other is a disk whose heartbeats are unreadable, because this node must get far enough to
+ * fail that leg.
  */
 static enum admission_result await_outsiders(const struct context *context, struct condition *ret_wait)
 {
@@ -430,8 +437,9 @@ static void begin(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		admission->had_disk[leg] = heartbeat_disk(context, leg) != NULL;
 	/*
-	 * If the mirror's devices exist, do not ask the active nodes for new heartbeats. A previous daemon
-	 * has passed that test then, and the I/O of the devices must not wait for the cluster.
+	 * A joining node normally asks the active nodes for new heartbeats, to prove that it sees the same
+	 * disks. Skip that if the mirror's device-mapper devices exist. A previous daemon has passed that
+	 * test then, and the I/O of the devices must not wait for the cluster.
 	 */
 	if (context_devices_exist(context)) {
 		verify_begin(context);
@@ -473,8 +481,9 @@ enum admission_result admission_request(const struct context *context, struct co
 		return ADMISSION_PENDING;
 	}
 	/*
-	 * No other host was seen writing heartbeats under this node's ID. Verify all disks again, because
-	 * this node may have watched only one, and such a host may reach only another.
+	 * No other host was seen writing heartbeats under this node's ID. Read the heartbeats of all disks
+	 * once more, because this node may have watched only one disk, and such a host may write only to
+	 * another.
 	 */
 	if (admission->state.now == WATCHING) {
 		verify_begin(context);

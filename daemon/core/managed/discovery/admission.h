@@ -19,15 +19,21 @@ struct admission {
 	struct machine state;
 	uint64_t challenge;
 	uint64_t begun_ns, verify_ns;
-	bool vouched; /* a node that has joined has answered this one's request for heartbeats */
+	/*
+	 * True if a node that already uses the mirror has answered this joining node's request for new
+	 * heartbeats.
+	 */
+	bool vouched;
 	bool had_disk[LEGS];
 	bool had_writer; /* a host outside the group was seen writing heartbeats */
 
 	/*
-	 * Once this node has joined, it answers the requests of joining nodes for new heartbeats
-	 * (challenges). For the challenges in `answering`, it has started the heartbeat round `round` at
-	 * `round_ns`. Its broadcast answers those in `answered`, with the heartbeat count of each disk in
-	 * `receipts`.
+	 * A joining node broadcasts a random number, its challenge, to ask the active nodes for new
+	 * heartbeats. These fields hold this node's answer once it has joined:
+	 * - `answering` is the challenge for which it last began to write heartbeats, at `round_ns`.
+	 * - `round` is the number of that round of heartbeats.
+	 * - `answered` is the last challenge whose heartbeats are done, which this node broadcasts.
+	 * - `receipts` has the count of its last heartbeat on each disk, which it broadcasts too.
 	 */
 	uint64_t answering, round, round_ns, answered;
 	struct heartbeat_receipt receipts[LEGS];
@@ -36,19 +42,26 @@ struct admission {
 void admission_init(struct admission *admission);
 
 /*
- * Call before the disks are chosen again. The checks that admit this node as a writer start over unless they
- * have passed. They also start over if the mirror was taken over from a previous daemon and has no devices.
+ * Call before an activation chooses its disks again. Restarts the checks that this node must pass before it
+ * writes to the disks, unless they have passed. Even then they restart if this daemon has taken the mirror
+ * over from a previous one, and the mirror has no device-mapper devices.
  */
 void admission_reset(const struct context *context);
 
 enum admission_result {
 	ADMISSION_PENDING,
 	ADMISSION_GRANTED, /* this node may write, and its heartbeats have started */
-	/* A disk has failed the heartbeat check, or a host outside the group has written to the disks. */
+	/*
+	 * The heartbeats on a disk show a fault, such as a rollback, or a host outside the CPG group has
+	 * written to the disks.
+	 */
 	ADMISSION_REJECTED,
 	ADMISSION_DIVERGED,  /* split brain: a running node uses other disks */
 	ADMISSION_DUPLICATE, /* another host with this machine id has the mirror active */
-	/* A host that cannot join this group has the mirror active; `ret_wait` names its node ID. */
+	/*
+	 * A host that cannot join the CPG group, such as one of another cluster, has the mirror active.
+	 * `ret_wait` has its node ID.
+	 */
 	ADMISSION_STRANGER,
 };
 
@@ -80,17 +93,18 @@ bool admission_advance(const struct context *context);
 struct record_heartbeat admission_record(const struct context *context);
 
 /*
- * Call with another node's broadcast about its heartbeats, before that is applied to the replicated state. If
- * its heartbeat count for a disk has changed although it answers no new joining node, the sender has rejected
- * that disk. This node then checks the disk at once.
+ * Call with another node's broadcast of its heartbeat counts, before that broadcast is stored. A node
+ * normally changes those counts only to answer a joining node. Any other change means that it has found the
+ * disk rolled back, so this node checks that disk at once.
  */
 void admission_record_arrives(const struct context *context, node_id_t node,
 			      const struct record_heartbeat *record);
 
 /*
- * True if this node may write its slot: a disk has passed a heartbeat check since this node was admitted, the
- * mirror's devices exist, or no disk works. The further check is needed because another host with this node's
- * ID may have taken the slot while the admission waited for a slow disk.
+ * True if this node, having passed the checks for joining, may now write its slot. It must first have read
+ * the heartbeats of some disk again without finding a fault. Another host with this node's ID may have taken
+ * the slot while those checks waited for a slow disk. The further read is not needed if the mirror's devices
+ * exist, or if no disk works.
  */
 bool admission_is_confirmed(const struct context *context);
 

@@ -62,8 +62,9 @@ void degraded_allow(const struct context *context, enum consent consent)
 	if (consent == CONSENT_PROOF)
 		check_proof(context);
 	/*
-	 * A further `activate --degraded` takes over an earlier one that already has the right to proceed,
-	 * instead of starting again, because the earlier ballot may be running or over.
+	 * Only one node at a time gets the right to start without a disk. If this one has it already, a
+	 * repeated `activate --degraded` continues the earlier attempt instead of starting again, because the
+	 * ballot of that attempt may be running or over.
 	 */
 	if (consent == CONSENT_COMMAND && context->degraded->is_granted && degraded_lapse(context) == NULL) {
 		context->degraded->consent = consent;
@@ -74,8 +75,9 @@ void degraded_allow(const struct context *context, enum consent consent)
 								     ? peers_ask(context->peers)
 								     : 0};
 	/*
-	 * Keep reading the slot headers from one leg. watch_absent_nodes() looks for changes in them, and
-	 * they may differ between the disks.
+	 * While a start without a disk is allowed, read the slot headers always from the same leg.
+	 * watch_absent_nodes() takes a change in a header as a sign that its node is alive, and the headers
+	 * may differ between the disks.
 	 */
 	disks_keep_read_leg(context, consent != CONSENT_NONE ? ALL_LEGS : 0);
 	degraded_note_disks(context);
@@ -158,10 +160,10 @@ static void watch_quorum(const struct context *context)
 }
 
 /*
- * Ends the consent to give up the missing disk if a node that has been outside the group changes its slot
- * header. With two nodes, both sides of a partition keep quorum until one is fenced. The other side can
- * activate only with both disks, so its header changes on the visible disk before it can fail that disk and
- * write to the missing one alone.
+ * Ends the permission to start without a disk if a node that has been outside the CPG group changes its slot
+ * header, because that node is alive and may use the missing disk. With two nodes, both sides of a partition
+ * keep quorum until one is fenced. The other side can activate only with both disks, so its header changes on
+ * the visible disk before it can fail that disk and write to the missing one alone.
  */
 static void watch_absent_nodes(const struct context *context)
 {
@@ -172,9 +174,9 @@ static void watch_absent_nodes(const struct context *context)
 			 life = peers_header(context->peers, node)->life;
 		struct watched_node *watched = &degraded->nodes[node - 1];
 		/*
-		 * If the headers now come from another disk, compare only the random ID of the node's
-		 * activation (`life`), because that disk may lack the node's last header. Each activation has
-		 * a new ID.
+		 * Detect whether the node has changed its slot header. If the headers were read from another
+		 * disk than last time, they may differ only because one disk has missed a write. Then compare
+		 * only the random ID of the node's activation (`life`), which is new for each activation.
 		 */
 		bool has_changed = degraded->leg == peers_leg(context->peers)
 				       ? watched->header_ns != changed_ns
@@ -216,8 +218,9 @@ static void watch_members(const struct context *context)
 	if (nodes_others_can_serve(context))
 		degraded->generation = context->superblock.generation;
 	/*
-	 * Let the consent to give up the disk also cover the first epoch. That epoch has no writes, only the
-	 * ballot that converts a superblock of the old format version 1.
+	 * The permission to start without a disk normally expires if another node reports a newer epoch. Make
+	 * an exception for the first epoch, which has no writes, but only the ballot that converts a
+	 * superblock of the old format (version 1).
 	 */
 	if (context->reports->generation == GENERATION_FIRST_EPOCH && degraded->generation != 0)
 		degraded->generation = GENERATION_FIRST_EPOCH;
@@ -228,9 +231,10 @@ static void watch_members(const struct context *context)
 }
 
 /*
- * True if all `nodes` have adopted a proposal that this node is still storing for its `activate --degraded`.
- * That proposal may fail further legs, which the records of those nodes then show as about to fall out of
- * sync. This is no reason to end the activation, because those legs will not be kept.
+ * True if all `nodes` have already read a proposal that this node is still storing for its `activate
+ * --degraded`. If that proposal fails further legs, those nodes note in their local records that the legs are
+ * about to fall out of sync. Such a note normally ends the activation. Here it need not, because the
+ * activation will not keep those legs.
  */
 static bool follow_own_proposal(const struct context *context, node_set_t nodes)
 {
@@ -262,9 +266,10 @@ static void watch_records(const struct context *context)
 }
 
 /*
- * True if this node is about to start the mirror alone, with consent to give up disks, on disks that some
- * node's local record shows as discarded earlier. Such disks can be a complete set, so that none is missing.
- * A node that joins others, or has written its slot, has merely fallen behind, and does not count.
+ * True if this node is about to start the mirror alone, under `activate --degraded` or --start-after, on
+ * disks that the mirror has stopped using, according to the record on some node's local disk. Such disks can
+ * be a complete set, so that none seems to be missing. False for a node that joins others or has written its
+ * slot, because that node merely has an old superblock.
  */
 static bool starts_on_former_disks(const struct context *context)
 {
@@ -274,12 +279,13 @@ static bool starts_on_former_disks(const struct context *context)
 }
 
 /*
- * Ends the consent to give up the missing disk if other legs would now be kept, or if the nodes' local
- * records newly suggest that those legs are outdated. The consent of `activate --degraded` holds while one of
- * its legs remains, but that of --start-after only for exactly its legs.
+ * Ends the permission to start without a disk if the remaining legs have changed, or if the records on the
+ * nodes' local disks newly suggest that those legs are outdated. The permission from `activate --degraded`
+ * holds while at least one of the original legs remains. That from --start-after holds only for exactly the
+ * same legs.
  *
- * Also updates the loss to report, but only until this node gets the right to proceed, because the activation
- * itself changes the records.
+ * Also updates the loss of data that will be reported, but only until this node gets the sole right to start,
+ * because the activation itself changes the records.
  */
 static void watch_evidence(const struct context *context)
 {
@@ -314,8 +320,10 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 	if (!replica_has_reported(&host->replica, node))
 		return true;
 	/*
-	 * A daemon that cannot take over its devices may lack the same disk as this node. Do not wait for it
-	 * here if its slot is in use on the visible disk, because the leg change then waits for its vote.
+	 * Wait for a daemon that is still taking over the devices that its predecessor has left, or that
+	 * cannot take them over. But in the second case it may lack the same disk as this node. Do not wait
+	 * for it here if its slot is in use on the visible disk, because the ballot to fail the missing leg
+	 * then waits for its vote.
 	 */
 	return report->standing.loading || (departure_is_blocked(&report->standing, &context->id) &&
 					    !(peers_bar(context->peers, node) &&
@@ -418,8 +426,8 @@ bool degraded_must_halt(const struct context *context)
 }
 
 /*
- * A node requests the right to give up a disk only while it holds what its fencing mode requires, such as the
- * DLM lock. Otherwise it could not activate the mirror once it has that right, and its request would hold up
+ * A node requests the sole right to start without a disk only while it holds what lets the others detect its
+ * death, such as its DLM lock. Without that it could not activate the mirror, and its request would hold up
  * all later ones.
  */
 bool degraded_requests(const struct context *context)
@@ -486,8 +494,9 @@ bool degraded_forces(const struct context *context)
 }
 
 /*
- * This node leads the ballot that gives up a disk only after CPG has delivered its own request for that. So
- * if two nodes run at once, the later one in CPG order has seen the request of the earlier one.
+ * This node leads the ballot that gives up a disk only after CPG has delivered its own request to do so. If
+ * two nodes try that at once, the one whose request comes later in CPG order has therefore seen the other's
+ * request.
  */
 bool degraded_may_lead(const struct context *context, bool has_accepted)
 {

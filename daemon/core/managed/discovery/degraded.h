@@ -29,44 +29,71 @@ struct degraded {
 	uint64_t leaderless_ns;
 
 	enum consent consent;
-	/* Why the consent to give up the missing disk has ended; empty while it holds. */
+	/*
+	 * Why the permission to start without a disk (`activate --degraded` or --start-after) has expired;
+	 * empty while it holds.
+	 */
 	char lapse[STATUS_TEXT_BYTES];
-	bool is_granted; /* this activation has won the sole right to give up a disk */
+	/*
+	 * True if this node is the one that may start the mirror without a disk. Only one node at a time gets
+	 * that right.
+	 */
+	bool is_granted;
 
 	/*
-	 * What was known when the consent to give up the disk was given. A loss that becomes known later is
-	 * not covered.
+	 * The next three fields hold what was known when `activate --degraded` or --start-after allowed a
+	 * start without a disk. That permission does not cover a loss of data that becomes known later.
 	 */
-	uint64_t generation;	    /* the newest known superblock generation; 0 until disks are found */
-	leg_set_t judged;	    /* the legs in sync that are to be kept */
-	enum evidence_kind against; /* what the nodes' local records said against `judged` */
+	/*
+	 * The newest superblock generation (epoch and round) that was known when the start without a disk was
+	 * allowed; 0 until disks are found.
+	 */
+	uint64_t generation;
+	/* The working legs in sync, on which the mirror is to start without the missing disk. */
+	leg_set_t judged;
+	/*
+	 * Whether the records on the nodes' local disks showed, when the start without a disk was allowed,
+	 * that the remaining legs (`judged`) may lack writes.
+	 */
+	enum evidence_kind against;
 	/* The disks that were found are outdated: the mirror has since been used without them. */
 	bool uses_former_disks;
 	/*
-	 * What the nodes' local records say about the writes that are lost with the disk, for the log and the
-	 * command's answer.
+	 * Which writes are lost by starting without the missing disk, according to the records on the nodes'
+	 * local disks. It is reported in the log and in the command's answer.
 	 */
 	struct evidence loss;
-	/* The legs in use that have not worked at some time since the consent to give up a disk. */
+	/*
+	 * The legs that had not failed, but whose disk did not work at some time since the start without a
+	 * disk was allowed.
+	 */
 	leg_set_t missed;
-	leg_set_t given_up; /* the legs that were logged as given up */
+	/* The missing legs that the warning about the start without a disk has named in the log. */
+	leg_set_t given_up;
 
-	/* When the consent to give up a disk ends for lack of quorum; 0 while there is quorum. */
+	/*
+	 * While quorum is lost, the time at which the permission to start without a disk (`activate
+	 * --degraded` or --start-after) expires; otherwise 0.
+	 */
 	uint64_t lapses_ns;
 	/*
-	 * Since when other nodes have been running without a request to fail the missing disk; 0 if none is.
+	 * Since when other nodes have been running the mirror without requesting to fail the disk that this
+	 * node misses, which suggests that they can use it; 0 if that is not so.
 	 */
 	uint64_t contested_ns;
 	/*
-	 * The number by which peers_answered() identifies the first read of all slot headers since the
-	 * consent to give up a disk; 0 once that read is done.
+	 * The ticket from peers_ask() for the first read of all slot headers since the start without a disk
+	 * was allowed; 0 once that read is done.
 	 */
 	uint64_t headers_ticket;
 	struct watched_node {
-		/* The node was outside the group at some time since the consent to give up a disk. */
+		/*
+		 * True if the node was outside the CPG group at some time since the start without a disk was
+		 * allowed.
+		 */
 		bool was_absent;
 		uint64_t header_ns; /* when the node's slot header last changed */
-		uint64_t life;	    /* the ID of the activation in the node's slot header */
+		uint64_t life;	    /* the random ID of the node's activation, from its slot header */
 	} nodes[SLOTS_MAX];
 	unsigned leg; /* the leg from which the slot headers were last read */
 };
@@ -80,9 +107,9 @@ struct degraded {
 bool degraded_is_possible(const struct context *context);
 
 /*
- * True if this active node needs `activate --degraded` to make progress. That happens when a restarted daemon
- * has continued without a disk because another node could lead the ballot to fail it. That node no longer
- * can, and this one may not lead the ballot itself.
+ * True if this active node needs `activate --degraded` to make progress. That happens after its restarted
+ * daemon has continued without a disk, relying on another node to lead the ballot that fails the disk's leg.
+ * If that node can no longer lead, and this one may not lead such a ballot itself, only the command helps.
  */
 bool degraded_is_needed(const struct context *context);
 
@@ -114,13 +141,16 @@ void degraded_note_disks(const struct context *context);
 void degraded_advance(struct context *context);
 
 /*
- * Ends the consent to give up a disk, because `activate --degraded` has ended. The newer epochs that only the
- * missing disk may have, which this node has disregarded, count again, unless the failure of a missing leg
- * was already decided.
+ * Withdraws the permission to start without a disk, because `activate --degraded` has ended. Under that
+ * permission, this node has ignored newer epochs that only the missing disk may have. It now heeds them
+ * again, unless the failure of a missing leg was already decided.
  */
 void degraded_withdraw(struct context *context);
 
-/* Returns why the consent to give up a disk has ended, and the attempt with it; NULL while it holds. */
+/*
+ * Returns why the permission to start without a disk (`activate --degraded` or --start-after) has expired,
+ * which ends that attempt; NULL while it holds.
+ */
 const char *degraded_lapse(const struct context *context);
 
 /* --- the grant, which lets one node at a time give up a disk --- */
@@ -131,12 +161,16 @@ const char *degraded_lapse(const struct context *context);
  */
 struct condition degraded_obstacle(const struct context *context);
 
-/* True if this node waits for `node`, which is outside the group, and `confirm-dead` would end the wait. */
+/*
+ * True if this node waits for proof that `node`, which is outside the CPG group, is not using a missing disk
+ * or giving one up. `confirm-dead` would end that wait.
+ */
 bool degraded_awaits(const struct context *context, node_id_t node);
 
 /*
- * True if this node must halt (stop all writes to the mirror) before it gives up a disk. Its activation then
- * lacks the sole right to do that, or has lost it because another node runs the mirror.
+ * True if this node, which is to start without a disk, must first halt (stop all writes to the mirror). Only
+ * one node at a time may give up a disk. This node must halt if it has yet to ask for that right, or has lost
+ * it because another node runs the mirror.
  */
 bool degraded_must_halt(const struct context *context);
 
@@ -172,10 +206,10 @@ const char *degraded_loss_text(const struct context *context);
 bool degraded_forces(const struct context *context);
 
 /*
- * False while this node must not write a superblock, because it or another node is activating without a disk.
- * `has_accepted` means that this node's ballot has already stored its result on the disks. The ballot then
- * continues even if the consent to give up the disk has ended, since any later ballot would adopt that
- * result.
+ * False while this node must not lead a ballot, because of a start without a disk: either another node is
+ * making one, or this node is and does not have the permission and the sole right for it. `has_accepted`
+ * means that this node's ballot has already stored its result on the disks. The ballot then continues even if
+ * the permission has expired, since any later ballot would adopt that result.
  */
 bool degraded_may_lead(const struct context *context, bool has_accepted);
 

@@ -42,8 +42,8 @@ struct fit fitting_recheck(const struct context *context, const struct screened_
 	    open->minor != disk->disk->minor)
 		return fitting_check(context, id, &traits);
 	/*
-	 * The mirror may have grown during the activation. Its devices then get only the size that this disk
-	 * had when it was opened, so the disk need not hold more than that.
+	 * The mirror may have grown while this node was activating it. This node then maps only as much as
+	 * this disk held when it was opened, so do not reject the disk as too small while it holds that much.
 	 */
 	if (traits.mapped_bytes == 0 && open->fit.misfit == MISFIT_NONE)
 		traits.mapped_bytes = fit_room_bytes(&context->superblock, &open->traits);
@@ -53,9 +53,11 @@ struct fit fitting_recheck(const struct context *context, const struct screened_
 }
 
 /*
- * The permanent sector size is the one from the mirror's creation only if a leg in sync still has it. If the
- * disks with that size have left, applications have seen a smaller one since. If no size was recorded, it is
- * the smallest among the legs in sync, because a single disk with larger sectors may be presented wrongly.
+ * Choose the sector size that the mirror will present from now on:
+ * - If a leg in sync still has the size that was recorded at the mirror's creation, use that size.
+ * - If none has, fix no size, because applications have seen a smaller one since those disks left.
+ * - If no size was recorded, use the smallest among the legs in sync, because a single disk with larger
+ *   sectors may be presented wrongly.
  */
 bool fitting_fix_sector_size(const struct context *context, struct superblock *next)
 {
@@ -115,7 +117,10 @@ static const char *next_step(const struct context *context, unsigned leg)
 	if (disk->fit.misfit == MISFIT_TOO_SMALL && others != 0)
 		remedy =
 		    "rescan it (if it was shrunk, its end is lost: enlarge it only after its leg is out)";
-	/* Advise --degraded only if it would be accepted. It never gives up a disk that other nodes use. */
+	/*
+	 * Advise `activate --degraded` only if it would be accepted. For example, that command is refused
+	 * while other nodes use the disk.
+	 */
 	if (!has_other || !degraded_is_possible(context))
 		return effect_text(effects, "Next: %s, and repeat the command", remedy);
 	return effect_text(

@@ -57,7 +57,10 @@ static struct uuid mirror_of(const struct found_disk *disk)
 									 : (struct uuid){0};
 }
 
-/* Returns the UUID of the only mirror on these disks for which has_name() holds; otherwise zero. */
+/*
+ * Among the mirrors on these disks, returns the UUID of the one to which the records on the nodes' local
+ * disks give the name that is being activated. Returns zero if there is none, or more than one.
+ */
 static struct uuid known_mirror(const struct context *context, const struct found_disk *disks, size_t count)
 {
 	struct uuid known = {0};
@@ -110,8 +113,9 @@ static unsigned deficit(const struct screened_disk *disk, const struct screened_
 }
 
 /*
- * Returns a disk of the mirror that the administrator most likely means: the one that this node expects under
- * the name, or else the most complete one. A stray disk could not be activated by itself.
+ * If disks of several mirrors have the name, returns a disk of the one that the administrator most likely
+ * means. That is the mirror that this node has recorded under the name, or else the one with the most
+ * complete set of disks, because a single stray disk could not be activated.
  */
 static const struct screened_disk *likeliest(const struct context *context, const struct screened_disk *disks,
 					     unsigned count)

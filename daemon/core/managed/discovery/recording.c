@@ -28,9 +28,10 @@ static uint64_t decision_of(const struct context *context)
 /* --- who has used the disks --- */
 
 /*
- * Enters the present boot ID in this node's local record of the mirror. The ID that it replaces is kept as
- * the earlier one only if a disk has a heartbeat from that boot. So a boot without heartbeats never displaces
- * the one that the disks still show.
+ * Enters the present boot ID in the record of the mirror that this node keeps on its local disk. The record
+ * also has room for one earlier boot ID, so that heartbeats from that boot are recognised as this node's. The
+ * replaced ID is moved there only if a disk has a heartbeat with it. Otherwise it would displace the ID that
+ * the disks still show.
  */
 static void record_boot(const struct context *context)
 {
@@ -53,8 +54,9 @@ static node_set_t cluster_nodes(const struct context *context)
 }
 
 /*
- * Notes if a new read of this leg shows heartbeats of nodes outside the cluster that this node's local record
- * does not count yet. The last heartbeats of a node may be read only after its removal from the cluster.
+ * This node's local record of the mirror counts the heartbeats of nodes that are no longer in the cluster. If
+ * a new read of this leg shows a different count, note that the record needs an update. A node's last
+ * heartbeats may be read only after its removal from the cluster.
  */
 static void compare_heartbeats(const struct context *context, unsigned leg)
 {
@@ -146,7 +148,7 @@ static void record_epoch(const struct context *context)
 	struct recording *recording = context->recording;
 	struct node_record *record = records_change(context->host, recording->own);
 
-	/* No leg changes without this node's vote, so it knows that no later epoch exists. */
+	/* No leg change is decided without this node's vote, so the node knows that no later epoch exists. */
 	assert(context_participates(context) && !superblock->proposal.wanted);
 	INVARIANT((superblock_in_sync(superblock) & ~disks_present(context)) == 0);
 	INVARIANT(IMPLIES(recording->generation == superblock->generation && !cluster_has_changed(context),
@@ -187,9 +189,10 @@ static bool epoch_is_due(const struct context *context)
 	if (!context_participates(context) || superblock->proposal.wanted)
 		return false;
 	/*
-	 * With `start-after`, renew this node's local record periodically even if nothing has changed. The
-	 * heartbeats carry the record's new version number, which exposes an older snapshot of the node or of
-	 * a disk, and a record that has become unwritable.
+	 * With --start-after, give the record of the mirror on this node's local disk a new version number
+	 * periodically, even if nothing has changed. The heartbeats carry that number. If the record and a
+	 * disk later disagree about it, that shows that the node or the disk was restored from an older
+	 * snapshot, or that the record could not be written.
 	 */
 	if (recording->generation == superblock->generation && !cluster_has_changed(context) &&
 	    !(is_relied_on(context) && context_is_due(context, recording->renewed_ns + REFRESH_NS)))
@@ -221,10 +224,10 @@ void recording_note_found(const struct context *context)
 /* --- leaving disks: those that are about to fall out of sync --- */
 
 /*
- * In this node's local record, clears `is_leaving` (about to fall out of sync) for the working legs that the
- * proposed leg change keeps, unless the change for which it was set is still undecided. A record that has
- * missed some epochs may have that flag for a disk that is in sync again. The old flag would otherwise apply
- * to the next leg change.
+ * This node's local record of the mirror flags a disk with `is_leaving` when it is about to fall out of sync.
+ * Clear old flags for the working legs that the proposed leg change keeps in sync, unless the change that set
+ * them is still undecided. A record that has missed some epochs may have the flag on a disk that is in sync
+ * again, and the flag would wrongly be attributed to the present change.
  */
 static void forget_past_leaving(const struct context *context, struct node_record *record)
 {
@@ -242,11 +245,13 @@ static void forget_past_leaving(const struct context *context, struct node_recor
 }
 
 /*
- * Removes `legs`, before their failure is decided, from the horizon in this node's local record: the latest
- * epoch that it has heard of and the disks in sync then, which all nodes pass on (protocol/RECORDS). A node
- * that is not active may have left no trace on those disks, and may be removed from the cluster before it
- * records the decision. The other nodes then have only its horizon. The horizon does not advance to the next
- * epoch, because the leg failure may be aborted.
+ * Each node's local record has a "horizon": the latest epoch that the node has heard of, and the disks in
+ * sync then. The nodes pass it on to each other (protocol/RECORDS). This function removes `legs` from the
+ * horizon before their failure is decided. The epoch stays the same, because the failure may be aborted.
+ *
+ * A node that is not active needs this. It may have left no trace on those disks, and may be removed from the
+ * cluster before it records the decision. Only its horizon then tells the other nodes that the disks may be
+ * outdated.
  */
 static void drop_from_horizon(const struct context *context, leg_set_t legs, struct node_record *record)
 {
@@ -255,8 +260,9 @@ static void drop_from_horizon(const struct context *context, leg_set_t legs, str
 	struct horizon kept = horizon_of(superblock, superblock_in_sync(superblock) & ~legs);
 
 	/*
-	 * The ballot of `activate --degraded` also overrides the epochs that its disks have missed, so record
-	 * the kept legs under the latest of those epochs.
+	 * With `activate --degraded`, this node may have heard of later epochs than its disks have, and the
+	 * ballot overrides those. So record the legs that stay in sync under the latest of those epochs, or
+	 * the overridden epoch would take precedence in the record.
 	 */
 	if (known.generation > kept.generation && known.generation < decision_of(context))
 		kept.generation = known.generation;
@@ -328,8 +334,8 @@ void recording_end(const struct context *context)
 
 /*
  * True if `node` has recorded on its local disk that all of `legs` are about to fall out of sync, and has
- * written heartbeats to their disks. If the node later loses that record, the heartbeats show that a record
- * is missing.
+ * written heartbeats to their disks. The heartbeats matter if the node later loses that record: they show
+ * that it has used the disks, so the missing record is noticed.
  */
 static bool is_witness(const struct context *context, node_id_t node, leg_set_t legs)
 {
@@ -387,8 +393,8 @@ void recording_check_waits(const struct context *context)
 				  context_awaits(context, recording->renewed_ns + REFRESH_NS)));
 	}
 	/*
-	 * This node's local record shows each disk that may miss writes as about to fall out of sync, so that
-	 * the disk cannot pass as current after a power cut.
+	 * Assert that the record on this node's local disk flags each disk that may miss writes as about to
+	 * fall out of sync. Otherwise that disk could pass as current after a power cut.
 	 */
 	for (leg_set_t legs =
 		 (in_sync & leg_change_legs(&superblock->proposal)) | disks_without_cache(context);

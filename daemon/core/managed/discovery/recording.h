@@ -11,21 +11,26 @@
 
 struct recording {
 	struct own_record *own; /* this node's local record of the mirror; NULL until the mirror is in use */
-	uint64_t generation;	/* the generation of the superblock whose legs were last recorded; 0: none */
+	/*
+	 * The generation (sequence number) of the superblock from which the record of the mirror on this
+	 * node's local disk was last updated; 0: none.
+	 */
+	uint64_t generation;
 	uint64_t renewed_ns;
 	/*
-	 * For each leg, the number of the heartbeat read that was last compared with this node's local record
-	 * of the mirror.
+	 * For each leg, the sequence number of the last read of its heartbeats that was compared with the
+	 * record of the mirror on this node's local disk.
 	 */
 	uint64_t readings[LEGS];
 	/*
-	 * The disks have heartbeats of a node outside the cluster that this node's local record of the mirror
-	 * does not count yet.
+	 * True if the record of the mirror on this node's local disk needs an update, because the disks have
+	 * new heartbeats of a node that is no longer in the cluster.
 	 */
 	bool lacks_heartbeats;
 	/*
-	 * The generation (sequence number) of the superblock that is expected to take the legs in `leaving`
-	 * out of sync. Both are in this node's local record already.
+	 * `leaving` has the legs that the record on this node's local disk flags as about to fall out of
+	 * sync. `decision` is the generation (sequence number) of the superblock that is expected to take
+	 * them out.
 	 */
 	uint64_t decision;
 	leg_set_t leaving;
@@ -52,8 +57,8 @@ void recording_end(const struct context *context);
 
 /*
  * True while the leader must not decide the proposed leg change, because no node has recorded on its local
- * disk yet which disks the change takes out of sync. With --start-after, the mirror could later start on such
- * a disk as if it were current.
+ * disk yet which disks the change takes out of sync. Without that record, --start-after could later start the
+ * mirror on such a disk as if it were current.
  */
 bool recording_is_awaited(const struct context *context);
 

@@ -42,9 +42,12 @@ bool safe_start_is_judging(const struct safe_start *start)
 }
 
 /*
- * Judges by the nodes' local records whether the visible legs have the latest data. Returns false while it
- * waits for the slot headers, which is for at most DISK_SLOW_NS. The headers are read only if nothing else
- * decides, because an outdated disk shows nodes as active, and they must not be fenced because of that.
+ * Judges whether the visible legs have the latest data, from the records of the mirror that the nodes keep on
+ * their local disks. Returns false while it waits for a read of the slot headers, which is for at most
+ * DISK_SLOW_NS.
+ *
+ * The slot headers are read only if the records leave the question open. The headers on an outdated disk can
+ * show nodes as active that are not, and reading them could get those nodes fenced.
  */
 static bool gather_evidence(struct safe_start *start, const struct context *context)
 {
@@ -62,8 +65,9 @@ static bool gather_evidence(struct safe_start *start, const struct context *cont
 
 /*
  * True if this node has written heartbeats to each missing disk that is in sync. Only then may it start
- * without them automatically (--start-after): if it later loses the only record of that start, the heartbeats
- * show that a record is missing.
+ * without those disks automatically (--start-after). The node notes such a start in a file on its local disk.
+ * If it loses that file and the disks return, its heartbeats on them show that a file is missing, so they do
+ * not pass as current.
  */
 static bool is_known_on_missing_disks(const struct context *context)
 {

@@ -17,8 +17,15 @@
 #include "daemon/core/managed/metadata/evidence.h"
 
 struct safe_start {
-	uint64_t found_ns; /* when the last search for disks ended; 0 once its result is judged */
-	/* The number by which peers_answered() identifies the read of all slot headers; 0: none yet. */
+	/*
+	 * When the last search for the mirror's disks ended; 0 once it has been decided whether to start
+	 * without those that it has not found.
+	 */
+	uint64_t found_ns;
+	/*
+	 * The ticket from peers_ask() for the read of all slot headers that the decision to start without a
+	 * disk waits for; 0 if no read was requested.
+	 */
 	uint64_t headers_ticket;
 	bool has_waited;
 	struct evidence evidence;
@@ -26,10 +33,18 @@ struct safe_start {
 };
 
 enum start_decision {
-	/* No decision yet, because the nodes' slot headers are still being read. */
+	/* Whether to start without a disk is still open, because the slot headers are being read. */
 	START_PENDING,
-	START_DELAYED, /* --start-after has not passed, so judge again after the next search for disks */
-	START_DECIDED, /* search_conclude() now tells whether the activation continues */
+	/*
+	 * The activation waits for the missing disk until the time in --start-after has passed. Ask again
+	 * after the next search for disks.
+	 */
+	START_DELAYED,
+	/*
+	 * The activation waits no longer for the missing disk. search_conclude() tells whether it continues
+	 * or is refused.
+	 */
+	START_DECIDED,
 };
 
 /*

@@ -95,10 +95,10 @@ static enum disk_fault_kind recorded_fault(const struct context *context, const 
 /* --- disks that the mirror does not need --- */
 
 /*
- * Returns the highest superblock generation (sequence number) that a disk may have and still be ignored, if
- * the mirror does not need that disk. An active node takes part in every leg change, so it ignores all such
- * disks. Any other node that has selected a superblock, or has devices from a previous daemon, ignores the
- * disks that are not newer than its own.
+ * A search ignores old disks that the mirror does not need, such as former legs. Returns the highest
+ * superblock generation (sequence number) that counts as old. An active node takes part in every leg change,
+ * so for it all such disks are old. For any other node that has selected a superblock, or has devices from a
+ * previous daemon, a disk is old unless its superblock is newer than the node's own.
  */
 static uint64_t ignored_generations(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
@@ -174,10 +174,10 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 /* --- heartbeats --- */
 
 /*
- * True if the heartbeat counts that this disk records for other disks (its receipts) may be used to judge
- * them. The newest superblock must list this disk as a leg that has not failed. An administrator may have
- * given up a disk in favour of an older one, and the counts on the discarded disk must not reject the chosen
- * one.
+ * Each disk records the heartbeat counts of the other disks, which exposes their rollback. True if the counts
+ * on this disk may be used for that: the newest superblock must list it as a leg that has not failed. An
+ * administrator may have given up a disk in favour of an older one, and the counts on the discarded disk must
+ * not reject the chosen one.
  */
 static bool is_witness(const struct screened_disk *disk, const struct superblock *newest)
 {
@@ -253,8 +253,9 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 						suspect.fault.node);
 		} else if (!screening->pending) {
 			/*
-			 * Repeat the search to confirm the fault, but only once. A disk that still changes is
-			 * in use, and is checked again before this node writes to it (admission.c).
+			 * The heartbeats suggest a fault of this disk. Repeat the search to confirm it, but
+			 * only once. If the second search shows something else again, the disk is being
+			 * written to. It is then checked again before this node writes to it (admission.c).
 			 */
 			next.pending = true;
 		}

@@ -27,9 +27,9 @@ struct screening {
 };
 
 /*
- * Decodes the superblocks of `found` into `ret_disks`, and returns the number of disks there. Unused spares
- * and copies of a disk in use are left out. While this node serves the mirror, so is every disk that the
- * mirror does not need. A disk that was rejected earlier gets its `fault` set.
+ * Decodes the superblocks of `found` into `ret_disks`, and returns the number of disks there. It leaves out
+ * unused spares, and copies (such as snapshots) of a disk in use. While this node serves the mirror, it also
+ * leaves out every disk that the mirror does not need. A disk that was rejected earlier gets its `fault` set.
  */
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
 			  struct screened_disk ret_disks[FOUND_MAX]);
@@ -46,8 +46,9 @@ bool screening_judge(const struct context *context, struct screened_disk *disks,
 bool screening_is_pending(const struct context *context);
 
 /*
- * Runs screening_judge() for a mirror in use whose disks seem to be in split brain, because a disk that was
- * rolled back can look like one side of that. Does nothing if two devices have the same disk UUID.
+ * Call if the disks of a mirror in use seem to be in split brain. Checks their heartbeats with
+ * screening_judge(), because a disk that was rolled back can look like one side of a split brain. Does
+ * nothing if two devices have the same disk UUID.
  */
 void screening_judge_conflict(const struct context *context, struct screened_disk *disks, unsigned count);
 

@@ -130,10 +130,10 @@ static void close_unused(const struct context *context, const struct found_disk 
 /* --- when to search --- */
 
 /*
- * Returns the UUID of a disk for which the search must wait, or zero. That is a disk that is about to join,
- * or in an activation the last one that this node's local record has as in sync and not leaving. Disks that
- * have left the mirror can look like a complete set, so the search could otherwise end before it has read the
- * current disks.
+ * Returns the UUID of a disk for which the search must wait even if the other disks look sufficient, or zero.
+ * If a disk is proposed to join, it is that one. Otherwise, in an activation, it is a disk that the record on
+ * this node's local disk lists as in sync and not about to fail. Disks that have left the mirror can look
+ * like a complete set, so the search could otherwise end before it has read the current disks.
  */
 static struct uuid awaited_disk(const struct context *context, const char *name)
 {
@@ -161,8 +161,9 @@ bool search_start(const struct context *context, const char *name)
 		bool is_confirmed = selection_is_confirmed(context);
 
 		/*
-		 * Search again once another node shows that this superblock has the newest epoch, because a
-		 * missing disk may then no longer prevent the activation.
+		 * Search for the disks again as soon as another node confirms that this node's superblock has
+		 * the newest epoch. A missing disk then cannot have a newer one, and so may no longer prevent
+		 * the activation.
 		 */
 		if (is_confirmed && !search->was_confirmed)
 			search_hurry(context);
@@ -298,9 +299,9 @@ const char *search_conclude(const struct context *context, struct evidence evide
 				   "return to that older data: mirrorlogctl keep %s DISK",
 				   context->name, evidence_text(evidence).text, context->name);
 	/*
-	 * Take the name from the superblock only on success. A refusal must repeat a UUID that the command
-	 * gave, because the name may be ambiguous. Devices that a previous daemon has left keep the name that
-	 * they have.
+	 * Replace the name or UUID that the command gave by the name in the superblock, but only on success.
+	 * A refusal must repeat the UUID, because the name may be ambiguous. If a previous daemon has left
+	 * the mirror's devices, they keep their name.
 	 */
 	if (refusal == NULL && !context->inherited)
 		(void)snprintf(context->search->context->name, sizeof(context->name), "%s",
@@ -419,9 +420,9 @@ static void reopen_leg(const struct context *context, const struct screened_disk
 }
 
 /*
- * Repeats the search at once if a disk has become necessary since it began, because it may have read that
- * device before mirrorlogctl prepared it. Other changes cause no immediate repetition, because a leg failure
- * would have to wait for it.
+ * Repeats the search at once if a leg has come to need a disk since the search began. The search may have
+ * read that device before mirrorlogctl wrote its superblock. Other changes do not repeat the search at once,
+ * because a leg failure would have to wait for the new search.
  */
 static void repeat_for_new_disks(const struct context *context)
 {
@@ -482,8 +483,9 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	}
 	repeat_for_new_disks(context);
 	/*
-	 * Count this search as progress, which extends the timeout of the leg change, if it has found the
-	 * joining disk, or if it began too early and is repeated at once (LEG-CHANGES 6.4).
+	 * A leg change times out unless the nodes make progress. Count this search as progress if it has
+	 * found the disk that is to join, or if it began before that disk was needed and is repeated at once
+	 * (LEG-CHANGES 6.4).
 	 */
 	if (lacked_joiner && (!lacks_joiner(context) || context->search->next_ns == 0))
 		progress_note_search(context);
@@ -505,8 +507,9 @@ static bool is_other_disk(const struct context *context, unsigned leg, const str
 void search_check_inherited(const struct context *context, const struct event *event)
 {
 	/*
-	 * Check the leg devices that a previous daemon has left only while they still run. Once they are
-	 * suspended, they serve no reads, and the legs may change without this node.
+	 * Check the device-mapper devices that a previous daemon has left for the legs only until they are
+	 * suspended. After that they serve no reads, and the other nodes may change the legs without this
+	 * node's vote.
 	 */
 	if (!context_has_superblock(context) || context->devices.now != DEVICES_UNVERIFIED)
 		return;

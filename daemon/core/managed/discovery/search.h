@@ -13,12 +13,15 @@ struct search {
 	struct context *context;
 	bool running, rescan;
 	/*
-	 * At the last look during the activation, another node showed that the superblock has the newest
-	 * epoch (selection_is_confirmed()).
+	 * True if, when the activation last checked, another node confirmed that this node's superblock has
+	 * the newest epoch (selection_is_confirmed()).
 	 */
 	bool was_confirmed;
 	leg_set_t found; /* the legs for which search_choose() found a disk, even a rejected one */
-	/* For each leg, the disk that it has needed ever since the last search began; otherwise zero. */
+	/*
+	 * For each leg, the UUID of the disk that the last search was started to find. It is zero if the leg
+	 * needed none, or has stopped needing that disk since.
+	 */
 	struct uuid sought[LEGS];
 	uint64_t next_ns, pause_ns;
 };
@@ -53,8 +56,9 @@ const char *search_choose(const struct context *context, const struct event *eve
 const char *search_conclude(const struct context *context, struct evidence evidence);
 
 /*
- * True if some node's local record shows that this node would start the mirror on discarded disks, or on what
- * is left after `destroy` or `release`.
+ * True if this node is about to start the mirror on its own, on disks that should no longer be used. The
+ * record on some node's local disk shows that the mirror has continued without these disks, or that they are
+ * left over from `destroy` or `release`.
  */
 bool search_is_refuted(const struct context *context);
 
@@ -66,9 +70,9 @@ bool search_advance(const struct context *context);
 void search_ended(const struct context *context, const struct found_disk *found, size_t count);
 
 /*
- * Call after each search. Rejects the disk below a leg device that a previous daemon has left, if the disk no
- * longer has that leg's superblock. Such a disk must not count as merely missing, because the kernel still
- * reads from it.
+ * Call after each search for disks. A previous daemon may have left device-mapper devices for the legs. If
+ * the disk below one of them no longer has that leg's superblock, this rejects the disk as overwritten. It
+ * must not count as merely missing, because the kernel still reads from it.
  */
 void search_check_inherited(const struct context *context, const struct event *event);
 
@@ -76,13 +80,16 @@ void search_check_inherited(const struct context *context, const struct event *e
 bool search_disk_is_missing(const struct context *context, unsigned leg);
 
 /*
- * True if the leg's disk is not open, and no search has ended since the pause between searches was last
- * reset. It is then too early to call the disk missing. The pause is reset by search_hurry(), and by a search
- * that finds a missing disk fit for use.
+ * True if the leg's disk is not open, but it is too early to call it missing, because the first search for it
+ * has not ended. The next search counts as the first again after search_hurry(), and after a search that has
+ * found a missing disk fit for use.
  */
 bool search_is_first(const struct context *context, unsigned leg);
 
-/* True if a search is running, or if search_is_first() holds for the leg. */
+/*
+ * True if a search for disks is running, or if the leg's disk is not open and the first search for it is
+ * still to come (search_is_first()).
+ */
 bool search_is_pending(const struct context *context, unsigned leg);
 
 void search_close_unneeded(const struct context *context);

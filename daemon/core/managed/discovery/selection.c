@@ -175,9 +175,9 @@ bool selection_is_confirmed(const struct context *context)
 }
 
 /*
- * True if the devices that the previous daemon has left still ran one of `legs` as in sync. That leg has all
- * data, whatever the missing disk records: no leg fails without the vote of each active node, and a node
- * suspends the leg or the whole mirror before it votes.
+ * True if the device-mapper devices that the previous daemon has left were still using one of `legs` as in
+ * sync. That leg then has all data, whatever the missing disk records. No leg is failed without the vote of
+ * each active node, and a node suspends the leg or the whole mirror before it votes.
  */
 static bool devices_confirm_a_leg(const struct context *context, leg_set_t legs)
 {

@@ -50,8 +50,8 @@ bool selection_is_confirmed(const struct context *context);
 /* True if the mirror can be activated without the leg's disk, which is missing or was `rejected`. */
 bool selection_can_do_without(const struct context *context, unsigned leg, bool rejected);
 /*
- * Returns NULL if selection_can_do_without() holds, or else the message that refuses the activation and says
- * what the administrator should do next.
+ * Returns NULL if the mirror can be activated without the leg's disk, which is missing or was `rejected`.
+ * Otherwise returns the message that refuses the activation and says what the administrator should do next.
  */
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected,
 				    struct evidence evidence);

@@ -40,8 +40,9 @@ void unreadable_note_failed(const struct context *context, leg_set_t legs)
 }
 
 /*
- * True if this leg may be failed for an unreadable block, because another leg can take over. A leg whose disk
- * hangs cannot: its I/O is made to fail only while another leg counts as working (faults/hang.c).
+ * True if this leg may be failed for an unreadable metadata block, because another leg can take over. A leg
+ * whose disk hangs cannot take over. The daemon ends a hang by making the disk's I/O fail, but only while
+ * another leg still counts as working (faults/hang.c).
  */
 static bool can_give_up(const struct context *context, unsigned leg)
 {
@@ -55,10 +56,11 @@ static bool can_give_up(const struct context *context, unsigned leg)
 }
 
 /*
- * After a read with an unreadable block, an active node fails the leg if another one can serve, so that
- * `re-add` rewrites all its metadata. A node that is not active may be unable to fail a leg. It reads the
- * slots from another leg instead, and accepts the superblock area with a substitute in place of the
- * unreadable block.
+ * If a metadata read has met an unreadable block, an active node fails the leg, provided that another leg can
+ * serve. `re-add` then rewrites all metadata of the disk.
+ *
+ * A node that is not active may be unable to fail a leg. If the block is in a slot, that node reads the slots
+ * from another leg instead. If it is in the superblock area, the node uses the rest of that area.
  */
 const uint8_t *unreadable_filter(const struct context *context, const struct event *event)
 {
@@ -85,9 +87,10 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 }
 
 /*
- * Readers replace an unreadable slot header by a marker, which depends on its owner's heartbeats
- * (protocol/disk/salvage.c). New heartbeats ensure that the header gets a different marker if it fails again.
- * Otherwise a node that has recovered the slot under the old marker would still count it as recovered.
+ * Readers replace an unreadable slot header by a substitute, which they derive from the last heartbeats of
+ * the slot's node (protocol/disk/salvage.c). A node that takes over the slot's bitmaps records that
+ * substitute. So write new heartbeats before the header is rewritten. If it becomes unreadable again, it then
+ * gets a different substitute, and the old record does not make the slot count as taken over.
  */
 bool unreadable_awaits_heartbeats(const struct context *context)
 {
@@ -95,9 +98,9 @@ bool unreadable_awaits_heartbeats(const struct context *context)
 }
 
 /*
- * With the old superblock format, version 1, a read tolerates an unreadable block in the superblock area only
- * while the slot header of the node that owns the block is blank. Writing the header would therefore make the
- * whole superblock area unreadable.
+ * With the old superblock format, version 1, a read of the superblock area tolerates an unreadable block only
+ * if the node that owns the block has never used its slot. If this node wrote its slot header while its own
+ * block is unreadable, all reads of that disk's superblock area would fail.
  */
 leg_set_t unreadable_withholds_slot(const struct context *context)
 {
@@ -122,8 +125,9 @@ node_id_t unreadable_node(const struct context *context)
 }
 
 /*
- * Another node's unreadable slot header is left to the heartbeat check only without a cluster, and only if
- * its heartbeats do not show it as active. If that node has crashed, `confirm-dead` is needed, as it would be
+ * This node's own unreadable slot header is always left to the activation's check for heartbeats of another
+ * host. Another node's header is left to it only if there is no cluster, and that node's last heartbeat does
+ * not show it as active. If that node has crashed while active, the administrator must run `confirm-dead`, as
  * with a readable header.
  */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node)
@@ -140,8 +144,9 @@ void unreadable_reclaim(const struct context *context)
 	if (!peers_unreadable(context->peers, config->node))
 		return;
 	/*
-	 * Put this node's boot ID into its slot header again. The substitute ID that readers use for a
-	 * damaged header may count as dead, although the devices that a previous daemon has left still write.
+	 * Put this node's boot ID into its damaged slot header again. Readers substitute another ID for such
+	 * a header, and may conclude from it that the node is dead. But the device-mapper devices that a
+	 * previous daemon has left on this node may still write.
 	 */
 	(void)slot_reclaim(context->slot, context->host);
 	if (!peers_is_recovered(context->peers, config->node))

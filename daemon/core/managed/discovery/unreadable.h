@@ -16,10 +16,19 @@
 
 struct unreadable {
 	uint64_t reread_ns;
-	uint64_t headers_read, headers_ns; /* the number of the last slot header read, and when it began */
-	uint64_t check_ns; /* when this node next reads its own bitmaps; 0: no leg is rebuilding */
+	/* How many reads of the slot headers this node has begun, and when it began the last one. */
+	uint64_t headers_read, headers_ns;
+	/*
+	 * When this node next reads its own bitmaps to look for unreadable blocks. It does so only during a
+	 * rebuild, and otherwise this is 0.
+	 */
+	uint64_t check_ns;
 	struct bitmaps own;
-	leg_set_t failed; /* the legs that have failed on this node, and so cannot replace another */
+	/*
+	 * The legs that have had an I/O error on this node. They cannot take over from a leg with an
+	 * unreadable metadata block.
+	 */
+	leg_set_t failed;
 };
 
 void unreadable_fini(struct unreadable *unreadable);
@@ -30,12 +39,15 @@ void unreadable_fini(struct unreadable *unreadable);
  */
 const uint8_t *unreadable_filter(const struct context *context, const struct event *event);
 
-/* Returns another node whose unreadable slot header locks the whole mirror, or NODE_NONE. */
+/*
+ * Returns another node whose slot header is unreadable, or NODE_NONE. Such a header counts as a resync lock
+ * on all regions, and so holds up the writes of this node.
+ */
 node_id_t unreadable_node(const struct context *context);
 
 /*
- * True if the disk cannot read the slot header of `node`, and the heartbeat check at activation (admission.c)
- * can tell instead whether another host uses that slot.
+ * True if the slot header of `node` is unreadable, but the activation need not wait for that slot. It then
+ * relies on its check of the heartbeats (admission.c) to tell whether another host uses the slot.
  */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node);
 
@@ -46,8 +58,9 @@ bool unreadable_is_left_to_admission(const struct context *context, node_id_t no
 bool unreadable_awaits_heartbeats(const struct context *context);
 
 /*
- * Returns the legs to which this node must not write its slot yet, because that would make their superblocks
- * unreadable. This ends when the node's heartbeats have rewritten the bad block there.
+ * Returns the legs to which this node must not write its slot yet. These disks have the old format (version
+ * 1), and cannot read this node's block in the superblock area. That is tolerated only while the slot is
+ * blank. The wait ends when the node's heartbeats have rewritten the block.
  */
 leg_set_t unreadable_withholds_slot(const struct context *context);
 

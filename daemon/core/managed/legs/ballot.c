@@ -101,9 +101,9 @@ static bool is_backing_off(const struct ballot *ballot, leg_set_t kept)
 }
 
 /*
- * End a ballot that cannot succeed on its kept legs, those that were to stay in sync. If it is for a leg
- * change, this node also stops leading for a while, so that another node can try. The exception is that only
- * some of the kept legs work: the node then keeps the lead, and requests the failure of the others
+ * End a ballot that cannot succeed on the legs that were to stay in sync. If the ballot is for a leg change,
+ * this node also stops leading for a while, so that another node can try. But if some of those legs work and
+ * others do not, the node keeps the lead, because it can then request and lead the failure of the broken ones
  * (hazard M12).
  */
 static bool fail(struct ballot *ballot)
@@ -237,9 +237,9 @@ static void check_read_back(const struct ballot *ballot)
 }
 
 /*
- * Returns the result of the ballot's last read of the superblocks. The legs that stay in sync are awaited
- * without a timeout. With `surveys`, all other legs that have not failed are needed too, and the result is a
- * failure if one of them hangs or they show a conflicting ballot.
+ * Returns the result of the ballot's last read of the superblocks. The result is pending, without a timeout,
+ * until the legs that stay in sync have answered. If `surveys` is set, the other legs that have not failed
+ * must answer too. The read then counts as failed if one of them hangs, or shows a conflicting ballot.
  */
 static enum superblock_result read_result(const struct ballot *ballot, bool surveys)
 {
@@ -329,10 +329,10 @@ static bool propose(struct ballot *ballot)
 }
 
 /*
- * Returns the legs whose disk already has a heartbeat of this node. Of the legs that a ballot gives up, only
- * these get its proposal, because a proposal is written together with a heartbeat. On a disk that was just
- * zeroed, a node's first heartbeat could bring back a superblock of the old version 1, and so hide the
- * zeroing from `re-add`.
+ * Returns the legs whose disk already has a heartbeat of this node. A proposal is also written to the legs
+ * that it would take out of sync, but only to these, because each write of a proposal includes a heartbeat.
+ * On a disk that was just zeroed, a node's first heartbeat could restore a superblock of the old format
+ * (version 1), and `re-add` would then not notice that the data is gone.
  */
 static leg_set_t legs_with_history(const struct context *context)
 {
@@ -368,10 +368,10 @@ static bool proposed(struct ballot *ballot)
 }
 
 /*
- * True if the choice that an earlier ballot has stored on the disks (its accept record) has the same next
- * epoch and the same legs in sync as this ballot would choose. That is so when `activate --degraded` is
- * repeated. The earlier ballot may have published its decision in a block that is unreadable now, so this
- * ballot must decide the same superblock.
+ * True if an earlier ballot has stored a result on the disks with the same next epoch and the same legs in
+ * sync as this ballot would choose. That is so when `activate --degraded` is repeated. This ballot must then
+ * decide exactly that superblock, because the earlier one may have published it in a block that is unreadable
+ * now.
  */
 static bool repeats_accepted(const struct ballot *ballot)
 {
@@ -395,8 +395,8 @@ static bool collect(struct ballot *ballot)
 	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
 		/*
-		 * The settings name legs by number, so they are not taken from an earlier ballot that removes
-		 * a leg, because a removal renumbers the legs.
+		 * This ballot takes over the settings that an earlier, interrupted ballot has stored, unless
+		 * that ballot removes a leg. Settings name legs by number, and a removal renumbers the legs.
 		 */
 		if (!ballot->accepted.next.proposal.removes)
 			ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
@@ -408,9 +408,10 @@ static bool collect(struct ballot *ballot)
 /* --- deciding --- */
 
 /*
- * Assert that no ballot that keeps only other legs in sync can have been decided in this epoch. This node's
- * earlier votes must have kept one of this ballot's legs, and a leader that is still activating must have
- * read all legs that have not failed (LEG-CHANGES 2, rules 2 and 5).
+ * Assert that no conflicting ballot, one that keeps none of this ballot's legs in sync, can have been decided
+ * in this epoch. Two conditions ensure that (LEG-CHANGES 2, rules 2 and 5). The proposals for which this node
+ * has voted must have kept one of this ballot's legs. And a leader that is still activating the mirror must
+ * have read all legs that have not failed.
  */
 static void check_right_to_decide(const struct ballot *ballot)
 {
@@ -443,8 +444,8 @@ static bool accept(struct ballot *ballot)
 void ballot_accept(struct ballot *ballot, const struct superblock *next)
 {
 	/*
-	 * If an earlier ballot may have decided a value, only that value may be accepted (LEG-CHANGES 2,
-	 * rule 3).
+	 * As in Paxos, if an earlier ballot may have decided the next superblock, this ballot must choose the
+	 * same one (LEG-CHANGES 2, rule 3).
 	 */
 	assert(IMPLIES(ballot->accepted.ballot != 0,
 		       next->generation == ballot->accepted.next.generation &&
@@ -459,9 +460,9 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next)
 }
 
 /*
- * If the decision demotes a leg from in sync to rebuilding, write the record of the ballot's choice (the
- * accept record) to that leg together with the new superblock. The superblock may overwrite the last other
- * record from which superblock_was_in_sync() could tell that the disk has been in sync.
+ * If the ballot changes a leg from in sync to rebuilding, write the ballot's chosen configuration (its accept
+ * record) to that leg together with the new superblock. superblock_was_in_sync() can tell from that record
+ * that the disk has been in sync, and the new superblock may overwrite the last other evidence of it.
  */
 static void record_demotion(const struct ballot *ballot, const struct accept_record *decided)
 {
@@ -555,8 +556,9 @@ bool ballot_advance(struct ballot *ballot)
 	if (is_outranked(ballot) || (ballot->is_forced && !degraded_forces(ballot->context)))
 		return ballot->state.now == BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
 	/*
-	 * Check again that this node's votes allow the ballot to keep these legs in sync. The node may have
-	 * voted, or learnt of an earlier vote of its own, since the ballot began.
+	 * Check again that this node's votes allow the ballot: it must normally keep in sync a leg that was
+	 * kept by all proposals for which the node has voted in this epoch. Since the ballot began, the node
+	 * may have voted again, or learnt of a vote from before a restart of its daemon.
 	 */
 	if (ballot->state.now <= BALLOT_SURVEYING && !may_keep(ballot->context, ballot->kept))
 		return lose(ballot);
@@ -653,7 +655,10 @@ void ballot_check_invariants(const struct ballot *ballot)
 	INVARIANT(IMPLIES(ballot->is_forced, ballot->wanted.proposal.wanted));
 	if (ballot->state.now < BALLOT_PROPOSING)
 		return;
-	/* A proposal raises only the round, and a decision begins an epoch (LEG-CHANGES 2, rule 1). */
+	/*
+	 * Storing a proposal raises the ballot round in the superblock's generation number, but keeps the
+	 * epoch. Only a decision begins a new epoch (LEG-CHANGES 2, rule 1).
+	 */
 	INVARIANT(ballot->generation > ballot->basis &&
 		  generation_decided(ballot->generation) == generation_base(ballot->basis));
 	INVARIANT(generation_node(ballot->generation) == context->node &&

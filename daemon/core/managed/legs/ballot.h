@@ -22,8 +22,8 @@
 
 /*
  * The pause after a ballot that has ended without a decision. Before `due_ns`, this node begins no further
- * ballot that keeps the same legs in sync. The pause applies only in the epoch of the superblock generation
- * `basis`.
+ * ballot that keeps the same legs in sync. `basis` is the generation number of the superblock on which that
+ * ballot began, and the pause ends with that superblock's epoch.
  */
 struct ballot_retry {
 	uint64_t basis, pause_ns, due_ns;

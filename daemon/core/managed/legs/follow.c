@@ -86,8 +86,9 @@ void follow_poll(struct follow *follow)
 	if ((!context->superblock.proposal.wanted && !is_behind) || context_needs_upgrade(context))
 		return;
 	/*
-	 * Poll sooner only if the highest superblock generation that the nodes broadcast has risen. That
-	 * number falls when a node leaves, but then nothing new is on the disks.
+	 * Return to frequent reads of the disks only if the highest superblock generation (epoch and round)
+	 * that the nodes broadcast has risen. That number can also fall, when a node leaves, but then nothing
+	 * new is on the disks.
 	 */
 	if (announced > follow->announced) {
 		follow->polling_since_ns = 0;
@@ -146,10 +147,12 @@ static void leg_changed(const struct context *context, const struct superblock *
 }
 
 /*
- * True if `next` enlarges the mirror, and this node must set the resync bits of the new regions itself. There
- * are two cases. A node that is still activating has loaded its slot under the previous size, and does not
- * know its bits beyond that size. Or a ballot to fail a leg has completed an interrupted `grow`, and its
- * leader may not have stored those bits on every disk.
+ * True if `next` enlarges the mirror, and this node must set the resync bits of the new regions itself,
+ * although the leader normally does. There are two cases:
+ * - This node is still activating. It has loaded its slot under the previous size, and so does not know which
+ *   bits the slot has beyond that size.
+ * - A ballot to fail a leg has completed an interrupted `grow`. Its leader may not have stored those bits on
+ *   every disk.
  */
 static bool must_schedule_growth(const struct context *context, const struct superblock *next)
 {
@@ -195,9 +198,9 @@ static bool breaks_votes(const struct context *context, const struct superblock 
 }
 
 /*
- * True if `next` is this node's own proposal for `activate --degraded`, which may keep even legs that the
- * node has earlier voted to fail. The votes stay binding until that proposal is stored, because the ballot
- * may be abandoned before.
+ * True if `next` is this node's own proposal for `activate --degraded`, which cancels the node's earlier
+ * votes. Unlike other proposals, it may keep in sync even legs that the node has voted to fail. The votes are
+ * cancelled only once the proposal is stored, because its ballot may be abandoned before that.
  */
 static bool voids_votes(const struct context *context, const struct superblock *next)
 {
@@ -208,8 +211,9 @@ static bool voids_votes(const struct context *context, const struct superblock *
 
 /*
  * True if the leg change that an administrator has requested stays pending after the present proposal is
- * decided or aborted. It does if that proposal only chooses another source or ends another leg's rebuild,
- * since those neither change the state of the requested leg nor fail another one.
+ * decided or aborted. Normally the request ends with the proposal. But it stays if the proposal only chooses
+ * another source or ends another leg's rebuild, because such a proposal neither changes the state of the
+ * requested leg nor fails another one.
  */
 static bool outlasts_proposal(const struct context *context)
 {

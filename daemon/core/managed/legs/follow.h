@@ -18,8 +18,9 @@ struct follow {
 	 */
 	uint64_t announced;
 	/*
-	 * The mirror size when this node loaded its slot, or the smaller size from which
-	 * follow_earlier_growth() has scheduled a resync.
+	 * The mirror size in bytes when this node loaded its slot. If a leg still records a smaller size from
+	 * before a `grow`, follow_earlier_growth() schedules a resync of the added regions, and lowers this
+	 * field so that it does so only once.
 	 */
 	uint64_t base_bytes;
 };

@@ -10,7 +10,10 @@
 
 enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_REQUESTED, GROW_RELOADING };
 
-/* The leader enters GROW_REQUESTED from any state when another node requests a larger size. */
+/*
+ * The states of `mirrorlogctl grow` on one node. The leader enters GROW_REQUESTED from any state when another
+ * node requests a larger size.
+ */
 static const struct machine_state STATES[] = {
     [GROW_IDLE] = {"idle", TO(GROW_RESCANNING) | TO(GROW_REQUESTED)},
     [GROW_RESCANNING] = {"rescanning", TO(GROW_IDLE) | TO(GROW_REQUESTED)},

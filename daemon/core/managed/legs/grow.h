@@ -19,16 +19,22 @@ struct grow {
 	struct visibility *visibility;
 	struct machine state;
 	uint64_t command;
-	uint64_t wanted_bytes; /* the size that the command asks for; 0: as much as fits */
-	uint64_t regions;      /* the new size in regions; 0: none is requested */
-	/* The version of this node's slot that schedules the resync of the added regions; 0: none yet. */
+	uint64_t wanted_bytes; /* the mirror size that `grow` asks for; 0: as much as the disks hold */
+	uint64_t regions;      /* the size in regions to which the mirror is to grow; 0: none is requested */
+	/*
+	 * The first version (change counter) of this node's slot whose resync bitmap has the regions that
+	 * `grow` adds; 0 if they have not been added yet.
+	 */
 	uint64_t slot_version;
 };
 
 void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,
 	       struct copier *copier, struct visibility *visibility);
 
-/* Returns NULL if `command` will be answered, or why it is refused. */
+/*
+ * Begin `mirrorlogctl grow` to `size_bytes`, or to the size of the disks if that is 0. Returns NULL if
+ * `command` will be answered later, or else why it is refused.
+ */
 const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command);
 void grow_cancel(struct grow *grow, const char *why);
 

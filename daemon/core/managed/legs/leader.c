@@ -103,13 +103,13 @@ static bool another_leads_proposal(const struct context *context)
 }
 
 /*
- * True if this node should give up the lead because legs that a ballot needs have hung for HAND_OVER_NS.
- * Another node may do better, since a request can be slow on this node alone, and a superblock write that
- * lands late does no harm.
+ * True if this node should stop leading ballots because a disk that they need has hung for HAND_OVER_NS.
+ * Another node may do better, since a disk can be slow on this node alone. The handover is safe, because a
+ * superblock write of this node that lands late does no harm.
  *
- * The needed legs are those that no node requests to fail. While a failure is pending, the hang of one of
- * them suffices; otherwise all must hang. If there is a request against every leg, any of them may be the one
- * that is kept, so any hang counts.
+ * Ballots need the legs that no node requests to fail. While a leg failure is pending, the result is true if
+ * one of those legs hangs, and otherwise only if all of them hang. If there is a request to fail every leg,
+ * any of them may be the one that is kept, so any hang counts.
  */
 static bool needed_legs_hang(const struct context *context)
 {
@@ -132,8 +132,9 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
 	/*
-	 * A node that is alone may lead even after a disk error, so that it tries its disks again. That ends
-	 * when another node begins to join, which would take the ability to lead as a sign of a working disk.
+	 * A node that uses the mirror alone may lead a ballot even after a disk error, so that it tries its
+	 * disks again. That exception ends when another node begins to join. The joining node would see this
+	 * one report that it can lead, and conclude that a disk works here.
 	 */
 	if ((nodes_announced(context) & nodes_others(context)) == 0)
 		return may_lead(leader);
@@ -156,10 +157,10 @@ static bool proposal_is_orphaned(const struct leader *leader)
 }
 
 /*
- * True if this node takes the lead because another ballot would keep a leg that has lost its write cache, and
- * this node wants to fail that leg instead (LEG-CHANGES 2, rule 10). It waits for DISK_SLOW_NS first, so that
- * the present leader can abort its proposal. An abort is better, because nodes that have voted for that
- * proposal need not halt their I/O then.
+ * True if this node takes the lead because another ballot would keep in sync a leg that has lost its write
+ * cache. This node wants to fail that leg instead (LEG-CHANGES 2, rule 10). It waits for DISK_SLOW_NS first,
+ * so that the present leader can abort its proposal. An abort is better: nodes that have voted for that
+ * proposal may not vote for the opposite one in the same epoch, and would have to halt their I/O.
  */
 static bool objects(const struct leader *leader)
 {
@@ -202,9 +203,9 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 		enum failure_cause cause = rules_failure_cause(context, leg);
 
 		/*
-		 * Record which legs fail by an error. If no node reports a cause, keep the error that the
-		 * undecided proposal records, because the node that knew the cause may have died with the
-		 * previous leader.
+		 * Record which legs are being failed because of an error, as opposed to a command. If no node
+		 * reports a cause for a leg, keep what the undecided proposal records, because the node that
+		 * saw the error may have died with the previous leader.
 		 */
 		if (cause == CAUSE_ERROR || (cause == CAUSE_NONE && leg_set_has(inherited, leg)))
 			wanted.upkeep.failed_by_error |= leg_change_failing(change) & leg_bit(leg);
@@ -255,10 +256,12 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 }
 
 /*
- * Deal with an undecided proposal for which this node runs no ballot, such as that of a previous leader. If
- * the proposal keeps a leg that has lost its write cache, propose to fail that leg instead. Otherwise repeat
- * the proposal in a new ballot, if it can succeed and does not merely choose another source. Failing that,
- * abort it, or replace it with the failure of a leg that does not work here.
+ * Deal with an undecided proposal for which this node runs no ballot, such as that of a previous leader. The
+ * first of these that applies is done:
+ * - If the proposal relies on a leg that has lost its write cache, propose to fail that leg instead.
+ * - If the proposal can succeed and is not just a change of the source, repeat it in a new ballot.
+ * - If a ballot that keeps all legs in sync is possible, abort the proposal.
+ * - Otherwise propose to fail a leg that does not work on this node.
  */
 static bool take_over(struct leader *leader)
 {
@@ -358,8 +361,8 @@ static bool start_work(struct leader *leader)
 	INVARIANT(context_participates(context) && ballot_is_idle(leader->ballot) &&
 		  !context->superblock.proposal.wanted);
 	/*
-	 * An update of the superblock needs the disks of all legs that have not failed, so a disk that does
-	 * not work is failed first.
+	 * A ballot that only updates the superblock, for example its settings, needs the disks of all legs
+	 * that have not failed. So if a disk does not work, the update waits until its leg has been failed.
 	 */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next)) {
 		leader->report_ticket = 0;
@@ -403,8 +406,9 @@ static void update_upkeep(const struct context *context, const struct leg_change
 	if (rules_is_new_disk(context, change))
 		upkeep->recent_failures = 0;
 	/*
-	 * A new disk in a mirror of two legs ends any known difference between them. With more legs the count
-	 * of differing regions stays, because a failed leg that keeps its disk may bring the difference back.
+	 * When a mirror of two legs gets a new disk, that disk is rebuilt in full, so reset the count of
+	 * regions in which the legs differ. With more legs the count stays, because a failed leg whose disk
+	 * is re-added may bring the difference back.
 	 */
 	if (rules_is_new_disk(context, change) &&
 	    leg_set_count(context->superblock.listed | leg_bit(change->leg)) == LEGS_MIN)
@@ -519,9 +523,9 @@ static bool proposal_has_timed_out(const struct context *context)
 }
 
 /*
- * Take the source out of the open proposal to fail legs. If failures of its other legs are still requested,
- * propose those alone, because an abort needs all legs in sync and they may not work. Otherwise abort.
- * Returns true if a ballot has begun.
+ * Give up failing the source, which the undecided proposal would do. If that proposal also fails other legs,
+ * and their failure is still requested, propose to fail only those. An abort might not succeed then, because
+ * it is a ballot on all legs in sync. Otherwise abort the proposal. Returns true if a ballot has begun.
  */
 static bool spare_source(struct leader *leader)
 {
@@ -554,9 +558,10 @@ static bool wait_for_reconnect(struct leader *leader)
 }
 
 /*
- * Count the votes for a leg failure, and decide it when all are in. There is no timeout, unless the leg has
- * failed already. But a `fail` or `remove` is aborted if a node requests to fail a leg that was to stay in
- * sync, because the administrator's leg is then needed after all.
+ * Count the votes for a proposal to fail or remove a leg, and decide it when all are in. There is no timeout,
+ * except for the removal of a leg that has failed earlier. A proposal from the command `fail` or `remove` is
+ * also aborted if a node requests to fail a leg that was to stay in sync, because the leg that the
+ * administrator has named is then needed after all.
  */
 static bool collect_failure(struct leader *leader)
 {
@@ -612,10 +617,10 @@ static bool move_is_needless(const struct leader *leader)
 }
 
 /*
- * Decide a ballot that gives a shared mirror one writer, or abandon it if that has become impossible. This
- * node itself broadcasts a request for that setting for as long as the ballot runs. Once CPG has delivered
- * that request, no further node becomes a writer, so the writers are counted again at that point
- * (protocol/WRITER, rule 7).
+ * Decide a ballot that limits a shared mirror to one writer, or abandon it if that has become impossible, for
+ * example because two nodes are writers. While the ballot runs, this node broadcasts a request for the limit,
+ * and no further node becomes a writer once CPG has delivered that request. So wait for the delivery, and
+ * only then count the writers again (protocol/WRITER, rule 7).
  */
 static bool collect_end_of_sharing(struct leader *leader)
 {
@@ -683,12 +688,13 @@ static void widen_for(const struct context *context, node_id_t node, struct leg_
 }
 
 /*
- * Returns `open`, an undecided change that fails legs, extended by the further legs whose failure is
+ * `open` is an undecided proposal to fail legs. Returns it extended by the further legs whose failure is
  * requested. The result's `wanted` is false if no leg is added, or the ballot is impossible.
  *
- * Without this, a node that has lost a leg that `open` keeps in sync could not vote, nor could a restarted
- * daemon that misses a rebuilding disk. Nodes that have voted for `open` may also vote for the wider failure,
- * as long as one of the legs that `open` keeps stays in sync.
+ * Without the extension, the ballot could wait for ever for a node that needs a further leg failed before it
+ * can vote. That is a node that has lost a leg that `open` keeps in sync, or a restarted daemon that cannot
+ * find a rebuilding disk. Nodes that have voted for `open` may also vote for the extended failure, as long as
+ * one of the legs that `open` keeps stays in sync.
  */
 static struct leg_change widened(const struct leader *leader, const struct leg_change *open)
 {
@@ -706,10 +712,12 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 }
 
 /*
- * Returns `failure`, or only the part of it that running nodes request, if this node can run a ballot for
- * that part but not for the whole. That happens if a node that has stopped its I/O would keep only legs that
- * this node, before a restart of its daemon, may have voted to fail. The stopped node's request can wait,
- * because that node neither leads nor has to vote.
+ * Returns `failure`, which fails all legs that any node has requested. But if this node can run a ballot only
+ * for the legs that running nodes request, returns the failure of just those.
+ *
+ * That happens if a node that has stopped its I/O requests the failure of further legs, and only legs would
+ * remain that this node may have voted to fail before its daemon was restarted. The stopped node's request
+ * can wait, because that node neither leads nor has to vote.
  */
 static struct leg_change narrowed_if_impossible(const struct leader *leader, struct leg_change failure)
 {
@@ -725,10 +733,10 @@ static struct leg_change narrowed_if_impossible(const struct leader *leader, str
 }
 
 /*
- * True if all requests for leg changes come from commands such as `fail`, and should wait for the ballot in
- * progress. They wait if that ballot is already storing its choice (the accept record), and its disks
- * respond. A ballot that replaced it would have to repeat that choice, and so would end without failing the
- * leg.
+ * True if the requested leg changes should wait for the ballot in progress instead of replacing it. They wait
+ * if all come from commands such as `fail`, the ballot is already storing its result on the disks, and those
+ * disks respond. A new ballot must repeat any result that an earlier one has stored, so it would end without
+ * failing the leg.
  */
 static bool commands_wait_for_ballot(const struct leader *leader)
 {
@@ -764,9 +772,9 @@ static struct leg_change urgent_failure(const struct leader *leader)
 	failure = narrowed_if_impossible(leader, survivor_choose_failure(leader->survivor));
 	kept = superblock_kept(&context->superblock, &failure);
 	/*
-	 * If all legs that would stay in sync have lost their write caches, propose the requested failure of
-	 * one of them instead. This node would otherwise refuse to vote in its own ballot
-	 * (participant_objection()).
+	 * A node refuses to vote for a ballot that relies on a leg that has lost its write cache
+	 * (participant_objection()), even for its own. So if all legs that would stay in sync have lost their
+	 * caches, propose the requested failure of one of those legs instead.
 	 */
 	if (failure.wanted && (kept & ~suspects) == 0 &&
 	    rules_failure_request(context, leg_set_first(kept)) != NULL)
@@ -775,10 +783,10 @@ static struct leg_change urgent_failure(const struct leader *leader)
 }
 
 /*
- * Propose the failure or, if this node's votes rule it out, abort the undecided proposal first. All proposals
- * for which a node votes in one epoch must keep a common leg in sync, and an abort begins a new epoch. For
- * example, a vote to rebuild leg 1 from leg 0, while both are in sync, forbids the failure of leg 0. Returns
- * true if a ballot has begun.
+ * Propose the leg failure, unless this node's earlier votes forbid it. All proposals for which a node votes
+ * in one epoch must keep a common leg in sync. For example, a vote to rebuild leg 1 from leg 0, while both
+ * are in sync, forbids the failure of leg 0. In that case abort the undecided proposal first, because an
+ * abort begins a new epoch, in which the old votes no longer count. Returns true if a ballot has begun.
  */
 static bool pursue_failure(struct leader *leader, const struct leg_change *failure)
 {

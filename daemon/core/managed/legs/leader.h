@@ -23,12 +23,15 @@ struct leader {
 	unsigned outbids;
 	/* The earliest time at which this node may again override another node's ballot. */
 	uint64_t outbid_ns;
-	/* A superblock generation that identifies the epoch in which `outbids` was counted. */
+	/*
+	 * A superblock generation of the epoch in which this node has overridden other nodes' ballots
+	 * `outbids` times. In any other epoch, that count is taken as 0.
+	 */
 	uint64_t outbid;
 	/*
 	 * During a ballot that limits a shared mirror to one writer, this node broadcasts a request for that
-	 * setting. With this number, nodes_view_is_checked() tells whether CPG has delivered the request; 0:
-	 * the wait for that has not begun.
+	 * limit, and waits until CPG has delivered it. This number identifies the wait for
+	 * nodes_view_is_checked(); 0 if the wait has not begun.
 	 */
 	uint64_t report_ticket;
 };

@@ -33,8 +33,8 @@ static bool may_spread(const struct local_reads *reads)
 }
 
 /*
- * Returns the legs that this node should read by its settings, provided that the legs are equal. Returns 0 if
- * it should read only the source.
+ * Returns the legs that this node should read according to the settings `local-reads` and `spread-reads`,
+ * provided that all legs have the same data. Returns 0 if it should read only the source.
  */
 static leg_set_t wanted_legs(const struct local_reads *reads)
 {
@@ -133,10 +133,10 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
 	/*
-	 * Read the source while the legs are known to differ and no majority shows which one is wrong. A
-	 * block that differs from the majority rules out only its own leg. But while a comparison of the legs
-	 * (a verify) runs, any known difference counts, because the verify makes only its first difference
-	 * known at once.
+	 * Read only the source while the legs are known to differ and no majority shows which one is wrong.
+	 * If a majority does show it, only the wrong leg must be avoided. But while a comparison of the legs
+	 * (a verify) runs, read only the source after any difference. A running verify reports only its first
+	 * difference at once, so it may have found others that have no majority.
 	 */
 	if (verify_runs_anywhere(reads->verify) ? verify_knows_difference(reads->verify)
 						: verify_source_decides(reads->verify))
@@ -147,11 +147,13 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 /* --- read errors --- */
 
 /*
- * Handle an error of a read while this node reads its local leg or several legs. The error is first only
- * noted. Once a table reload has sent all reads to the source again, schedule a repair of the unreadable
- * blocks, and lengthen the time for which the node reads only the source. The daemon knows the regions to
- * repair by then: the reload has waited for the retried reads, whose log requests name those regions. Returns
- * true when it has handled an error.
+ * Handle a read error that occurred while this node read its local leg or several legs instead of the source.
+ * Returns true when it has handled an error.
+ *
+ * At first the error is only noted. After a table reload has sent all reads to the source again, schedule a
+ * repair of the unreadable blocks, and lengthen the time for which the node reads only the source. The repair
+ * waits for the reload because the daemon learns the regions only from the kernel's log requests for the
+ * retried reads, and the reload waits for those reads.
  */
 static bool repair_after_read_error(struct local_reads *reads)
 {
@@ -221,13 +223,14 @@ static bool read_from(struct local_reads *reads, leg_set_t legs)
 }
 
 /*
- * True if the node should keep its table that reads `legs`, although it has a reason to read only the source
- * again. There are two cases. If the source is dead or has wrong data, a reload would send the reads to it.
- * If the heartbeats show that the leg being read cannot be trusted, as after a rollback, a reload would delay
- * the suspend of that leg.
+ * True if the node should keep its dm-mirror table that reads `legs`, although it has a reason to reload the
+ * table and read only the source. There are two cases:
+ * - The source is dead or has wrong data, so a reload would send the reads to a bad disk.
+ * - The heartbeats show that the leg being read cannot be trusted, as after a rollback. That leg must be
+ *   suspended at once, and a reload would delay that.
  *
- * The reads return to the source when the bad leg is failed. No reload is possible until then, so the second
- * case applies only if the table reads no leg besides the bad one and the source.
+ * The table stays until the bad leg has been failed, because no reload is possible before. So the second case
+ * applies only if the table reads no leg besides the bad one and the source.
  */
 static bool keeps_table(const struct context *context, leg_set_t legs)
 {
@@ -239,9 +242,10 @@ static bool keeps_table(const struct context *context, leg_set_t legs)
 }
 
 /*
- * Begin to read from `legs` once the pauses after the last obstacle and the last read error have passed, and
- * the slots on the disks show nothing to resync. The nodes' broadcasts are not enough: they do not show the
- * slot of a dead node, and show its regions only some time after another node has taken them over.
+ * Begin to read from `legs` instead of the source, if two conditions hold. First, enough time must have
+ * passed since the last read error and since any other reason to read only the source. Second, the slots on
+ * the disks must show nothing to resync. The nodes' broadcasts are not enough for that: they show a dead
+ * node's regions only some time after another node has taken them over.
  */
 static bool check_legs(struct local_reads *reads, leg_set_t legs)
 {

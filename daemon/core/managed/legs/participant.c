@@ -78,9 +78,9 @@ static leg_set_t kept_legs(const struct context *context)
 }
 
 /*
- * True if this node's tables and resync are in the state that a vote for the proposal needs. A leader also
- * waits until its own proposal is stored, so that slot headers that show its vote must have been read after
- * that store.
+ * True if this node's device-mapper tables and resync are ready for it to vote: the tables are as the
+ * proposal requires, and no copy is in flight. A leader also waits until its own proposal is stored on the
+ * disks. Any read of the slot headers that shows the leader's vote is then known to be later than that store.
  */
 static bool is_quiesced(const struct participant *participant)
 {
@@ -103,11 +103,12 @@ static bool is_quiesced(const struct participant *participant)
 
 /*
  * Flush the disks before this node votes: the legs that stay in sync if the vote is to fail a leg, and
- * otherwise all legs that have not failed. Returns true when the flush is done or not needed.
- *
- * Completed writes may still be in a disk's cache: those of a resync whose regions pass to another node
- * (hazard B7), and those of applications if the table passed no flushes on while the leg was out (hazard K9).
- * Also, a leg may be failed only when a flush has shown that the remaining legs have not lost their caches.
+ * otherwise all legs that have not failed. Returns true when the flush is done or not needed. The flush has
+ * three purposes:
+ * - It makes this node's resync copies durable, before another node takes over its regions (hazard B7).
+ * - It makes the applications' writes durable, because the dm-mirror table may have passed no flushes on
+ *   while a leg was out (hazard K9).
+ * - Before a leg is failed, it shows that the remaining legs have not lost their write caches.
  */
 static bool flush_disks(struct participant *participant)
 {
@@ -150,10 +151,10 @@ static bool kept_cache_is_in_doubt(const struct context *context)
 }
 
 /*
- * True if a ballot relies on the data of `legs`. Either the proposal in this node's superblock fails a leg
- * and keeps one of `legs` in sync, or a later ballot keeps none but `legs`. This node knows such a later
- * ballot only from a broadcast, because it has voted to fail the legs which that ballot keeps, or has lost
- * their disks.
+ * True if a ballot relies on the data of `legs`. There are two cases:
+ * - The proposal in this node's superblock fails a leg, and keeps one of `legs` in sync.
+ * - Another node broadcasts a later ballot that keeps no other legs than `legs` in sync. This node does not
+ *   have that ballot in its superblock if it has voted to fail those legs, or has lost their disks.
  */
 static bool ballot_relies_on(const struct context *context, leg_set_t legs)
 {
@@ -205,14 +206,15 @@ void participant_flushed(struct participant *participant, bool success)
 /* --- persisting --- */
 
 /*
- * Before a rebuilt leg becomes in sync, copy all records of slot recoveries into this node's slot header.
- * Such a record says that a node has taken over the bitmaps of a dead or departed node. The rebuilt disk
- * lacks the headers of inactive nodes. Such a node that later loads its slot from that disk forgets which
- * slots it has recovered, although the other disks still show those slots as in use.
+ * When a node takes over the bitmaps of a dead or departed node (a slot recovery), it records that in its own
+ * slot header. Before a rebuilt leg becomes in sync, copy all such records into this node's header, because
+ * the rebuilt disk lacks the headers of inactive nodes. An inactive node that later loads its slot from that
+ * disk loses its records. Without the copies, the recovered slots would then count as in use again on the
+ * other disks.
  *
- * The recovery of a slot with an unreadable header is not copied. A record names the recovered activation by
- * its ID, which for such a header is a hash of the damaged sector. So the slot would count as recovered if
- * the same damage recurred.
+ * The record for a slot with an unreadable header is not copied. A record names the recovered activation by
+ * its ID, which for such a header is a hash of the damaged sector. So the slot would wrongly count as
+ * recovered if the same damage recurred.
  */
 static void repeat_recoveries(const struct context *context)
 {

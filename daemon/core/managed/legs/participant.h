@@ -30,13 +30,17 @@ struct participant {
 
 	struct machine state;
 	/*
-	 * The superblock generation, and the ID of this node's activation of the mirror, for which `state`
-	 * tracks the vote.
+	 * The proposal and the activation for which `state` tracks this node's vote: the generation (epoch
+	 * and round) of the superblock, and the random ID of this node's activation of the mirror.
 	 */
 	uint64_t generation, incarnation;
 	uint64_t flush_generation;
 	bool flushed;
-	uint64_t slot_version; /* the version of the slot that must be durable before the vote */
+	/*
+	 * The version (change counter) of this node's slot that must be durable on the disks before the node
+	 * votes.
+	 */
+	uint64_t slot_version;
 };
 
 void participant_init(struct participant *participant, const struct context *context,

@@ -88,8 +88,10 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	if (!rules_slots_are_accounted_for(context))
 		return move(check, CHECK_IDLE);
 	/*
-	 * Read the node's resync bitmap, unless a leg has failed: the bitmaps on the disks then keep bits for
-	 * that leg. In that case only the broadcasts and the votes show that nothing is left to resync.
+	 * Read the node's resync bitmap, unless a leg has failed. The bitmaps on the disks then also list the
+	 * regions that the failed leg lacks, and so do not show whether a resync is pending. In that case the
+	 * daemon relies on the nodes' broadcasts, and on the rule that a node votes to end a rebuild only if
+	 * it has nothing left to resync.
 	 */
 	if (peers_bar(context->peers, node) && superblock_failed(&context->superblock) == 0) {
 		if (!bitmaps_advance(&check->bitmaps, context, FOR_REBUILD_CHECK))

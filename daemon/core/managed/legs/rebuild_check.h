@@ -17,10 +17,14 @@
 struct rebuild_check {
 	const struct context *context;
 	struct machine state;
-	/* The superblock's generation when this reading of all slots began; a change restarts the reading. */
+	/*
+	 * The generation (epoch and ballot round) of the superblock when this node began to read all slots
+	 * for regions left to resync. A new superblock restarts that reading.
+	 */
 	uint64_t generation;
 	uint64_t ticket, next_ns, pause_ns;
-	struct bitmaps bitmaps; /* the bitmaps being read, of one node at a time */
+	/* The bitmaps of the node whose slot is being checked for regions to resync. */
+	struct bitmaps bitmaps;
 };
 
 void rebuild_check_init(struct rebuild_check *check, const struct context *context);
@@ -28,13 +32,16 @@ void rebuild_check_fini(struct rebuild_check *check);
 
 enum rebuild_result {
 	REBUILD_WAITING,
-	REBUILD_STEPPED, /* the check has advanced, and should be called again */
+	REBUILD_STEPPED, /* the check for regions to resync has made a step; call it again */
 	REBUILD_COMPLETE,
 };
 
 enum rebuild_result rebuild_check_advance(struct rebuild_check *check);
 
-/* Discard what has been read so far, so that the next rebuild_check_advance() starts from the beginning. */
+/*
+ * Discard what the check for regions left to resync has read from the slots, so that the next
+ * rebuild_check_advance() starts from the beginning.
+ */
 void rebuild_check_restart(struct rebuild_check *check);
 
 /*

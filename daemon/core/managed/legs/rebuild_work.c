@@ -69,9 +69,10 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 }
 
 /*
- * Take the result of a read of the bitmaps of the node that has proposed that a leg join. A read with
- * unreadable blocks (`salvaged`) counts as failed. Such blocks are filled with set bits, which the real
- * bitmap need not have, so this node would leave regions to the proposing node that no node copies.
+ * Handle the completed read of the bitmaps of the node that has proposed that a leg join. This node will drop
+ * the regions in that resync bitmap from its own. So a read with unreadable blocks (`salvaged`) counts as
+ * failed. Such blocks are returned with all bits set, and this node would drop regions that no node then
+ * copies.
  */
 void rebuild_work_bitmaps_read(struct rebuild_work *work, const struct context *context,
 			       const struct event *event)
@@ -98,9 +99,10 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	bool is_new = rules_is_new_disk(context, &superblock->proposal);
 	bool may_leave = proposer != context->node && keeps_its_resync_bitmap(context, proposer);
 	/*
-	 * True if a failed or new leg joins several legs that are in sync. The rebuild then copies only to
-	 * the joining leg. The legs in sync still need this node's other resync bits, so it leaves only the
-	 * rebuild's regions to the node that has proposed the change.
+	 * True if the joining leg, a failed or new one, joins two or more legs that are in sync. Its rebuild
+	 * then copies only to the joining leg. So this node may leave only the regions of that rebuild to the
+	 * node that has proposed the change. It must keep its other resync bits, because they stand for
+	 * copies between the legs in sync.
 	 */
 	bool is_further = context_is_redundant(context) &&
 			  superblock->legs[superblock->proposal.leg].state == LEG_OUT;

@@ -17,8 +17,8 @@
 struct rebuild_work {
 	struct bitmaps proposer;
 	/*
-	 * The superblock generation of the proposed leg change for which `proposer`, the bitmaps of the
-	 * proposing node, is read.
+	 * The generation (epoch and round) of the proposal that a leg join, for which this node reads the
+	 * proposing node's bitmaps into `proposer`.
 	 */
 	uint64_t generation;
 	bool is_unreadable;

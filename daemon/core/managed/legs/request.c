@@ -120,9 +120,9 @@ static const char *refusal(const struct context *context, const struct leg_chang
 }
 
 /*
- * Returns why a command must not fail a leg while a node's I/O is stuck; NULL if there is no such obstacle.
- * That node could neither vote nor halt its I/O, which would excuse it from the vote. A ballot to fail a leg
- * has no timeout, so all writes would wait (LEG-CHANGES 6.6).
+ * Returns why a command must not fail a leg, if some node's I/O is stuck on a disk; otherwise NULL. To fail a
+ * leg, each node must either vote or halt its I/O, and a node with stuck I/O can do neither. The ballot has
+ * no timeout, so all writes would wait (LEG-CHANGES 6.6).
  */
 static const char *refusal_for_hang(const struct context *context, const struct leg_change *change)
 {

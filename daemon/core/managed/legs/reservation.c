@@ -95,9 +95,9 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
 }
 
 /*
- * Returns the nodes outside the group that may be activating the mirror, among those that DLM can probe. The
- * first writes of an activation can be in flight before any disk of the mirror shows that node. Only the
- * node's DLM lock shows it then, because it takes that lock first.
+ * Returns the nodes outside the CPG group that may be activating the mirror, among those whose death DLM can
+ * prove. The first writes of an activation can be in flight before any disk of the mirror shows that node.
+ * But a node takes its DLM lock before it writes, so the caller can probe that lock.
  */
 static node_set_t possibly_activating(const struct context *context)
 {
@@ -179,8 +179,9 @@ const char *reservation_start(struct reservation *reservation, const struct uuid
 	if (host_old_member_text(context->host) != NULL)
 		return host_old_member_text(context->host);
 	/*
-	 * Cancel any earlier command. Its sender has exited, because only the mirrorlogctl that holds the
-	 * local file lock sends this command.
+	 * Cancel any earlier command that waits for the lock to prepare a disk. Its sender has exited: a
+	 * mirrorlogctl sends this command only while it holds a file lock on this node, and the new sender
+	 * holds that file lock now.
 	 */
 	(void)answer(reservation, -ECANCELED, "this command was superseded by another one",
 		     RESULT(RESULT_NONE));
@@ -200,9 +201,10 @@ bool reservation_is_awaited(const struct reservation *reservation)
 }
 
 /*
- * Begin a new wait for all nodes' in-flight writes to the disk (a drain) when this node gets the lock to
- * prepare that disk. Begin it again in each new epoch, because a drain covers only the disks that are not in
- * use as legs in its own epoch. Returns true if a drain has begun or was dropped.
+ * Before mirrorlogctl may write to a joining disk, all nodes must wait for their in-flight writes to it (a
+ * drain). Begin a drain when this node gets the lock to prepare the disk. Begin another in each new epoch,
+ * because a drain covers only the disks that are not in use as legs in the epoch of its start. Returns true
+ * if a drain has begun, or was dropped because this node has lost the lock.
  */
 static bool restart_drain(struct reservation *reservation)
 {
@@ -333,8 +335,9 @@ enum drain_state reservation_drain_state(const struct reservation *reservation, 
 	const struct context *context = reservation->context;
 
 	/*
-	 * A request or proposal to bring in a disk also counts as an unfinished leg change, because it
-	 * outlives the mirrorlogctl that has made it.
+	 * Another node's mirrorlogctl must not write to a disk that is about to become a leg. So also make it
+	 * wait while a leg change that adds a disk is requested or proposed. Such a change continues after
+	 * the mirrorlogctl that asked for it has exited.
 	 */
 	if (context->superblock.generation < generation || brings_in_disk(context, change_request(context)) ||
 	    brings_in_disk(context, &context->superblock.proposal))

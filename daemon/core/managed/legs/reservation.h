@@ -16,7 +16,10 @@
 
 #include "daemon/core/managed/dm/devices.h"
 
-/* A format string, whose argument is the ID of the node that holds the reservation. */
+/*
+ * The message that refuses a command because another node holds the lock to prepare a disk. Its argument is
+ * the ID of that node.
+ */
 #define RESERVATION_HELD_TEXT "node %u runs a mirrorlogctl that is preparing a disk. Repeat the command"
 
 struct reservation {
@@ -27,7 +30,10 @@ struct reservation {
 	/* The command that waits for the lock to prepare a disk (the reservation); 0: none. */
 	uint64_t command;
 	uint64_t begun_ns, headers_ticket;
-	/* The mirror's legs when this daemon last let mirrorlogctl prepare a disk; 0: never. */
+	/*
+	 * The mirror's legs when this daemon last allowed mirrorlogctl to write the metadata of a joining
+	 * disk; 0 if it never has. A comparison with the present legs shows whether one was removed since.
+	 */
 	leg_set_t listed;
 
 	/*
@@ -52,8 +58,9 @@ struct reservation {
 node_id_t reservation_holder(const struct context *context);
 
 /*
- * False if `change`, which `node` requests, would bring in a disk while another node holds the lock to
- * prepare disks, and so may write to that disk.
+ * False if the leg change that `node` requests must be refused, because it would add a disk to the mirror
+ * while another node holds the cluster-wide lock to prepare disks. The holder's mirrorlogctl may be writing
+ * to that disk.
  */
 bool reservation_allows(const struct context *context, node_id_t node, const struct leg_change *change);
 
@@ -81,8 +88,9 @@ bool reservation_is_awaited(const struct reservation *reservation);
 void reservation_inherit(struct reservation *reservation);
 
 /*
- * True if a mirrorlogctl on this node may be preparing a disk. The node keeps its slot in use meanwhile,
- * because only the slot makes commands on other nodes wait if this daemon ends.
+ * True if a mirrorlogctl on this node may be writing metadata to a disk that is to join. The node must not
+ * release its slot meanwhile. If this daemon ended, only the slot in use would keep commands on other nodes
+ * from preparing a disk at the same time.
  */
 bool reservation_has_tool(const struct reservation *reservation);
 

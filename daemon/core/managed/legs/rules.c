@@ -53,7 +53,10 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	bool same_disk = !rules_is_new_disk(context, change);
 	bool is_listed = leg_set_has(superblock->listed, change->leg);
 
-	/* The change must keep at least one leg in sync, and that leg must have all data. */
+	/*
+	 * Refuse a change that would leave no leg in sync, or would fail the source while it may be the only
+	 * leg with all data.
+	 */
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
 	    (leg_change_legs(change) & ~rules_failable_legs(context)) != 0)
 		return false;
@@ -218,9 +221,9 @@ bool rules_has_voted(const struct context *context, node_id_t node)
 }
 
 /*
- * The leader always needs its own vote. That vote binds the leader: its later proposals in this epoch must
- * keep one of the legs that this one keeps in sync. The vote also ensures that some resync bitmap covers all
- * that a joining disk lacks.
+ * The leader always needs its own vote, for two reasons. The vote binds the leader: its later proposals in
+ * this epoch must keep in sync one of the legs that this proposal keeps. And before a node votes for a disk
+ * to join, it adds what that disk lacks to its resync bitmap, so at least one node will copy those regions.
  */
 node_set_t rules_missing_voters(const struct context *context)
 {

@@ -5,7 +5,7 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* True if the change has another disk for its leg than the superblock records. */
+/* True if the leg change brings in a new disk: it names another disk for its leg than the superblock does. */
 bool rules_is_new_disk(const struct context *context, const struct leg_change *change);
 
 /* True if a node requests that a shared mirror be limited to one writer. */
@@ -13,8 +13,8 @@ bool rules_one_writer_is_requested(const struct context *context);
 
 /*
  * True if all daemons in the CPG group know the setting that limits a mirror to one writer. No node requests
- * the setting until then. A leader of release 0.7, which does not enforce the limit, would store the setting
- * without the feature flag that makes that release refuse the mirror.
+ * the setting until then, because release 0.7 does not enforce it. A superblock with the setting must have a
+ * feature flag that makes 0.7 refuse the mirror, and a leader of that release would omit the flag.
  */
 bool rules_all_know_one_writer(const struct context *context);
 
@@ -29,9 +29,9 @@ const char *rules_settings_obstacle(const struct context *context, const struct 
 bool rules_need_conversion(const struct context *context, const struct leg_change *change);
 
 /*
- * True if the change would add a leg to replace an entry of the superblock that has no disk, because that
- * disk has been removed. Such a replacement could never end, and would remove the next disk that the entry is
- * given.
+ * True if the change would add a replacement for a leg that has been removed meanwhile, so that the leg's
+ * entry in the superblock has no disk. Such a change must be refused. A replacement ends by removing the disk
+ * of that entry, so it would either never end, or remove the next disk that gets the entry.
  */
 bool rules_replaces_removed_disk(const struct context *context, const struct leg_change *change);
 
@@ -47,7 +47,9 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 /* Returns the change that fails `legs`, which must not be empty. */
 struct leg_change rules_failure_of(const struct context *context, leg_set_t legs);
 
-/* Returns `failure`, extended so that it also fails those of `legs` that have not failed yet. */
+/*
+ * Returns the leg change `failure`, extended so that it also fails those of `legs` that have not failed yet.
+ */
 struct leg_change rules_widen(const struct context *context, struct leg_change failure, leg_set_t legs);
 
 /*

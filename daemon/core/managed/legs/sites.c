@@ -6,8 +6,8 @@
 #include "protocol/disk/ranking.h"
 
 /*
- * Returns all legs at the site of the leg that the setting `tie-leg` names; 0 if it names none. So that site
- * wins a tie for as long as any of its legs is in sync.
+ * The setting `tie-leg` names the leg whose site should win a tie for the quorum. Returns all legs at that
+ * site, so that the site wins for as long as any of its legs is in sync; 0 if the setting names no leg.
  */
 static leg_set_t tie_legs(const struct context *context)
 {

@@ -11,9 +11,9 @@
 
 struct sites {
 	/*
-	 * The nodes that could not serve the mirror, according to the last complete state that each has
-	 * broadcast. They are remembered here because the daemons discard a node's broadcast state when a
-	 * partition cuts that node off.
+	 * The nodes that could not serve the mirror, according to what each has last broadcast. They are
+	 * remembered here because the daemons discard what a node has broadcast when a partition cuts that
+	 * node off.
 	 */
 	node_set_t inactive;
 };
@@ -26,8 +26,9 @@ leg_set_t sites_local_legs(const struct context *context, node_id_t node);
 node_set_t sites_nodes_without_data(const struct context *context);
 
 /*
- * Returns the leg in sync whose site would win the quorum now; LEGS if no node of the CPG group is at the
- * site of a leg in sync. `without_data` is the result of sites_nodes_without_data() for the other mirrors.
+ * Returns the leg in sync whose site would win the quorum if the sites lost contact now; LEGS if no node of
+ * the CPG group is at the site of a leg in sync. `without_data` has the nodes whose site has a leg of another
+ * mirror, but none with all of that mirror's data.
  */
 unsigned sites_favoured_leg(const struct context *context, node_set_t without_data);
 

@@ -103,8 +103,9 @@ const char *source_change_start(struct source_change *move, const struct leg_cha
 }
 
 /*
- * Returns why the waiting `set-source` has failed; NULL while it can still succeed. An open proposal may
- * already have been decided, so the command waits for its end while the mirror is active and quorate.
+ * Returns why the waiting `set-source` has failed; NULL while it can still succeed. While a change of the
+ * source is proposed, the command does not fail as long as the mirror is active and quorate, because the
+ * leader may have decided that change already without this node's knowledge.
  */
 static const char *command_failure(const struct source_change *move)
 {
@@ -199,7 +200,8 @@ static leg_set_t successors_of_slow(const struct source_change *move)
 
 /*
  * True if a disk is so slow that the ballot for an automatic change of the source would hold up I/O for too
- * long. That no longer counts once the change has been proposed, because an abort would save no time.
+ * long. Always false once the change has been proposed, because aborting it would take as long as completing
+ * it.
  */
 static bool may_hold_io_for_long(const struct source_change *move)
 {
@@ -212,9 +214,10 @@ static bool may_hold_io_for_long(const struct source_change *move)
 }
 
 /*
- * True if the last attempt to change the source was given up, and was made because the source had blocks that
- * differ from the majority of the legs. Only such an attempt delays the next one for that cause. The pause
- * after any other attempt does not apply, because applications read wrong data meanwhile.
+ * True if the last attempt to change the source was meant to replace a source with wrong data (blocks that
+ * differ from the majority of the legs), and was given up. Each attempt is normally followed by a pause. But
+ * applications read the wrong data meanwhile, so the replacement of such a source waits for the pause only if
+ * this function returns true.
  */
 static bool has_failed_for_data(const struct source_change *move)
 {
@@ -244,8 +247,8 @@ static leg_set_t successors(const struct source_change *move)
 /* --- attempts, and the pause between them --- */
 
 /*
- * Mirrors with a slow source take turns, because they may share an array. If they all changed their source
- * together, they would only take their queue of I/O to the other array.
+ * Mirrors with a slow source change it one after another, because their sources may be on the same overloaded
+ * array. If all of them changed at once, they would only overload the other array instead.
  */
 void source_change_take_turn(const struct context *context)
 {
@@ -368,8 +371,9 @@ struct leg_change source_change_due(const struct context *context)
 		    latency_lasting_ns(context, leg) < latency_lasting_ns(context, best))
 			best = leg;
 	/*
-	 * Replace a slow source only when it is this mirror's turn, and if the new leg reads faster. A source
-	 * whose writes alone are slow may still be the better leg to read.
+	 * Replace a slow source only if the new leg reads faster, because a source whose writes alone are
+	 * slow may still be the better leg to read. Also wait until `move_ns`, so that the mirrors on an
+	 * overloaded array change their source one at a time.
 	 */
 	if (is_for_speed && (context->host->now_ns < context->host->move_ns ||
 			     !latency_reads_faster(context, best, superblock->source)))

@@ -44,8 +44,8 @@ struct source_change {
 };
 
 /*
- * Begin `mirrorlogctl set-source`. `numbered` has the chosen leg's disk, and its number as users know it.
- * Returns NULL if the command will be answered, or why it is refused.
+ * Begin `mirrorlogctl set-source`. `numbered` names the chosen leg by its disk's UUID and by the leg number
+ * that users see. Returns NULL if the command will be answered later, or else why it is refused.
  */
 const char *source_change_start(struct source_change *move, const struct leg_change *numbered,
 				uint64_t command);
@@ -67,7 +67,10 @@ struct leg_change source_change_due(const struct context *context);
  */
 void source_change_take_turn(const struct context *context);
 
-/* True if all nodes still accept the leg of `move` as the new source, and can vote. */
+/*
+ * True if all nodes still agree that the leg named in `move` may become the source, and all of them are able
+ * to vote on that change.
+ */
 bool source_change_is_wanted(const struct context *context, const struct leg_change *move);
 
 /*

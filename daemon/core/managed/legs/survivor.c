@@ -50,8 +50,9 @@ static leg_set_t legs_to_check(const struct context *context)
 	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
 		return 0;
 	/*
-	 * Check nothing after this node has released its slot to leave the mirror. A disk reports a lost
-	 * write cache only once, and this node's flush could consume that report just before the node leaves.
+	 * Test no legs with a flush after this node has released its slot to leave the mirror. A disk reports
+	 * the loss of its write cache only once. If it reported it to a node that is about to leave, the
+	 * remaining nodes might never learn of the loss.
 	 */
 	if (context->incarnation == INCARNATION_RELEASED)
 		return 0;
@@ -122,9 +123,12 @@ static bool works_on(const struct context *context, const struct report *report,
 /* --- choosing --- */
 
 /*
- * True if the leader should still wait for the node to flush and read that leg: the node has neither reported
- * that the leg works nor requested its failure. No result is expected from a node that cannot lead under this
- * superblock, because it reaches no leg in sync or has just failed to write to one.
+ * Before a leg is failed, each node tests the remaining legs with a flush and a read. True if the leader
+ * should still wait for the result of `node` for `leg`: the node has neither reported that the leg works nor
+ * requested its failure.
+ *
+ * No result is expected from a node that has this superblock and reports that it cannot lead a ballot,
+ * because such a node reaches no leg in sync or has just failed to write to one.
  */
 static bool check_is_expected(const struct context *context, node_id_t node, unsigned leg)
 {
@@ -137,9 +141,10 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 }
 
 /*
- * Whether the nodes at a leg's site can do without that leg, after some node has requested its failure. The
- * site gives up the leg if one of its nodes has lost that leg too, or if all can use another. The site needs
- * the leg if one of its nodes can use that leg and has lost another. Otherwise the site is undecided.
+ * Whether the nodes at a leg's site can do without that leg, after some node has requested its failure.
+ * SITE_GIVES_UP: a node at the site cannot use the leg either, or all nodes there can use another leg.
+ * SITE_NEEDS_LEG: a node at the site can use the leg, and has lost another. SITE_UNDECIDED: the nodes'
+ * reports show neither yet.
  */
 enum site_verdict { SITE_GIVES_UP, SITE_UNDECIDED, SITE_NEEDS_LEG };
 
@@ -216,8 +221,9 @@ static unsigned best_leg(const struct context *context)
 }
 
 /*
- * Returns one change that combines all requested failures that spare the `kept` leg. A command's request is
- * not combined with others: it is returned alone, and only if there is no failure by an error to serve.
+ * Returns one leg change that combines all requests to fail legs after an error, except those that would fail
+ * the leg `kept`. If there is no such request, returns an administrator's request to fail a leg other than
+ * `kept`. An administrator's request is never combined with another.
  */
 static struct leg_change failure_besides(const struct context *context, unsigned kept)
 {

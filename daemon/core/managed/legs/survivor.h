@@ -16,8 +16,9 @@
 struct survivor {
 	const struct context *context;
 	/*
-	 * The generation (sequence number) of the superblock for which `checks` tests whether the legs work
-	 * that would remain after a requested failure. A new superblock voids the results.
+	 * Before a leg is failed, this node tests the remaining legs, and keeps the results in `checks`. This
+	 * is the generation (sequence number) of the superblock to which they apply. A new superblock voids
+	 * them.
 	 */
 	uint64_t generation;
 	/*

@@ -175,8 +175,8 @@ static void check_begin(struct visibility *visibility, const struct uuid *disk)
 	visibility->request = host_random(visibility->context->host);
 	visibility->disk = *disk;
 	/*
-	 * Allow time for two searches, because a node may first have to end its search for an earlier
-	 * request.
+	 * Give the nodes time to search their block devices twice, because a node may first have to end its
+	 * search for an earlier request.
 	 */
 	visibility->deadline_ns = visibility->context->host->now_ns + 2 * COMMAND_NS;
 }
@@ -242,8 +242,8 @@ void visibility_end(struct visibility *visibility)
 }
 
 /*
- * True if the node must see the disk. A node that has stopped its I/O to the mirror need not, because it does
- * not have to vote on a leg change.
+ * True if `node` must see a disk before that disk may join the mirror. A node that has stopped its I/O to the
+ * mirror need not see the disk, because it does not have to vote on a leg change.
  */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
@@ -265,7 +265,7 @@ static bool all_have_replied(const struct visibility *visibility)
 	return replica_is_complete(&context->host->replica);
 }
 
-/* What is wrong on a node, and the command that helps there. */
+/* Why a node cannot use a disk that is to join, and the command that helps on that node. */
 struct obstacle {
 	const char *problem, *remedy;
 };

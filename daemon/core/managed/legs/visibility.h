@@ -27,7 +27,8 @@ struct visibility {
 	 * This node's own check whether all nodes see a disk or a new size, made for a command or for an
 	 * automatic re-add.
 	 */
-	uint64_t command; /* the command that waits for the replies of all nodes; 0: none */
+	/* The command that waits for all nodes to report whether they see a disk or a new size; 0: none. */
+	uint64_t command;
 	enum visibility_probe probe;
 	uint64_t request, deadline_ns;
 	/*
@@ -35,15 +36,26 @@ struct visibility {
 	 * after `grow`.
 	 */
 	struct uuid disk;
-	const char *warning; /* a warning for the answer to `grow` (visibility_ask_size()) */
+	/* A warning that `grow` prints when it succeeds, as passed to visibility_ask_size(). */
+	const char *warning;
 
-	/* The ID of the last request, by any node, for which this node has begun to search its disks. */
+	/*
+	 * The ID of the last request to check a disk or a new size, from any node, for which this node has
+	 * begun to search its block devices.
+	 */
 	uint64_t served;
 	struct uuid served_disk;
-	/* The requesting node's mirror size in regions, which this node's superblock may not have yet. */
+	/*
+	 * The mirror size, in regions, for which a node has asked all nodes to check their disks after
+	 * `grow`. This node's superblock may still have the old size.
+	 */
 	uint64_t served_regions;
 	bool searching;
-	unsigned searches; /* how many searches of the block devices have ended for `served` */
+	/*
+	 * How many times this node has searched its block devices for the request `served`, which asks
+	 * whether all nodes see a disk or a new size.
+	 */
+	unsigned searches;
 	uint64_t retry_ns;
 	enum misfit result; /* why the last search found the disk unusable, or MISFIT_NONE */
 };
@@ -55,9 +67,9 @@ struct visibility {
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command);
 
 /*
- * Take over the command that has grown the mirror, and check that all nodes see the new size. The command
- * will succeed, with the static text `warning` and any warnings of the check. Returns false while another
- * command is being served.
+ * After `grow` has enlarged the mirror, check that all nodes see the new size of the disks, and then answer
+ * `command`. The answer is always a success, with the static text `warning` and any warnings of the check.
+ * Returns false, and does nothing, while the check for another command is in progress.
  */
 bool visibility_ask_size(struct visibility *visibility, const char *warning, uint64_t command);
 
@@ -68,8 +80,8 @@ bool visibility_ask_size(struct visibility *visibility, const char *warning, uin
 bool visibility_probe(struct visibility *visibility, const struct uuid *disk);
 
 /*
- * Returns the state of the check that visibility_probe() has started. A result is returned only once, and
- * later calls return PROBE_NONE.
+ * Returns whether all nodes see the disk that was passed to visibility_probe(), or PROBE_PENDING if that is
+ * not known yet. A result is returned only once, and later calls return PROBE_NONE.
  */
 enum visibility_probe visibility_take_probe(struct visibility *visibility);
 
@@ -82,8 +94,8 @@ bool visibility_advance(struct visibility *visibility);
 void visibility_found(struct visibility *visibility, const struct found_disk *disks, size_t count);
 
 /*
- * Returns the record with which this node broadcasts its own request that all nodes look for a disk, and its
- * reply to the request that is being served.
+ * Returns what this node broadcasts about the checks whether all nodes see a disk: its own request for such a
+ * check, if any, and its reply to the request that all nodes are working on.
  */
 struct record_visibility visibility_record(const struct visibility *visibility);
 

@@ -71,8 +71,8 @@ void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t 
 	INVARIANT(window_meets(window, &bad->regions) && window_meets(window, &bad->lost));
 	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
 	/*
-	 * Delay the retry even for a region that a node has marked: the region may be written all the time,
-	 * but never in its bad block.
+	 * A region with a block that no leg can read is retried sooner if a node writes to it. But keep a
+	 * short pause even then, because the region may be written all the time, yet never in its bad block.
 	 */
 	bad->written_retry_ns = bad->context->host->now_ns + RETRY_REGION_NS;
 	if (bad->lost_bytes != 0)

@@ -55,9 +55,9 @@ bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes);
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
 
 /*
- * Handle `mirrorlogctl accept-block`: if no leg in sync can read this block of /dev/mapper/NAME, the rebuild
- * keeps the rebuilding legs' copy. That lasts until bad_blocks_reset(). Returns NULL, or why the command is
- * refused.
+ * Handle `mirrorlogctl accept-block`, which gives up a block of /dev/mapper/NAME that no leg in sync can
+ * read. The rebuild then continues past the block, and leaves there whatever the rebuilding legs have. The
+ * block stays accepted until bad_blocks_reset(). Returns NULL, or why the command is refused.
  */
 const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block);
 bool bad_blocks_is_accepted(const struct bad_blocks *bad, uint64_t block);

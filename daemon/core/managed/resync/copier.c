@@ -263,9 +263,9 @@ static void merge_ended(struct copier *copier, const struct merge_result *result
 	if (copier->job->merged != NULL)
 		copier->job->merged(copier->job, copier->window, result);
 	/*
-	 * If a leg is known to have unreadable or wrong blocks in the window, flush even if this pass has
-	 * written nothing. The pass may have read an earlier repair that is still only in a disk's write
-	 * cache.
+	 * If a leg is known to have unreadable or wrong blocks in these regions, flush even if nothing was
+	 * written now. The blocks may have looked sound only because an earlier repair is still in a disk's
+	 * write cache, and they must not leave the list of bad blocks before that repair is durable.
 	 */
 	if (result->written != 0 || copier->job->clears_bits ||
 	    known_flaws_meet(&copier->flaws, copier->window))
@@ -331,15 +331,19 @@ void copier_flushed(struct copier *copier, bool success)
 static bool finish(struct copier *copier)
 {
 	/*
-	 * If copying is no longer allowed, leave the resync bits set, and do not wait for the slot headers. A
-	 * disk may have lost the copy, or this node may have to deactivate the mirror although the disks do
-	 * not answer.
+	 * If copying is no longer allowed, for example because a disk has failed, unlock at once and leave
+	 * the resync bits set, since that disk may have lost the copy. Do not wait for the pending read of
+	 * the slot headers, because this node may have to deactivate the mirror although the disks do not
+	 * answer.
 	 */
 	if (!may_copy(copier))
 		return unlock(copier);
 	if (!peers_answered(copier->context->peers, copier->ticket))
 		return false;
-	/* Wait for all other flushes. A disk reports a lost write cache only once, perhaps to one of them. */
+	/*
+	 * Before the copy counts as durable, wait for all other flushes in flight. A disk reports the loss of
+	 * its write cache only once, and may report it to one of those instead of the copy's own flush.
+	 */
 	if ((copier->job->merges || copier->job->clears_bits) && disk_io_is_flushing(copier->context))
 		return false;
 	check_conditions(copier);
@@ -400,7 +404,10 @@ void copier_check_waits(const struct copier *copier)
 
 	INVARIANT(IMPLIES(state == COPIER_CONFIRMING,
 			  peers_are_awaited(context->peers) || disk_io_is_flushing(context)));
-	/* Copied regions await their flush only while the copier is busy and no leg change is proposed. */
+	/*
+	 * Assert that copied but unflushed regions exist only while the copier is busy and no leg change is
+	 * proposed.
+	 */
 	if (!region_set_is_empty(slot_copied(context->slot))) {
 		INVARIANT(state != COPIER_IDLE && context_is_active(context) &&
 			  !context->superblock.proposal.wanted);

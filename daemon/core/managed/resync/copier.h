@@ -26,8 +26,8 @@ struct copier {
 	struct schedule schedule;
 	struct range_lock lock;
 	/*
-	 * The superblock's generation (its epoch and ballot round) when `lock` was requested. The lock is not
-	 * used for a copy in a later epoch.
+	 * The superblock's generation (its epoch and ballot round) when this node began to lock the regions
+	 * to copy. If the epoch has changed since, the regions are unlocked without a copy.
 	 */
 	uint64_t lock_generation;
 	struct bad_blocks bad;
@@ -43,7 +43,10 @@ struct copier {
 	struct machine state;
 	struct job *job;
 	struct window window;
-	/* The legs to which `window` has yet to be copied or compared. The I/O in flight is for the first. */
+	/*
+	 * The legs to which the regions of `window` have yet to be copied from the source, or with which they
+	 * have yet to be compared. The I/O in flight is for the lowest of these legs.
+	 */
 	leg_set_t targets;
 	uint64_t ticket;
 };

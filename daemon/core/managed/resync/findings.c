@@ -55,8 +55,8 @@ static bool any_node_has_resync_bits(const struct context *context)
 
 /*
  * Add to `resyncing` the regions that another node reports as needing a resync. With two or more legs in
- * sync, only those count that its slot header lists as needed by the legs in sync (its resync scope), because
- * a joining node may bring bits for a leg that has gone.
+ * sync, add only the regions that its slot header lists as differing between those legs. A node that has just
+ * joined may also have bits for a leg that has gone, and those cause no repair.
  */
 static void note_bits_of(struct findings *findings, const struct context *context, node_id_t node)
 {
@@ -71,10 +71,10 @@ static void note_bits_of(struct findings *findings, const struct context *contex
 }
 
 /*
- * Add the resync bits of all nodes to `resyncing`, unless they may be meant only for a third or fourth leg.
- * Such bits cause no copy between the legs that differ, and so repair nothing. They can outlast that leg, and
- * the slot headers, which say which bits the legs in sync need, lag behind. So no bit counts while there is
- * any doubt.
+ * Add the resync bits of all nodes to `resyncing`, the regions whose faults will count as repaired when the
+ * resync ends. Add none while some bits may serve only the rebuild of a third or fourth leg, because that
+ * causes no copy between the legs that differ. Such bits can remain after that leg has gone. The slot headers
+ * say which bits the legs in sync need, but they lag behind, and so cannot settle the doubt.
  */
 static void note_resync_bits(struct findings *findings, const struct context *context)
 {
@@ -107,8 +107,9 @@ void findings_drop_resynced(struct findings *findings, const struct context *con
 		return;
 	region_set_subtract(&findings->located, &findings->resyncing);
 	/*
-	 * A resync of all regions also repairs the faults of which only the number is known. Count only the
-	 * bits within the present size, because a `grow` sets its bits before the size changes.
+	 * A resync of all regions also repairs the faulty regions that another daemon has found, of which the
+	 * superblock records only the number. To detect such a resync, count only the bits within the present
+	 * size, because a `grow` sets its bits before the size changes.
 	 */
 	if (region_set_count_range(&findings->resyncing, 0, context_regions(context)) ==
 	    context_regions(context))

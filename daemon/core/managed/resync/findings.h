@@ -17,14 +17,22 @@
 struct findings {
 	/* The faulty regions that this daemon's own verify has found. */
 	struct region_set located;
-	/* The regions that were seen in a resync bitmap since the last resync ended. */
+	/*
+	 * The regions that some node has had to resync since the last resync ended. When the present one
+	 * ends, the faults in them count as repaired.
+	 */
 	struct region_set resyncing;
 	/*
-	 * The number of faulty regions according to the superblock. Which regions these are is not known, and
-	 * they may be among `located`.
+	 * The number of regions in which a comparison of the legs has found a fault, according to the
+	 * superblock. Which regions these are is not known. They may include those that this daemon has found
+	 * itself (`located`).
 	 */
 	uint64_t recorded;
-	bool is_newer_than_run; /* `recorded` has risen since this daemon began its verify */
+	/*
+	 * True if the superblock's count of faulty regions has risen since this daemon began to compare the
+	 * legs.
+	 */
+	bool is_newer_than_run;
 	/*
 	 * True if all legs are in sync, and the resync bitmaps of all nodes have been empty at some time
 	 * since then. No present resync bit is then left over from a rebuild, so each causes a copy to all
@@ -40,9 +48,10 @@ uint64_t findings_count(const struct findings *findings);
 void findings_update(struct findings *findings, struct window window, bool is_faulty);
 
 /*
- * Call when this daemon begins a verify of all regions, and when it has completed that verify. The result
- * then replaces the count of faulty regions that was taken from the superblock. But if that count has risen
- * in between, another node has found more, and the count stays unless this verify has repaired the legs.
+ * Call findings_begin() when this daemon begins to compare all regions of the legs (a verify), and
+ * findings_complete() when it has finished. Its result then replaces the count of faulty regions that was
+ * taken from the superblock. But if that count has risen in between, another node has found more. The count
+ * then stays, unless this verify has repaired the legs.
  */
 void findings_begin(struct findings *findings);
 void findings_complete(struct findings *findings, bool has_repaired);

@@ -70,8 +70,8 @@ void known_flaws_update(struct known_flaws *known, leg_set_t legs, struct window
 }
 
 /*
- * Only the entries for regions that this node has changed are copied into the new superblock's list, because
- * another node may have had bad blocks recorded elsewhere.
+ * Start from the new superblock's list of bad blocks, and replace its entries only in the regions where this
+ * node has found or repaired some. The other entries must stay, because they may come from another node.
  */
 void known_flaws_follow(struct known_flaws *known)
 {

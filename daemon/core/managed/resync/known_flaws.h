@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Keeps this node's view of the legs' flaws, which are blocks that one leg cannot read, or in which it
- * differs from the majority (DATA-PATH 3.2). The view is the superblock's list, updated by what this node has
- * found when reading all legs, and a leader has not recorded yet.
+ * differs from the majority (DATA-PATH 3.2). The superblock has a list of them. The view is that list,
+ * together with what this node has found or repaired since, which no ballot has stored in the superblock yet.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_KNOWN_FLAWS_H
 #define DAEMON_CORE_MANAGED_RESYNC_KNOWN_FLAWS_H
@@ -31,8 +31,9 @@ const struct flaws *known_flaws_get(const struct known_flaws *known);
 bool known_flaws_meet(const struct known_flaws *known, struct window window);
 
 /*
- * Returns the number of regions in which a leg in sync has known unreadable or wrong blocks. An entry of the
- * list that was joined from several may include sound regions, so it counts as its first region only.
+ * Returns the number of regions in which a leg in sync has known unreadable or wrong blocks. When the list of
+ * such blocks is full, several entries are joined into one range. That range may include sound regions, so it
+ * is counted as one region.
  */
 uint64_t known_flaws_regions(const struct known_flaws *known);
 
@@ -43,15 +44,17 @@ uint64_t known_flaws_regions(const struct known_flaws *known);
 bool known_flaws_find_damage(const struct known_flaws *known, uint64_t *ret_offset_bytes);
 
 /*
- * Replace the known unreadable or wrong blocks of `legs` in the window by those that were `found` when these
- * legs were read and repaired (a merge). Call it only when the writes of that merge are durable.
+ * Update the list of unreadable or wrong blocks after the regions of `window` were read from `legs` and
+ * repaired. The entries for those legs and regions are replaced by `found`. Call it only when the repair's
+ * writes are durable.
  */
 void known_flaws_update(struct known_flaws *known, leg_set_t legs, struct window window,
 			const struct flaws *found);
 
 /*
- * If there is a new superblock, apply this node's unrecorded changes to its list of unreadable or wrong
- * blocks, or drop those changes if the list has them all.
+ * If there is a new superblock, merge its list of unreadable or wrong blocks with what this node has found or
+ * repaired but no ballot has stored yet. If the new list already has all of that, this node's own copy is
+ * dropped.
  */
 void known_flaws_follow(struct known_flaws *known);
 

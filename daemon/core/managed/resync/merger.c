@@ -78,8 +78,8 @@ bool merger_ended(struct merger *merger, const struct merge_result *result)
 }
 
 /*
- * The bad blocks that were found are not recorded if a leg differs from the majority where a resync may be
- * pending. After an interrupted write, that leg may be the one with the newer data.
+ * Record nothing if a leg differs from the majority in regions that may still await a resync. An interrupted
+ * write may have reached only that leg, so its data may be newer rather than wrong.
  */
 void merger_keep_findings(struct merger *merger, struct window window)
 {

@@ -13,7 +13,11 @@
 struct merger {
 	const struct context *context;
 	struct known_flaws *flaws;
-	leg_set_t legs; /* the legs that the current merge reads or writes; 0 after merger_drop_findings() */
+	/*
+	 * The legs that are being read or written to find each block's best copy; 0 once the result has been
+	 * dropped with merger_drop_findings().
+	 */
+	leg_set_t legs;
 	struct merge_result result;
 };
 
@@ -23,12 +27,16 @@ struct merger {
  */
 void merger_begin(struct merger *merger, const struct job *job, struct window window, struct effect *effect);
 
-/* Store and log the result of the merge. If a whole disk had an error, fail that disk and return false. */
+/*
+ * Handle the end of a merge, which has read all legs in sync to choose each block's best copy. Stores and
+ * logs the result. If a whole disk had an error, fails that disk and returns false.
+ */
 bool merger_ended(struct merger *merger, const struct merge_result *result);
 
 /*
- * Add the unreadable or wrong blocks that the merge has found to this node's list (known_flaws.h). Call it
- * only when the merge's writes were flushed, and the slot headers were read after that.
+ * Add the unreadable or wrong blocks that the last read of all legs has found to this node's list
+ * (known_flaws.h). Call it only when the repairs from that read were flushed, and the slot headers were read
+ * after that. The headers show whether a pending resync may explain a difference.
  */
 void merger_keep_findings(struct merger *merger, struct window window);
 void merger_drop_findings(struct merger *merger);

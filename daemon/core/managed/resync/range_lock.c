@@ -63,8 +63,9 @@ void range_lock_acquire(struct range_lock *lock, struct window window, bool read
 	lock->window = window;
 	lock->reads_all_legs = reads_all_legs;
 	/*
-	 * If the previous attempt has used up all its waits for another node's overlapping lock, that node is
-	 * probably stuck. Wait for it only once more.
+	 * An attempt to lock a window waits up to RIVAL_WAITS times for another node's overlapping lock. If
+	 * the previous attempt has used up all those waits, the other node is probably stuck, so this attempt
+	 * waits only once.
 	 */
 	lock->rival_waits = lock->rival_waits > RIVAL_WAITS ? RIVAL_WAITS - 1 : 0;
 	store(lock, window);
@@ -156,9 +157,9 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 /* --- conflicts --- */
 
 /*
- * Check whether this node and a writer see the same storage. If the writer has been broadcasting a mark for
- * MEMBERSHIP_NS that the disk does not show, this node does not see that writer's writes. A broadcast with a
- * new version of its slot restarts that time, because the writer may just have been slow.
+ * Check whether this node and a writing node see the same storage. If that node has been broadcasting a mark
+ * for MEMBERSHIP_NS that its bitmap on the disk does not show here, they do not. The time starts again
+ * whenever that node broadcasts a change of its slot, because its write of the mark may just have been slow.
  */
 static void check_coherence(struct range_lock *lock, node_id_t on_disk, node_id_t broadcast)
 {
@@ -208,8 +209,8 @@ static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 	    schedule_is_blocked(lock->schedule)) {
 		schedule_window_was_busy(lock->schedule, lock->window);
 		/*
-		 * On a very slow disk, pause for longer. The usual pause would be over before the rival can
-		 * see that this node's lock is gone.
+		 * On a very slow disk, wait longer before locking another window. After the usual pause, the
+		 * node with the overlapping lock would not yet have seen that this node has released its own.
 		 */
 		if (lock->context->node > rival && progress_pace_ns(lock->context) != 0)
 			schedule_delay(lock->schedule, RETRY_REGION_NS + 2 * progress_pace_ns(lock->context));
@@ -302,7 +303,10 @@ void range_lock_check_invariants(const struct range_lock *lock)
 	INVARIANT(lock->state.now == LOCK_CHECKING || !disk_io_is_pending(context, FOR_RANGE_LOCK, ALL_LEGS));
 }
 
-/* Writers wait for a resync's lock, so check that it is released as soon as no copy can follow. */
+/*
+ * Writes wait while regions are locked for a resync. So assert that this node does not keep a lock, or its
+ * request for one, when no copy can follow.
+ */
 void range_lock_check_waits(const struct range_lock *lock)
 {
 	const struct context *context = lock->context;

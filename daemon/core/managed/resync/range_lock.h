@@ -24,15 +24,19 @@ struct range_lock {
 	struct machine state;
 	struct window window;
 	bool reads_all_legs;
-	uint64_t version;      /* the version of this node's slot that stores the last lock or unlock */
+	/*
+	 * The version (change counter) of this node's slot that must be durable for the last lock or unlock
+	 * to be on the disks.
+	 */
+	uint64_t version;
 	node_set_t nodes_read; /* the nodes whose write-intent bitmaps are being read */
 	unsigned read_leg;     /* the leg from which the slots are read */
 	unsigned rival_waits;
 
 	bool incoherent;
 	/*
-	 * The slot version with which another node has broadcast marks that the disk does not show; 0: no
-	 * marks are missing.
+	 * If another node has broadcast marks that its bitmap on the disk does not show, the version (change
+	 * counter) of its slot in that broadcast; otherwise 0.
 	 */
 	uint64_t suspect_stamp;
 	uint64_t suspect_ns;
@@ -41,9 +45,9 @@ struct range_lock {
 void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule);
 
 /*
- * Begin to lock a window against the writes of all nodes. The caller will read it from the source or, with
- * `reads_all_legs`, from all legs in sync, so the heartbeats of those disks are checked before the lock is
- * granted.
+ * Begin to lock a window (a run of regions) against the writes of all nodes. The caller will read the window
+ * from the source or, with `reads_all_legs`, from all legs in sync. The lock is granted only after the
+ * heartbeats on those disks have shown that they were not rolled back or replaced.
  */
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs);
 
@@ -57,12 +61,12 @@ bool range_lock_advance(struct range_lock *lock, bool allowed);
 void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t *bytes, size_t size);
 
 /*
- * True if the window may be copied: no node writes to it, and the disks to read have passed their heartbeat
- * check.
+ * True if the locked regions may be copied: no node writes to them, and the heartbeats on the disks to be
+ * read show no fault, such as a rollback.
  */
 bool range_lock_is_granted(const struct range_lock *lock);
 
-/* True if the lock is neither granted nor being acquired. */
+/* True if this node neither holds a resync lock nor is acquiring one. */
 bool range_lock_is_free(const struct range_lock *lock);
 
 void range_lock_release(struct range_lock *lock);

@@ -11,7 +11,8 @@ void read_repair_note_read(struct read_repair *repair, region_t region)
 }
 
 /*
- * Recently written regions are repaired too, because the kernel sends no log request for a read in a region
+ * The kernel does not say where a read has failed, so repair the regions for which it has recently sent the
+ * log request of a read. Also repair recently written regions, because it sends no such request for a region
  * that it is writing to. Including all marked regions would be too much work (hazard C3).
  */
 void read_repair_schedule(struct read_repair *repair)

@@ -57,9 +57,9 @@ static struct window cut_where_targets_change(const struct slot *slot, struct wi
 }
 
 /*
- * True if only rebuilding legs need the window. It is enough that one of its regions is needed only by them:
- * if the legs in sync have come to need a region since the window was locked, the window is copied again
- * (slot_note_copied()).
+ * True if the window (run of regions) need be copied only to the rebuilding legs. All its regions were alike
+ * in that respect when it was chosen, so one such region decides. If the legs in sync have come to need a
+ * region since the window was locked, slot_note_copied() has the window copied again.
  */
 static bool is_rebuild_only(const struct context *context, struct window window)
 {
@@ -67,9 +67,9 @@ static bool is_rebuild_only(const struct context *context, struct window window)
 }
 
 /*
- * True if a rebuild takes each block from the majority of three legs in sync. If the source had a wrong block
- * that no verify has found yet, a plain copy would duplicate it, and the two copies could prevail over the
- * sound legs in a later vote.
+ * True if a rebuild should take each block from the majority of three legs in sync, not from the source. The
+ * source may have a wrong block that no comparison has found yet. A plain copy would duplicate it, and a
+ * later comparison could then prefer the two wrong copies to the sound ones.
  */
 static bool takes_vote(const struct context *context, struct window window)
 {
@@ -78,9 +78,10 @@ static bool takes_vote(const struct context *context, struct window window)
 }
 
 /*
- * True if the window needs a merge, which takes each block's best copy from all legs in sync, instead of a
- * plain copy from the source. That includes a resync to a leg in sync that may have the only good copy of
- * some block, because a plain copy would fail that leg if one of its bad sectors refused the write.
+ * True if each block of the window must be taken from whichever leg in sync has the best copy (a merge),
+ * instead of being copied from the source. Besides windows with known bad blocks, that applies if a target
+ * leg is in sync and may have the only good copy of some block. A plain copy would fail that leg if one of
+ * its bad sectors refused the write.
  */
 static bool must_merge(const struct resync *resync, struct window window)
 {
@@ -189,8 +190,9 @@ static void merged(struct job *job, struct window window, const struct merge_res
 }
 
 /*
- * Clear the resync bits of the windows that were copied and flushed. If another node has meanwhile taken this
- * one for dead and taken over its bitmaps, that does no harm: it only copies those regions once more.
+ * Clear the resync bits of the regions that were copied and flushed. It does no harm if another node has
+ * meanwhile declared this one dead and taken over its bitmaps, because that node only copies those regions
+ * once more.
  */
 static void finish(struct job *job, struct window window)
 {

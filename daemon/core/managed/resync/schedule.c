@@ -7,16 +7,23 @@
 #include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/timers.h"
 
-/* How many regions are examined at a time in the search for a free window. */
+/* How many regions are examined at a time in the search for unmarked regions to copy. */
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK)
 
-/* Resync doubles its window size only if the mirror still has this many windows afterwards. */
+/*
+ * A resync doubles the number of regions that it copies at a time only if the mirror is at least this many
+ * times as large as the new size.
+ */
 #define LARGE_WINDOWS_MIN 8
 
-/* A verify asks the writers to clear their marks in this many windows of --copy-window at once. */
+/*
+ * A comparison of the legs (verify) asks the writers to clear their marks in a range of this many times
+ * --copy-window.
+ */
 #define YIELD_WINDOWS 8
 /*
- * After a verify has had writers clear their marks, it pauses this many times as long before it asks again.
+ * After a comparison of the legs (verify) has made the writers keep a range free of marks for some time, it
+ * pauses this many times as long before it asks them again.
  */
 #define REST_FACTOR 3
 /*
@@ -26,13 +33,16 @@
 #define REST_SHARE 32
 
 /*
- * If the range that writers must keep free of marks moves on with the copy, they get no pause. So the windows
- * then grow only to 1/STRIDE_SHARE of the marks of the node that has most.
+ * If the range that writers must keep free of marks moves on with the copy, the writers get no pause. So that
+ * few writes meet that range, it then grows only to 1/STRIDE_SHARE of the number of regions that the busiest
+ * node has marked.
  */
 #define STRIDE_SHARE 512
 /*
- * This replaces STRIDE_SHARE if locking a window is slow. Most of a write's wait for the resync then does not
- * depend on the window's size, and two windows of this size still meet less than 1 % of the writes.
+ * If locking regions is slow, the range that writers must keep free of marks may grow to 1/SLOW_STRIDE_SHARE
+ * of the busiest node's marked regions, instead of 1/STRIDE_SHARE. A write that meets the range then waits
+ * mostly for the locking, whatever the range's size. Two ranges of this size, the current and the next, still
+ * meet less than 1 % of the writes.
  */
 #define SLOW_STRIDE_SHARE 256
 
@@ -104,10 +114,12 @@ static struct mark_counts count_marks(const struct context *context)
 }
 
 /*
- * Returns the step, in regions, by which the range that writers must keep free of marks moves on with the
- * copy. Returns 0 if each request to clear marks should be followed by a pause instead. That is so if the
- * writers have so few marks that they would meet the range too often, or if their writes would have to wait
- * through a pause of the rate limit.
+ * A copy asks the writers to clear their marks in a range. Either that range moves on with the copy, or each
+ * request is followed by a pause for the writers. Returns the step, in regions, by which the range should
+ * move, or 0 to choose pauses.
+ *
+ * Pauses are chosen if the writers use so few regions that they would meet a moving range too often. They are
+ * also chosen if the rate limit is about to stop the copy, because writes to the range would wait meanwhile.
  */
 static uint32_t choose_stride(const struct schedule *schedule)
 {
@@ -131,9 +143,10 @@ static void set_yield(struct schedule *schedule, struct window window)
 }
 
 /*
- * Begin to ask the writers to clear their marks from `region` on. A resync asks for its next window, and
- * writes there are deferred. A verify or read repair normally asks for several windows, because the marks of
- * several take no longer to clear than those of one.
+ * Begin to ask the writers to clear their marks from `region` on. For a resync, the request covers the next
+ * window (run of regions) to be copied, and writes there wait. For a comparison of the legs or a repair of
+ * unreadable blocks, it normally covers several windows, because their marks take no longer to clear than
+ * those of one.
  */
 static void begin_yield(struct schedule *schedule, region_t region)
 {
@@ -170,9 +183,10 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 }
 
 /*
- * Call for a window that is about to be copied. If the range that writers must keep free of marks moves on
- * with a resync, and this window is all that is left of it, plan to add the next window to the range. The
- * nodes then clear their marks in the next window while this one is copied.
+ * Call for a window (run of regions) that is about to be copied. During a resync, the range that writers must
+ * keep free of marks can move on with the copy. If it does, and this window is all that is left of the range,
+ * plan to add the next window to it. The writers then clear their marks in the next window while this one is
+ * copied.
  */
 static void plan_ahead(struct schedule *schedule, const struct region_set *work, struct window window)
 {
@@ -196,9 +210,10 @@ void schedule_look_ahead(struct schedule *schedule)
 }
 
 /*
- * Adjust how long after the start of a window the writers are asked to clear their marks in the next one.
- * Writes to the next window wait from then on, so the request should be late: the delay grows with each
- * window, and shrinks when the marks were not cleared in time for the resync.
+ * While a resync copies one window (run of regions), it asks the writers to clear their marks in the next.
+ * Adjust how long after the start of the current window it asks. Writes to the next window wait from then on,
+ * so the request should come as late as possible. The delay therefore grows with each window, and shrinks
+ * when the marks were not cleared in time.
  */
 static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
 {
@@ -211,9 +226,10 @@ static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
 }
 
 /*
- * If the range that writers must keep free of marks moves on with the copy, advance it: its regions before
- * `next` are done. A resync drops that part from the range at once, because writes there are waiting. A
- * verify requests a new range when it is halfway through.
+ * If the range that writers must keep free of marks moves on with the copy, advance it past the regions
+ * before `next`, which are done. A resync drops those regions from the range at once, because writes to them
+ * are waiting. A comparison of the legs (verify) requests a new range when it is halfway through the present
+ * one.
  */
 static void slide_yield(struct schedule *schedule, region_t next)
 {
@@ -259,9 +275,10 @@ void schedule_withdraw_yield(struct schedule *schedule)
 }
 
 /*
- * Returns when this node stops waiting for the writers to clear their marks, and locks the window although
- * they still broadcast marks there. On a very slow disk that is later, because the waiting writers must get
- * to read the slot headers while no node has locked the window.
+ * Returns when this node stops waiting for the writers to clear their marks, and locks the regions although
+ * marks there are still broadcast. On a very slow disk it waits longer. A write can proceed only after its
+ * node has read slot headers that show no lock on its region, so each node needs time for such a read between
+ * two locks.
  */
 static uint64_t overdue_ns(const struct schedule *schedule)
 {
@@ -292,10 +309,10 @@ static bool next_region(const struct schedule *schedule, const struct region_set
 }
 
 /*
- * True if the unmarked run from `first` to `end` - 1 is a small gap between marks, and should not be copied
- * on its own. That would cost a read of every node's bitmap, and split the copy of the surrounding regions
- * into more windows once the writers have cleared their marks. The gap is skipped only during the pause
- * between two requests to clear marks.
+ * True if the unmarked regions from `first` to `end` - 1 are a small gap between marked ones, and should be
+ * copied later together with those. Copying the gap now would cost a read of every node's bitmap, and would
+ * split the later copy in two. This applies only while the copier pauses between two requests that writers
+ * clear their marks.
  */
 static bool is_left_to_yield(const struct schedule *schedule, const struct region_set *work, uint64_t first,
 			     uint64_t end)
@@ -335,8 +352,8 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 
 /*
  * True if this node has recently asked the writers to clear their marks in a range, and some are still set. A
- * resync's request also defers writes there, so the resync waits, and copies the range in one piece as soon
- * as it is free.
+ * resync then copies nothing else, so that it can copy the range in one piece as soon as it is free. That
+ * matters because writes to the range wait for the resync.
  */
 static bool awaits_yield(const struct schedule *schedule)
 {
@@ -346,8 +363,8 @@ static bool awaits_yield(const struct schedule *schedule)
 }
 
 /*
- * The range in which the writers were asked to clear their marks is tried first. The search for other regions
- * wraps around once.
+ * Look first in the range in which the writers were asked to clear their marks. Then search from `cursor` to
+ * the end of the mirror, and from its start up to `cursor`.
  */
 struct window schedule_choose(struct schedule *schedule, const struct region_set *work, region_t cursor,
 			      uint32_t max_regions)
@@ -500,8 +517,9 @@ void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, POLL_LOCK_NS, 256 * POLL_LOCK_NS);
 	/*
-	 * Return to small windows while a node is outside the group but may still write. Its marks are seen
-	 * only once a window is locked, and it cannot be asked to clear them.
+	 * Return to the configured size of a copy while a node is outside the CPG group but may still write.
+	 * That node's marks are found only on the disk, after the regions were locked, and it cannot be asked
+	 * to clear them. Fewer regions at a time are less likely to contain one.
 	 */
 	if (standing_nodes(schedule->context, STANDING_ABSENT) != 0)
 		schedule->doublings = 0;
@@ -569,9 +587,10 @@ void schedule_count_window(struct schedule *schedule, struct window window)
 	schedule_limit_rate(schedule, window);
 	adapt_ahead_delay(schedule, took_ns);
 	/*
-	 * A window in which most bytes needed no write says little about the speed, because unallocated
-	 * blocks are read much faster than data is copied. So such a window doubles the configured window
-	 * size at most once, and only if locking a window is slow.
+	 * If most bytes of the window (run of regions) needed no write, its time says little about the speed,
+	 * because unallocated blocks are read much faster than data is copied. So such a window is left out
+	 * of the measured speed. It may raise the window size only to twice the configured one, and only if
+	 * locking is slow.
 	 */
 	if (schedule->skipped_bytes > bytes / 2 && copy_ns <= RESYNC_SLICE_NS) {
 		if (schedule->doublings == 0 && lock_was_slow(schedule))

@@ -24,7 +24,8 @@ struct schedule {
 	/* True if a resync, not a verify or read repair, asks the writers to clear their marks in `yield`. */
 	bool has_priority;
 	/*
-	 * `yield`, the range that writers must keep free of marks, moves on with the copy, without a pause.
+	 * True if `yield`, the range in which the writers must clear their marks, moves on with the copy.
+	 * Otherwise each such request is followed by a pause for the writers.
 	 */
 	bool slides;
 	/*
@@ -32,24 +33,29 @@ struct schedule {
 	 * writers are asked to clear their marks. Count 0: none.
 	 */
 	struct window ahead;
-	/* When `ahead` is added to `yield`, and how long after the start of the current window that is. */
+	/*
+	 * When the writers will be asked to clear their marks in the next window (`ahead`), and how long
+	 * after the start of the current window's copy that is.
+	 */
 	uint64_t ahead_ns, ahead_delay_ns;
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
 	/* How many windows in a row could not be copied because of a mark or another node's lock. */
 	unsigned busy_windows;
-	uint64_t busy_pause_ns; /* the pause after the last such window */
+	/* The pause after the last attempt to copy regions that met a mark or another node's lock. */
+	uint64_t busy_pause_ns;
 	/*
-	 * The lowest node that was outside the group, but not known to be dead, when a window was last
-	 * blocked.
+	 * The lowest ID of a node that was outside the CPG group, but not known to be dead, when a mark or
+	 * another node's lock last prevented a copy; NODE_NONE if there was none.
 	 */
 	node_id_t unreachable;
 	uint64_t retry_ns;
 	/* The rate limit in bytes per second, and the end of the pause that it demands. */
 	uint64_t rate_bytes, rate_until_ns;
 	/*
-	 * True if work on a window has begun since the last schedule_stop(). Only then does time spent
-	 * waiting count towards the pause that the resync's rate limit demands.
+	 * True if the copier has had work without a break since it began a copy. Time spent waiting counts
+	 * towards the pauses of the resync's rate limit only then, so that an idle period does not allow a
+	 * burst.
 	 */
 	bool is_working;
 
@@ -100,9 +106,9 @@ void schedule_withdraw_yield(struct schedule *schedule);
 void schedule_look_ahead(struct schedule *schedule);
 
 /*
- * True if the request that writers clear their marks has gone unanswered for so long that a mark which is
- * still broadcast may be outdated. The window is then locked anyway, and range_lock.c compares the broadcasts
- * with the disks.
+ * True if this node has long been asking the writers to clear their marks in a range, and nothing there could
+ * be copied. The marks that are still broadcast may then be outdated. So the regions are locked anyway, and
+ * range_lock.c compares the broadcast marks with the bitmaps on the disks.
  */
 bool schedule_yield_is_overdue(const struct schedule *schedule);
 void schedule_renew_yield(struct schedule *schedule);
@@ -110,18 +116,19 @@ void schedule_renew_yield(struct schedule *schedule);
 /* --- when --- */
 
 /*
- * Returns the earliest time for the next window. If `incoherent` is set, because the disks lack marks that
- * were broadcast, the time is no earlier than when schedule_yield_is_overdue() becomes true again.
+ * Returns the earliest time at which the next regions may be locked and copied. `incoherent` means that the
+ * disks lack marks that another node has broadcast. The next attempt then waits until the request to clear
+ * those marks has timed out again (schedule_yield_is_overdue()).
  */
 uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent);
 
-/* Let no window start for `delay_ns`. */
+/* Begin no lock or copy of further regions for `delay_ns`. */
 void schedule_delay(struct schedule *schedule, uint64_t delay_ns);
 uint64_t schedule_retry_ns(const struct schedule *schedule);
 
 /*
- * Wait for `start_ns`, which has not come yet. During a pause for the rate limit, the writers are no longer
- * asked to clear their marks.
+ * Arm the timer for the next copy, which may begin at the future time `start_ns`. If the wait is a pause for
+ * the rate limit, also withdraw the request that writers clear their marks.
  */
 void schedule_wait(struct schedule *schedule, uint64_t start_ns);
 
@@ -131,7 +138,10 @@ void schedule_wait(struct schedule *schedule, uint64_t start_ns);
  */
 void schedule_stop(struct schedule *schedule);
 
-/* Call when all remaining regions are marked. This arms the timer for the next attempt. */
+/*
+ * Call when all regions that remain to be copied are marked by writers. This arms the timer for the next
+ * attempt.
+ */
 void schedule_wait_for_writers(struct schedule *schedule);
 
 /*
@@ -145,13 +155,19 @@ void schedule_window_was_free(struct schedule *schedule);
 
 /* --- accounting --- */
 
-/* Start to measure the time of a window or a flush. */
+/* Start to measure how long it takes to lock and copy a run of regions, or to flush the legs. */
 void schedule_start_clock(struct schedule *schedule);
 void schedule_note_locked(struct schedule *schedule);
-/* Record how many bytes of the window needed no write. Call it before schedule_count_window(). */
+/*
+ * Record how many bytes of the regions just copied needed no write, for example because they are unallocated.
+ * Call it before schedule_count_window().
+ */
 void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes);
 void schedule_count_window(struct schedule *schedule, struct window window);
-/* Charge a window that was only read to the rate limit. schedule_count_window() does so for a copy. */
+/*
+ * Count regions that were only compared, not copied, against the resync's rate limit. For copied regions,
+ * schedule_count_window() does that.
+ */
 void schedule_limit_rate(struct schedule *schedule, struct window window);
 void schedule_count_flush(struct schedule *schedule);
 uint64_t schedule_copied_bytes(const struct schedule *schedule);

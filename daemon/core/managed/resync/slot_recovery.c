@@ -144,9 +144,9 @@ static bool check_header(struct slot_recovery *recovery)
 }
 
 /*
- * Wait until the superblocks were read again. The slot's node may have known a larger mirror, and its bits
- * beyond the size that this node knows would be lost. Any leg that has not failed may be the only one with
- * the larger size, so each must answer or be failed.
+ * Before another node's bitmaps are taken over, wait for a new read of the superblocks. That node may have
+ * known of a `grow` that this one has missed, and its bits beyond the old size would be lost. Any leg that
+ * has not failed may be the only one that records the larger size, so each must answer or be failed.
  */
 static bool check_size(struct slot_recovery *recovery)
 {
@@ -245,9 +245,9 @@ static void check_record(const struct slot_recovery *recovery)
 }
 
 /*
- * Record the recovery in this node's slot header, once the slot's regions are durable in its resync bitmap.
- * Give up if the slot's node has come back meanwhile: it has already read the headers, and would miss the
- * record.
+ * Record in this node's slot header that it has taken over another node's bitmaps, once their regions are
+ * durable in its own resync bitmap. Give up if the other node has come back meanwhile: it has already read
+ * the slot headers, and would not notice that its slot was taken over.
  */
 static bool record(struct slot_recovery *recovery)
 {
@@ -269,8 +269,8 @@ static bool finish(struct slot_recovery *recovery)
 	if (!slot_is_durable(recovery->context->slot, recovery->version))
 		return false;
 	/*
-	 * Read the slot headers again. Like the other nodes, this one treats the slot as recovered only once
-	 * it has read that from the disks.
+	 * Read the slot headers again. Like the other nodes, this one ignores the marks and lock of the slot
+	 * that it has taken over only once it has read the record of that takeover from the disks.
 	 */
 	(void)peers_ask(recovery->context->peers);
 	INVARIANT(slot_is_durable(recovery->context->slot, recovery->version) &&
@@ -282,8 +282,8 @@ static bool finish(struct slot_recovery *recovery)
 bool slot_recovery_advance(struct slot_recovery *recovery)
 {
 	/*
-	 * Give up if the mirror is no longer active. A deactivation must be able to finish even if the disks
-	 * do not answer.
+	 * Stop taking over another node's bitmaps if the mirror is no longer active here. A deactivation must
+	 * be able to finish even if the disks do not answer.
 	 */
 	if (!context_is_active(recovery->context) && !recovery->bitmaps.reading &&
 	    !slot_recovery_is_idle(recovery))

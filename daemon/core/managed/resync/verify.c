@@ -96,10 +96,13 @@ bool verify_knows_difference(const struct verify *verify)
 }
 
 /*
- * The superblock records only the number of different regions, so this compares it with the number of regions
- * in which a leg is known to have bad blocks (flaws). Any excess is unexplained. Flaws explain no difference
- * unless some leg differs from the majority, because an ordinary read finds unreadable blocks too. A full
- * list of flaws has joined its ranges and gives no usable number, so it is taken to explain all differences.
+ * The superblock records only how many regions differ, not where. So compare that number with the number of
+ * regions in which a leg is known to have unreadable or wrong blocks. If more regions differ, then no
+ * majority shows the wrong leg in some of them. There are two special cases:
+ * - If no leg in sync is known to differ from the majority, no difference counts as explained. The list then
+ *   has only unreadable blocks, which an ordinary read may have found anywhere.
+ * - If the list of bad blocks is full, its ranges have been joined, and it gives no usable number. All
+ *   differences then count as explained.
  */
 bool verify_source_decides(const struct verify *verify)
 {
@@ -196,8 +199,9 @@ static void needs_merge(struct job *job, struct window window, uint64_t unreadab
 }
 
 /*
- * The first pass over a window only compares the legs, by majority. A repair writes in a second pass, because
- * a leg's blocks are recorded as wrong only after the slot headers were read (merger_keep_findings()).
+ * The first pass over a run of regions only compares the legs, and finds the wrong blocks by majority. A
+ * repair overwrites them in a second pass. It must wait for a read of the slot headers, which shows whether a
+ * pending resync may explain the difference (merger_keep_findings()).
  */
 static void plan(const struct job *job, struct window window, struct merge_plan *merge)
 {
@@ -251,9 +255,11 @@ static void merged(struct job *job, struct window window, const struct merge_res
 }
 
 /*
- * Begin to overwrite a different region if a repair was requested. Returns true if so. The region is
- * postponed if the source differs from the majority where a resync may be pending. The source's blocks are
- * then not recorded as wrong, so the repair would copy the source over the majority.
+ * Begin to overwrite a region in which the legs differ, if a repair was requested. Returns true if so.
+ *
+ * The repair is postponed if the source differs from the majority and the region may await a resync. The
+ * source may then have the newer data, so its blocks are not recorded as wrong, and the repair would copy
+ * them over the majority.
  */
 static bool begin_repair(struct verify *verify, struct window window)
 {

@@ -46,7 +46,11 @@ struct verify {
 	struct verify_progress progress;
 	struct region_set differences, unreadable;
 	bool repair, is_held;
-	uint64_t single_until; /* regions before this one are merged one by one, to count the differences */
+	/*
+	 * Regions before this one are read from all legs one region at a time, so that the regions that
+	 * differ can be counted.
+	 */
+	uint64_t single_until;
 	enum verify_step step;
 	struct verify_findings findings;
 };
@@ -74,10 +78,10 @@ const struct known_flaws *verify_flaws(const struct verify *verify);
 struct verify_findings *verify_findings(struct verify *verify);
 
 /*
- * Returns the number of mismatched regions that are not repaired yet. That is the number of differences that
- * a verify has found, limited to `found_max`, or, if larger, the number of regions in which a leg has known
- * unreadable or wrong blocks. Such blocks count even where a resync has run, because the resync may have had
- * no sound copy.
+ * Returns the number of regions in which the legs still differ. That is the larger of two counts:
+ * - The regions that a verify has found different, but at most `found_max`.
+ * - The regions in which a leg has known unreadable or wrong blocks. These count even after a resync, which
+ *   may have had no sound copy.
  */
 uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max);
 uint64_t verify_unreadable_regions(const struct verify *verify);
