@@ -22,8 +22,9 @@ PERIOD_SECONDS = 30
 CYCLES_MIN = 3
 BURST_SECONDS = 10
 SAMPLES = 20  # they must outlast the disk I/O that follows a step
-# The allocator keeps some freed memory, and a queue its largest size. All other figures may not grow at all.
-SLACK = {"memory KiB": 512, "address space KiB": 8192}
+# The allocator keeps some freed memory, and a queue its largest size. The record of incidents fills up to
+# INCIDENTS_PER_SUBJECT of daemon/status/incidents.h. All other figures may not grow at all.
+SLACK = {"memory KiB": 512, "address space KiB": 8192, "incidents": 8}
 FIGURES = {
     "memory KiB": "awk '/^RssAnon/ { print $2 }' $process/status",
     "address space KiB": "awk '/^VmSize/ { print $2 }' $process/status",
@@ -32,7 +33,10 @@ FIGURES = {
     "descriptors": "find $process/task/*/fd -type l -printf '%f %l\\n' | sort -u | wc -l",
     "processes": "pgrep --count mirrorlog",
     "state files": f"find {RUN_DIR} /var/lib/mirrorlogd | wc -l",
-    "state KiB": f"du --summarize --total -k {RUN_DIR} /var/lib/mirrorlogd | awk 'END {{ print $1 }}'",
+    # disk-history is not the daemon's: mirrorlogctl appends to it whenever a disk leaves.
+    "state KiB": f"du --summarize --total -k --exclude=disk-history --exclude=incidents {RUN_DIR} /var/lib/mirrorlogd"
+                 " | awk 'END { print $1 }'",
+    "incidents": "grep -o '\"began_s\"' /var/lib/mirrorlogd/incidents | wc -l",
     # These two exist only while writes are routed and reads are spread.
     "dm devices": "dmsetup ls | grep -cvw -e data:direct -e data:spread",
     "loop devices": "losetup --all | wc -l",
