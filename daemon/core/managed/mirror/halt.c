@@ -66,7 +66,7 @@ static bool owes_slot_write(const struct mirror *mirror)
  * cause that delays all nodes must not halt them all. And this node's flush of the legs must have ended,
  * because the node has to withhold its vote if that flush reveals a lost write cache.
  */
-static bool is_last_to_vote(const struct context *context)
+static bool vote_delay_counts(const struct context *context)
 {
 	return leg_change_is_failure(&context->superblock.proposal) &&
 	       (nodes_able_to_lead(context) & nodes_others(context) & ~rules_missing_voters(context)) != 0 &&
@@ -101,7 +101,7 @@ static bool track_wait(struct mirror *mirror)
 					      lacks_leg || (runs && is_left_out(mirror)),
 					      ISOLATION_NS + (lacks_leg ? 0 : progress_pace_ns(context)));
 
-	return track_lateness(mirror, owes, !lacks_leg && !is_last_to_vote(context)) || is_isolated;
+	return track_lateness(mirror, owes, !lacks_leg && !vote_delay_counts(context)) || is_isolated;
 }
 
 /* --- how to halt --- */
