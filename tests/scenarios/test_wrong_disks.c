@@ -71,7 +71,7 @@ TEST(superblock_of_a_rolled_back_leg_does_not_fail_the_intact_one)
 	re_add_leg(cluster, 1);
 	deactivate(cluster, 1);
 	snapshot_restore(cluster, 0);
-	assert_activation_refused(cluster, 1, "to use the other leg");
+	assert_activation_refused(cluster, 1, "to continue without it");
 }
 
 /* The receipts on the other leg tell the two apart, so they are not refused as duplicates. */

@@ -124,9 +124,8 @@ static const char *next_step(const struct context *context, unsigned leg)
 	if (!has_other || !degraded_is_possible(context))
 		return effect_text(effects, "Next: %s, and repeat the command", remedy);
 	return effect_text(
-	    effects,
-	    "To keep it, %s. Next, to continue on the other leg: mirrorlogctl activate %s --degraded", remedy,
-	    context->name);
+	    effects, "To keep it, %s. Next, to continue without it: mirrorlogctl activate %s --degraded",
+	    remedy, context->name);
 }
 
 const char *fitting_refusal(const struct context *context)

@@ -292,9 +292,9 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 	else if (other_leg_suffices)
 		next = degraded_is_possible(context)
 			   ? effect_text(effects,
-					 "Next, to use the other leg: mirrorlogctl activate %s --degraded",
+					 "Next, to continue without it: mirrorlogctl activate %s --degraded",
 					 context->name)
-			   : "The other leg can be used alone once there is quorum. Next: "
+			   : "The mirror can run without it once there is quorum. Next: "
 			     "corosync-quorumtool -s";
 	else if (context->inherited && !disks_data_is_rejected(context))
 		next = "No other disk is complete. Next: bring back the right disk, or reboot this node";

@@ -65,7 +65,7 @@ bool merger_ended(struct merger *merger, const struct merge_result *result)
 		if (result->repaired_bytes[leg] > 0)
 			log_mirror(
 			    context, LOG_WARNING,
-			    "%s could not read %llu bytes. They were rewritten from the other leg. Next: "
+			    "%s could not read %llu bytes. They were rewritten from another leg. Next: "
 			    "smartctl -a, to check whether the disk is wearing out",
 			    path, (unsigned long long)result->repaired_bytes[leg]);
 		if (leg_set_has(worn, leg))
