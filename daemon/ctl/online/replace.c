@@ -86,19 +86,28 @@ static enum exit_status replace(const struct arguments *arguments, const struct 
 	return STATUS_GOOD;
 }
 
+/* Returns the number of legs if each has a disk. */
+static unsigned first_leg_without_disk(const struct legs *legs)
+{
+	unsigned leg = 0;
+
+	while (leg < legs->count && !uuid_is_zero(&legs->items[leg].disk))
+		leg++;
+	return leg;
+}
+
 static enum exit_status add(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0], *path = arguments->words[1];
 	struct json_object *mirror;
 	struct legs legs;
 	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
-	unsigned leg = 0;
+	unsigned leg;
 
 	json_object_put(mirror);
 	if (status != STATUS_GOOD)
 		return status;
-	while (leg < legs.count && !uuid_is_zero(&legs.items[leg].disk))
-		leg++;
+	leg = first_leg_without_disk(&legs);
 	if (leg < LEGS)
 		return rebuild_on(arguments, found, (struct placement){.legs = &legs, .leg = leg}, path);
 	return complain(
@@ -118,7 +127,7 @@ static bool is_replaced(const struct arguments *arguments, const struct leg_view
 		(void)unchanged("%s is replacing leg %u of %s", path, old->number, name);
 	else if (old == leg)
 		(void)unchanged(LEG_IS_IN_USE, path, leg->number, name, leg_state_name(leg->state));
-	else if (leg_has_left(arguments, view))
+	else if (leg_has_left(arguments, view) && first_leg_without_disk(&view->legs) == view->legs.count)
 		(void)unchanged(LEG_IS_IN_USE "; %s is no longer a leg", path, leg->number, name,
 				leg_state_name(leg->state), arguments->words[1]);
 	else
