@@ -6,6 +6,7 @@
 
 #include "daemon/core/timers.h"
 #include "daemon/status/external_entries.h"
+#include "protocol/local/usable.h"
 
 static void begin(struct incidents *incidents, enum incident_kind kind, struct incident_subject subject,
 		  const char *text, uint64_t wall_s)
@@ -65,7 +66,7 @@ static void follow_mirror(struct incidents *incidents, const struct core_status 
 	if (!mirror->active)
 		return;
 	/* A node that was fenced can return as a standby while no node serves the mirror yet. */
-	if (mirror->state != MIRROR_FAILED && mirror->state != MIRROR_JOINING && mirror->writer_count > 0)
+	if (mirror_state_is_usable(mirror_state_name(mirror->state), mirror->writer_count == 0))
 		incidents_end(incidents, INCIDENT_OUTAGE, subject, wall_s);
 	if (all_legs_are_in_sync(mirror))
 		incidents_end(incidents, INCIDENT_LOSS, subject, wall_s);
@@ -98,11 +99,6 @@ static bool has_refused_table(const struct external_status *status, const char *
 	return false;
 }
 
-static bool has_state(const struct diagnosis *diagnosis, const char *state)
-{
-	return strcmp(diagnosis->state, state) == 0;
-}
-
 void incidents_follow_external(struct incidents *incidents, const struct external_status *status,
 			       const struct external_log_status *entry, const struct diagnosis *diagnosis,
 			       uint64_t wall_s)
@@ -114,13 +110,12 @@ void incidents_follow_external(struct incidents *incidents, const struct externa
 		return;
 	}
 	/* A table that has failed because of a leg has its incident already, from that leg's error. */
-	if (diagnosis->is_failure && has_state(diagnosis, "failed") &&
+	if (diagnosis->is_failure && strcmp(diagnosis->state, "failed") == 0 &&
 	    !incidents_are_open(incidents, INCIDENT_LOSS, subject))
 		begin(incidents, INCIDENT_LOSS, subject, diagnosis->text, wall_s);
 	if (diagnosis->wait_ns >= IO_OUTAGE_NS)
 		begin(incidents, INCIDENT_OUTAGE, subject, diagnosis->text, wall_s);
-	if (!has_state(diagnosis, "good") && !has_state(diagnosis, "copying") &&
-	    !has_state(diagnosis, "degraded"))
+	if (!mirror_state_is_usable(diagnosis->state, false))
 		return;
 	incidents_end(incidents, INCIDENT_OUTAGE, subject, wall_s);
 	if (incidents_are_open(incidents, INCIDENT_REFUSAL, subject) &&

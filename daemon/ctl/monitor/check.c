@@ -8,6 +8,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/monitor/status_text.h"
 #include "daemon/ctl/monitor/watch.h"
+#include "protocol/local/usable.h"
 #include "protocol/timeouts.h"
 
 const char *health_word(enum health health)
@@ -117,9 +118,8 @@ void check_mirror_print(FILE *out, struct json_object *mirror)
 
 bool check_is_usable(struct json_object *mirror)
 {
-	if (has_state(mirror, "failed") || has_state(mirror, "joining") || has_state(mirror, "suspended"))
-		return false;
-	return !is_standby(mirror) || array_count(member(mirror, "writers")) > 0;
+	return mirror_state_is_usable(member_text(mirror, "state"),
+				      is_standby(mirror) && array_count(member(mirror, "writers")) == 0);
 }
 
 /* --- the node --- */
