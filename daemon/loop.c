@@ -309,11 +309,11 @@ static void tick_trace(struct loop *loop)
 	core_status_free(status);
 }
 
-static void store_incidents(struct loop *loop)
+static void store_incidents(struct loop *loop, uint64_t now_ns)
 {
 	struct incidents *incidents = collector_incidents(loop->collector);
 
-	if (incidents_take_change(incidents))
+	if (incidents_take_change(incidents) || state_files_incidents_are_due(loop->state_files, now_ns))
 		state_files_store_incidents(loop->state_files, incidents_json(incidents));
 }
 
@@ -327,7 +327,7 @@ static void look(void *context)
 	acknowledge_failed_requests(loop);
 	source = status_source(loop);
 	collector_poll(loop->collector, &source);
-	store_incidents(loop);
+	store_incidents(loop, source.now_ns);
 	if (loop->trace != NULL)
 		tick_trace(loop);
 	stop_if_due(loop);
@@ -941,7 +941,7 @@ void loop_close(struct loop *loop)
 	queueing_free(loop->queueing);
 	tables_free(loop->tables);
 	launcher_free(loop->config.launcher);
-	store_incidents(loop);
+	store_incidents(loop, UINT64_MAX); /* this is the last chance to repeat a failed write */
 	state_files_close(loop->state_files);
 	disks_close(loop->disks);
 	if (loop->timer_fd >= 0) {

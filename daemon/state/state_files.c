@@ -15,6 +15,7 @@
 
 #include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/disk/crew.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/state_file.h"
 
@@ -23,6 +24,7 @@
 #define LOAD_S	      15
 #define URGENT_LOAD_S 2
 #define CLOSE_S	      1
+#define RETRY_S	      30
 
 struct file_write {
 	struct job job; /* first */
@@ -47,6 +49,7 @@ struct state_files {
 	struct crew *crew;
 	STAILQ_HEAD(, file_write) writes; /* the first one is running */
 	int last_error;
+	uint64_t incidents_retry_ns; /* 0 unless the latest record of incidents could not be written */
 	uint64_t next_turn;
 	pthread_mutex_t mutex; /* for `current_turn` */
 	pthread_cond_t turn_has_changed;
@@ -164,15 +167,29 @@ static void load_directory(const char *path, struct stored_state *state)
 		(void)closedir(dir);
 }
 
+/* Returns NULL if the file is missing or damaged. A FIFO in its place must not hold up the other records. */
+static struct json_object *load_incidents(const char *dir)
+{
+	struct json_object *incidents;
+	char path[PATH_MAX];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/" INCIDENTS_FILE, dir);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0)
+		return NULL;
+	incidents = json_object_from_fd(fd);
+	close(fd);
+	return incidents;
+}
+
 static void load_run(struct job *job)
 {
 	struct load *load = (struct load *)job;
-	char path[PATH_MAX];
 
 	load_directory(load->dir, load->state);
 	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
-	(void)snprintf(path, sizeof(path), "%s/" INCIDENTS_FILE, load->dir);
-	load->state->incidents = json_object_from_file(path);
+	load->state->incidents = load_incidents(load->dir);
 	if (!atomic_exchange(&load->is_released, true))
 		return;
 	json_object_put(load->state->incidents);
@@ -269,6 +286,10 @@ static void write_finish(struct job *job)
 		log_write(LOG_WARNING, "cannot write %s/%s: %s", files->dir, request->name,
 			  strerror(-request->error));
 	files->last_error = request->error;
+	if (request->incidents != NULL)
+		files->incidents_retry_ns = request->error != 0
+						? clock_ns(CLOCK_BOOTTIME) + RETRY_S * NS_PER_S
+						: 0;
 	if (request->token != 0)
 		event_sink_post(&files->sink, &(struct event){.type = request->answer,
 							      .token = request->token,
@@ -310,6 +331,7 @@ void state_files_store_incidents(struct state_files *files, struct json_object *
 {
 	struct file_write *request;
 
+	files->incidents_retry_ns = 0;
 	/* A write that has not begun takes the newer record, so that a hanging disk does not let copies pile up. */
 	STAILQ_FOREACH (request, &files->writes, entry)
 		if (request->incidents != NULL && request != STAILQ_FIRST(&files->writes)) {
@@ -323,6 +345,11 @@ void state_files_store_incidents(struct state_files *files, struct json_object *
 				       .name = INCIDENTS_FILE,
 				       .incidents = incidents};
 	enqueue(files, request);
+}
+
+bool state_files_incidents_are_due(const struct state_files *files, uint64_t now_ns)
+{
+	return files != NULL && files->incidents_retry_ns != 0 && now_ns >= files->incidents_retry_ns;
 }
 
 /* --- opening and closing --- */

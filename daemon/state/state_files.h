@@ -47,4 +47,10 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 /* Replaces the stored record of incidents, and takes over the caller's reference to `incidents`. */
 void state_files_store_incidents(struct state_files *files, struct json_object *incidents);
 
+/*
+ * Returns true if the record of incidents could not be written, as on a full file system, and it is time to
+ * store it again. `now_ns` is a time of CLOCK_BOOTTIME. `files` may be NULL.
+ */
+bool state_files_incidents_are_due(const struct state_files *files, uint64_t now_ns);
+
 #endif

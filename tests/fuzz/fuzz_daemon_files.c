@@ -61,6 +61,7 @@ static void check_debt(const char *text)
 	(void)snprintf(again, sizeof(again), "%016" PRIx64, key);
 	FUZZ_CHECK(state->debt_count == (strcmp(again, text) == 0));
 	FUZZ_CHECK(state->debt_count == 0 || state->debts[0] == key);
+	json_object_put(state->incidents);
 	free(state->debts);
 	free(state);
 }

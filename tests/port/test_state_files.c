@@ -16,6 +16,7 @@
 #include "common/duration.h"
 #include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/disk/crew.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/state_file.h"
 #include "daemon/state/state_files.h"
 #include "tests/port/port_test.h"
@@ -241,6 +242,65 @@ TEST_WITH(the_last_record_of_incidents_replaces_all_others, port_test_setup, por
 	stored = state_files_load(files, false);
 	assert_string_equal(json_object_to_json_string(stored->incidents), "[ 3 ]");
 	json_object_put(stored->incidents);
+	free(stored);
+	close_patiently(files);
+}
+
+TEST_WITH(a_failed_replacement_keeps_the_old_file_and_leaves_no_other, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct rlimit limit;
+	char text[3];
+	int error;
+
+	assert_int_equal(state_file_replace(test->dir, INCIDENTS_FILE, "[1]", 3), 0);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &limit), 0);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){4, limit.rlim_max}), 0);
+	error = state_file_replace(test->dir, INCIDENTS_FILE, "[2,3]", 5);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+	assert_int_equal(error, -ENOSPC);
+	assert_int_equal(access(port_test_path(test, INCIDENTS_FILE ".new"), F_OK), -1);
+	port_test_read(test, INCIDENTS_FILE, text, sizeof(text));
+	assert_memory_equal(text, "[1]", sizeof(text));
+}
+
+/* Only the erasure of the debt has an answer, which follows the write of the incidents. */
+static void store_incidents_and_wait(struct port_test *test, struct state_files *files)
+{
+	state_files_store_incidents(files, json_object_new_array());
+	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
+	port_test_run(test, test->event_count + 1);
+}
+
+TEST_WITH(incidents_that_could_not_be_written_are_due_again, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct state_files *files = NULL;
+	uint64_t before_ns = clock_ns(CLOCK_BOOTTIME);
+
+	assert_int_equal(mkdir(port_test_path(test, INCIDENTS_FILE ".new"), 0700), 0);
+	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
+	store_incidents_and_wait(test, files);
+	assert_false(state_files_incidents_are_due(files, before_ns + 29 * NS_PER_S));
+	assert_true(state_files_incidents_are_due(files, clock_ns(CLOCK_BOOTTIME) + 30 * NS_PER_S));
+	assert_int_equal(rmdir(port_test_path(test, INCIDENTS_FILE ".new")), 0);
+	store_incidents_and_wait(test, files);
+	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
+	close_patiently(files);
+}
+
+TEST_WITH(a_fifo_in_place_of_the_incidents_does_not_hide_the_records, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct state_files *files = store_in(test, test->dir);
+	struct stored_state *stored;
+
+	port_test_run(test, 1);
+	assert_int_equal(mkfifo(port_test_path(test, INCIDENTS_FILE), 0600), 0);
+	stored = state_files_load(files, false);
+	assert_int_equal(stored->record_count, 1);
+	assert_null(stored->incidents);
 	free(stored);
 	close_patiently(files);
 }

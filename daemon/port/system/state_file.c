@@ -60,8 +60,11 @@ int state_file_replace(const char *dir, const char *name, const void *bytes, siz
 	error = state_file_erase(dir, temporary);
 	if (error == 0)
 		error = state_file_write(dir, temporary, bytes, size);
-	if (error != 0)
+	if (error != 0) {
+		/* An incomplete file would occupy the last free space, which the node's records may need. */
+		(void)state_file_erase(dir, temporary);
 		return error;
+	}
 	dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dir_fd < 0)
 		return -errno;
