@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An extension: feature flags followed by skippable records (protocol/FORMATS). Superblocks, slot headers, table files
- * and the frames of external tables all carry it in this encoding.
+ * An extension: feature flags followed by skippable records (protocol/FORMATS). Superblocks, slot headers,
+ * table files and the frames of external tables all carry it in this encoding.
  */
 #ifndef PROTOCOL_EXTENSION_H
 #define PROTOCOL_EXTENSION_H
@@ -49,7 +49,10 @@ bool extension_is_supported(const struct extension *extension);
 /* Adds the extension to a block whose sector 0 is sealed. */
 void extension_sector_encode(const struct extension *extension, uint8_t *block);
 
-/* False if sector 1 is intact, belongs to this sector 0, and has an extension that is malformed or not supported. */
+/*
+ * False if sector 1 is intact, belongs to this sector 0, and has an extension that is malformed or not
+ * supported.
+ */
 bool extension_sector_accept(const uint8_t *block);
 
 /* The flags in sector 1; none if it is not intact. */

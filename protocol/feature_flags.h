@@ -14,7 +14,9 @@ struct features {
 	uint64_t incompatible; /* a program without the feature must not use what has it */
 };
 
-/* Compatible: the program reads superblocks of version 2. In a slot header, the node takes part in ballots. */
+/*
+ * Compatible: the program reads superblocks of version 2. In a slot header, the node takes part in ballots.
+ */
 #define FEATURE_BALLOTS (UINT64_C(1) << 5)
 /* Compatible: the program keeps the FLAWS record of superblocks. */
 #define FEATURE_FLAWS (UINT64_C(1) << 6)
@@ -22,7 +24,9 @@ struct features {
 #define FEATURE_FULL_COUNT (UINT64_C(1) << 9)
 /* Compatible, and only in the STATED record of external tables: the daemon applies RESIGN. */
 #define FEATURE_RESIGN (UINT64_C(1) << 11)
-/* Compatible, and only in a slot header: the node has no device, and creates none without clearing this flag. */
+/*
+ * Compatible, and only in a slot header: the node has no device, and creates none without clearing this flag.
+ */
 #define FEATURE_STANDBY (UINT64_C(1) << 12)
 /* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
 #define FEATURE_FENCING_SHIFT 24
@@ -35,7 +39,10 @@ struct features {
 /* Likewise: the superblock is not superblock_is_plain(). */
 #define FEATURE_MORE_LEGS (UINT64_C(1) << 1)
 
-/* Likewise: the mirror has SETTING_ONE_WRITER. A release that ignored the setting would write beside the writer. */
+/*
+ * Likewise: the mirror has SETTING_ONE_WRITER. A release that ignored the setting would write beside the
+ * writer.
+ */
 #define FEATURE_ONE_WRITER (UINT64_C(1) << 3)
 
 /* Incompatible, and only in a table file: the kernel was given a hint beyond regions that are not in sync. */

@@ -14,7 +14,10 @@ enum fencing {
 };
 #define FENCING_MODES 4
 
-/* The modes that a node may have. Empty: unknown, as for release 0.4. Other bits are modes of a later release. */
+/*
+ * The modes that a node may have. Empty: unknown, as for release 0.4. Other bits are modes of a later
+ * release.
+ */
 typedef uint8_t fencing_set_t;
 
 static inline fencing_set_t fencing_bit(enum fencing mode)

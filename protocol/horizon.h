@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The latest epoch of a mirror that a node has heard of, and the disks that have all writes in it (protocol/RECORDS). */
+/*
+ * The latest epoch of a mirror that a node has heard of, and the disks that have all writes in it
+ * (protocol/RECORDS).
+ */
 #ifndef PROTOCOL_HORIZON_H
 #define PROTOCOL_HORIZON_H
 

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The legs of a managed mirror: their states, and a change of state. The values are stored on disk and sent to other nodes. */
+/*
+ * The legs of a managed mirror: their states, and a change of state. The values are stored on disk and sent
+ * to other nodes.
+ */
 #ifndef PROTOCOL_LEG_H
 #define PROTOCOL_LEG_H
 
 #include "common/uuid.h"
 
 /*
- * A mirror has two to four legs. Each keeps its index for life, and arrays and sets of legs go by that. Users see its number
- * instead (superblock.h), which differs only after a leg has been removed.
+ * A mirror has two to four legs. Each keeps its index for life, and arrays and sets of legs go by that. Users
+ * see its number instead (superblock.h), which differs only after a leg has been removed.
  */
 #define LEGS	 4
 #define LEGS_MIN 2 /* older releases know only the indexes below this */
@@ -61,8 +64,8 @@ struct leg_change {
 	struct uuid disk; /* the disk that the leg has after the change, or that it gives up for good */
 	leg_set_t others; /* LEG_OUT: further legs that fail with it */
 	bool removes;	  /* LEG_OUT: the leg, which may be out already, leaves the mirror */
-	bool
-	    moves_source; /* LEG_GOOD: the leg is in sync already, and becomes the source. Only in a proposal */
+	/* LEG_GOOD: the leg is in sync already, and becomes the source. Only in a proposal. */
+	bool moves_source;
 	leg_set_t
 	    replaces; /* LEG_BUILDING, for a new leg: the one that is removed when this one is in sync */
 };

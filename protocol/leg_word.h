@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * How advice names a leg in a command. With more than two legs, a removal can give the number to another leg before the command
- * is typed. The UUID of the disk is then used: unlike a path, it is the same on all nodes, and is accepted when the disk is gone.
+ * How advice names a leg in a command. With more than two legs, a removal can give the number to another leg
+ * before the command is typed. The UUID of the disk is then used: unlike a path, it is the same on all nodes,
+ * and is accepted when the disk is gone.
  */
 #ifndef PROTOCOL_LEG_WORD_H
 #define PROTOCOL_LEG_WORD_H

@@ -46,8 +46,8 @@ struct recorded_disk *node_record_add_disk(struct node_record *record, const str
 }
 
 /*
- * Stamps are ordered only within one boot. Release 0.5 recorded no boot, so the heartbeat must have that very stamp, or be the one
- * that was under way when it was stored.
+ * Stamps are ordered only within one boot. Release 0.5 recorded no boot, so the heartbeat must have that very
+ * stamp, or be the one that was under way when it was stored.
  */
 static bool boot_covers(const struct node_record *record, struct recorded_boot known,
 			const struct heartbeat *heartbeat)

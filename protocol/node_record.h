@@ -25,7 +25,10 @@ struct recorded_disk {
 	bool is_leaving;  /* it may lack writes from the record's `decision` on */
 	uint64_t since_s; /* when it left, or began to; 0: it has not */
 	uint64_t receipt; /* a heartbeat count that it has acknowledged to this node; 0: none */
-	/* A device with this UUID is rejected unless it has a later heartbeat of that node, as the original of a clone does. */
+	/*
+	 * A device with this UUID is rejected unless it has a later heartbeat of that node, as the original
+	 * of a clone does.
+	 */
 	struct rejection {
 		enum disk_fault_kind kind;
 		node_id_t node;
@@ -76,7 +79,10 @@ struct horizon node_record_own_horizon(const struct node_record *record);
 /* NULL if the record does not have it. */
 const struct recorded_disk *node_record_disk(const struct node_record *record, const struct uuid *id);
 
-/* Adds it if necessary, in place of the oldest one that `superblock` does not name. Earlier results are invalid then. */
+/*
+ * Adds it if necessary, in place of the oldest one that `superblock` does not name. Earlier results are
+ * invalid then.
+ */
 struct recorded_disk *node_record_add_disk(struct node_record *record, const struct uuid *id,
 					   const struct superblock *superblock);
 
@@ -84,8 +90,8 @@ void write_node_record(struct bytes_writer *writer, const struct node_record *re
 void read_node_record(struct bytes_reader *reader, struct node_record *ret_record);
 
 /*
- * The file. That of another node or machine does not decode, except for the fact that the mirror has ended. One that mirrorlogctl
- * has created belongs to any node.
+ * The file. That of another node or machine does not decode, except for the fact that the mirror has ended.
+ * One that mirrorlogctl has created belongs to any node.
  */
 void node_record_encode(const struct node_record *record, node_id_t node, uint64_t machine,
 			uint8_t ret_sector[SECTOR_BYTES]);
@@ -95,11 +101,17 @@ bool node_record_decode(const uint8_t sector[SECTOR_BYTES], node_id_t node, uint
 /* For mirrorlogctl, which knows no node ID. */
 bool node_record_decode_any(const uint8_t sector[SECTOR_BYTES], struct node_record *ret_record);
 
-/* These note in a file that the mirror has ended, or was given a name. If it is no record of that mirror, it becomes one. */
+/*
+ * These note in a file that the mirror has ended, or was given a name. If it is no record of that mirror, it
+ * becomes one.
+ */
 void node_record_end(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror);
 void node_record_name(uint8_t sector[SECTOR_BYTES], const struct uuid *mirror, const char *name);
 
-/* How the node last saw the mirror's disks, by leg index. This follows the record in its file as it is, and is only shown. */
+/*
+ * How the node last saw the mirror's disks, by leg index. This follows the record in its file as it is, and
+ * is only shown.
+ */
 struct last_names {
 	struct last_name legs[LEGS];
 };

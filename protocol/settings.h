@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The per-mirror settings of `mirrorlogctl set`. The option, its usage, help and completion, the control request, the status
- * JSON and the disk and wire encodings all follow from SETTINGS. To add a setting:
+ * The per-mirror settings of `mirrorlogctl set`. The option, its usage, help and completion, the control
+ * request, the status JSON and the disk and wire encodings all follow from SETTINGS. To add a setting:
  *
- *   1. Add a row with the next number (see below). Never change or reuse a number: it is the setting's place in the formats.
- *   2. Read superblock.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be safe at any time.
- *   3. Describe the option in mirrorlogctl(8), and its JSON key in protocol/JSON; tests/lint/manual checks that.
+ *   1. Add a row with the next number (see below). Never change or reuse a number: it is the setting's place
+ *      in the formats.
+ *   2. Read superblock.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be
+ *      safe at any time.
+ *   3. Describe the option in mirrorlogctl(8), and its JSON key in protocol/JSON; tests/lint/manual checks
+ *      that.
  *   4. List its number under UPKEEP in protocol/FORMATS.
- *   5. The previous release does not act on it. If that matters, announce its FEATURE_SETTING(), and let `set` require that.
+ *   5. The previous release does not act on it. If that matters, announce its FEATURE_SETTING(), and let
+ *      `set` require that.
  *
- * The formats have the numbers 0 to 15, of which 12 to 14 are taken below. So the next one
- * is 15, which needs no change of format either, but leaves a gap. Define SETTINGS_KNOWN as 16, and drop the assertion in
- * settings.c. Leave the rows without an option out of option_list(), and out of each loop over the table. Widen
- * the member bits of local/control.c to 64; test_healing.c uses 15 as an unknown setting. Older releases drop or refuse a higher
- * number. That needs a new extension record, written only while all members announce a new feature flag.
+ * The formats have the numbers 0 to 15, of which 12 to 14 are taken below. So the next one is 15, which needs
+ * no change of format either, but leaves a gap. Define SETTINGS_KNOWN as 16, and drop the assertion in
+ * settings.c. Leave the rows without an option out of option_list(), and out of each loop over the table.
+ * Widen the member bits of local/control.c to 64; test_healing.c uses 15 as an unknown setting. Older
+ * releases drop or refuse a higher number. That needs a new extension record, written only while all members
+ * announce a new feature flag.
  */
 #ifndef PROTOCOL_SETTINGS_H
 #define PROTOCOL_SETTINGS_H

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The times that the cores share with the ports, the options and mirrorlogctl. daemon/core/timers.h relates them to all others. */
+/*
+ * The times that the cores share with the ports, the options and mirrorlogctl. daemon/core/timers.h relates
+ * them to all others.
+ */
 #ifndef PROTOCOL_TIMEOUTS_H
 #define PROTOCOL_TIMEOUTS_H
 
@@ -19,7 +22,10 @@
 /* It also waits for udev, so that a disk can be used right after it was attached. */
 #define UDEV_WAIT_S 2
 
-/* One round of a ballot, and so the pause of a source change, takes less time than so many heartbeats on the slowest leg. */
+/*
+ * One round of a ballot, and so the pause of a source change, takes less time than so many heartbeats on the
+ * slowest leg.
+ */
 #define BALLOT_HEARTBEATS 12
 
 #endif

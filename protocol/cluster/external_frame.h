@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Frames of the CPG group for external tables. A frame is a version byte followed by records, which every daemon
- * applies in the order of delivery (daemon/core/external/replica.h).
+ * Frames of the CPG group for external tables. A frame is a version byte followed by records, which every
+ * daemon applies in the order of delivery (daemon/core/external/replica.h).
  *
  * A record is its type in one byte, followed by those of these parts that the type has:
  *
@@ -14,8 +14,8 @@
  *   regions   a region set (common/region_set.h)
  *   extension feature flags and skippable records (extension.h)
  *
- * A large set is split over several records of the same type. Releases 0.3 and 0.4 reject unknown types, so a record of a
- * later type travels as the only skippable record of an EXTENSION (protocol/FORMATS).
+ * A large set is split over several records of the same type. Releases 0.3 and 0.4 reject unknown types, so a
+ * record of a later type travels as the only skippable record of an EXTENSION (protocol/FORMATS).
  */
 #ifndef PROTOCOL_EXTERNAL_FRAME_H
 #define PROTOCOL_EXTERNAL_FRAME_H
@@ -62,12 +62,21 @@ enum external_record_type {
 	XR_OFFERED,    /* restated: the fencing modes that the absent node `value` may have */
 	XR_LEGS,       /* follows MEMBER or JOIN, and replaces the table's last report */
 	XR_INCOMPLETE, /* these legs lack data (rule 20) */
-	XR_RESTORE, /* the table does no I/O until region `value` is copied; without targets, it no longer asks for that (rule 22) */
+	/*
+	 * The table does no I/O until region `value` is copied; without targets, it no longer asks for that
+	 * (rule 22).
+	 */
+	XR_RESTORE,
 	XR_RESTORED,   /* the leader has made that copy */
 	XR_RESIGN,     /* the leader cannot write the log device, and becomes the last member */
 	XR_UNREADABLE, /* the leader cannot read region `value` from the first leg */
-	XR_OWED, /* restated: the sender has a pending resync for `debt_key`; with `value` 0 it no longer has one (rule 19) */
-	XR_PAID, /* the leader has stored the pending resyncs for `debt_key`, up to the announcement number `value` */
+	/*
+	 * Restated: the sender has a pending resync for `debt_key`; with `value` 0 it no longer has one (rule
+	 * 19).
+	 */
+	XR_OWED,
+	/* The leader has stored the pending resyncs for `debt_key`, up to the announcement number `value`. */
+	XR_PAID,
 	XR_TYPES_END
 };
 
@@ -110,8 +119,8 @@ struct external_record {
 	uint64_t value;
 	uint64_t previous; /* JOIN: the activation that this table was in before; 0: none */
 	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
-	uint64_t
-	    established_at; /* STANDING: the last position of the log that this table has led; 0: not established */
+	/* STANDING: the last position of the log that this table has led; 0: not established. */
+	uint64_t established_at;
 	uint64_t nonce;			   /* STANDING: makes the positions of this view unique */
 	fencing_set_t modes;		   /* OFFERED, and STATED for the sender */
 	struct leg_report report;	   /* LEGS */
@@ -125,7 +134,9 @@ struct external_record {
 uint64_t log_geometry_regions(const struct log_geometry *geometry);
 bool log_geometry_equal(const struct log_geometry *a, const struct log_geometry *b);
 
-/* Append the version byte, or a record. `regions` replaces the set in the record; NULL stands for no regions. */
+/*
+ * Append the version byte, or a record. `regions` replaces the set in the record; NULL stands for no regions.
+ */
 void external_frame_begin(struct bytes_writer *writer);
 void external_frame_put(struct bytes_writer *writer, const struct external_record *record,
 			const struct region_set *regions);

@@ -11,8 +11,8 @@
 #define MAGIC_BYTES (sizeof(MAGIC) - 1)
 
 /*
- * A payload may contain the UUID of an active mirror, which release 0.2 would take for its deactivation. So each GONE
- * record carries 15 bytes of payload, and a filler where a UUID has its version.
+ * A payload may contain the UUID of an active mirror, which release 0.2 would take for its deactivation. So
+ * each GONE record carries 15 bytes of payload, and a filler where a UUID has its version.
  */
 #define CHUNK_BYTES   15
 #define FILLER_OFFSET 6

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Transport of extension records in frame format 2 (protocol/FORMATS). The format has no record lengths, so release
- * 0.2 cannot skip an unknown record. It does ignore a GONE record for a mirror that the sender has not announced.
- * An extension record therefore travels as a run of GONE records, none of which holds a version 4 UUID.
+ * Transport of extension records in frame format 2 (protocol/FORMATS). The format has no record lengths, so
+ * release 0.2 cannot skip an unknown record. It does ignore a GONE record for a mirror that the sender has
+ * not announced. An extension record therefore travels as a run of GONE records, none of which holds a
+ * version 4 UUID.
  */
 #ifndef PROTOCOL_FRAME_EXTENSION_H
 #define PROTOCOL_FRAME_EXTENSION_H

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The options of a daemon that concern other nodes. Only the status uses them. FEATURES has the fencing mode. */
+/*
+ * The options of a daemon that concern other nodes. Only the status uses them. FEATURES has the fencing mode.
+ */
 #ifndef PROTOCOL_RECORD_OPTIONS_H
 #define PROTOCOL_RECORD_OPTIONS_H
 

@@ -26,7 +26,11 @@ bool fit_fix_sector_bytes(struct superblock *mirror, uint32_t sector_bytes)
 	return true;
 }
 
-/* Users of the mirror depend on its sector size. Unless that is fixed, it is the largest among the legs. */
+/*
+ * Returns the largest sector size that a disk of this mirror may have. Applications depend on the mirror's
+ * sector size, so a disk must not raise it. Unless the superblock fixes that size, it is the largest among
+ * the legs.
+ */
 static uint32_t sector_limit(const struct superblock *mirror, enum fit_role role, uint32_t partner_bytes)
 {
 	uint32_t limit = role == FIT_MEMBER && mirror->sector_bytes > partner_bytes ? mirror->sector_bytes

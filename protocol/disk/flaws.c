@@ -29,7 +29,10 @@ static bool is_empty(struct byte_range bytes)
 
 /* --- changes --- */
 
-/* A list in the making, with room for both ends of each old range and for all new ones. */
+/*
+ * A list of bad ranges while it is being changed. It has room for both ends of each old range, which a change
+ * may split, and for all new ranges.
+ */
 struct draft {
 	unsigned count;
 	struct flaw items[3 * FLAWS_MAX];
@@ -54,7 +57,10 @@ static void put_outside(struct draft *draft, struct flaw flaw, struct byte_range
 	put_within(draft, flaw, (struct byte_range){bytes.end, UINT64_MAX});
 }
 
-/* Of joining a range with the next one; 0 if that loses nothing. */
+/*
+ * Returns the cost of joining a bad range with the next one in the list: roughly the size of the gap between
+ * them. It is 0 if joining loses no information, and UINT64_MAX if they differ in leg or kind.
+ */
 static uint64_t join_cost(const struct flaw *flaw)
 {
 	if (class_of(&flaw[0]) != class_of(&flaw[1]))
@@ -164,7 +170,9 @@ static bool all_are_flawed(const struct flaws *flaws, leg_set_t legs, uint64_t o
 	return true;
 }
 
-/* The answer can only change where a range begins or ends. */
+/*
+ * Tests only the offsets at which a listed range begins or ends, because the answer cannot change elsewhere.
+ */
 bool flaws_find_common(const struct flaws *flaws, leg_set_t legs, leg_set_t others,
 		       uint64_t *ret_offset_bytes)
 {

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The blocks of each leg that are known to be bad (protocol/DATA-PATH, section 3.2). The superblock records them.
+ * Flaws are the blocks of each leg that are known to be bad (protocol/DATA-PATH, section 3.2). The superblock
+ * records them.
  *
- * The list is bounded. When it is full, the two closest ranges of one leg and kind are joined, so a flaw is never forgotten.
+ * The list is bounded. When it is full, the two closest ranges of one leg and kind are joined, so a flaw is
+ * never forgotten.
  */
 #ifndef PROTOCOL_FLAWS_H
 #define PROTOCOL_FLAWS_H
@@ -14,16 +16,17 @@
 
 #define FLAWS_MAX 22
 
-/* The values are stored on disk. */
+/* The ways in which a block of a leg can be bad. The values are stored on disk. */
 enum flaw_kind {
-	FLAW_UNREADABLE, /* another leg has the block, but a rewrite has not repaired it */
-	FLAW_ODD,	 /* a verify has found it different from the majority */
+	/* This leg cannot read the block, and a rewrite from another leg has not repaired it. */
+	FLAW_UNREADABLE,
+	FLAW_ODD, /* `verify` has found that the block differs from that on the majority of the legs */
 	FLAW_KINDS_END
 };
 
 enum flaw_certainty {
 	FLAW_ABSENT,
-	FLAW_POSSIBLE, /* the range was joined from several, and may have sound blocks */
+	FLAW_POSSIBLE, /* the bad range was joined from several, and so may include good blocks */
 	FLAW_CERTAIN,
 };
 
@@ -39,34 +42,38 @@ struct flaw {
 	uint8_t certainty; /* enum flaw_certainty */
 };
 
-/* Begins as zeroes. */
+/* The list of known bad blocks on all legs. A zeroed struct is an empty list. */
 struct flaws {
 	unsigned count;
-	leg_set_t read_errors;	      /* the legs that have ever had an unreadable block */
-	struct flaw items[FLAWS_MAX]; /* by leg, kind and offset; those of one leg and kind do not overlap */
+	leg_set_t read_errors; /* the legs that have ever had an unreadable block */
+	/* The bad ranges, sorted by leg, kind and offset; those of one leg and kind do not overlap. */
+	struct flaw items[FLAWS_MAX];
 };
 
 #define ALL_BYTES ((struct byte_range){0, UINT64_MAX})
 
 void flaws_add(struct flaws *flaws, struct flaw flaw);
 
-/* Within that range, these legs get the flaws that they have in `from` instead of their own. */
+/* Replaces the entries for `legs` within the range `bytes` by the corresponding entries of `from`. */
 void flaws_replace(struct flaws *flaws, leg_set_t legs, struct byte_range bytes, const struct flaws *from);
 
-/* These legs have other disks now. */
+/* Forgets the bad blocks and read errors of `legs`, for use when these legs get other disks. */
 void flaws_forget(struct flaws *flaws, leg_set_t legs);
 
 enum flaw_certainty flaws_at(const struct flaws *flaws, unsigned leg, enum flaw_kind kind,
 			     uint64_t offset_bytes);
 
-/* The legs with such a flaw in that range; and with one of any kind. */
+/* These return the legs that have a bad block within `bytes`: of the given kind, or of any kind. */
 leg_set_t flaws_legs_with(const struct flaws *flaws, enum flaw_kind kind, struct byte_range bytes);
 leg_set_t flaws_legs(const struct flaws *flaws, struct byte_range bytes);
 
-/* An upper bound, if ranges were joined. */
+/* Returns how many bytes of the leg are bad in this way. It is an upper bound if ranges were joined. */
 uint64_t flaws_bytes(const struct flaws *flaws, unsigned leg, enum flaw_kind kind);
 
-/* Find the first place at which each of `legs` may be flawed, and, unless `others` is empty, one of those may be sound. */
+/*
+ * Finds the first offset at which all of `legs` may have a bad block, while one of `others` may have a good
+ * one. The second condition is dropped if `others` is empty. Returns false if there is no such offset.
+ */
 bool flaws_find_common(const struct flaws *flaws, leg_set_t legs, leg_set_t others,
 		       uint64_t *ret_offset_bytes);
 
@@ -79,7 +86,7 @@ static inline bool flaws_are_empty(const struct flaws *flaws)
 
 void write_flaws(struct bytes_writer *writer, const struct flaws *flaws);
 
-/* The result is empty if the reader fails. */
+/* Decodes a list of bad blocks. The list is empty if the reader fails. */
 void read_flaws(struct bytes_reader *reader, struct flaws *ret_flaws);
 
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A generation orders the superblocks of a mirror (protocol/FORMATS).
+ * A generation is the number that orders the superblocks of a mirror (protocol/FORMATS).
  *
- * In version 2 it is an epoch, followed by the round, the kept legs and the leader of a ballot. These three are zero in the
- * superblock that a ballot has decided. In version 1 it is a count and the node that wrote it, and lies below all epochs.
+ * In format version 2 it consists of an epoch and three fields that describe a ballot: its round (the number
+ * of the attempt), the legs that it keeps in sync, and its leader. These three are zero in the superblock
+ * that a ballot has decided. In version 1 a generation consists of a count and the node that wrote it, and is
+ * lower than any generation of version 2.
  */
 #ifndef PROTOCOL_GENERATION_H
 #define PROTOCOL_GENERATION_H
@@ -20,10 +22,16 @@
 #define GENERATION_FIRST_EPOCH (UINT64_C(1) << 48)
 #define GENERATION_END	       (UINT64_C(1) << 62)
 
-/* Of a new mirror. The first epoch is for the conversion from version 1. */
+/*
+ * The generation (superblock sequence number) of a new mirror. It lies in the second epoch, because the first
+ * is reserved for the conversion from format version 1.
+ */
 #define GENERATION_CREATED (GENERATION_FIRST_EPOCH + GENERATION_EPOCH)
 
-/* An administrator's choice of a disk skips so many epochs, to outrank the disks that it gives up. */
+/*
+ * The numbers of epochs that `activate --degraded` and `keep` skip, so that the superblocks of the chosen
+ * disks are newer than those of the disks that are given up.
+ */
 #define DEGRADED_EPOCHS (UINT64_C(1) << 12)
 #define KEEP_EPOCHS	(UINT64_C(1) << 18)
 
@@ -38,26 +46,35 @@ static inline unsigned generation_version(uint64_t generation)
 	return generation_has_epoch(generation) ? 2 : 1;
 }
 
-/* Counted from 1; 0 in version 1. */
+/* Returns the epoch of a superblock's generation, counted from 1; 0 for format version 1, which has none. */
 static inline uint64_t generation_epoch(uint64_t generation)
 {
 	return generation_has_epoch(generation) ? (generation - GENERATION_FIRST_EPOCH) / GENERATION_EPOCH + 1
 						: 0;
 }
 
-/* A failed disk with a later epoch than the mirror was used elsewhere. The first epoch may be a conversion that reached only it. */
+/*
+ * True if a failed disk has a later epoch than the mirror, which shows that it was used elsewhere. Epoch 1
+ * does not count, because a conversion from format version 1 may have reached only that disk.
+ */
 static inline bool generation_is_ahead(uint64_t failed, uint64_t mirror)
 {
 	return generation_epoch(failed) > 1 && generation_epoch(failed) > generation_epoch(mirror);
 }
 
-/* The generation with which the epoch began. Each one of version 1 stands by itself. */
+/*
+ * Returns the generation with which this generation's epoch began, before any ballot. A generation of format
+ * version 1 has no epoch, and is returned unchanged.
+ */
 static inline uint64_t generation_decided(uint64_t generation)
 {
 	return generation_has_epoch(generation) ? generation - generation % GENERATION_EPOCH : generation;
 }
 
-/* The same for the epoch in which the next ballot takes place. After version 1 that is the first. */
+/*
+ * Returns the first generation of the epoch in which the next ballot takes place. For a superblock of format
+ * version 1, that is epoch 1.
+ */
 static inline uint64_t generation_base(uint64_t generation)
 {
 	return generation_has_epoch(generation) ? generation_decided(generation) : GENERATION_FIRST_EPOCH;
@@ -68,19 +85,25 @@ static inline uint64_t generation_round(uint64_t generation)
 	return generation_has_epoch(generation) ? generation % GENERATION_EPOCH / GENERATION_ROUND : 0;
 }
 
-/* A ballot of `activate --degraded` has an even round, and any other one an odd round. */
+/*
+ * True if a ballot with this round number belongs to `activate --degraded`. Such ballots use the even
+ * numbers, and all others the odd ones.
+ */
 static inline bool generation_round_is_forced(uint64_t round)
 {
 	return round != 0 && round % 2 == 0;
 }
 
-/* For a ballot. */
+/* Returns the legs that a ballot keeps in sync, which are encoded in the ballot's generation number. */
 static inline leg_set_t generation_kept(uint64_t generation)
 {
 	return (leg_set_t)(generation % GENERATION_ROUND / GENERATION_NODES);
 }
 
-/* The leader of a ballot, or the writer in version 1. */
+/*
+ * Returns the node that a generation number names: the leader of the ballot, or in format version 1 the
+ * writer of the superblock.
+ */
 static inline node_id_t generation_node(uint64_t generation)
 {
 	return (node_id_t)(generation % GENERATION_NODES);

@@ -12,7 +12,10 @@
 
 #define HEARTBEAT_TITLE "mirrorlogd beat "
 
-/* Counts that begin under different superblocks lie at least half of this apart: 8 years of heartbeats. */
+/*
+ * A node's first heartbeat count on a disk is derived from the disk's superblock. The starting counts for
+ * different superblocks lie at least half of this step apart, which lasts for 8 years of heartbeats.
+ */
 #define BASE_STEP (UINT64_C(1) << 28)
 
 static const char PLACEHOLDER[SECTOR_BYTES] = "mirrorlogd hold ";
@@ -66,13 +69,20 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	bytes_write_u8(&writer, heartbeat->pace_s);
 	assert(!writer.failed);
 	sector_seal(sector);
-	/* An unreadable block may have had a superblock and no heartbeat. A torn write must not leave it blank. */
+	/*
+	 * If the block was unreadable and gets no superblock, put a placeholder into its first sector. The
+	 * block may have had a superblock and no heartbeat, and a torn write must not leave it looking
+	 * zeroed.
+	 */
 	if (salvage_is_marker(block + HEARTBEAT_OFFSET) && !sector_is_own(block))
 		memcpy(block, PLACEHOLDER, SECTOR_BYTES);
 	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
 }
 
-/* Bytes after the known fields are ignored, so that a later release can append some. */
+/*
+ * Decodes the node's heartbeat in the block. Bytes after the known fields are ignored, so that a later
+ * release can append fields.
+ */
 static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartbeat *ret_heartbeat)
 {
 	struct bytes_reader reader;
@@ -112,7 +122,10 @@ static bool has_foreign_sector(const uint8_t *block)
 	return false;
 }
 
-/* Returns the generation, or 0 if the superblock is that of another disk. */
+/*
+ * Adds a superblock from one of a node's blocks to `history`. Returns its generation, or 0 if it is the
+ * superblock of another disk.
+ */
 static uint64_t note_superblock(struct heartbeat_history *history, const struct uuid *disk,
 				const struct superblock *superblock)
 {
@@ -139,7 +152,7 @@ static bool is_blank(const uint8_t *block)
 	return !sector_is_own(block) && !sector_is_own(block + HEARTBEAT_OFFSET);
 }
 
-/* 0 if the block has none. */
+/* Returns the checksum of the superblock in the block, or 0 if the block has none. */
 static uint64_t superblock_checksum(const uint8_t *block)
 {
 	return sector_is_own(block) ? bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) : 0;
@@ -158,7 +171,10 @@ void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
 	memcpy(block + HEARTBEAT_OFFSET, PLACEHOLDER, SECTOR_BYTES);
 }
 
-/* A block that could not be read may turn out to be blank. */
+/*
+ * Returns 0 if the node's other block is blank or unreadable, because a nonzero result asserts that it is not
+ * blank, and an unreadable block may turn out to be.
+ */
 uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES])
 {
 	const uint8_t *other = bytes + heartbeat_block_offset(node, 0);
@@ -167,7 +183,10 @@ uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const u
 									      : superblock_checksum(block);
 }
 
-/* The write of a first heartbeat has brought its superblock back to a disk that was just zeroed. */
+/*
+ * True if the disk was zeroed just before a node wrote its first heartbeat there. That write has brought back
+ * the superblock in the same block, but the node's other block is blank.
+ */
 static bool has_lone_superblock(const struct heartbeat *first, node_id_t node, const uint8_t *bytes)
 {
 	return first->superblock != 0 && is_blank(bytes + heartbeat_block_offset(node, 0)) &&
@@ -175,8 +194,10 @@ static bool has_lone_superblock(const struct heartbeat *first, node_id_t node, c
 }
 
 /*
- * Only a node's first heartbeat has no predecessor. A superblock in the heartbeat's own block is no excuse: release 0.2 would
- * have erased that heartbeat too, so both have landed after a rollback.
+ * True if the disk has only one of the node's last two heartbeats, without an innocent explanation. A node's
+ * first heartbeat has no predecessor, and release 0.2 erased heartbeats when it wrote a superblock. But a
+ * superblock in the remaining heartbeat's own block is no excuse: release 0.2 would have erased that
+ * heartbeat too, so both were written after a rollback.
  */
 static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
 {
@@ -193,7 +214,10 @@ static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t nod
 		superblock.generation == heartbeats->generation);
 }
 
-/* `replace` or `create` has given the device to another disk. */
+/*
+ * True if `replace` or `create` has reused the device: it has no superblock of the expected disk, but the
+ * initial superblock of another one.
+ */
 static bool is_reassigned(const struct heartbeats *heartbeats, const uint8_t *bytes)
 {
 	struct superblock superblock;
@@ -217,7 +241,10 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 		struct superblock superblock;
 		uint64_t generation = 0;
 
-		/* A rejection records the count in the other block, which is all that is left if this one becomes unreadable. */
+		/*
+		 * Go on to decode the node's other block. A node that rejects this disk records the heartbeat
+		 * count there, which is all that is left if the overwritten block becomes unreadable.
+		 */
 		if (has_foreign_sector(block)) {
 			kind = DISK_OVERWRITTEN;
 			lowest = 0;
@@ -231,14 +258,20 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
 		if (!heartbeat_decode(block, node, &heartbeat))
 			continue;
-		/* One write of the node may have been in flight since the device was an earlier disk of this mirror. */
+		/*
+		 * Tolerate a single heartbeat for another disk UUID. It may have been in flight since before
+		 * `replace` gave this device a new UUID in the same mirror.
+		 */
 		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk)) {
 			if (++foreign == BLOCKS_PER_NODE ||
 			    !uuid_equal(&superblock.mirror, &heartbeats->mirror))
 				return DISK_OVERWRITTEN;
 			continue;
 		}
-		/* A gap remains when a heartbeat lands just after a rollback. */
+		/*
+		 * A node's two heartbeats must have consecutive counts. A gap shows that the disk was rolled
+		 * back just before the newer one was written.
+		 */
 		if (history->stored > 0 && heartbeat.count != history->newest.count + 1 &&
 		    heartbeat.count + 1 != history->newest.count)
 			kind = DISK_STALE;
@@ -270,7 +303,10 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 			heartbeats->rebuilding = heartbeats->nodes[i].last_rebuilding ==
 						 heartbeats->generation;
 		}
-	/* No signature: the users of the new disk keep changing its blocks, and no torn read looks like this. */
+	/*
+	 * This fault gets no hash of the blocks for a second read to confirm. The users of the new disk keep
+	 * changing those blocks, and no torn read looks like this.
+	 */
 	if (is_reassigned(heartbeats, bytes))
 		heartbeats->fault = (struct disk_fault){.kind = DISK_REASSIGNED, .node = 1};
 	for (node_id_t node = 1; node <= nodes && heartbeats->fault.kind == DISK_INTACT; node++)
@@ -292,7 +328,10 @@ uint64_t heartbeat_era_base(uint64_t era)
 	return era * BASE_STEP;
 }
 
-/* The re-add of release 0.2 keeps the generation and sets `rebuilding`, so that superblock is the newer one of its generation. */
+/*
+ * The `re-add` of release 0.2 marks the disk as rebuilding without raising the superblock's generation. So a
+ * rebuilding superblock of format version 1 counts as half a step newer than its generation.
+ */
 uint64_t heartbeats_base(const struct heartbeats *heartbeats)
 {
 	return heartbeat_era_base(heartbeats->era) +
@@ -315,8 +354,9 @@ struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum dis
 }
 
 /*
- * A daemon writes a superblock of version 2 only after its first heartbeat, and mirrorlogctl writes both blocks. So this one is a
- * part of a write that has landed after a rollback.
+ * True if a node has no heartbeat on the disk, but a superblock of format version 2 in just one of its two
+ * blocks. A daemon writes such a superblock only after its first heartbeat, and mirrorlogctl writes both
+ * blocks. So this superblock is part of a torn write after a rollback.
  */
 static bool has_stray_epoch(const struct heartbeat_history *history)
 {
@@ -325,8 +365,9 @@ static bool has_stray_epoch(const struct heartbeat_history *history)
 }
 
 /*
- * Release 0.2 erases heartbeats when it writes a superblock, and when it prepares a disk for re-add. The superblock that it
- * leaves proves that the disk is newer than every count up to its base.
+ * Release 0.2 erases heartbeats when it writes a superblock, and when it prepares a disk for re-add. The
+ * superblock that it leaves is newer than all heartbeat counts up to heartbeats_base(), so their absence is
+ * no sign of a rollback.
  */
 bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node, uint64_t count)
 {
@@ -337,8 +378,9 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 }
 
 /*
- * In version 1, the block of the newest superblock is salvaged only if it has a proposal, or if the newest in the other blocks says
- * `building`.
+ * True if the disk would still be used after the block with its newest superblock became unreadable. That is
+ * always so in format version 2. In version 1, salvage_read() tolerates the loss only if that superblock
+ * proposes a leg change, or if the newest superblock in the other blocks shows the disk as rebuilding.
  */
 static bool can_lose_newest(const struct heartbeats *heartbeats)
 {
@@ -359,7 +401,10 @@ static bool can_lose_newest(const struct heartbeats *heartbeats)
 
 uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats)
 {
-	/* The block of a disk's only superblock is not salvaged, so version 1 keeps at least the lowest generation. */
+	/*
+	 * Start from 1 for a disk of format version 1. Such a disk is not used if its only superblock is
+	 * unreadable, so it always shows at least the lowest generation.
+	 */
 	uint64_t generation = heartbeats->generation != 0 && !generation_has_epoch(heartbeats->generation);
 
 	for (unsigned i = 0; i < SLOTS_MAX; i++)
@@ -380,7 +425,11 @@ bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_
 	       heartbeats->nodes[superblock_block(generation) / BLOCKS_PER_NODE].has_marker;
 }
 
-/* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */
+/*
+ * True if an unreadable block may have had a heartbeat whose counter `shared` had this value. `newest` is the
+ * value in the newest readable heartbeat. The counter starts where the heartbeat counts start, and each
+ * heartbeat advances it by at most one.
+ */
 static bool may_hide_shared(const struct heartbeat_history *history, uint64_t newest, uint64_t shared)
 {
 	return history->hidden && history->stored > 0 &&
@@ -393,7 +442,10 @@ static bool exceeds(const struct heartbeat_receipt *receipt, const struct heartb
 	return uuid_equal(&receipt->disk, &heartbeats->disk) && receipt->number > number;
 }
 
-/* The receipt of `witness` that `subject` does not satisfy; NULL if there is none. */
+/*
+ * Returns the node's note on the disk `witness` that the disk `subject` has acknowledged a heartbeat, if
+ * `subject` lacks that heartbeat. Otherwise returns NULL.
+ */
 static const struct heartbeat_receipt *unmet_receipt(const struct heartbeats *subject,
 						     const struct heartbeats *witness, node_id_t node)
 {
@@ -442,7 +494,11 @@ struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 {
 	if (generation_is_ahead(returning->generation, source->generation))
 		return heartbeats_fault(returning, DISK_STALE, 1);
-	/* The source has had new superblocks since the disk failed, so these prove nothing here. */
+	/*
+	 * Check whether the returning disk knows of heartbeats that the source lacks. A newer superblock on
+	 * the source does not excuse their absence here, because the source has had new superblocks anyway
+	 * since the disk failed.
+	 */
 	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (unmet_receipt(source, returning, node) != NULL)
 			return heartbeats_fault(returning, DISK_STALE, node);

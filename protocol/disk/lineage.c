@@ -2,7 +2,7 @@
 #include "protocol/disk/lineage.h"
 
 struct forced_decision {
-	uint64_t epoch; /* of its ballot; 0: there is none */
+	uint64_t epoch; /* the epoch in which the ballot was held; 0: there is no such decision */
 	leg_set_t kept;
 };
 
@@ -13,7 +13,10 @@ static struct forced_decision recorded(const struct superblock *superblock, unsi
 	return (struct forced_decision){.epoch = value >> LEGS, .kept = value & ALL_LEGS};
 }
 
-/* The settings may be those of a forced ballot in the same epoch, which this one overrides. */
+/*
+ * A decision that is already recorded for the same epoch is overwritten instead of being kept as the earlier
+ * one, because this ballot overrides it.
+ */
 void lineage_record_forced(struct superblock *next, uint64_t epoch)
 {
 	uint32_t *values = next->upkeep.settings.values;
@@ -25,13 +28,20 @@ void lineage_record_forced(struct superblock *next, uint64_t epoch)
 	values[SETTING_LAST_FORCED] = (uint32_t)epoch << LEGS | superblock_in_sync(next);
 }
 
-/* Half of the skipped epochs allows for a disk that was ahead of those that `keep` saw. */
+/*
+ * True if `mirrorlogctl keep` has run since `epoch`, which shows because it skips KEEP_EPOCHS epochs. Half
+ * that distance suffices, to allow for a disk that was ahead of those that `keep` saw.
+ */
 static bool was_kept_since(const struct superblock *superblock, uint64_t epoch)
 {
 	return generation_epoch(superblock->generation) >= epoch + KEEP_EPOCHS / 2;
 }
 
-/* Nothing is written under a decision until all its legs in sync have it, so of two that share one, only one was used. */
+/*
+ * True if two recorded decisions to give up disks belong to the same history. Nothing is written under a
+ * decision until all legs that it keeps in sync have stored it. So if two decisions of one epoch keep a
+ * common leg, only one of them was used.
+ */
 static bool agree(struct forced_decision a, struct forced_decision b)
 {
 	return a.epoch == b.epoch && (a.kept & b.kept) != 0;
@@ -61,14 +71,20 @@ static bool branches_from(const struct superblock *a, const struct superblock *b
 	return false;
 }
 
-/* The superblock of a disk that is about to join has no settings, and so no record. */
+/*
+ * Only disks in sync are compared. The superblock of a disk that is about to join has no settings, and so
+ * lacks the record of past decisions, which is stored among the settings.
+ */
 bool lineages_differ(const struct superblock *a, const struct superblock *b)
 {
 	return a->legs[a->self].state == LEG_GOOD && b->legs[b->self].state == LEG_GOOD &&
 	       (branches_from(a, b) || branches_from(b, a));
 }
 
-/* A missing record proves nothing, but an epoch that the decision has skipped does. */
+/*
+ * The decision's absence from `b` proves nothing. The disk has taken another decision only if `b` records
+ * one, or has an epoch that the decision of `a` has skipped.
+ */
 bool lineage_has_rival(const struct superblock *a, const struct superblock *b)
 {
 	struct forced_decision own = recorded(a, SETTING_LAST_FORCED),

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The log device of an external table. The format is that of the kernel's own `disk` log (drivers/md/dm-log.c):
+ * The log device of an external table. The format is that of the kernel's own `disk` log
+ * (drivers/md/dm-log.c):
  *
- *   byte    0  le32 magic 0x4D695272 ("MiRr"), le32 version, le64 number of regions; then log_legs.h, or zeroes
+ *   byte    0  le32 magic 0x4D695272 ("MiRr"), le32 version, le64 number of regions; then log_legs.h, or
+ *              zeroes
  *   byte 1024  one bit for each region (common/bitmap.h); 1 means clean
  *
- * Version 2 is written, and version 1 is read in the same way. LVM initialises the number of regions to 2^64 - 1,
- * which makes every bit valid. Bits beyond the last region are written as 0.
+ * Version 2 is written, and version 1 is read in the same way. LVM initialises the number of regions to 2^64
+ * - 1, which makes every bit valid. Bits beyond the last region are written as 0.
  */
 #ifndef PROTOCOL_LOG_DEVICE_H
 #define PROTOCOL_LOG_DEVICE_H
@@ -34,17 +36,29 @@ uint64_t log_device_bytes(uint64_t regions, uint32_t block_bytes);
 /* The block that holds the bit of a region. */
 uint64_t log_device_block(uint64_t region, uint32_t block_bytes);
 
-/* Replace `dirty` with the dirty ones among the first `regions` regions. `bytes` is the start of the device. */
+/*
+ * Replace `dirty` with the dirty ones among the first `regions` regions. `bytes` is the start of the device.
+ */
 void log_device_decode(const uint8_t *bytes, uint64_t regions, struct region_set *dirty);
 
-/* The header has no region size. Returns whether another one would give a mirror of `regions` regions the `stored` number. */
+/*
+ * True if the region size may have changed since the log was written: at another region size, a mirror that
+ * now has `regions` regions would have `stored`, the number in the log's header. The header does not record
+ * the size itself.
+ */
 bool log_device_may_be_rescaled(uint64_t stored, uint64_t regions);
 
-/* If so, add the regions that the `stored` bits mean at that size to `dirty`. */
+/*
+ * Converts the dirty bits of a log that was written with `stored` regions of another size to the present
+ * `regions` regions, and adds them to `dirty`. log_device_may_be_rescaled() must be true.
+ */
 void log_device_add_rescaled(const uint8_t *bytes, uint64_t stored, uint64_t regions,
 			     struct region_set *dirty);
 
-/* Produce part of a log in which exactly `dirty` is dirty. Offset and size are multiples of 512. */
+/*
+ * Encodes a byte range of a log device on which exactly the regions in `dirty` are dirty. The offset and the
+ * size are multiples of 512.
+ */
 void log_device_encode(uint64_t offset_bytes, size_t size_bytes, uint64_t regions,
 		       const struct region_set *dirty, uint8_t *ret_bytes);
 

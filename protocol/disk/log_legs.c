@@ -53,7 +53,10 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 
 	bytes_reader_init(&reader, sector + LOG_DEVICE_HEADER_BYTES,
 			  CHECKSUM_OFFSET - LOG_DEVICE_HEADER_BYTES);
-	/* The checksum covers the header, and so the seal. */
+	/*
+	 * The checksum also covers the log's header, so it fails if another program has changed the region
+	 * count there.
+	 */
 	if (bytes_get_u64(sector + CHECKSUM_OFFSET) != XXH3_64bits(sector, CHECKSUM_OFFSET) ||
 	    bytes_read_u64(&reader) != RECORD_MAGIC)
 		return false;
@@ -72,7 +75,11 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 		record.legs[i] = bytes_read_u64(&reader);
 	for (unsigned i = 0; i < record.removed_count; i++)
 		record.removed[i] = bytes_read_u64(&reader);
-	/* Another program that has grown the mirror by exactly one region has stored the same count as the seal. */
+	/*
+	 * The record is valid only while the header counts one region more than the recorded mirror has. If
+	 * the mirror has grown by exactly one region, another program may have stored that count, so the
+	 * record is not trusted then either.
+	 */
 	if (bytes_get_u64(sector + LOG_DEVICE_COUNT_OFFSET) != log_legs_regions(&record) + 1 ||
 	    regions == log_legs_regions(&record) + 1)
 		return false;
@@ -82,13 +89,20 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 
 /* --- judging a table --- */
 
-/* How the legs of a table correspond to those of a record. The masks are of the table's positions, except for `taken`. */
+/*
+ * How the legs of a table correspond to the legs that are recorded on its log device. The masks have a bit
+ * for each position in the table, except for `taken`.
+ */
 struct pairing {
-	leg_mask_t known;   /* listed with the same identity */
-	leg_mask_t removed; /* recorded as removed */
-	leg_mask_t
-	    unsure; /* may be a listed leg, because one of the two has no identity of the other's kind */
-	leg_mask_t taken; /* the record's positions that have a partner */
+	leg_mask_t known;   /* the table's legs that the log device lists with the same identity */
+	leg_mask_t removed; /* the table's legs that the log device records as removed */
+	/*
+	 * The table's legs that may be recorded ones, but cannot be compared, because the two have no
+	 * identifier of the same kind (WWID or LVM UUID).
+	 */
+	leg_mask_t unsure;
+	/* The positions in the log device's record that are paired with a leg of the table. */
+	leg_mask_t taken;
 	unsigned partners[TARGET_LEGS_MAX];
 };
 
@@ -142,7 +156,9 @@ static struct pairing pair(const struct log_legs *record, const struct log_legs 
 	return pairing;
 }
 
-/* Translate a mask of the record's positions to the table's. */
+/*
+ * Translates a mask of legs from their positions in the log device's record to their positions in the table.
+ */
 static leg_mask_t translate(const struct pairing *pairing, unsigned leg_count, leg_mask_t listed)
 {
 	leg_mask_t legs = 0;
@@ -161,14 +177,19 @@ static void add_removed(struct log_legs *table, device_identity_t leg)
 		table->removed[table->removed_count++] = leg;
 }
 
-/* A leg without an identity could be any that seems to be missing, so then no removal is inferred. */
+/*
+ * Carries identities and removed legs over from the log device's record to `table`, and adds the recorded
+ * legs that the table lacks to the removed ones. It adds none if a leg of the table cannot be identified,
+ * because that could be any leg that seems to be missing.
+ */
 static void remember_legs(const struct log_legs *record, const struct pairing *pairing,
 			  struct log_legs *table)
 {
 	for (unsigned leg = 0; leg < table->leg_count; leg++)
 		if (table->legs[leg] == 0 && pairing->partners[leg] == leg &&
 		    table->leg_count == record->leg_count)
-			table->legs[leg] = record->legs[leg]; /* another node may see its identity */
+			/* Keep the recorded identity of this leg, which another node may be able to see. */
+			table->legs[leg] = record->legs[leg];
 	for (unsigned listed = 0; pairing->unsure == 0 && listed < record->leg_count; listed++)
 		add_removed(table, record->legs[listed]);
 	for (unsigned i = 0; i < record->removed_count; i++)
@@ -200,7 +221,10 @@ struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trust
 	if (complete != 0) {
 		verdict.complete = (unsigned)__builtin_ctz(complete);
 	} else if (verdict.first != FIRST_LEG_ACCEPTED) {
-		/* No listed leg is better, so the first one is the source from now on. */
+		/*
+		 * The table has no other leg that is known to have all data, so its first leg is the source
+		 * from now on.
+		 */
 		fresh |= verdict.first == FIRST_LEG_UNKNOWN && trusts_unknown_legs ? 0 : further;
 		verdict.first = FIRST_LEG_ACCEPTED;
 	}

@@ -5,11 +5,16 @@
 
 #include "protocol/disk/salvage.h"
 
-/* Smaller units than a block would not do: many disks must read 4096 bytes to write a part of them. */
+/*
+ * Legs are compared and repaired in whole blocks, because many disks must read all 4096 bytes to write a part
+ * of them, which fails on a bad block.
+ */
 #define PIECE_BLOCKS (MERGE_PIECE_BYTES / BLOCK_BYTES)
 
-/* Many disks take seconds for each block that they cannot read, and writers wait meanwhile. One that exceeds both of these in one
- * piece has failed. */
+/*
+ * Many disks take seconds for each block that they cannot read, and writers wait meanwhile. So a disk counts
+ * as failed if reading MERGE_PIECE_BYTES from it exceeds both this time and this number of bad blocks.
+ */
 #define PATIENCE_S	5
 #define PATIENCE_BLOCKS 2
 
@@ -27,7 +32,10 @@ static uint8_t *data_of(const struct piece *piece, unsigned leg, unsigned block)
 	return piece->io->buffer + leg * MERGE_PIECE_BYTES + (size_t)block * BLOCK_BYTES;
 }
 
-/* The last block of a mirror may be short. */
+/*
+ * Returns the disk offset of a block, or the end of the range for the block after the last. The last block of
+ * a mirror may be short.
+ */
 static uint64_t offset_of(const struct piece *piece, unsigned block)
 {
 	return block < piece->blocks ? piece->bytes.first + (uint64_t)block * BLOCK_BYTES : piece->bytes.end;
@@ -69,7 +77,10 @@ static int write_blocks(const struct piece *piece, unsigned leg, unsigned block,
 				size_of(piece, block, count), offset_of(piece, block));
 }
 
-/* A dead disk can return the same error as a bad sector. But then neither of its first two blocks is readable. */
+/*
+ * True if the read error is due to a bad sector. A dead disk can return the same error, but then neither of
+ * its first two blocks is readable.
+ */
 static bool is_bad_sector(const struct piece *piece, unsigned leg, int error)
 {
 	for (uint64_t block = 0; block < 2 && error_is_unreadable(error); block++)
@@ -101,7 +112,10 @@ static int read_leg(struct piece *piece, unsigned leg)
 	return 0;
 }
 
-/* A leg in sync may refuse this write, as long as it returns no outdated data instead. */
+/*
+ * Rewrites an unreadable block, and reads it back. A failed write is tolerated on a leg in sync, provided
+ * that the block stays unreadable and so returns no outdated data.
+ */
 static int repair_block(struct piece *piece, unsigned leg, unsigned block)
 {
 	int write_error = write_blocks(piece, leg, block, 1), read_error = read_blocks(piece, leg, block, 1);
@@ -147,11 +161,15 @@ static bool transfer(struct piece *piece, int (*transfer_leg)(struct piece *piec
 
 /* --- choosing --- */
 
-/* One content of a block. */
+/* One of the versions of a block's data that the legs hold. */
 struct candidate {
 	unsigned leg;
 	leg_set_t holders;
-	unsigned inputs[FLAW_CERTAIN + 1]; /* how many of them hold it, by how certainly they are odd */
+	/*
+	 * How many legs in sync hold this version, indexed by how certain it is that their block was earlier
+	 * found to differ from the majority.
+	 */
+	unsigned inputs[FLAW_CERTAIN + 1];
 	bool is_tied;
 };
 
@@ -177,14 +195,20 @@ static unsigned votes_for(const struct candidate *candidate)
 	return candidate->inputs[FLAW_ABSENT] + candidate->inputs[FLAW_POSSIBLE];
 }
 
-/* A leg that is certainly odd only breaks a tie: the block may have been overwritten since. */
+/*
+ * Returns a score by which the best version of a block is chosen. A leg whose block is known to have differed
+ * from the majority has no vote. It still breaks a tie, because the block may have been overwritten since.
+ */
 static unsigned weight_of(const struct candidate *candidate)
 {
 	return (votes_for(candidate) * (LEGS + 1) + candidate->inputs[FLAW_ABSENT]) * (LEGS + 1) +
 	       candidate->inputs[FLAW_CERTAIN];
 }
 
-/* If several legs are rebuilding, only an overwrite has given them the same copy. */
+/*
+ * For a block that no leg in sync can read, returns the copy on the rebuilding legs, if an administrator has
+ * accepted that. Their readable copies must all be equal, which only an overwrite can have made them.
+ */
 static struct candidate accepted_copy(const struct piece *piece, unsigned block)
 {
 	leg_set_t readable = piece->plan->targets & ~piece->unreadable[block];
@@ -198,7 +222,11 @@ static struct candidate accepted_copy(const struct piece *piece, unsigned block)
 	return (struct candidate){.holders = 0};
 }
 
-/* Applications have read the source, so it gives way only for a reason (hazard R9). There are no holders if the block is lost. */
+/*
+ * Chooses the version of a block that is to be copied. Applications have read the source, so another leg wins
+ * only in a vote, or if the source's block is unreadable or known to be wrong (hazard R9). The result has no
+ * `holders` if no leg can supply the block.
+ */
 static struct candidate choose(const struct piece *piece, unsigned block)
 {
 	const struct merge_plan *plan = piece->plan;
@@ -221,7 +249,12 @@ static struct candidate choose(const struct piece *piece, unsigned block)
 	return best.holders != 0 ? best : accepted_copy(piece, block);
 }
 
-/* A copy of an odd block is odd too, or it would make a majority with its origin. Two legs alone may be such a pair. */
+/*
+ * Returns how certain it is that the chosen version of a block is one that has differed from the majority.
+ * Copies of such a block must be recorded as suspect too, or they would form a majority with their origin.
+ * Agreement clears the suspicion only with more than two legs in sync, because two legs alone may be an
+ * origin and its copy.
+ */
 static enum flaw_certainty oddness_of(const struct merge_plan *plan, const struct candidate *winner)
 {
 	if (winner->inputs[FLAW_ABSENT] > 0 || (votes_for(winner) > 1 && leg_set_count(plan->inputs) > 2))
@@ -229,7 +262,10 @@ static enum flaw_certainty oddness_of(const struct merge_plan *plan, const struc
 	return votes_for(winner) > 0 ? FLAW_POSSIBLE : FLAW_CERTAIN;
 }
 
-/* No input is better than another here, so the errors are no new flaws. */
+/*
+ * Handles a block that no leg in sync can read. No leg is better than another here, so the read errors are
+ * not added to the list of bad blocks, and its earlier entries stay.
+ */
 static void lose_block(struct piece *piece, unsigned block)
 {
 	if (piece->result->lost_bytes == 0)
@@ -242,8 +278,9 @@ static void lose_block(struct piece *piece, unsigned block)
 }
 
 /*
- * An equal copy may stem from another node's write, which this node's flush need not cover (hazard B7). So only zeroes are skipped, as
- * in a plain copy.
+ * Returns the target legs to which the chosen block must be written. Even a target that already has the data
+ * is written, because its copy may stem from another node's write, which this node's flush need not cover
+ * (hazard B7). Only blocks of zeroes are skipped, as in a normal resync.
  */
 static leg_set_t targets_to_write(const struct piece *piece, unsigned block, const struct candidate *winner)
 {
@@ -266,7 +303,10 @@ static void spread_block(struct piece *piece, unsigned block, const struct candi
 	leg_set_t outvoted = has_majority ? losers : 0;
 	leg_set_t writes = targets_to_write(piece, block, winner);
 
-	/* A read error is better than wrong data, or than a majority that was made up. */
+	/*
+	 * Repair unreadable copies only with data that is neither suspect nor the result of a tied vote. A
+	 * read error is better than wrong data, or than a majority that the repair has made up.
+	 */
 	if (oddness == FLAW_ABSENT && !(plan->votes && winner->is_tied))
 		writes |= piece->unreadable[block];
 	piece->to_write[block] = writes;

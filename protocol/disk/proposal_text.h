@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How the daemon's status and mirrorlogctl describe the proposal of a superblock. */
+/* How the daemon's status and mirrorlogctl describe a leg change that is proposed in a superblock. */
 #ifndef PROTOCOL_PROPOSAL_TEXT_H
 #define PROTOCOL_PROPOSAL_TEXT_H
 
@@ -9,7 +9,7 @@
 
 #define PROPOSAL_TEXT_BYTES 96
 
-/* "leg 1 goes out", or "leg 1 is removed, leg 2 goes out". */
+/* Describes the proposed leg change, as in "leg 1 goes out" or "leg 1 is removed, leg 2 goes out". */
 static inline const char *proposal_text(const struct superblock *superblock,
 					char ret_text[PROPOSAL_TEXT_BYTES])
 {

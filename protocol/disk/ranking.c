@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "protocol/disk/ranking.h"
 
-/* Wrong data is worse than none, because nothing stops an application from using it. */
+/*
+ * The criteria by which legs are ranked, the most important first. Blocks that differ from the majority
+ * (BY_ODD) weigh more than unreadable ones, because nothing stops an application from using wrong data.
+ */
 enum criterion { BY_ODD, BY_UNREADABLE, BY_READ_ERRORS, BY_SITE, BY_SOURCE };
 
 static uint64_t penalty(const struct superblock *superblock, unsigned leg, uint32_t near,
@@ -66,7 +69,10 @@ bool ranking_disk_is_needed(const struct superblock *superblock, unsigned leg)
 	return are_needed_among(superblock, superblock_in_sync(superblock) | leg_bit(leg), leg_bit(leg));
 }
 
-/* A verify also counts a bad block that stays. With two legs, only the source's own flaws speak against it. */
+/*
+ * `verify` also counts a region as different if a block stays unreadable, so each such block may explain one
+ * difference. With two legs, only the source's own bad blocks count as an explanation.
+ */
 bool ranking_source_is_irreplaceable(const struct superblock *superblock)
 {
 	leg_set_t legs = superblock_in_sync(superblock);

@@ -8,7 +8,8 @@
 
 #include "protocol/disk/heartbeat.h"
 
-#define BAD_BLOCKS_MAX 2 /* each may take the disk many seconds */
+/* The most unreadable blocks that a read tolerates, because each may take the disk many seconds. */
+#define BAD_BLOCKS_MAX 2
 #define MARKER_TITLE   "mirrorlogd lost "
 
 struct reader {
@@ -42,7 +43,10 @@ static int read_scratch(const struct reader *reader, uint64_t block)
 	return reader->read_fn(reader->context, block * BLOCK_BYTES, reader->scratch);
 }
 
-/* mirrorlogctl writes superblocks as node 1, without a slot header. */
+/*
+ * True if the node that owns this superblock block has never used the disk, as its zeroed slot header shows.
+ * That cannot be told for node 1, whose blocks mirrorlogctl writes without a slot header.
+ */
 static bool was_never_written(const struct reader *reader, uint64_t block)
 {
 	static const uint8_t zeroes[BLOCK_BYTES];
@@ -52,7 +56,7 @@ static bool was_never_written(const struct reader *reader, uint64_t block)
 	       memcmp(reader->scratch, zeroes, BLOCK_BYTES) == 0;
 }
 
-/* Any readable superblock of at least that version. */
+/* Finds any readable superblock of at least the given format version, outside `bad_block`. */
 static bool find_superblock(const struct reader *reader, uint64_t bad_block, unsigned version,
 			    struct superblock *ret_superblock)
 {
@@ -71,8 +75,10 @@ static bool find_superblock(const struct reader *reader, uint64_t bad_block, uns
 }
 
 /*
- * In version 1, a leader that is still activating may have decided a proposal before its first slot header was written. A disk that
- * is rebuilding has no decision of its own, because another block would show it in sync before the source could be failed.
+ * True if the unreadable block may hold the newest superblock of a disk in format version 1. While a leg
+ * change is proposed, any node's block may, because a leader that is still activating can decide the change
+ * before it writes its first slot header. A rebuilding disk hides no decision that only it has, because
+ * another block would show it in sync before the source could be failed.
  */
 static bool may_hide_decision(const struct reader *reader, uint64_t bad_block)
 {
@@ -105,8 +111,9 @@ static bool replace_superblock(const struct reader *reader, uint64_t block, uint
 }
 
 /*
- * Other nodes know such a header by its bytes, and record its recovery under them. That must not count if the owner uses the slot
- * again and the block fails once more. So the marker depends on the owner's heartbeats, which each activation advances.
+ * Substitutes a marker for an unreadable slot header. Nodes that take over the slot's marks record that under
+ * the bytes of its header. Their record must not apply if the owner uses the slot again and the block fails
+ * once more. So the marker includes a hash of the owner's heartbeats, which each activation advances.
  */
 static bool replace_header(const struct reader *reader, node_id_t node, uint8_t *ret_block)
 {
@@ -136,8 +143,9 @@ static bool replace(const struct reader *reader, uint64_t block, uint8_t *ret_bl
 }
 
 /*
- * The block is replaced only if it fails again between two reads of another one, because a disk that has lost its paths fails every
- * block, and they may return at any moment. It also becomes readable when its owner rewrites it.
+ * Reads a failed block again, and substitutes safe content only if it fails between two successful reads of
+ * another block. A disk that has lost its paths fails every block, and the paths may return at any moment. A
+ * bad block also becomes readable when its owner rewrites it.
  */
 static bool reread_or_replace(const struct reader *reader, uint64_t block, uint8_t *ret_block)
 {

@@ -7,7 +7,10 @@
 
 /* --- one disk --- */
 
-/* `change` is what the ballot does to the legs. `superblock` is the one to follow so far. */
+/*
+ * Adds a ballot of the current epoch to `ballots`. If it is the highest one so far that changes a leg,
+ * `superblock` takes over its generation and the leg change, which is `change->proposal`.
+ */
 static void add_ballot(struct superblock *superblock, struct ballots *ballots, uint64_t ballot,
 		       const struct superblock *change)
 {
@@ -57,7 +60,10 @@ static void add_accept_records(struct superblock *superblock, struct ballots *ba
 	}
 }
 
-/* A torn write or an older release has dropped the record, so the newest block that has kept it counts. */
+/*
+ * Fills in the list of bad blocks, which a torn write or an older release has dropped from the newest
+ * superblock, from the newest superblock that still has it.
+ */
 static void recover_flaws(struct superblock *newest, const uint8_t *bytes)
 {
 	struct superblock earlier;
@@ -95,7 +101,10 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 		enum superblock_verdict found = superblock_decode_block(block, &superblock);
 		uint64_t generation;
 
-		/* A newer program was here, so the superblocks that this one can read may be out of date. */
+		/*
+		 * A newer release has written this block, so the superblocks that this release can read may
+		 * be outdated.
+		 */
 		if (found == SUPERBLOCK_NEWER) {
 			*ret_superblock = superblock;
 			return SUPERBLOCK_NEWER;
@@ -123,10 +132,17 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 		struct superblock decided = superblock_decided(&newest);
 
 		newest = decided;
-		/* A ballot can adopt another change than it has proposed. Its voters follow the proposal, so that wins the tie. */
+		/*
+		 * A ballot can end up accepting another leg change than it has proposed. Its voters follow
+		 * the proposed one, so the proposals are added first, and win over an accepted change of the
+		 * same ballot.
+		 */
 		add_proposals(&newest, ret_ballots, bytes);
 		add_accept_records(&newest, ret_ballots, bytes);
-		/* Each sector is valid, but a node also writes these combinations of them. */
+		/*
+		 * Each sector was valid by itself. But these two superblocks are combined from several
+		 * sectors, and a node may write them, so they must be valid too.
+		 */
 		if (!superblock_is_valid(&decided) || !superblock_is_valid(&newest))
 			return SUPERBLOCK_BROKEN;
 	}
@@ -153,7 +169,9 @@ bool superblock_was_in_sync(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const st
 		    stored.legs[stored.self].state == LEG_GOOD &&
 		    uuid_equal(&stored.legs[stored.self].disk, disk))
 			return true;
-		/* Only a leg that was in sync during the ballot gets this record. */
+		/*
+		 * An accept record, the stored result of a ballot, is written only to legs that are in sync.
+		 */
 		if (accept_decode(block, &accepted) &&
 		    uuid_equal(&accepted.next.legs[accepted.next.self].disk, disk))
 			return true;
@@ -184,14 +202,20 @@ bool superblock_legs_changed_since(const struct superblock *superblock, uint64_t
 						: generation_decided(superblock->generation) != generation;
 }
 
-/* `re-add` copies the legs of the source under the generation of the returning disk. */
+/*
+ * True if `re-add` has written this superblock to a failed disk. It copies the leg states from the source,
+ * but keeps the disk's old generation, so a leg's state is newer than the superblock's own epoch.
+ */
 static bool is_of_returning_disk(const struct superblock *superblock)
 {
 	return superblock->legs[superblock->self].state == LEG_BUILDING &&
 	       last_change_epoch(superblock) > generation_epoch(superblock->generation);
 }
 
-/* The legs by which `b` shows that its history has skipped the epoch of `a`, or that it had another state then. */
+/*
+ * Returns the legs whose entries in `b` show that `a` is no earlier state of `b`. Either the leg had another
+ * state or disk in the epoch of `a`, or it was given up by a command that skipped that epoch.
+ */
 static leg_set_t contradicted_legs(const struct superblock *a, const struct superblock *b)
 {
 	uint64_t epoch = generation_epoch(a->generation);
@@ -206,8 +230,9 @@ static leg_set_t contradicted_legs(const struct superblock *a, const struct supe
 }
 
 /*
- * `a` is no later than the ballot that has failed its disk in `b`. A plain superblock does not record `activate --degraded`, so a
- * distance of nearly the epochs that it skips is taken for that.
+ * True if `a` was written no later than the ballot that, according to `b`, has failed the disk of `a`. The
+ * two-leg format does not record whether `activate --degraded` has failed a disk. So a distance of nearly the
+ * DEGRADED_EPOCHS that this command skips is taken to mean that `a` lies in the skipped epochs.
  */
 static bool precedes_failure(const struct superblock *a, const struct superblock *b)
 {
@@ -216,7 +241,10 @@ static bool precedes_failure(const struct superblock *a, const struct superblock
 	return own < failed && (failed - own <= DEGRADED_EPOCHS / 2 || failed - own >= DEGRADED_EPOCHS);
 }
 
-/* The disk of `a` was replaced or removed, and that of `b` has rejoined since `a` was written, or is about to. */
+/*
+ * True if `a` is just an earlier state of the mirror that `b` describes: the disk of `a` was replaced or
+ * removed, and the disk of `b` has rejoined since `a` was written, or is about to.
+ */
 static bool is_ancestor(const struct superblock *a, const struct superblock *b)
 {
 	if (name_same_disk(a, b, a->self) || (generation_epoch(a->generation) > 1 &&
@@ -231,14 +259,17 @@ static bool is_ancestor(const struct superblock *a, const struct superblock *b)
 	       superblock_v1_has_rejoined(a, b);
 }
 
-/* `a` has continued without the disk of `b`. */
+/* True if `a` shows that the mirror has continued without the disk of `b`. */
 static bool has_left_behind(const struct superblock *a, const struct superblock *b)
 {
 	return a->self != b->self && a->legs[b->self].state == LEG_OUT && name_same_disk(a, b, b->self) &&
 	       !is_ancestor(a, b);
 }
 
-/* The disk of `a` is as the history of `b` has left it. The other members of `a` may all have left since. */
+/*
+ * True if `b` records the disk of `a` as failed, and that disk has not been used on its own since. The other
+ * disks that `a` lists may all have left the mirror by now.
+ */
 static bool is_superseded(const struct superblock *a, const struct superblock *b)
 {
 	if (!leg_set_has(superblock_failed(b) & superblock_common_disks(a, b), a->self))
@@ -252,7 +283,11 @@ static bool is_superseded(const struct superblock *a, const struct superblock *b
 
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
-	/* Despite the common member: the higher epoch would call a leg in sync that has missed the writes under the other. */
+	/*
+	 * Competing decisions to give up disks are a split brain even if both superblocks use a common disk.
+	 * The one with the higher epoch would show a leg as in sync that has missed the writes under the
+	 * other.
+	 */
 	if (lineage_has_rival(a, b) || lineage_has_rival(b, a))
 		return true;
 	if ((superblock_members(a) & superblock_members(b) & superblock_common_disks(a, b)) != 0)
@@ -273,7 +308,10 @@ bool superblock_counts_more(const struct superblock *a, const struct superblock 
 	return overrules(a, b) || (!overrules(b, a) && a->generation > b->generation);
 }
 
-/* A disk with a fault may date from a time when another leg was out. Its superblock counts only if none is newer. */
+/*
+ * A disk that was rolled back or overwritten may date from a time when another leg was out. So its superblock
+ * counts only if no other disk has a newer one.
+ */
 size_t superblock_select(const struct superblock_candidate *candidates, size_t count)
 {
 	uint64_t newest = 0;

@@ -10,10 +10,11 @@
 
 #define REGION_BYTES_MIN     4096u
 #define REGION_BYTES_MAX     (1u << 30)
-#define REGION_BYTES_DEFAULT (512u << 10) /* the smallest that is chosen */
-#define REGIONS_DEFAULT	     (1u << 22)	  /* the most that are chosen: 128 MiB of metadata for 16 nodes */
-#define GROWTH		     8		  /* the bitmaps have room for a mirror so many times as large */
-#define BITMAP_BLOCKS_MAX    (LOG_REGIONS_MAX / REGIONS_IN_BLOCK + 1)
+#define REGION_BYTES_DEFAULT (512u << 10) /* the smallest region size that is chosen by default */
+/* The most regions that the default region size leads to, which take 128 MiB of metadata for 16 nodes. */
+#define REGIONS_DEFAULT	  (1u << 22)
+#define GROWTH		  8 /* the bitmaps have room for a mirror so many times as large */
+#define BITMAP_BLOCKS_MAX (LOG_REGIONS_MAX / REGIONS_IN_BLOCK + 1)
 
 static uint64_t divide_up(uint64_t value, uint64_t by)
 {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The superblock: the mirror that a disk belongs to, the state of its legs, and where everything lies (protocol/FORMATS).
+ * The superblock says which mirror a disk belongs to, what state the legs are in, and where the metadata and
+ * the data lie (protocol/FORMATS).
  *
- * Each block of the superblock area and of a slot has one node that writes it. So a write that was in flight for long, perhaps of a
- * leader whom the others gave up, never lands on what another node has written since.
+ * Each block of the superblock area and of a slot is written by only one node. So a write that was in flight
+ * for long, perhaps from a leader that the others have given up, never overwrites what another node has
+ * written since.
  */
 #ifndef PROTOCOL_SUPERBLOCK_H
 #define PROTOCOL_SUPERBLOCK_H
@@ -23,54 +25,99 @@
 /* Most nodes of a mirror, and so the highest node id. */
 #define SLOTS_MAX 32
 
-#define BLOCKS_PER_NODE	      2
-#define SUPERBLOCKS_MAX	      (BLOCKS_PER_NODE * SLOTS_MAX)
-#define SUPERBLOCK_AREA_BYTES (SUPERBLOCKS_MAX * BLOCK_BYTES) /* of all superblocks */
-#define HEADERS_BLOCK	      SUPERBLOCKS_MAX		      /* first block of the headers */
-#define REGIONS_IN_BLOCK      (BLOCK_BYTES * 8)		      /* of a bitmap */
+#define BLOCKS_PER_NODE 2
+#define SUPERBLOCKS_MAX (BLOCKS_PER_NODE * SLOTS_MAX)
+/* The size of the area at the start of a disk that holds all nodes' superblocks. */
+#define SUPERBLOCK_AREA_BYTES (SUPERBLOCKS_MAX * BLOCK_BYTES)
+#define HEADERS_BLOCK	      SUPERBLOCKS_MAX	/* the first block of the slot headers */
+#define REGIONS_IN_BLOCK      (BLOCK_BYTES * 8) /* the regions that one block of a bitmap covers */
 
 #define MIRROR_NAME_BYTES 64 /* with the NUL */
 
 struct superblock {
 	struct uuid mirror;
 	char name[MIRROR_NAME_BYTES]; /* /dev/mapper/NAME */
-	uint64_t generation;	      /* from 1. It also determines the format version */
-	unsigned self;		      /* the leg that this disk is */
-	unsigned source;	      /* the leg that is read, and copied from; always in sync */
+	/*
+	 * The number that orders the mirror's superblocks, from 1 (generation.h); it also determines the
+	 * format version.
+	 */
+	uint64_t generation;
+	unsigned self;	 /* the leg that this disk is */
+	unsigned source; /* the leg that is read, and copied from; always in sync */
 	struct {
 		struct uuid disk;
 		enum leg_state state;
-		uint64_t since_s;     /* when it got this state, in seconds since 1970; for people */
-		uint64_t since_epoch; /* the first epoch with this state; 0 if it dates from version 1 */
-		unsigned number;      /* that users see: 0 to one less than the number of legs */
-		leg_set_t replaces;   /* as in the leg change that added it, until that leg has left */
-		bool
-		    is_given_up; /* `activate --degraded` or `keep` has failed it. Never in a plain superblock */
+		uint64_t since_s; /* when the leg got this state, in seconds since 1970; for display */
+		/*
+		 * The first epoch in which the leg had this state; 0 if the state dates from format version
+		 * 1.
+		 */
+		uint64_t since_epoch;
+		/* The leg's number as users see it: 0 to one less than the number of legs. */
+		unsigned number;
+		/* The leg that this one was added to replace, until that leg is removed. */
+		leg_set_t replaces;
+		/*
+		 * `activate --degraded` or `keep` has failed the leg. This is never set if
+		 * superblock_is_plain(), because the two-leg format cannot store it.
+		 */
+		bool is_given_up;
 	} legs[LEGS];
-	leg_set_t listed;	    /* the legs that the mirror has. The others are out, and otherwise zero */
-	struct leg_change proposal; /* that the participants are asked to vote for */
+	/*
+	 * The legs that the mirror has. The other entries of `legs` have the state LEG_OUT, and are otherwise
+	 * zero.
+	 */
+	leg_set_t listed;
+	struct leg_change proposal; /* the leg change that the nodes are asked to vote for */
 	uint64_t size_bytes;	    /* of the mirror; a multiple of 512 */
 	uint32_t region_bytes;
 	uint32_t slots; /* nodes 1 .. slots may use this mirror */
 	uint32_t bitmap_blocks;
 	uint64_t data_offset_bytes;
-	uint32_t sector_bytes; /* the larger one of the disks at creation; 0: not recorded */
+	/* The largest sector size of the disks when the mirror was created; 0: not recorded. */
+	uint32_t sector_bytes;
 	struct upkeep upkeep;
 
-	/* Only in version 2. */
-	uint64_t heartbeat_era; /* fixed at the conversion; see superblock_era() */
-	uint64_t reservation;	/* the request of the node that may prepare a disk; 0: none */
-	uint64_t
-	    adopted_bytes; /* the size of the contents whose head the metadata has displaced (segments.h); 0: none */
-	struct flaws flaws; /* in the extension, so not in an accept record */
-	bool lacks_flaws;   /* its block has no such extension, so `flaws` may be outdated */
+	/* The following fields exist only in format version 2. */
+	/*
+	 * The number from which a node's first heartbeat count is derived; it is fixed at the conversion from
+	 * version 1 (superblock_era()).
+	 */
+	uint64_t heartbeat_era;
+	/*
+	 * The ID of the request by which one node holds the exclusive right to prepare a disk for joining; 0:
+	 * none.
+	 */
+	uint64_t reservation;
+	/*
+	 * The size of the data that the disk had before it became a leg, if the metadata has displaced the
+	 * start of that data (segments.h); otherwise 0.
+	 */
+	uint64_t adopted_bytes;
+	/*
+	 * The known bad blocks. They are stored in the superblock's second sector, which a struct
+	 * accept_record lacks.
+	 */
+	struct flaws flaws;
+	/*
+	 * The second sector was torn, or written by a release without lists of bad blocks, so `flaws` may be
+	 * outdated.
+	 */
+	bool lacks_flaws;
 
-	bool in_transit; /* only with SUPERBLOCK_NEWER: the block is a transit record (transit.h) */
+	/*
+	 * Only with SUPERBLOCK_NEWER: an unfinished `adopt` or `release` has left its progress record in this
+	 * block (transit.h).
+	 */
+	bool in_transit;
 };
 
 /* --- encoding (superblock_codec.c) --- */
 
-/* Title, version, mirror, name and checksum have the same place in each version. */
+/*
+ * The text with which a superblock begins. This text, the version, the mirror's UUID and name, and the
+ * checksum have the same place in every format version.
+ */
 #define SUPERBLOCK_TITLE "mirrorlogd label"
 
 /* Only a valid superblock may be encoded. */
@@ -79,15 +126,19 @@ bool superblock_is_valid(const struct superblock *superblock);
 /* Encode into sectors 0 and 1 of a block, and zero the rest. */
 void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BLOCK_BYTES]);
 
-/* A ballot has chosen the superblock of the next epoch. That counts only once it is published. */
+/*
+ * An accept record stores the superblock that a ballot has chosen for the next epoch. The choice takes effect
+ * only once the leader has also written it as a regular superblock.
+ */
 struct accept_record {
-	uint64_t ballot;	/* its generation; 0: there is no record */
-	struct superblock next; /* its `proposal` is the leg change that it carries out */
+	uint64_t ballot; /* the generation number that identifies the ballot; 0: there is no record */
+	/* The chosen superblock, whose `proposal` is the leg change that it carries out. */
+	struct superblock next;
 };
 
-#define ACCEPT_OFFSET ((size_t)2 * SECTOR_BYTES) /* within a block */
+#define ACCEPT_OFFSET ((size_t)2 * SECTOR_BYTES) /* the offset of an accept record within its block */
 
-/* Changes only that sector of the block. */
+/* These encode and decode a ballot's result in the sector at ACCEPT_OFFSET. The rest of the block stays. */
 void accept_encode(const struct accept_record *accepted, uint8_t block[BLOCK_BYTES]);
 bool accept_decode(const uint8_t block[BLOCK_BYTES], struct accept_record *ret_accepted);
 
@@ -95,29 +146,37 @@ enum superblock_verdict {
 	SUPERBLOCK_GOOD,
 	SUPERBLOCK_NONE,   /* no block begins as a superblock does */
 	SUPERBLOCK_BROKEN, /* no superblock has a correct checksum, or a ballot does not fit the legs */
-	SUPERBLOCK_NEWER, /* intact, but with a version, value or incompatible feature that this program does not know */
+	/* Intact, but with a version, value or incompatible feature that this program does not know. */
+	SUPERBLOCK_NEWER,
 };
 
-/* For a disk with SUPERBLOCK_NEWER, with its path. */
+/* The message for a disk with SUPERBLOCK_NEWER. Its argument is the path of the disk. */
 #define SUPERBLOCK_NEWER_TEXT                                                                                \
 	"%s has a superblock that needs a newer release. Next: upgrade mirrorlogd on this node"
 
 #define SUPERBLOCK_TRANSIT_TEXT                                                                              \
 	"%s is being adopted or released. If that was interrupted, repeat the mirrorlogctl command"
 
-/* Decode one block. With SUPERBLOCK_GOOD all fields of `ret_superblock` are in their ranges. With SUPERBLOCK_NEWER it has only `mirror`, `name`,
- * which may be empty, and `in_transit`. Otherwise it is unchanged. */
+/*
+ * Decodes the superblock in one block. With SUPERBLOCK_GOOD, all fields of `ret_superblock` are in their
+ * ranges. With SUPERBLOCK_NEWER, only `mirror`, `name` (which may be empty) and `in_transit` are set.
+ * Otherwise `ret_superblock` is unchanged.
+ */
 enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES],
 						struct superblock *ret_superblock);
 
-/* Add what the extension of a version 1 block records. Returns false if it lacks a well-formed UPKEEP record. */
+/*
+ * Adds the sector size and the `upkeep` fields, which format version 1 stores in the block's second sector,
+ * to `superblock`. Returns false if the `upkeep` record is missing or malformed.
+ */
 bool superblock_decode_v1_records(const uint8_t block[BLOCK_BYTES], struct superblock *superblock);
 
 /* --- the superblock area of a disk (selection.c) --- */
 
 /*
- * What a node is to follow: the newest epoch, with the highest ballot in it that changes a leg. One block with SUPERBLOCK_NEWER
- * decides for the whole disk. For version 1 see superblock_v1_complete().
+ * Decodes all superblocks of a disk, and returns the one that a node must follow: that of the newest epoch,
+ * with the highest ballot in that epoch that changes a leg. If any block is SUPERBLOCK_NEWER, so is the
+ * result. For format version 1, see superblock_v1_complete().
  */
 enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
 					  struct superblock *ret_superblock);
@@ -125,23 +184,27 @@ enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BY
 /* --- geometry --- */
 
 /*
- * Work out sizes and offsets for disks of `disk_bytes` (the smaller one), and set size_bytes, bitmap_blocks
- * and data_offset_bytes. region_bytes 0: choose it, so that a mirror has 4,194,304 regions at most, of at least
- * 512 KiB. The bitmaps have room for a mirror of eight times the size (grow). Returns 0; -ENOSPC: the disk is
- * too small; -EINVAL: region_bytes is no power of two from 4 KiB to 1 GiB, too small for this disk, or slots
- * is not 1 .. SLOTS_MAX.
+ * Sets size_bytes, bitmap_blocks and data_offset_bytes for a mirror whose smallest disk has `disk_bytes`. The
+ * bitmaps get room for the mirror to grow to eight times its size. If region_bytes is 0, it is chosen so that
+ * there are at most 4,194,304 regions, of at least 512 KiB each.
+ *
+ * Returns 0, or -ENOSPC if the disk is too small. Returns -EINVAL if region_bytes is not a power of two from
+ * 4 KiB to 1 GiB or is too small for this disk, or if `slots` is not 1 to SLOTS_MAX.
  */
 int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes);
 
-/* Set size_bytes to what disks of `disk_bytes` (the smaller one) have room for; nothing else moves.
- * Returns 0; -ENOSPC: too small for any data; -EFBIG: the bitmaps have no room for so many regions. */
+/*
+ * Sets size_bytes to what a disk of `disk_bytes`, the smallest of the mirror, has room for. No metadata
+ * moves. Returns 0, -ENOSPC if there is no room for any data, or -EFBIG if the bitmaps have no room for so
+ * many regions.
+ */
 int superblock_resize(struct superblock *superblock, uint64_t disk_bytes);
 
 uint64_t superblock_regions(const struct superblock *superblock);
 
 struct segments superblock_segments(const struct superblock *superblock);
 
-/* The end of the last bitmap. */
+/* Returns the size of the metadata on each disk, which ends with the last bitmap. */
 uint64_t superblock_metadata_bytes(const struct superblock *superblock);
 
 bool superblock_sizes_are_valid(const struct superblock *superblock);
@@ -149,7 +212,10 @@ bool superblock_sizes_are_valid(const struct superblock *superblock);
 /* Take the size of `other` if that is larger and fits the bitmaps. Returns true if it does. */
 bool superblock_take_size(struct superblock *superblock, const struct superblock *other);
 
-/* Offsets on the disk, in bytes; node 1 .. slots. */
+/*
+ * These return the disk offsets, in bytes, of the three parts of a node's slot: its header, its bitmap of
+ * marks and its resync bitmap. `node` is 1 to `slots`.
+ */
 uint64_t superblock_header_offset(node_id_t node);
 uint64_t superblock_marks_offset(const struct superblock *superblock, node_id_t node);
 uint64_t superblock_resync_offset(const struct superblock *superblock, node_id_t node);
@@ -159,48 +225,64 @@ bool mirror_name_is_valid(const char *name);
 
 /* --- the legs (superblock_legs.c) --- */
 
-/* For a new mirror: list the first `count` legs, and number them. Their states and disks are left to the caller. */
+/*
+ * For a new mirror: list the first `count` legs, and number them. Their states and disks are left to the
+ * caller.
+ */
 void superblock_list_legs(struct superblock *superblock, unsigned count);
 
-/* Otherwise the mirror is shared (protocol/WRITER). */
+/* True if only one node at a time may write to the mirror. Otherwise it is shared (protocol/WRITER). */
 static inline bool superblock_has_one_writer(const struct superblock *superblock)
 {
 	return superblock->upkeep.settings.values[SETTING_ONE_WRITER] != 0;
 }
 
-/* It has the legs 0 and 1 under these numbers, and nothing else that needs FEATURE_MORE_LEGS, which version 1 lacks. */
+/*
+ * True if the superblock fits the two-leg format of older releases, which is all that version 1 can store: it
+ * has just the legs 0 and 1, under these numbers, and nothing else that needs FEATURE_MORE_LEGS.
+ */
 bool superblock_is_plain(const struct superblock *superblock);
 
-/* The leg that users know by this number. One more than the last number gives the leg that would be added; otherwise LEGS. */
+/*
+ * Returns the index of the leg that users know by `number`. For the first unused number it returns the index
+ * that an added leg would get, and for any higher number LEGS.
+ */
 unsigned superblock_leg_of(const struct superblock *superblock, unsigned number);
 
-/* The reverse. A leg that is not listed has the number that it would get. */
+/*
+ * Returns the number by which users know the leg with this index. For a leg that the mirror does not have, it
+ * returns the number that an added leg would get.
+ */
 unsigned superblock_number_of(const struct superblock *superblock, unsigned leg);
 
-/* The nodes to which the leg is local: bit (node ID - 1). */
+/* Returns the nodes at the leg's site, as bits (node ID - 1); 0 if none are configured. */
 uint32_t superblock_site(const struct superblock *superblock, unsigned leg);
 
-/* That leg, and those with the same nodes if it has any. */
+/* Returns `leg` and, if it has a site, all other legs whose site consists of the same nodes. */
 leg_set_t superblock_legs_at_site_of(const struct superblock *superblock, unsigned leg);
 
-/* The legs that have the same disk in both. */
+/* Returns the legs that have the same disk in both superblocks. */
 leg_set_t superblock_common_disks(const struct superblock *a, const struct superblock *b);
 
-/* Take the flaws of an earlier superblock, as far as they belong to the same disks. */
+/* Copies the list of bad blocks from an earlier superblock, for the legs that still have the same disk. */
 void superblock_inherit_flaws(struct superblock *superblock, const struct superblock *earlier);
 
-/* Carry the change out in a superblock that has the generation of the next epoch. `is_forced`: by `activate --degraded` or `keep`. */
+/*
+ * Applies the leg change to a superblock that already has the generation of the next epoch. `is_forced` says
+ * that `activate --degraded` or `keep` makes the change.
+ */
 void superblock_apply(struct superblock *superblock, const struct leg_change *change, uint64_t wall_s,
 		      bool is_forced);
 
 /*
- * The first superblock of a new disk or a spare that is to become `leg`, which need not be listed. It ranks below every superblock of
- * the mirror. `source` is that of a disk in sync, other than `leg`.
+ * Returns the initial superblock for a new disk or a spare that is to become `leg`, which the mirror need not
+ * have yet. Every superblock of the mirror takes precedence over it. `source` is the superblock of another
+ * leg's disk, which must be in sync.
  */
 struct superblock superblock_for_new_disk(const struct superblock *source, unsigned leg,
 					  const struct uuid *disk, uint64_t wall_s);
 
-/* It is such a superblock. */
+/* True if the superblock is the initial one of a new disk or a spare, from superblock_for_new_disk(). */
 bool superblock_is_of_new_disk(const struct superblock *superblock);
 
 static inline leg_set_t superblock_legs_in_state(const struct superblock *superblock, enum leg_state state)
@@ -223,7 +305,9 @@ static inline leg_set_t superblock_rebuilding(const struct superblock *superbloc
 	return superblock_legs_in_state(superblock, LEG_BUILDING);
 }
 
-/* Only those that are listed. */
+/*
+ * Returns the mirror's failed legs. Unused entries of `legs` are not included, although they are LEG_OUT too.
+ */
 static inline leg_set_t superblock_failed(const struct superblock *superblock)
 {
 	return superblock_legs_in_state(superblock, LEG_OUT);
@@ -235,13 +319,13 @@ static inline leg_set_t superblock_members(const struct superblock *superblock)
 	return superblock->listed & ~superblock_failed(superblock);
 }
 
-/* The legs that are in sync both before and after the change, which need not be wanted. */
+/* Returns the legs that are in sync both before and after the change. `change->wanted` may be false. */
 leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change);
 
-/* Some leg has that disk, in whatever state. */
+/* True if some leg has that disk, in whatever state. */
 bool superblock_has_disk(const struct superblock *superblock, const struct uuid *disk);
 
-/* The superblock as its epoch began, without any proposal. */
+/* Returns the superblock as it was when its epoch began, without any proposed leg change. */
 struct superblock superblock_decided(const struct superblock *superblock);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Encodes one superblock or accept record. Version 2 appends its fields to those of version 1, within the same sector. */
+/*
+ * Encodes and decodes one superblock, or the copy of one that stores a ballot's result (an accept record).
+ * Format version 2 appends its fields to those of version 1, within the same sector.
+ */
 #include "protocol/disk/superblock.h"
 
 #include <assert.h>
@@ -11,13 +14,16 @@
 
 #define ACCEPT_TITLE "mirrorlogd acpt "
 
-/* The last fields. The payload of UPKEEP can grow up to them. */
+/*
+ * The offsets of the last fields in the superblock's sector. The encoding of struct upkeep precedes them, and
+ * can grow up to MORE_LEGS_OFFSET.
+ */
 #define MORE_LEGS_OFFSET 456
 #define ADOPTED_OFFSET	 (SECTOR_CHECKSUM_OFFSET - sizeof(uint64_t))
 
 /* --- validity --- */
 
-/* A leg that gets writes has a disk. */
+/* A leg that has not failed receives writes, and so must have a disk. */
 static bool leg_is_valid(enum leg_state state, const struct uuid *disk)
 {
 	return state == LEG_OUT || (state < LEG_STATES_END && !uuid_is_zero(disk));
@@ -29,7 +35,10 @@ static bool is_unlisted(const struct superblock *superblock, unsigned leg)
 	       superblock->legs[leg].replaces == 0 && !superblock->legs[leg].is_given_up;
 }
 
-/* The numbers are 0 to count - 1, and a leg has at most one replacement. */
+/*
+ * Checks that the legs' numbers, as users see them, are 0 to count - 1, and that no leg has more than one
+ * replacement.
+ */
 static bool list_is_valid(const struct superblock *superblock)
 {
 	unsigned count = leg_set_count(superblock->listed);
@@ -88,7 +97,10 @@ static bool is_ballot(uint64_t generation)
 	return generation_round(generation) > 0 && names_node(generation) && generation_kept(generation) != 0;
 }
 
-/* `ballot` is that of an accept record, or 0. */
+/*
+ * Checks that the generation fits the format version and the legs. `ballot` is 0 for a regular superblock,
+ * and identifies the ballot if the sector stores a ballot's result.
+ */
 static bool generation_is_valid(const struct superblock *superblock, unsigned version, uint64_t ballot)
 {
 	uint64_t generation = superblock->generation;
@@ -198,7 +210,8 @@ static void encode_sector(const struct superblock *superblock, unsigned version,
 {
 	struct bytes_writer writer;
 
-	assert(is_valid(superblock, version, ballot)); /* or no program could read it again */
+	/* No program could read an invalid superblock again. */
+	assert(is_valid(superblock, version, ballot));
 	sector_begin(&writer, ret_block, ballot != 0 ? ACCEPT_TITLE : SUPERBLOCK_TITLE);
 	bytes_write_u32(&writer, version);
 	write_common_fields(&writer, superblock);
@@ -287,7 +300,10 @@ static bool read_more_legs(const uint8_t *sector, struct superblock *superblock)
 	return !reader.failed;
 }
 
-/* A plain superblock has one bit, for the leg that is out or proposed to be. */
+/*
+ * The two-leg format stores `failed_by_error` as a single bit. This narrows it to the leg that has failed, or
+ * whose failure is proposed.
+ */
 static void resolve_failed_by_error(struct superblock *superblock)
 {
 	leg_set_t legs = superblock_failed(superblock) | leg_change_failing(&superblock->proposal);
@@ -316,7 +332,10 @@ static void read_common_fields(struct bytes_reader *reader, struct superblock *s
 	read_leg_change(reader, &superblock->proposal);
 }
 
-/* No other ballot keeps the leg that it names. So a move needs no field of its own, which older releases would refuse. */
+/*
+ * True if the proposed change makes a leg the source. Only such a ballot names a leg that is in sync and
+ * stays so. The change therefore needs no field of its own on disk, which older releases would refuse.
+ */
 static bool moves_source(const struct accept_record *record)
 {
 	const struct leg_change *proposal = &record->next.proposal;
@@ -326,7 +345,10 @@ static bool moves_source(const struct accept_record *record)
 	       leg_set_has(generation_kept(ballot) & superblock_in_sync(&record->next), proposal->leg);
 }
 
-/* The skipped fields are constant or follow from others, and decode_sector() compares them. */
+/*
+ * Reads the fields that format version 2 adds. It skips those that are constant or follow from others, which
+ * decode_sector() checks by encoding the result again.
+ */
 static void read_v2_fields(struct bytes_reader *reader, const uint8_t *sector, struct accept_record *record)
 {
 	struct bytes_reader last;
@@ -354,7 +376,10 @@ static void read_v2_fields(struct bytes_reader *reader, const uint8_t *sector, s
 	superblock->proposal.moves_source = moves_source(record);
 }
 
-/* Returns the version; 0 unless this release would have written the same sector, including the title and the unused bytes. */
+/*
+ * Decodes a superblock's sector, and returns its format version. Returns 0 unless this release would have
+ * written exactly the same sector, including the unused bytes.
+ */
 static unsigned decode_sector(struct bytes_reader *reader, const uint8_t *sector,
 			      struct accept_record *ret_record)
 {
@@ -388,7 +413,11 @@ bool superblock_decode_v1_records(const uint8_t block[BLOCK_BYTES], struct super
 	return true;
 }
 
-/* With --degraded, an older daemon outbids the generations that it has heard of, even one with an epoch. It must stay below these. */
+/*
+ * Maps the generation of a version 1 superblock into the range below all generations of version 2. With
+ * --degraded, an older daemon writes a higher generation than any that it has heard of, even one of version
+ * 2, but its superblock must not take precedence over those.
+ */
 static uint64_t below_epochs(uint64_t generation)
 {
 	return generation_has_epoch(generation)
@@ -409,7 +438,10 @@ enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES]
 	if (!sector_open(&reader, block, SUPERBLOCK_TITLE))
 		return SUPERBLOCK_BROKEN;
 	version = decode_sector(&reader, block, &record);
-	/* The checksum is correct, so this is no damage: a program has written it on purpose. */
+	/*
+	 * The checksum is correct, so contents that this release does not understand are no damage: a program
+	 * has written them on purpose.
+	 */
 	if (version == 0 || !extension_sector_accept(block)) {
 		*ret_superblock = (struct superblock){.mirror = record.next.mirror,
 						      .in_transit = transit_decode(block, &transit)};

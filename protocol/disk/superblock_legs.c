@@ -109,7 +109,10 @@ void superblock_inherit_flaws(struct superblock *superblock, const struct superb
 	flaws_forget(&superblock->flaws, ~superblock_common_disks(superblock, earlier));
 }
 
-/* The tie belongs to a site, so it passes to another leg there, preferably one in sync. */
+/*
+ * The setting `tie-leg` names the leg whose site wins a tie. If that leg is removed, the setting passes to
+ * another leg at the same site, preferably one in sync.
+ */
 static void pass_tie_on(struct superblock *superblock, unsigned leaving)
 {
 	uint32_t *tie = &superblock->upkeep.settings.values[SETTING_TIE_LEG];
@@ -121,7 +124,10 @@ static void pass_tie_on(struct superblock *superblock, unsigned leaving)
 		*tie = superblock->legs[ranking_best(superblock, heirs, RANKING_ANY_SITE)].number + 1;
 }
 
-/* The higher numbers move down, and the settings that name them follow. */
+/*
+ * Closes the gap that a removed leg leaves in the numbers that users see. The higher numbers move down, and
+ * the settings that refer to legs by number follow.
+ */
 static void free_number(struct superblock *superblock, unsigned number)
 {
 	uint32_t *values = superblock->upkeep.settings.values;
@@ -136,7 +142,10 @@ static void free_number(struct superblock *superblock, unsigned number)
 										: values[SETTING_TIE_LEG] - 1;
 }
 
-/* A replacement keeps the settings that it was given, and otherwise has those of its predecessor. */
+/*
+ * Gives a replacement leg the number of the leg that it replaces. It keeps the site and `tie-leg` settings
+ * that it was given, and otherwise inherits those of the replaced leg.
+ */
 static void take_number(struct superblock *superblock, unsigned leg, unsigned number)
 {
 	uint32_t *values = superblock->upkeep.settings.values;
@@ -171,13 +180,16 @@ static void remove_leg(struct superblock *superblock, unsigned leg)
 	superblock->legs[leg].is_given_up = false;
 	if (stays_listed)
 		return;
-	if (number == superblock->legs[leg].number) /* no replacement has taken it */
+	if (number == superblock->legs[leg].number) /* no replacement has taken over the leg's number */
 		pass_tie_on(superblock, leg);
 	unlist(superblock, leg);
 	free_number(superblock, number);
 }
 
-/* A replacement was copied from the source, so it has the same data where the other legs differ. */
+/*
+ * Chooses a new source when the old one is no longer in sync. It prefers the old source's replacement, which
+ * was copied from it and so has the same data where the other legs differ.
+ */
 static unsigned next_source(const struct superblock *superblock, const struct superblock *before)
 {
 	leg_set_t in_sync = superblock_in_sync(superblock);
@@ -222,7 +234,10 @@ void superblock_apply(struct superblock *superblock, const struct leg_change *ch
 
 /* --- new disks --- */
 
-/* It names no failed disk, so it overrules none. */
+/*
+ * The result lists no failed disk, because a superblock can take precedence over that of a disk which it
+ * records as failed.
+ */
 struct superblock superblock_for_new_disk(const struct superblock *source, unsigned leg,
 					  const struct uuid *disk, uint64_t wall_s)
 {
@@ -250,7 +265,10 @@ struct superblock superblock_for_new_disk(const struct superblock *source, unsig
 	return superblock;
 }
 
-/* The first epoch of a converted mirror is plain. */
+/*
+ * A mirror that was converted from format version 1 also has GENERATION_FIRST_EPOCH. But its superblock fits
+ * the two-leg format, whereas a new disk gets that generation only if its superblock does not.
+ */
 bool superblock_is_of_new_disk(const struct superblock *superblock)
 {
 	return superblock->legs[superblock->self].state == LEG_BUILDING &&

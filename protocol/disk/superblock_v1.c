@@ -21,7 +21,10 @@ void superblock_v1_complete(struct superblock *newest, const uint8_t bytes[SUPER
 		(void)superblock_take_size(newest, &other);
 		if (other.generation <= recorded || !superblock_decode_v1_records(block, &other))
 			continue;
-		/* Release 0.2 and a torn write drop the record. Its other fields describe only their own superblock. */
+		/*
+		 * Take these fields from the newest superblock that has the `upkeep` record, which release
+		 * 0.2 and torn writes drop. The record's other fields are true only of their own superblock.
+		 */
 		recorded = other.generation;
 		newest->upkeep.settings = other.upkeep.settings;
 		newest->upkeep.verify = other.upkeep.verify;
@@ -31,7 +34,7 @@ void superblock_v1_complete(struct superblock *newest, const uint8_t bytes[SUPER
 
 bool superblock_v1_amend(struct superblock *superblock, const struct superblock *other)
 {
-	/* A read that overlaps the write of a superblock can lack its extension. */
+	/* A read that overlaps the write of a superblock can lack its second sector, which holds `upkeep`. */
 	bool was_torn = other->generation == superblock->generation && other->upkeep.failed_by_error != 0 &&
 			superblock->upkeep.failed_by_error == 0;
 
@@ -65,13 +68,20 @@ uint64_t superblock_returning_generation(const struct superblock *returning, con
 
 	if (!generation_has_epoch(generation) || generation < generation_decided(source->generation))
 		return generation;
-	/* A conversion reached only this disk, and an older daemon then failed it. The era exceeds that count by one at most. */
+	/*
+	 * The conversion to format version 2 reached only this disk, and an older daemon then failed the
+	 * disk. So return a generation of version 1 below the source's last one, whose count is `era` or
+	 * `era` - 1.
+	 */
 	return (era > 2 ? era - 2 : 0) * GENERATION_NODES + 1;
 }
 
 /* --- comparing the superblocks of two disks --- */
 
-/* `a` has version 1, and so had `b` when this leg entered its state there. */
+/*
+ * True if only timestamps can order `a` against the leg's last change in `b`, because both date from format
+ * version 1, which has no epochs.
+ */
 static bool has_only_clock(const struct superblock *a, const struct superblock *b, unsigned leg)
 {
 	return !generation_has_epoch(a->generation) && b->legs[leg].since_epoch == 0;

@@ -39,7 +39,7 @@ void transit_encode(const struct transit *transit, uint8_t ret_block[BLOCK_BYTES
 	size_t name_bytes = strlen(transit->name);
 	struct bytes_writer writer;
 
-	assert(is_valid(transit)); /* or the command could not be resumed */
+	assert(is_valid(transit)); /* an interrupted command could not resume from an invalid record */
 	sector_begin(&writer, ret_block, SUPERBLOCK_TITLE);
 	bytes_write_u32(&writer, TRANSIT_VERSION);
 	write_uuid(&writer, &transit->mirror);

@@ -7,7 +7,10 @@
 
 #define BACK_OFF_MAX_S (24 * 3600)
 
-/* Other fields follow this part in a superblock, so it cannot grow. */
+/*
+ * Writes the first settings and the result of the last `verify`. Other fields follow this part in a
+ * superblock, so it cannot grow.
+ */
 static void write_fixed_part(struct bytes_writer *writer, const struct upkeep_settings *settings,
 			     const struct verify_result *result)
 {
@@ -33,7 +36,10 @@ static void read_fixed_part(struct bytes_reader *reader, struct upkeep_settings 
 	ret_result->mismatched_regions = bytes_read_u64(reader);
 }
 
-/* These fields end a record, because release 0.3 has none of them. Final zeroes are left out. */
+/*
+ * Writes the fields that were added after release 0.3, which must therefore come last in a record. Trailing
+ * fields that are zero are left out.
+ */
 static void write_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
 			    const struct verify_result *result)
 {

@@ -161,8 +161,8 @@ static bool set_uuid(struct mirror_target *target, const char *uuid, size_t leng
 
 /*
  * "userspace WORDS UUID [integrated_flush] clustered-TYPE ARGUMENT... LEGS", as userspace_status() and
- * mirror_status() of the kernel print it. A word of a table can contain escaped spaces, and the kernel prints them
- * without the escape. WORDS is therefore unreliable, and the fields are delimited by their content.
+ * mirror_status() of the kernel print it. A word of a table can contain escaped spaces, and the kernel prints
+ * them without the escape. WORDS is therefore unreliable, and the fields are delimited by their content.
  */
 static bool parse_parameters(const char *at, uint64_t length_sectors, struct mirror_target *target)
 {

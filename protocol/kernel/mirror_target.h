@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One `mirror userspace` target of a device-mapper table. The kernel's requests name neither the device nor its
- * legs, so the daemon reads them from the table.
+ * One `mirror userspace` target of a device-mapper table. The kernel's requests name neither the device nor
+ * its legs, so the daemon reads them from the table.
  */
 #ifndef PROTOCOL_MIRROR_TARGET_H
 #define PROTOCOL_MIRROR_TARGET_H
@@ -35,7 +35,10 @@ static inline leg_mask_t leg_mask_further(unsigned leg_count)
 	return (leg_mask_t)((1u << leg_count) - 2);
 }
 
-/* The letters of `dmsetup status`, as a string. A: no error. D: a write or flush has failed. S: a copy has. R: a read has. */
+/*
+ * The letters of `dmsetup status`, as a string. A: no error. D: a write or flush has failed. S: a copy has.
+ * R: a read has.
+ */
 struct leg_letters {
 	char text[TARGET_LEGS_MAX + 1];
 };
@@ -94,7 +97,9 @@ struct mirror_target_row {
 #define TARGET_PARAMETERS_BYTES 1024
 #define TARGET_LINE_BYTES	(128 + 4 * (TARGET_NAME_BYTES + TARGET_PARAMETERS_BYTES))
 
-/* Write the line, with its newline. Returns false if a text is too long for any table that the daemon serves. */
+/*
+ * Write the line, with its newline. Returns false if a text is too long for any table that the daemon serves.
+ */
 bool mirror_target_format(const struct mirror_target_row *row, char ret_line[TARGET_LINE_BYTES]);
 
 /* Parse one such line, which ends with a newline or a NUL. Returns false for any other line, and for a mirror

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the answer to a control request means for a program. "Answers on the control socket" in protocol/JSON has the format. */
+/*
+ * What the answer to a control request means for a program. "Answers on the control socket" in protocol/JSON
+ * has the format.
+ */
 #ifndef PROTOCOL_LOCAL_RESULT_H
 #define PROTOCOL_LOCAL_RESULT_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A request to the table helper about the write shortcut (protocol/DATA-PATH, section 2.2), and what the helper reports about it.
- * The request is sent as a structure, like a table plan. The report is text.
+ * A request to the table helper about the write shortcut (protocol/DATA-PATH, section 2.2), and what the
+ * helper reports about it. The request is sent as a structure, like a table plan. The report is text.
  */
 #ifndef PROTOCOL_ROUTE_PLAN_H
 #define PROTOCOL_ROUTE_PLAN_H
@@ -25,7 +25,10 @@ struct route_plan {
 	struct route_runs runs;	  /* the regions whose writes go to NAME:direct */
 	bool is_first;		  /* none does yet, so NAME:direct may have to be created */
 	uint8_t unused[3];
-	/* Give up if the writes in flight have not ended in this time. 0: change nothing, and report the written regions. */
+	/*
+	 * Give up if the writes in flight have not ended in this time. 0: change nothing, and report the
+	 * written regions.
+	 */
 	unsigned patience_ms;
 };
 #pragma GCC diagnostic pop
@@ -33,7 +36,10 @@ struct route_plan {
 #define SPREAD_FAILURE_BYTES 160
 
 struct route_result {
-	/* NAME:direct led to the legs and showed no error after the writes that have left the route had ended (hazard W3). */
+	/*
+	 * NAME:direct led to the legs and showed no error after the writes that have left the route had ended
+	 * (hazard W3).
+	 */
 	bool is_clean;
 	struct route_runs written; /* since the last such report. It may include other regions nearby */
 	/* Why NAME:read got the source instead of NAME:spread; otherwise empty. */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A table file: what a restarted daemon must know about one external table (rule 12). It is mapped shared in the
- * run directory, so it outlives the daemon but not the boot, and it has the byte order of the host.
+ * A table file: what a restarted daemon must know about one external table (rule 12). It is mapped shared in
+ * the run directory, so it outlives the daemon but not the boot, and it has the byte order of the host.
  *
- * The header is followed by two bitmaps (common/bitmap.h) of (regions + 7) / 8 bytes each: the regions that the
- * table is told are in sync, and those that its kernel holds. An extension (extension.h) follows them.
- * An upgraded daemon reads the files of its predecessor, so new state belongs there (protocol/FORMATS).
+ * The header is followed by two bitmaps (common/bitmap.h) of (regions + 7) / 8 bytes each: the regions that
+ * the table is told are in sync, and those that its kernel holds. An extension (extension.h) follows them. An
+ * upgraded daemon reads the files of its predecessor, so new state belongs there (protocol/FORMATS).
  */
 #ifndef PROTOCOL_TABLE_FILE_H
 #define PROTOCOL_TABLE_FILE_H
@@ -77,12 +77,15 @@ struct table_legs {
 struct table_extension {
 	bool has_lifted_hint; /* FEATURE_LIFTED_HINT (rule 16) */
 	bool had_full_count;  /* FEATURE_FULL_COUNT (rule 16) */
-	uint64_t
-	    established_at; /* the last position of the log that the table has led; 0: it is not established (rule 14) */
+	/* The last position of the log that the table has led; 0: it is not established (rule 14). */
+	uint64_t established_at;
 	struct table_legs legs;
 };
 
-/* The room for it in a new file. The file of an earlier release has less, and stores only the records that fit. */
+/*
+ * The room for it in a new file. The file of an earlier release has less, and stores only the records that
+ * fit.
+ */
 #define TABLE_ESTABLISHED_BYTES 12
 #define TABLE_LEGS_BYTES	104
 #define TABLE_EXTENSION_BYTES	(EXTENSION_MIN_BYTES + TABLE_ESTABLISHED_BYTES + TABLE_LEGS_BYTES)

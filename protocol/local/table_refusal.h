@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Why an external table is kept out of its log (rule 21 of protocol/EXTERNAL). Table files store the values. */
+/*
+ * Why an external table is kept out of its log (rule 21 of protocol/EXTERNAL). Table files store the values.
+ */
 #ifndef PROTOCOL_TABLE_REFUSAL_H
 #define PROTOCOL_TABLE_REFUSAL_H
 
@@ -13,16 +15,22 @@ enum table_refusal {
 	REFUSAL_UUID_IN_USE, /* by a mirror with other legs */
 	/* With the following causes, the first leg may not have the mirror's data. */
 	REFUSAL_MISMATCH, /* it differs from the running tables, and fail-kept has ended its wait for them */
-	REFUSAL_FIRST_LEG_OUTDATED, /* the log records that leg as incomplete or removed, and another leg as complete */
-	REFUSAL_FIRST_LEG_FOREIGN, /* the log does not know that leg, and it does not have the data of a complete one */
-	REFUSAL_STALE_KERNEL, /* it was resumed without a reload, and what its kernel remembers no longer holds */
+	/* The log records that leg as incomplete or removed, and another leg as complete. */
+	REFUSAL_FIRST_LEG_OUTDATED,
+	/* The log does not know that leg, and it does not have the data of a complete one. */
+	REFUSAL_FIRST_LEG_FOREIGN,
+	/* It was resumed without a reload, and what its kernel remembers no longer holds. */
+	REFUSAL_STALE_KERNEL,
 	REFUSALS_END
 };
 
 /* The cause as a clause, such as "two of its legs overlap". */
 const char *table_refusal_text(enum table_refusal refusal);
 
-/* True if a read could return wrong data, and so waits until the table is suspended. Writes wait after any refusal. */
+/*
+ * True if a read could return wrong data, and so waits until the table is suspended. Writes wait after any
+ * refusal.
+ */
 static inline bool table_refusal_holds_reads(enum table_refusal refusal)
 {
 	return refusal >= REFUSAL_MISMATCH;
