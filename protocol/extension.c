@@ -85,7 +85,10 @@ void extension_sector_encode(const struct extension *extension, uint8_t *block)
 
 static bool open_sector(struct bytes_reader *reader, const uint8_t *block)
 {
-	/* A torn write can leave the extension of another sector 0. */
+	/*
+	 * Sector 1 counts only if it repeats the checksum of sector 0, because a torn write can leave the two
+	 * from different writes.
+	 */
 	return sector_open(reader, block + SECTOR_BYTES, SECTOR_TITLE) &&
 	       bytes_read_u64(reader) == bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Feature flags (protocol/FORMATS). All formats share these bits.
+ * Feature flags tell other releases what a program or a piece of data uses (protocol/FORMATS). All disk, file
+ * and message formats share these bits.
  */
 #ifndef PROTOCOL_FEATURE_FLAGS_H
 #define PROTOCOL_FEATURE_FLAGS_H
@@ -10,47 +11,66 @@
 #include "protocol/settings.h"
 
 struct features {
-	uint64_t compatible;   /* a program without the feature may ignore it */
-	uint64_t incompatible; /* a program without the feature must not use what has it */
+	uint64_t compatible;   /* features that a program may ignore if it lacks them */
+	uint64_t incompatible; /* features without which a program must not use the data */
 };
 
 /*
- * Compatible: the program reads superblocks of version 2. In a slot header, the node takes part in ballots.
+ * A compatible flag: the program reads superblocks of format version 2. In a slot header, it says that the
+ * node takes part in ballots.
  */
 #define FEATURE_BALLOTS (UINT64_C(1) << 5)
-/* Compatible: the program keeps the FLAWS record of superblocks. */
+/* A compatible flag: the program preserves the list of bad blocks when it writes a superblock. */
 #define FEATURE_FLAWS (UINT64_C(1) << 6)
-/* Compatible, and only in a table file: the table was given the full sync count. */
+/*
+ * A compatible flag, only in an external table's state file: the kernel was told that all regions are in
+ * sync.
+ */
 #define FEATURE_FULL_COUNT (UINT64_C(1) << 9)
-/* Compatible, and only in the STATED record of external tables: the daemon applies RESIGN. */
+/*
+ * A compatible flag, only in the XR_STATED record of external tables: the daemon understands XR_RESIGN, by
+ * which a leader that cannot write the log device passes its role on.
+ */
 #define FEATURE_RESIGN (UINT64_C(1) << 11)
 /*
- * Compatible, and only in a slot header: the node has no device, and creates none without clearing this flag.
+ * A compatible flag, only in a slot header: the node does not have the device /dev/mapper/NAME, and clears
+ * this flag before it creates that device.
  */
 #define FEATURE_STANDBY (UINT64_C(1) << 12)
-/* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
+/* In the feature flags that a daemon broadcasts, the eight bits from this one on are its fencing_set_t. */
 #define FEATURE_FENCING_SHIFT 24
-/* Compatible: the daemon acts on the setting with this number, which is 2 or higher. */
+/*
+ * A compatible flag: the daemon acts on the setting (settings.h) with this number, which must be 2 or higher.
+ */
 #define FEATURE_SETTING(number) (UINT64_C(1) << (32 + (number)))
 
-/* Incompatible, and only in sector 0 of a superblock of version 2: the mirror has `adopted_bytes`. */
+/*
+ * An incompatible flag, only in sector 0 of a version 2 superblock: the metadata has displaced the start of
+ * the data that the disk had before it became a leg (`adopted_bytes`).
+ */
 #define FEATURE_DISPLACED_HEAD (UINT64_C(1) << 0)
 
-/* Likewise: the superblock is not superblock_is_plain(). */
+/*
+ * An incompatible flag, only in sector 0 of a version 2 superblock: the legs do not fit the two-leg format of
+ * older releases (superblock_is_plain()).
+ */
 #define FEATURE_MORE_LEGS (UINT64_C(1) << 1)
 
 /*
- * Likewise: the mirror has SETTING_ONE_WRITER. A release that ignored the setting would write beside the
- * writer.
+ * An incompatible flag, only in sector 0 of a version 2 superblock: only one node at a time may write
+ * (SETTING_ONE_WRITER). A release that ignored the setting would write at the same time as that node.
  */
 #define FEATURE_ONE_WRITER (UINT64_C(1) << 3)
 
-/* Incompatible, and only in a table file: the kernel was given a hint beyond regions that are not in sync. */
+/*
+ * An incompatible flag, only in an external table's state file: the kernel was told to stop sending
+ * IS_REMOTE_RECOVERING, even for regions that are not in sync.
+ */
 #define FEATURE_LIFTED_HINT (UINT64_C(1) << 2)
 
 /*
- * The compatible flags of the oldest release that may be in the group: bits 0 to 8 and 10, and those of the
- * settings 2 to 10. That release checks each of them, so this one writes them all.
+ * The oldest release that may be in the CPG group, and its compatible flags: bits 0 to 8 and 10, and those of
+ * the settings 2 to 10. That release checks each of them, so this one writes them all.
  */
 #define OLDEST_RELEASE	  "0.7"
 #define FEATURES_REQUIRED (UINT64_C(0x5ff) | (FEATURE_SETTING(11) - FEATURE_SETTING(2)))

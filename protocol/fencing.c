@@ -14,7 +14,10 @@ const char *fencing_set_name(fencing_set_t modes)
 	return "unknown";
 }
 
-/* Releases that record no mode require the same one on all nodes, and have no program. */
+/*
+ * An empty `offered` comes from an older release that records no fencing mode. Such releases require the same
+ * mode on all nodes, and do not support a fence program.
+ */
 enum fencing fencing_proof(enum fencing own, fencing_set_t offered)
 {
 	return offered == fencing_bit(own) || (offered == 0 && own != FENCING_PROGRAM) ? own : FENCING_NONE;

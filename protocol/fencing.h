@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The proof that a node offers of its death, and who can obtain it (protocol/FENCING). */
+/* The fencing modes, which say how the other nodes learn that a node is dead (protocol/FENCING). */
 #ifndef PROTOCOL_FENCING_H
 #define PROTOCOL_FENCING_H
 
 #include <stdint.h>
 
-/* The values are bit numbers on the disks and in frames. */
+/* How a node is known to be dead. The values are bit numbers on the disks and in CPG messages. */
 enum fencing {
-	FENCING_DLM,	 /* its DLM lock becomes free */
-	FENCING_NONE,	 /* an administrator confirms it */
-	FENCING_ASSUME,	 /* it leaves corosync's ring; for tests */
+	FENCING_DLM,	 /* the node's DLM lock becomes free */
+	FENCING_NONE,	 /* an administrator confirms the death */
+	FENCING_ASSUME,	 /* the node leaves corosync's membership; only for tests */
 	FENCING_PROGRAM, /* the fence program succeeds */
 };
 #define FENCING_MODES 4
 
 /*
- * The modes that a node may have. Empty: unknown, as for release 0.4. Other bits are modes of a later
- * release.
+ * The fencing modes that a node may have, with one bit for each enum fencing. The set is empty if the mode is
+ * unknown, as for release 0.4. Other bits are modes of a later release.
  */
 typedef uint8_t fencing_set_t;
 
@@ -28,13 +28,19 @@ static inline fencing_set_t fencing_bit(enum fencing mode)
 /* The values of --fencing. */
 extern const char *const FENCING_NAMES[FENCING_MODES];
 
-/* One of those, or "unknown". */
+/* Returns the --fencing value for a set with exactly one known mode, and otherwise "unknown". */
 const char *fencing_set_name(fencing_set_t modes);
 
-/* How a node in mode `own` learns that one with these modes is dead. */
+/*
+ * Returns how a node in mode `own` can learn that a node with the modes `offered` is dead. If the modes
+ * differ, only an administrator can confirm that.
+ */
 enum fencing fencing_proof(enum fencing own, fencing_set_t offered);
 
-/* The same for a node that may be merely idle, and so must not be fenced. */
+/*
+ * Works like fencing_proof() for a node that may merely not be using the mirror, and so must not be killed by
+ * the fence program.
+ */
 enum fencing fencing_idle_proof(enum fencing own, fencing_set_t offered);
 
 #endif

@@ -9,11 +9,12 @@
 #include "common/uuid.h"
 
 /*
- * A mirror has two to four legs. Each keeps its index for life, and arrays and sets of legs go by that. Users
- * see its number instead (superblock.h), which differs only after a leg has been removed.
+ * A mirror has two to four legs. Each leg keeps its index for life, and arrays and sets of legs use that
+ * index. Users see the leg's number instead (superblock.h), which differs from the index only after a leg has
+ * been removed.
  */
 #define LEGS	 4
-#define LEGS_MIN 2 /* older releases know only the indexes below this */
+#define LEGS_MIN 2 /* the fewest legs of a mirror; older releases know only the legs 0 and 1 */
 
 /* One bit for each leg. */
 typedef unsigned leg_set_t;
@@ -61,22 +62,29 @@ struct leg_change {
 	bool wanted; /* false: no change; the other fields are unused */
 	unsigned leg;
 	enum leg_state state;
-	struct uuid disk; /* the disk that the leg has after the change, or that it gives up for good */
-	leg_set_t others; /* LEG_OUT: further legs that fail with it */
-	bool removes;	  /* LEG_OUT: the leg, which may be out already, leaves the mirror */
-	/* LEG_GOOD: the leg is in sync already, and becomes the source. Only in a proposal. */
+	/* The disk that the leg has after the change or, with `removes`, the disk that leaves the mirror. */
+	struct uuid disk;
+	leg_set_t others; /* with LEG_OUT: further legs that fail in the same change */
+	bool removes;	  /* with LEG_OUT: the leg, which may have failed already, leaves the mirror */
+	/*
+	 * With LEG_GOOD: the leg is in sync already, and becomes the source. This is set only in a change
+	 * that is proposed in a ballot.
+	 */
 	bool moves_source;
-	leg_set_t
-	    replaces; /* LEG_BUILDING, for a new leg: the one that is removed when this one is in sync */
+	/* With LEG_BUILDING, for a new leg: the leg that is removed once the new one is in sync. */
+	leg_set_t replaces;
 };
 
-/* The legs whose state it sets. */
+/* Returns the legs whose state the change sets. */
 static inline leg_set_t leg_change_legs(const struct leg_change *change)
 {
 	return change->wanted && !change->moves_source ? leg_bit(change->leg) | change->others : 0;
 }
 
-/* Older releases can express it. */
+/*
+ * True if older releases can express the change: it sets the state of just leg 0 or leg 1, and neither
+ * removes nor replaces a leg.
+ */
 static inline bool leg_change_is_plain(const struct leg_change *change)
 {
 	return !change->wanted ||
@@ -93,8 +101,9 @@ static inline leg_set_t leg_change_failing(const struct leg_change *change)
 	return leg_change_is_failure(change) ? leg_change_legs(change) : 0;
 }
 
-const char *leg_state_name(enum leg_state state);	      /* "good", "building", "out" */
-const char *leg_change_name(enum leg_state next);	      /* "becomes good", "joins", "goes out" */
-const char *leg_change_text(const struct leg_change *change); /* also "is removed", "becomes the source" */
+const char *leg_state_name(enum leg_state state); /* "good", "building", "out" */
+const char *leg_change_name(enum leg_state next); /* "becomes good", "joins", "goes out" */
+/* Works like leg_change_name(), but can also return "is removed" or "becomes the source". */
+const char *leg_change_text(const struct leg_change *change);
 
 #endif

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * How advice names a leg in a command. With more than two legs, a removal can give the number to another leg
- * before the command is typed. The UUID of the disk is then used: unlike a path, it is the same on all nodes,
- * and is accepted when the disk is gone.
+ * How a command that the status suggests names a leg. Normally it uses the leg's number. But with more than
+ * two legs, a removal can give that number to another leg before the command is typed. The UUID of the disk
+ * is then used: unlike a path, it is the same on all nodes, and is accepted when the disk is gone.
  */
 #ifndef PROTOCOL_LEG_WORD_H
 #define PROTOCOL_LEG_WORD_H
 
 #include "protocol/disk/superblock.h"
 
-/* Use it in place: printf("mirrorlogctl remove data %s", leg_word(...).text). */
+/*
+ * A leg's number or disk UUID, as an argument for a suggested command. It is returned by value, for use as in
+ * printf("mirrorlogctl remove data %s", leg_word(...).text).
+ */
 struct leg_word {
 	char text[UUID_TEXT_BYTES];
 };

@@ -32,7 +32,10 @@ bool namesake_is_expected(const struct node_record *record, const char *name)
 						    : record->name.hash == node_record_hash_name(name);
 }
 
-/* A disk that has left the mirror may have missed a rename. */
+/*
+ * True if the search has seen the mirror of `record` under another name. Disks that are older than the record
+ * do not count, because a disk that has left the mirror may have missed a rename.
+ */
 static bool has_another_name(const struct namesake *found, const struct node_record *record)
 {
 	for (size_t i = 0; i < found->other_count; i++)
@@ -42,7 +45,11 @@ static bool has_another_name(const struct namesake *found, const struct node_rec
 	return false;
 }
 
-/* A conversion ends with the generation of a new mirror, but leaves the legs without an epoch. */
+/*
+ * True if a ballot has ever been decided for the mirror. The generation alone does not show that, because the
+ * conversion from format version 1 ends with the generation of a new mirror. But the conversion leaves the
+ * legs' `since_epoch` at 0.
+ */
 static bool has_had_ballot(const struct superblock *superblock)
 {
 	return generation_has_epoch(superblock->generation) &&
@@ -50,7 +57,7 @@ static bool has_had_ballot(const struct superblock *superblock)
 		superblock->legs[superblock->source].since_epoch != generation_epoch(GENERATION_CREATED));
 }
 
-/* It seems to have been used, but by no node that this one has heard from. */
+/* True if the mirror seems to have been used, but by no node that this one has heard from. */
 static bool is_from_outside(const struct namesake *found)
 {
 	return has_had_ballot(found->superblock) &&

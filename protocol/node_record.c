@@ -46,8 +46,10 @@ struct recorded_disk *node_record_add_disk(struct node_record *record, const str
 }
 
 /*
- * Stamps are ordered only within one boot. Release 0.5 recorded no boot, so the heartbeat must have that very
- * stamp, or be the one that was under way when it was stored.
+ * True if the node's local record, as of the boot `known`, is at least as recent as the heartbeat. Stamps,
+ * the record's revision numbers, can be compared only within one boot. Release 0.5 recorded no boot, so with
+ * such a record the heartbeat must have the very same stamp, or be no later than the heartbeat that was under
+ * way when the record was stored.
  */
 static bool boot_covers(const struct node_record *record, struct recorded_boot known,
 			const struct heartbeat *heartbeat)

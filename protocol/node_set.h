@@ -11,7 +11,10 @@ typedef uint32_t node_set_t;
 #define NODE_SET_BITS 32
 #define ALL_NODES     UINT32_MAX
 
-/* Empty for NODE_NONE and for higher IDs, which corosync allows. */
+/*
+ * Returns the set with only this node. It is empty for NODE_NONE, and for IDs above 32, which corosync
+ * allows.
+ */
 static inline node_set_t node_bit(node_id_t node)
 {
 	return (node_set_t)(node - 1 < NODE_SET_BITS) << (node - 1) % NODE_SET_BITS;
@@ -48,7 +51,9 @@ static inline unsigned node_set_count(node_set_t nodes)
 	return bit_count(nodes);
 }
 
-/* Declares `node`, which ascends. `nodes` is evaluated once. */
+/*
+ * Loops over the set `nodes` in ascending order, and declares the variable `node`. `nodes` is evaluated once.
+ */
 #define NODE_FOREACH(node, nodes)                                                                            \
 	for (node_id_t node##_rest = (nodes), (node) = node_set_first(node##_rest); node##_rest != 0;        \
 	     node##_rest &= node##_rest - 1, (node) = node_set_first(node##_rest))

@@ -1,24 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The per-mirror settings of `mirrorlogctl set`. The option, its usage, help and completion, the control
- * request, the status JSON and the disk and wire encodings all follow from SETTINGS. To add a setting:
+ * request, the status JSON and the disk and wire encodings all follow from the table SETTINGS. To add a
+ * setting:
  *
- *   1. Add a row with the next number (see below). Never change or reuse a number: it is the setting's place
- *      in the formats.
- *   2. Read superblock.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be
- *      safe at any time.
+ *   1. Add a row with the next number (see below). Never change or reuse a number, because it is the
+ *      setting's place in the formats.
+ *   2. Read superblock.upkeep.settings.values[SETTING_...] in the logic, and test that. The value 0 means
+ *      off, and must be safe at any time.
  *   3. Describe the option in mirrorlogctl(8), and its JSON key in protocol/JSON; tests/lint/manual checks
  *      that.
  *   4. List its number under UPKEEP in protocol/FORMATS.
- *   5. The previous release does not act on it. If that matters, announce its FEATURE_SETTING(), and let
- *      `set` require that.
+ *   5. The previous release ignores the setting. If that matters, announce its FEATURE_SETTING(), and let
+ *      `set` require that flag.
  *
- * The formats have the numbers 0 to 15, of which 12 to 14 are taken below. So the next one is 15, which needs
- * no change of format either, but leaves a gap. Define SETTINGS_KNOWN as 16, and drop the assertion in
- * settings.c. Leave the rows without an option out of option_list(), and out of each loop over the table.
- * Widen the member bits of local/control.c to 64; test_healing.c uses 15 as an unknown setting. Older
- * releases drop or refuse a higher number. That needs a new extension record, written only while all members
- * announce a new feature flag.
+ * The formats have room for the numbers 0 to 15, of which 12 to 14 are taken by internal values below. So the
+ * next number is 15. It needs no change of format, but leaves a gap in the table, which needs these changes:
+ *
+ *   1. Define SETTINGS_KNOWN as 16, and drop the assertion in settings.c.
+ *   2. Leave the rows without an option out of option_list(), and out of each loop over the table.
+ *   3. Widen the bit set of request members in local/control.c to 64 bits.
+ *   4. Adapt test_healing.c, which uses 15 as an unknown setting.
+ *
+ * Older releases drop or refuse a number above 15. Such a setting needs a new extension record (extension.h),
+ * written only while all daemons in the group announce a new feature flag.
  */
 #ifndef PROTOCOL_SETTINGS_H
 #define PROTOCOL_SETTINGS_H
@@ -48,13 +53,16 @@
 	ROW(SETTING_ONE_WRITER, 11, "shared", "on", SETTING_OFF_SWITCH("one_writer", "shared"),              \
 	    "all nodes may write at once")
 
-#define SETTINGS_MAX   16 /* numbers that the formats have room for */
-#define SETTINGS_FIXED 2  /* the first ones are in every record and request, and have no feature flag */
+#define SETTINGS_MAX   16 /* how many settings the disk and wire formats have room for */
+#define SETTINGS_FIXED 2  /* the settings below this number are always encoded, and have no feature flag */
 
-/* Not for `set`: the fixed sector size (fit.h). */
+/* An internal value that `mirrorlogctl set` does not offer: the mirror's permanent sector size (fit.h). */
 #define SETTING_SECTOR_BYTES 14
 
-/* Likewise: the last two forced decisions (lineage.h). */
+/*
+ * Internal values that `mirrorlogctl set` does not offer: the last two decisions that gave up disks by force,
+ * as `activate --degraded` does (lineage.h).
+ */
 #define SETTING_EARLIER_FORCED 12
 #define SETTING_LAST_FORCED    13
 
@@ -69,23 +77,27 @@ enum { SETTINGS(SETTING_PLACE) SETTINGS_KNOWN };
 
 enum setting_kind {
 	SETTING_IS_TIME, /* in seconds */
-	SETTING_IS_LEG,	 /* one more than its number */
+	SETTING_IS_LEG,	 /* the value is the leg's number plus 1 */
 	SETTING_IS_SWITCH,
-	SETTING_IS_OFF_SWITCH, /* 1 if its option and its JSON key are off */
-	SETTING_IS_NODES,      /* bit (node ID - 1) */
+	SETTING_IS_OFF_SWITCH, /* the value is inverted: 1 if the option and the JSON key say off */
+	SETTING_IS_NODES,      /* the value has bit (node ID - 1) for each node */
 };
 
 struct setting {
-	const char *option, *argument, *help; /* of mirrorlogctl */
-	const char *member, *refusal;	      /* in a control request, and the error for a bad value there */
-	const char *key;		      /* in JSON output */
+	/* mirrorlogctl's option, the name of its argument, and its help text. */
+	const char *option, *argument, *help;
+	/*
+	 * The setting's JSON member in a request to the daemon, and the error message for a bad value there.
+	 */
+	const char *member, *refusal;
+	const char *key; /* the setting's key in JSON output */
 	enum setting_kind kind;
 	uint32_t max;
 };
 
 extern const struct setting setting_table[SETTINGS_KNOWN];
 
-/* What a command changes. All zero: nothing. */
+/* The settings that a command changes, by number. A zeroed struct changes nothing. */
 struct settings_change {
 	bool given[SETTINGS_MAX];
 	uint32_t values[SETTINGS_MAX];

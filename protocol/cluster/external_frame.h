@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Frames of the CPG group for external tables. A frame is a version byte followed by records, which every
- * daemon applies in the order of delivery (daemon/core/external/replica.h).
+ * The messages (frames) of the CPG group for external tables. A frame is a version byte followed by records,
+ * which every daemon applies in the order of delivery (daemon/core/external/replica.h).
  *
  * A record is its type in one byte, followed by those of these parts that the type has:
  *
@@ -14,8 +14,9 @@
  *   regions   a region set (common/region_set.h)
  *   extension feature flags and skippable records (extension.h)
  *
- * A large set is split over several records of the same type. Releases 0.3 and 0.4 reject unknown types, so a
- * record of a later type travels as the only skippable record of an EXTENSION (protocol/FORMATS).
+ * A large region set is split over several records of the same type. Releases 0.3 and 0.4 reject unknown
+ * types, so a record of a later type is wrapped in an XR_EXTENSION, whose content they skip
+ * (protocol/FORMATS).
  */
 #ifndef PROTOCOL_EXTERNAL_FRAME_H
 #define PROTOCOL_EXTERNAL_FRAME_H
@@ -27,84 +28,148 @@
 
 #define EXTERNAL_FRAME_VERSION 1
 
-/* The values are part of the format. */
+/*
+ * The types of record that daemons broadcast about external tables. The values are part of the wire format.
+ */
 enum external_record_type {
-	/* About nodes. */
-	XR_COMPLETE = 1, /* the sender has restated everything in this view */
+	/* Records about nodes. */
+	XR_COMPLETE = 1, /* the sender has finished its checkpoint for the current CPG membership */
 	XR_EXIT,	 /* the sender exits without tables */
-	XR_SUSPECTED,	 /* restated: node `value` left a view and may have tables */
-	XR_CLEARED,	 /* restated: node `value` has exited or was confirmed dead */
+	XR_SUSPECTED,	 /* in a checkpoint: node `value` has left the group, and may still have tables */
+	XR_CLEARED,	 /* in a checkpoint: node `value` has exited or was confirmed dead */
 	XR_CONFIRM,	 /* an administrator confirms that node `value` is dead */
-	/* About a table of the sender. */
-	XR_BUSY,    /* restated: I/O from before this view is in flight */
-	XR_QUIET,   /* that I/O has ended */
-	XR_MEMBER,  /* restated: a member of activation `value` */
-	XR_IN_SYNC, /* restated: regions in sync */
-	XR_COPYING, /* restated: a claim for the running kernel copy, which precedes all marks */
-	XR_JOIN,    /* join; `value` is the ID for a new activation */
+	/* Records about a table of the sender. */
+	/* In a checkpoint: I/O that the sender began before the membership changed is still in flight. */
+	XR_BUSY,
+	XR_QUIET, /* the I/O that the sender reported with XR_BUSY has ended */
+	/*
+	 * In a checkpoint: the table is resumed, and `value` is the ID of the log's activation (its unbroken
+	 * period of use).
+	 */
+	XR_MEMBER,
+	XR_IN_SYNC, /* in a checkpoint: the regions that the table knows to be in sync */
+	/* In a checkpoint: the table's kernel is still copying this region, so all marks on it must wait. */
+	XR_COPYING,
+	/*
+	 * The table is resumed and joins its log. If no other table uses the log, `value` becomes the ID of
+	 * this period of use (activation).
+	 */
+	XR_JOIN,
 	XR_LEAVE,
 	XR_FAILED,
 	XR_MARK,
 	XR_UNMARK,
-	XR_DUE,	 /* regions need a resync */
-	XR_WANT, /* writes wait for these regions */
-	XR_LEAD, /* the oldest member has read the log device */
+	XR_DUE,	 /* these regions need a resync */
+	XR_WANT, /* writes wait for these regions, so the leader should copy them first */
+	/* The first of the log's resumed tables has read the log device, and becomes the leader. */
+	XR_LEAD,
 	XR_ACK,	 /* the leader has stored version `value` of the log */
-	XR_NACK, /* it failed to store that version */
+	XR_NACK, /* the leader has failed to store version `value` of the log */
 	XR_CLAIM,
 	XR_COPIED,
 	XR_RELEASE,
-	/* It has no effect unless it has an incompatible flag, or carries one of the following. */
-	XR_EXTENSION,
-	XR_STATED,     /* the sender has restated its tables, and sends COMPLETE when all others have */
-	XR_STANDING,   /* follows MEMBER or JOIN; `value` is the ID of the table's marks */
-	XR_RECALLED,   /* the table has sent as DUE all that earlier views have left to resync */
-	XR_OFFERED,    /* restated: the fencing modes that the absent node `value` may have */
-	XR_LEGS,       /* follows MEMBER or JOIN, and replaces the table's last report */
-	XR_INCOMPLETE, /* these legs lack data (rule 20) */
 	/*
-	 * The table does no I/O until region `value` is copied; without targets, it no longer asks for that
-	 * (rule 22).
+	 * A wrapper for the following types, which older releases do not know. It has no effect unless it
+	 * carries one of them, or has an incompatible feature flag.
+	 */
+	XR_EXTENSION,
+	/*
+	 * The sender has broadcast the state of its tables for the checkpoint, and sends XR_COMPLETE when all
+	 * other daemons have too.
+	 */
+	XR_STATED,
+	/*
+	 * Follows XR_MEMBER or XR_JOIN. `value` identifies the table's marks, and changes when its daemon
+	 * restarts or the table leaves the log.
+	 */
+	XR_STANDING,
+	/*
+	 * The table has broadcast, with XR_DUE, all regions that need a resync from before the membership
+	 * change; the other dirty regions need none.
+	 */
+	XR_RECALLED,
+	/* In a checkpoint: the fencing modes that node `value`, which is not in the group, may have. */
+	XR_OFFERED,
+	/*
+	 * The identities and the state of the table's legs. It follows XR_MEMBER or XR_JOIN, and replaces the
+	 * table's last such report.
+	 */
+	XR_LEGS,
+	/* These legs are new or may lack acknowledged writes (rule 20 of protocol/EXTERNAL). */
+	XR_INCOMPLETE,
+	/*
+	 * A write has missed a leg, so the table does no I/O until the leader has copied region `value`
+	 * between the legs in `restore`. A record without target legs withdraws the request (rule 22 of
+	 * protocol/EXTERNAL).
 	 */
 	XR_RESTORE,
-	XR_RESTORED,   /* the leader has made that copy */
-	XR_RESIGN,     /* the leader cannot write the log device, and becomes the last member */
+	XR_RESTORED, /* the leader has made the copy that XR_RESTORE asked for */
+	/*
+	 * The leader cannot write the log device, and moves behind all other tables of the log, so that the
+	 * next one leads.
+	 */
+	XR_RESIGN,
 	XR_UNREADABLE, /* the leader cannot read region `value` from the first leg */
 	/*
-	 * Restated: the sender has a pending resync for `debt_key`; with `value` 0 it no longer has one (rule
-	 * 19).
+	 * The sender has noted on its local disk that the legs of the log `debt_key` may differ and need a
+	 * full resync. `value` numbers the announcement, and 0 withdraws it. It is repeated in each
+	 * checkpoint (rule 19 of protocol/EXTERNAL).
 	 */
 	XR_OWED,
-	/* The leader has stored the pending resyncs for `debt_key`, up to the announcement number `value`. */
+	/*
+	 * The leader has stored the dirty bits that XR_OWED asked for, for the log `debt_key` and the
+	 * announcements up to number `value`.
+	 */
 	XR_PAID,
 	XR_TYPES_END
 };
 
 enum member_flag {
-	MEMBER_FAILS_OVER =
-	    1, /* its legs were complete once, so after an error its kernel reads another leg in any region */
-	MEMBER_STOPS_COPIES = 2, /* as the leader it copies nothing, and I/O should not wait for its reload */
-	MEMBER_WRITES_FIRST_ONLY = 4, /* its kernel may write marked regions to the first leg alone */
-	MEMBER_MISSES_WRITES =
-	    8, /* that also applies to regions that are in sync, because a write or flush has failed */
-	MEMBER_MEETS_BAD_SECTOR = 16,	/* as the leader it copies only the regions for which I/O waits */
-	MEMBER_AVOIDS_FIRST_LEG = 32,	/* a write has failed there, so its kernel does not read it */
-	MEMBER_HAD_FULL_COUNT = 64,	/* so a failed flush shows before its next write */
-	MEMBER_SAW_COMPLETE_LEGS = 128, /* it has given up a copy beside a member that fails over */
+	/*
+	 * The table's kernel was once told that all regions are in sync, so after an error on the first leg
+	 * it reads another leg in any region.
+	 */
+	MEMBER_FAILS_OVER = 1,
+	/*
+	 * The table has had a failure after which it copies nothing as the leader, so I/O should not wait for
+	 * it to be reloaded.
+	 */
+	MEMBER_STOPS_COPIES = 2,
+	/* The table's kernel may write marked regions to the first leg alone. */
+	MEMBER_WRITES_FIRST_ONLY = 4,
+	/*
+	 * A write or flush has failed, so the table's kernel may write to the first leg alone even in regions
+	 * that are in sync.
+	 */
+	MEMBER_MISSES_WRITES = 8,
+	/* The table has met a bad sector, so as the leader it copies only the regions for which I/O waits. */
+	MEMBER_MEETS_BAD_SECTOR = 16,
+	/* A write has failed on the first leg, so the table's kernel does not read that leg. */
+	MEMBER_AVOIDS_FIRST_LEG = 32,
+	/*
+	 * The table's kernel was told that all regions are in sync, so it reveals a failed flush before its
+	 * next write, by asking for the sync count again.
+	 */
+	MEMBER_HAD_FULL_COUNT = 64,
+	/*
+	 * The table has stopped waiting for a copy while some table had MEMBER_FAILS_OVER, which proves that
+	 * all legs had all data.
+	 */
+	MEMBER_SAW_COMPLETE_LEGS = 128,
 };
 
-/* What a member reports about its legs. */
+/* What a resumed table broadcasts about its legs. */
 struct leg_report {
 	struct table_identities identities;
 	uint64_t flags; /* enum member_flag */
 };
 
-/* The legs between which a region is restored, as masks. */
+/* The legs from and to which the leader copies a region after a write has missed a leg. */
 struct restore_legs {
 	leg_mask_t source, targets;
 };
 
-/* All members of a log have the same geometry. */
+/* The parameters in which all resumed tables of one log must agree. */
 struct log_geometry {
 	uint64_t length_sectors, region_sectors;
 	bool disk;
@@ -117,38 +182,58 @@ struct external_record {
 	uint64_t table;
 	struct log_geometry geometry;
 	uint64_t value;
-	uint64_t previous; /* JOIN: the activation that this table was in before; 0: none */
-	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
-	/* STANDING: the last position of the log that this table has led; 0: not established. */
+	/*
+	 * XR_JOIN: the ID of the log's activation (period of use) in which this table last took part; 0:
+	 * none.
+	 */
+	uint64_t previous;
+	/*
+	 * XR_JOIN: the ID of an activation (period of use) of the log that used other devices, and so must
+	 * end before this table joins; 0: none.
+	 */
+	uint64_t excluded;
+	/*
+	 * XR_STANDING: a hash of the records that had changed the log when this table last acknowledged marks
+	 * as its leader; 0: the table cannot keep the lead across a membership change.
+	 */
 	uint64_t established_at;
-	uint64_t nonce;			   /* STANDING: makes the positions of this view unique */
-	fencing_set_t modes;		   /* OFFERED, and STATED for the sender */
-	struct leg_report report;	   /* LEGS */
-	struct incomplete_legs incomplete; /* INCOMPLETE */
-	struct restore_legs restore;	   /* RESTORE, RESTORED */
-	uint64_t debt_key;		   /* OWED, PAID */
+	/* XR_STANDING: a value that makes the hashes for `established_at` unique to this CPG membership. */
+	uint64_t nonce;
+	/* The fencing modes of node `value` in XR_OFFERED, and of the sender in XR_STATED. */
+	fencing_set_t modes;
+	struct leg_report report;	   /* only in XR_LEGS */
+	struct incomplete_legs incomplete; /* only in XR_INCOMPLETE */
+	struct restore_legs restore;	   /* only in XR_RESTORE and XR_RESTORED */
+	uint64_t debt_key;		   /* XR_OWED and XR_PAID: identifies the log that needs a resync */
 	struct region_set regions;
-	struct extension extension; /* of a record that an EXTENSION has carried, only the feature flags */
+	/*
+	 * The content of an XR_EXTENSION. After external_record_unwrap() has replaced the record, only the
+	 * feature flags remain.
+	 */
+	struct extension extension;
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry);
 bool log_geometry_equal(const struct log_geometry *a, const struct log_geometry *b);
 
 /*
- * Append the version byte, or a record. `regions` replaces the set in the record; NULL stands for no regions.
+ * These start a CPG message with its version byte, and append a record to it. `regions` is written in place
+ * of `record->regions`; NULL stands for no regions.
  */
 void external_frame_begin(struct bytes_writer *writer);
 void external_frame_put(struct bytes_writer *writer, const struct external_record *record,
 			const struct region_set *regions);
 
-/* Returns 0, or -EPROTONOSUPPORT for a frame of another version. */
+/* Starts reading a CPG message. Returns 0, or -EPROTONOSUPPORT if it has another format version. */
 int external_frame_open(struct bytes_reader *reader, const uint8_t *bytes, size_t size_bytes);
 
-/* Returns 1 with a record whose regions the caller frees, 0 at the end, -EBADMSG, or -EPROTONOSUPPORT for an
- * unknown incompatible feature. */
+/*
+ * Reads the next record of a CPG message. Returns 1 with a record whose regions the caller must free, 0 at
+ * the end, -EBADMSG, or -EPROTONOSUPPORT for an unknown incompatible feature.
+ */
 int external_frame_next(struct bytes_reader *reader, struct external_record *ret_record);
 
-/* Replace an EXTENSION with the record that it carries, if that is of a known type. Returns 0 or -EBADMSG. */
+/* Replaces an XR_EXTENSION by the record that it wraps, if that is of a known type. Returns 0 or -EBADMSG. */
 int external_record_unwrap(struct external_record *record);
 
 #endif

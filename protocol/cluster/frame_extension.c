@@ -6,13 +6,17 @@
 
 #include "protocol/cluster/frame.h"
 
-/* As the start of a UUID this has version 6, and every mirror has version 4. */
+/*
+ * The text that starts an extension record, in the place of a mirror's UUID. Read as a UUID it has version 6,
+ * and every mirror's UUID has version 4, so it names no mirror.
+ */
 #define MAGIC	    "mirrorlogd"
 #define MAGIC_BYTES (sizeof(MAGIC) - 1)
 
 /*
- * A payload may contain the UUID of an active mirror, which release 0.2 would take for its deactivation. So
- * each GONE record carries 15 bytes of payload, and a filler where a UUID has its version.
+ * The payload is sent in the UUID fields of GONE records, which announce that a mirror was deactivated. It
+ * may contain the UUID of an active mirror, on which release 0.2 would act. So each record carries only 15
+ * bytes of payload, with a filler in the byte where a UUID has its version.
  */
 #define CHUNK_BYTES   15
 #define FILLER_OFFSET 6

@@ -106,8 +106,8 @@ struct superblock {
 	bool lacks_flaws;
 
 	/*
-	 * Only with SUPERBLOCK_NEWER: an unfinished `adopt` or `release` has left its progress record in this
-	 * block (transit.h).
+	 * Only with SUPERBLOCK_NEWER: an unfinished `create --adopt` or `release` has left its progress
+	 * record in this block (transit.h).
 	 */
 	bool in_transit;
 };

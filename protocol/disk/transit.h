@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The transit record stores the progress of `adopt`, which turns a disk with data into a leg, and of
+ * The transit record stores the progress of `create --adopt`, which turns a disk with data into a leg, and of
  * `release`, which does the reverse. It lies in sector 0 (protocol/FORMATS, "Adopted disks"). The "head" is
  * the first part of the disk's data, which the metadata displaces.
  *
@@ -21,7 +21,9 @@
 #define TRANSIT_START_BYTES ((uint64_t)SUPERBLOCK_AREA_BYTES)
 
 enum transit_step {
-	/* `adopt` has copied the first part of the data (the head), and overwrites it with metadata. */
+	/*
+	 * `create --adopt` has copied the first part of the data (the head), and overwrites it with metadata.
+	 */
 	TRANSIT_ADOPTING,
 	TRANSIT_RESTORING, /* `release` copies the head back, except for its first TRANSIT_START_BYTES */
 	/* `release` moves the rest of the data towards the start of the disk, by `head_bytes`. */
@@ -29,7 +31,7 @@ enum transit_step {
 	TRANSIT_STEPS_END
 };
 
-/* The progress of an `adopt` or `release` command. Offsets count from the beginning of the disk. */
+/* The progress of an `create --adopt` or `release` command. Offsets count from the beginning of the disk. */
 struct transit {
 	struct uuid mirror;
 	char name[MIRROR_NAME_BYTES];
@@ -51,15 +53,21 @@ struct transit {
 	 * data has zeroes; or 0.
 	 */
 	uint64_t parked_bytes;
-	/* The UUID that the disk had as a leg; zero for `adopt`, and in a record of release 0.4. */
+	/* The UUID that the disk had as a leg; zero for `create --adopt`, and in a record of release 0.4. */
 	struct uuid disk;
 	bool is_lacking; /* another disk may have data that this one lacks */
 };
 
-/* Encodes the progress of `adopt` or `release` into the first sector, and zeroes the rest of the block. */
+/*
+ * Encodes the progress of `create --adopt` or `release` into the first sector, and zeroes the rest of the
+ * block.
+ */
 void transit_encode(const struct transit *transit, uint8_t ret_block[BLOCK_BYTES]);
 
-/* Decodes the progress of `adopt` or `release` from one sector. Returns false if it holds no valid record. */
+/*
+ * Decodes the progress of `create --adopt` or `release` from one sector. Returns false if it holds no valid
+ * record.
+ */
 bool transit_decode(const uint8_t *sector, struct transit *ret_transit);
 
 #endif

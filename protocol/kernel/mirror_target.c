@@ -9,7 +9,10 @@
 
 static const char hex_digits[] = "0123456789abcdef";
 
-/* Writes up to four bytes for each byte of the text. Returns the end of what it wrote. */
+/*
+ * Copies the text, and escapes backslashes, spaces and unprintable bytes as \xHH. It writes up to four bytes
+ * for each byte of the text, and returns the end of what it wrote.
+ */
 static char *put_escaped(char *to, const char *text)
 {
 	for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
@@ -42,7 +45,7 @@ bool mirror_target_format(const struct mirror_target_row *row, char ret_line[TAR
 	return true;
 }
 
-/* --- Each take_ function advances *at past what it recognises, and returns false if that is not there. --- */
+/* Each take_ function advances *at past what it recognises, and returns false if that is not there. */
 
 static bool take_text(const char **at, const char *text)
 {
@@ -60,7 +63,8 @@ static bool take_number(const char **at, uint64_t max, uint64_t *ret_number)
 
 	for (*ret_number = 0; **at >= '0' && **at <= '9'; ++*at) {
 		*ret_number = *ret_number * 10 + (uint64_t)(**at - '0');
-		if (*ret_number > max) /* no maximum is so large that the next step could overflow */
+		/* No caller's `max` is so large that the next digit could overflow. */
+		if (*ret_number > max)
 			return false;
 	}
 	return *at != start;
@@ -93,7 +97,7 @@ static int take_hex_digit(const char **at)
 	return (int)(digit - hex_digits);
 }
 
-/* One word as put_escaped() wrote it. */
+/* Reads one word, and undoes the \xHH escapes of put_escaped(). */
 static bool take_escaped(const char **at, char *ret_text, size_t room)
 {
 	size_t length = 0;
@@ -118,7 +122,10 @@ static bool take_escaped(const char **at, char *ret_text, size_t room)
 
 /* --- the parameters of a mirror target --- */
 
-/* " COUNT DEVICE OFFSET ... [FEATURE_COUNT FEATURE ...]", up to the end of the text. */
+/*
+ * Parses the legs and features of a mirror target, " COUNT DEVICE OFFSET ... [FEATURE_COUNT FEATURE ...]",
+ * which must extend to the end of the text.
+ */
 static bool parse_legs(const char *at, struct target_layout *layout)
 {
 	uint64_t count, features;

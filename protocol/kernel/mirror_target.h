@@ -36,8 +36,8 @@ static inline leg_mask_t leg_mask_further(unsigned leg_count)
 }
 
 /*
- * The letters of `dmsetup status`, as a string. A: no error. D: a write or flush has failed. S: a copy has.
- * R: a read has.
+ * The state of each leg as `dmsetup status` shows it, as a string. A: no error. D: a write or flush has
+ * failed. S: a resync copy has failed. R: a read has failed.
  */
 struct leg_letters {
 	char text[TARGET_LEGS_MAX + 1];
@@ -48,23 +48,29 @@ struct target_leg {
 	uint64_t offset_sectors;
 };
 
-/* Table files contain this struct (table_file.h), so its layout is part of their format. */
+/*
+ * The devices of a mirror target. The state files of external tables contain this struct (table_file.h), so
+ * its layout is part of their format.
+ */
 struct target_layout {
-	struct device_id device; /* the mirror */
-	uint64_t start_sector;	 /* of the target within that device */
+	struct device_id device; /* the device whose table has the mirror target */
+	uint64_t start_sector;	 /* where the target starts within that device */
 	struct target_leg legs[TARGET_LEGS_MAX];
 	uint32_t leg_count;
-	uint32_t handle_errors; /* 0 or 1 */
+	uint32_t handle_errors; /* 1 if the target has the feature `handle_errors`, else 0 */
 	char name[TARGET_NAME_BYTES];
 };
 
 struct mirror_target {
 	char uuid[LOG_UUID_BYTES];
-	/* "LENGTH clustered-disk 253:4 1024 nosync": byte for byte what the kernel sends with CTR. */
+	/*
+	 * The log's parameters, byte for byte as the kernel sends them in the constructor request (CTR):
+	 * "LENGTH clustered-disk 253:4 1024 nosync".
+	 */
 	char constructor[TARGET_CONSTRUCTOR_BYTES];
 	struct target_layout layout;
 	bool keep_log;
-	bool inactive;	/* in the device's inactive table */
+	bool inactive;	/* the target is in the device's inactive table */
 	bool suspended; /* the device is suspended, or its resume has not returned yet */
 };
 
@@ -79,7 +85,7 @@ static inline bool device_id_equal(struct device_id a, struct device_id b)
 }
 
 /*
- * The table helper reports each target to the daemon as one line:
+ * The helper process that reads device-mapper's tables reports each mirror target to the daemon as one line:
  *
  *   target MAJOR:MINOR START LENGTH active|inactive running|suspended NAME PARAMETERS
  *
@@ -93,17 +99,22 @@ struct mirror_target_row {
 	const char *name, *parameters;
 };
 
-/* More than a UUID, a constructor string and nine legs need. */
+/*
+ * The room for a mirror target's parameters. It is more than a UUID, the log's parameters and nine legs need.
+ */
 #define TARGET_PARAMETERS_BYTES 1024
 #define TARGET_LINE_BYTES	(128 + 4 * (TARGET_NAME_BYTES + TARGET_PARAMETERS_BYTES))
 
 /*
- * Write the line, with its newline. Returns false if a text is too long for any table that the daemon serves.
+ * Formats the target as one line, with a newline. Returns false if its name or parameters are longer than in
+ * any table that the daemon serves.
  */
 bool mirror_target_format(const struct mirror_target_row *row, char ret_line[TARGET_LINE_BYTES]);
 
-/* Parse one such line, which ends with a newline or a NUL. Returns false for any other line, and for a mirror
- * whose log is not a `userspace` log of a clustered type. */
+/*
+ * Parses a line from mirror_target_format(), which ends with a newline or a NUL. Returns false for any other
+ * line, and for a mirror whose log is not a `userspace` log of a clustered type.
+ */
 bool mirror_target_parse(const char *line, struct mirror_target *ret_target);
 
 #endif

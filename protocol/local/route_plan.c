@@ -58,7 +58,10 @@ void route_result_format(const struct route_result *result, char ret_text[ROUTE_
 			       result->spread_failure);
 }
 
-/* Stops at the first line that is no further run. */
+/*
+ * Parses lines of the form "FIRST COUNT" into runs of regions. It stops at the first line that is malformed
+ * or does not lie beyond the previous run.
+ */
 static void runs_parse(const char *text, struct route_runs *ret_runs)
 {
 	ret_runs->count = 0;

@@ -31,7 +31,10 @@ static bool read_legs(struct bytes_reader *reader, struct table_legs *ret_legs)
 	return !reader->failed;
 }
 
-/* The daemon can be killed at any store. A torn position is harmless, because it only matches no other. */
+/*
+ * The daemon can be killed in the middle of this update. A torn `established_at` is harmless: it is a hash
+ * that is only compared for equality, and would match no other.
+ */
 void table_extension_store(const struct table_extension *content, uint8_t *bytes, size_t room_bytes)
 {
 	uint8_t payload_bytes[TABLE_LEGS_BYTES], records[TABLE_EXTENSION_BYTES - EXTENSION_MIN_BYTES];

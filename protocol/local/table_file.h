@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A table file: what a restarted daemon must know about one external table (rule 12). It is mapped shared in
- * the run directory, so it outlives the daemon but not the boot, and it has the byte order of the host.
+ * A table file holds what a restarted daemon must know about one external table (rule 12 of
+ * protocol/EXTERNAL). It lies in the run directory and is mapped shared, so it outlives the daemon but not
+ * the boot, and it has the byte order of the host.
  *
  * The header is followed by two bitmaps (common/bitmap.h) of (regions + 7) / 8 bytes each: the regions that
- * the table is told are in sync, and those that its kernel holds. An extension (extension.h) follows them. An
- * upgraded daemon reads the files of its predecessor, so new state belongs there (protocol/FORMATS).
+ * the table is told are in sync, and those that its kernel has marked and not cleared. An extension
+ * (extension.h) follows them. An upgraded daemon reads the files of its predecessor, so new state belongs in
+ * the extension (protocol/FORMATS).
  */
 #ifndef PROTOCOL_TABLE_FILE_H
 #define PROTOCOL_TABLE_FILE_H
@@ -21,28 +23,45 @@
 
 /* Where the kernel is in the life cycle of the table. */
 enum table_phase {
-	TABLE_INSPECTING, /* CTR is not answered yet */
+	TABLE_INSPECTING, /* the kernel's constructor request (CTR) is not answered yet */
 	TABLE_CONSTRUCTED,
 	TABLE_RESUMED,
 	TABLE_SUSPENDING, /* after PRESUSPEND */
-	TABLE_DRAINING,	  /* suspending, and told that every region is in sync (rule 2) */
+	/*
+	 * Suspending, and the kernel was told that every region is in sync, so that its queued writes can end
+	 * (rule 2 of protocol/EXTERNAL).
+	 */
+	TABLE_DRAINING,
 	TABLE_SUSPENDED,
-	TABLE_PRESUMED_SUSPENDED, /* by a listing, after requests were lost */
+	/* Requests from the kernel were lost, and device-mapper does not list the table as running. */
+	TABLE_PRESUMED_SUSPENDED,
 	TABLE_DESTROYED,
 	TABLE_PHASES
 };
 
 struct table_file {
-	uint32_t magic; /* stored last */
+	uint32_t magic; /* TABLE_FILE_MAGIC, which is stored after the rest of a new file */
 	uint32_t phase;
-	uint32_t located;    /* 1: `layout` is valid */
-	uint32_t member;     /* 1: a member of `activation`, and the in-sync bitmap is valid */
-	uint32_t failures;   /* enum external_failure */
-	uint32_t reconnects; /* the kernel has repeated CTR, and not yet RESUME, so many times */
-	uint64_t silent;     /* 1: requests were lost, and the kernel has not mentioned this table since */
-	luid_t luid;	     /* 0: not known */
-	uint64_t activation; /* that the table joined last; 0: none yet */
-	uint64_t copying;    /* 1 + the region that the kernel is copying; 0: none */
+	uint32_t located; /* 1: `layout` is valid */
+	/*
+	 * 1: the table has joined its log, in the period of use `activation`, and the file's in-sync bitmap
+	 * is valid.
+	 */
+	uint32_t member;
+	uint32_t failures; /* enum external_failure */
+	/*
+	 * How often the kernel has repeated its constructor request (CTR) after losing the daemon's socket,
+	 * without the RESUME that ends such a reconnect.
+	 */
+	uint32_t reconnects;
+	uint64_t silent; /* 1: requests were lost, and the kernel has not mentioned this table since */
+	luid_t luid;	 /* 0: not known */
+	/*
+	 * The ID of the log's activation (unbroken period of use in the cluster) that the table joined last;
+	 * 0: none yet.
+	 */
+	uint64_t activation;
+	uint64_t copying; /* 1 + the region that the kernel is copying; 0: none */
 	struct device_id log_device;
 	struct target_layout layout;
 	char constructor[TARGET_CONSTRUCTOR_BYTES];
@@ -51,40 +70,65 @@ struct table_file {
 
 static_assert(sizeof(struct table_file) == 832, "the layout of table files has changed");
 
-/* The values are part of the format. */
+/* Flags about the legs of an external table. The values are stored in its state file, and must not change. */
 enum table_leg_flag {
-	LEGS_SECTOR_IS_EXACT =
-	    1, /* `failed_sector` is the one that has failed, not only the start of its region */
+	/* `failed_sector` is the sector that has failed, not only the start of its region. */
+	LEGS_SECTOR_IS_EXACT = 1,
 	LEGS_WRITES_FIRST_ONLY = 2, /* the kernel may write marked regions to the first leg alone */
-	LEGS_ERROR_WAS_ERASED = 4,  /* the first full count has erased a leg error in the kernel (rule 18) */
-	LEGS_ARE_GIVEN_UP = 8,	    /* fail-kept has ended the waits for a leg (rule 22) */
-	LEGS_READ_IS_GUESSED =
-	    16, /* a write of the worker's present pass may have been taken for a read (rule 24) */
-	LEGS_WERE_COMPLETE = 32, /* it has replied 1 for an uncopied region in this activation (rule 16) */
+	/*
+	 * The first reply that all regions are in sync has made the kernel forget a leg error (rule 18 of
+	 * protocol/EXTERNAL).
+	 */
+	LEGS_ERROR_WAS_ERASED = 4,
+	/*
+	 * `mirrorlogctl fail-kept` has ended the table's waits for a failing leg (rule 22 of
+	 * protocol/EXTERNAL).
+	 */
+	LEGS_ARE_GIVEN_UP = 8,
+	/*
+	 * In the kernel's present pass over its queued I/O, the daemon has guessed that an IN_SYNC request
+	 * was for a read, but it may have been for a write (rule 24 of protocol/EXTERNAL).
+	 */
+	LEGS_READ_IS_GUESSED = 16,
+	/*
+	 * Since the table was resumed, the daemon has reported an uncopied region as in sync, because all
+	 * legs were known to have had all data (rule 16 of protocol/EXTERNAL).
+	 */
+	LEGS_WERE_COMPLETE = 32,
 };
 
 /* What is known of a table's legs. */
 struct table_legs {
 	struct table_identities identities;
-	struct incomplete_legs incomplete; /* as the log had them when the table was last a member */
+	/* The legs that lacked data when the table last had the state of its log. */
+	struct incomplete_legs incomplete;
 	leg_mask_t read_errors, write_errors, copy_errors;
-	uint64_t failed_sector; /* of the first failed copy, relative to the target */
-	unsigned flags;		/* enum table_leg_flag */
+	/* The sector at which the first failed resync copy failed, relative to the target. */
+	uint64_t failed_sector;
+	unsigned flags; /* enum table_leg_flag */
 	enum table_refusal refusal;
 };
 
-/* What the extension holds. */
+/* The state that follows the bitmaps in an external table's state file. */
 struct table_extension {
-	bool has_lifted_hint; /* FEATURE_LIFTED_HINT (rule 16) */
-	bool had_full_count;  /* FEATURE_FULL_COUNT (rule 16) */
-	/* The last position of the log that the table has led; 0: it is not established (rule 14). */
+	/*
+	 * The kernel was told to stop sending IS_REMOTE_RECOVERING, even for regions that are not in sync
+	 * (FEATURE_LIFTED_HINT).
+	 */
+	bool has_lifted_hint;
+	bool had_full_count; /* the kernel was told that all regions are in sync (FEATURE_FULL_COUNT) */
+	/*
+	 * A hash of the broadcast records that had changed the log when this table last acknowledged marks as
+	 * its leader; 0: the table cannot keep the lead across a membership change (rule 14 of
+	 * protocol/EXTERNAL).
+	 */
 	uint64_t established_at;
 	struct table_legs legs;
 };
 
 /*
- * The room for it in a new file. The file of an earlier release has less, and stores only the records that
- * fit.
+ * The room for struct table_extension in a new state file. A file that an earlier release has created has
+ * less, and stores only the records that fit.
  */
 #define TABLE_ESTABLISHED_BYTES 12
 #define TABLE_LEGS_BYTES	104
@@ -92,7 +136,10 @@ struct table_extension {
 
 void table_extension_store(const struct table_extension *content, uint8_t *bytes, size_t room_bytes);
 
-/* Returns false if it is malformed, or needs a newer release. */
+/*
+ * Decodes the state that follows the bitmaps in a table's state file. Returns false if it is malformed, or
+ * needs a newer release.
+ */
 bool table_extension_load(struct bytes_reader *reader, struct table_extension *ret_content);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Why an external table is kept out of its log (rule 21 of protocol/EXTERNAL). Table files store the values.
+ * Why the daemon refuses to serve an external table (rule 21 of protocol/EXTERNAL). The values are stored in
+ * the table's state file.
  */
 #ifndef PROTOCOL_TABLE_REFUSAL_H
 #define PROTOCOL_TABLE_REFUSAL_H
@@ -10,16 +11,26 @@ enum table_refusal {
 	REFUSAL_LEGS_OVERLAP,
 	REFUSAL_LOG_OVERLAPS_LEG,
 	REFUSAL_LOG_READ_ONLY,
-	REFUSAL_LOG_IN_USE,  /* another mirror has the log device, as its log or as a leg */
-	REFUSAL_LEG_IN_USE,  /* another mirror has a leg, as a leg or as its log */
-	REFUSAL_UUID_IN_USE, /* by a mirror with other legs */
+	REFUSAL_LOG_IN_USE,  /* another mirror uses the table's log device, as its log or as a leg */
+	REFUSAL_LEG_IN_USE,  /* another mirror uses one of the table's legs, as a leg or as its log */
+	REFUSAL_UUID_IN_USE, /* a mirror with other legs has the log's UUID */
 	/* With the following causes, the first leg may not have the mirror's data. */
-	REFUSAL_MISMATCH, /* it differs from the running tables, and fail-kept has ended its wait for them */
-	/* The log records that leg as incomplete or removed, and another leg as complete. */
+	/*
+	 * The table differs from the running tables of its log, and `mirrorlogctl fail-kept` has ended its
+	 * wait for their suspend.
+	 */
+	REFUSAL_MISMATCH,
+	/* The log records the first leg as lacking data or as removed, and another leg as having all data. */
 	REFUSAL_FIRST_LEG_OUTDATED,
-	/* The log does not know that leg, and it does not have the data of a complete one. */
+	/*
+	 * The log does not list the first leg, and its data differs from that of a leg that is known to have
+	 * all data.
+	 */
 	REFUSAL_FIRST_LEG_FOREIGN,
-	/* It was resumed without a reload, and what its kernel remembers no longer holds. */
+	/*
+	 * The table was resumed without a reload, and its kernel would act on outdated knowledge and use a
+	 * leg that lacks data.
+	 */
 	REFUSAL_STALE_KERNEL,
 	REFUSALS_END
 };
@@ -28,8 +39,8 @@ enum table_refusal {
 const char *table_refusal_text(enum table_refusal refusal);
 
 /*
- * True if a read could return wrong data, and so waits until the table is suspended. Writes wait after any
- * refusal.
+ * True if a read of a table that was refused for this cause could return wrong data, and so must wait until
+ * the table is suspended. Writes wait after any refusal.
  */
 static inline bool table_refusal_holds_reads(enum table_refusal refusal)
 {
