@@ -182,10 +182,7 @@ struct external_record {
 	uint64_t table;
 	struct log_geometry geometry;
 	uint64_t value;
-	/*
-	 * XR_JOIN: the ID of the log's activation (period of use) in which this table last took part; 0:
-	 * none.
-	 */
+	/* XR_JOIN: the ID of the log's last period of use that this table took part in; 0: none. */
 	uint64_t previous;
 	/*
 	 * XR_JOIN: the ID of an activation (period of use) of the log that used other devices, and so must
@@ -204,7 +201,8 @@ struct external_record {
 	struct leg_report report;	   /* only in XR_LEGS */
 	struct incomplete_legs incomplete; /* only in XR_INCOMPLETE */
 	struct restore_legs restore;	   /* only in XR_RESTORE and XR_RESTORED */
-	uint64_t debt_key;		   /* XR_OWED and XR_PAID: identifies the log that needs a resync */
+	/* XR_OWED and XR_PAID: the key of the log that needs a resync, derived from its UUID. */
+	uint64_t debt_key;
 	struct region_set regions;
 	/*
 	 * The content of an XR_EXTENSION. After external_record_unwrap() has replaced the record, only the

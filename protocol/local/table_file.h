@@ -103,7 +103,7 @@ struct table_legs {
 	/* The legs that lacked data when the table last had the state of its log. */
 	struct incomplete_legs incomplete;
 	leg_mask_t read_errors, write_errors, copy_errors;
-	/* The sector at which the first failed resync copy failed, relative to the target. */
+	/* Where the first failed resync copy met its error, in sectors from the start of the target. */
 	uint64_t failed_sector;
 	unsigned flags; /* enum table_leg_flag */
 	enum table_refusal refusal;
