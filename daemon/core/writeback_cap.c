@@ -39,8 +39,8 @@ static bool has_little_writeback(const struct writeback_cap *cap, struct request
  *   - `is_base` says that the period had little writeback.
  *   - Reads have stayed slow at the smallest cap on dirty pages for so long that earlier writeback must have
  *     ended. Their delay then has another cause, such as direct writes.
- * Otherwise, an estimate above `read_us` sinks slowly towards it, because that estimate was measured for a
- * different reader.
+ * Otherwise, if reads are now faster than the estimate in spite of writeback, the estimate is too high. It
+ * may date from another workload, such as one with larger reads. It then sinks slowly towards `read_us`.
  */
 static void update_base(struct writeback_cap *cap, uint64_t read_us, bool is_base, uint64_t period_ms)
 {

@@ -115,9 +115,10 @@ bool reconnect_is_suspected(const struct reconnect *reconnect)
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
 	/*
-	 * If log requests may have failed, return false until the affected table has been replaced. All
-	 * regions must be resynced after that reload, and the disks do not record that the resync has to wait
-	 * for it.
+	 * While this returns false, the daemon does not note the failed log requests as handled, so a
+	 * restarted daemon handles them again. If such failures are only suspected, the cure is a reload of
+	 * the table and then a resync of all regions. The disks record that resync, but not that the reload
+	 * must precede it. So return false until the reload is complete, or a restarted daemon would skip it.
 	 */
 	if (reconnect->suspicion.state != DOUBT_NONE ||
 	    !slot_is_durable(reconnect->context->slot, reconnect->suspicion.version))

@@ -5,9 +5,12 @@
  * made before a node counts as dead, and before this node activates the mirror (protocol/FENCING).
  *
  * A host outside the group counts as silent only after a read of a leg in sync shows no new heartbeat. That
- * read must begin 4.5 s after the last new heartbeat was seen, and 4.5 s after the disk was first read. If
- * the host has stated that its heartbeats are slow, their duration is added. A single read can suffice if the
- * last heartbeat is a member's or records a deactivation.
+ * read must begin at least 4.5 s after the last new heartbeat was seen, and 4.5 s after the disk was first
+ * read. If the host has stated that its heartbeats are slow, their duration is added.
+ *
+ * The caller can waive that wait (`trusts_last`) where the disks show no active host outside the group: on
+ * each disk, the last heartbeat under the node's ID either records a deactivation, or was written by a host
+ * that is in the CPG group now. One read then suffices.
  *
  * Example: an activation first reads the disks at 0 s, and finds a slot in use. At 2 s the heartbeat count of
  * that slot's node has advanced, so the activation waits.

@@ -116,9 +116,13 @@ void schedule_renew_yield(struct schedule *schedule);
 /* --- when --- */
 
 /*
- * Returns the earliest time at which the next regions may be locked and copied. `incoherent` means that the
- * disks lack marks that another node has broadcast. The next attempt then waits until the request to clear
- * those marks has timed out again (schedule_yield_is_overdue()).
+ * Returns the earliest time at which the next regions may be locked and copied: after the pause for the rate
+ * limit, and after any delay before a retry.
+ *
+ * The caller sets `incoherent` if another node has long been reporting marks that this node cannot find on
+ * the disks, so that the two nodes seem to see different storage. A prompt retry would not help then. So the
+ * result is also no earlier than the time at which this node stops waiting for the writers to clear their
+ * marks, and reads the disks again (schedule_yield_is_overdue()).
  */
 uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent);
 
