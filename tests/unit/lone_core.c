@@ -107,12 +107,11 @@ static void send_frame(const uint8_t *bytes, size_t size_bytes)
 static void start_io(uint64_t table, const struct external_io_request *request)
 {
 	unsigned kind = 1u << request->kind;
-	static const struct external_device unknown[TARGET_LEGS_MAX + 1];
 	const struct external_io_result result = {.kind = request->kind,
 						  .error = lone.failing & kind ? -EIO : 0,
 						  .block_bytes = 512,
 						  .bytes = lone.log_device,
-						  .devices = unknown};
+						  .devices = lone.devices};
 	const uint8_t *data = request->data;
 
 	lone.io[request->kind]++;
@@ -152,6 +151,7 @@ static void perform(void *context, const struct effect *effect)
 	case EFFECT_FILE_REMOVE: remove_file(effect->token); break;
 	case EFFECT_FENCE_HOLD: (void)enqueue(LOCKS, EVENT_FENCE_HELD, 0); break;
 	case EFFECT_DEBT: (void)enqueue(DEBTS, EVENT_DEBT, effect->token); break;
+	case EFFECT_EXAMINE: (void)enqueue(QUERIES, EVENT_EXAMINED, effect->token); break;
 	case EFFECT_LIST_TARGETS: (void)enqueue(LISTINGS, EVENT_TARGETS, 0); break;
 	case EFFECT_WAKE: lone.woken_region = (region_t)(effect->wake->start_sector / REGION_SECTORS); break;
 	case EFFECT_INSPECT:
@@ -176,14 +176,27 @@ static void step(struct event event)
 	external_step(lone.core, &event);
 }
 
+static struct leg_letters letters_of(unsigned leg_count)
+{
+	struct leg_letters letters = {""};
+
+	memset(letters.text, 'A', leg_count);
+	if (lone.has_write_error)
+		letters.text[1] = 'D';
+	return letters;
+}
+
 static void complete(struct completion completion)
 {
+	const struct external_examination examination = {.letters = letters_of(2)};
 	struct event event = completion.event;
 
 	if (event.type == EVENT_DELIVER)
 		event.deliver.bytes = completion.frame;
 	else if (event.type == EVENT_TABLE_IO)
 		event.table_io = &completion.result;
+	else if (event.type == EVENT_EXAMINED)
+		event.examined = &examination;
 	else if (event.type == EVENT_TARGETS)
 		event = (struct event){.type = EVENT_TARGETS, .targets = {lone.targets, lone.target_count}};
 	step(event);
@@ -230,10 +243,9 @@ void hold(unsigned kinds)
 static int read_letters(void *context, const struct target_layout *target, struct leg_letters *ret_letters)
 {
 	(void)context;
-	*ret_letters = (struct leg_letters){""};
-	memset(ret_letters->text, 'A', target->leg_count);
-	if (lone.has_write_error)
-		ret_letters->text[1] = 'D';
+	if (lone.has_old_kernel)
+		return -EOPNOTSUPP;
+	*ret_letters = letters_of(target->leg_count);
 	return 0;
 }
 

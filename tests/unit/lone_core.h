@@ -33,7 +33,8 @@ enum {
 	LISTINGS = FRAMES << 1,
 	INSPECTIONS = FRAMES << 2,
 	LOCKS = FRAMES << 3,
-	DEBTS = FRAMES << 4
+	DEBTS = FRAMES << 4,
+	QUERIES = FRAMES << 5
 };
 
 extern struct lone_core {
@@ -45,6 +46,8 @@ extern struct lone_core {
 	struct mirror_target targets[4];
 	size_t target_count;
 	bool has_write_error;
+	bool has_old_kernel;				     /* only a status query shows its leg errors */
+	struct external_device devices[TARGET_LEGS_MAX + 1]; /* of each table */
 	uint8_t log_device[128 * 1024];
 	/* What the core has done. */
 	unsigned effects[EFFECT_TABLE_IO + 1], io[EXTERNAL_IO_KINDS], sent[XR_TYPES_END], errors;

@@ -255,6 +255,29 @@ TEST(a_join_is_repeated_if_a_view_or_another_geometry_overtakes_it)
 	assert_int_equal(lone.sent[XR_JOIN], 3);
 }
 
+/* The table's JOIN is on its way when that of another mirror with the same UUID overtakes it. */
+TEST(the_later_of_two_conflicting_tables_that_join_together_is_refused)
+{
+	struct external_record legs = {.type = XR_LEGS};
+
+	lone_begin(NULL);
+	view_is_restated(2);
+	for (unsigned leg = 0; leg < 2; leg++) {
+		lone.devices[leg].identity = device_identity(IDENTITY_WWID, leg == 0 ? "a" : "b", 0);
+		legs.report.identities.legs[leg] = device_identity(IDENTITY_WWID, leg == 0 ? "c" : "d", 0);
+	}
+	load(1, SYNCED);
+	hold(FRAMES);
+	ask(1, ULOG_RESUME);
+	assert_string_equal(table_status(1)->membership, "joining");
+	peer_joins(2);
+	node_sends(2, legs);
+	peer_sends(XR_LEAD, 0);
+	node_sends(2, (struct external_record){.type = XR_ACK, .value = UINT32_MAX});
+	hold(0);
+	assert_int_equal(table_status(1)->refusal, REFUSAL_UUID_IN_USE);
+}
+
 TEST(a_large_restatement_is_split_into_frames)
 {
 	lone_begin(&(struct external_config){.frame_bytes = 64, .widening_misses = 1000});

@@ -164,6 +164,21 @@ TEST(a_repeated_flush_keeps_its_waiting_mark)
 	assert_int_equal(lone.sent[XR_UNMARK], 0);
 }
 
+/* Rule 13: the write to region 0 marks the regions 0 to 7, of which 2 and 3 then need a resync. */
+TEST(wide_marks_give_way_only_when_the_resync_reaches_them)
+{
+	begin_as_follower(&(struct external_config){.linger_ns = LINGER_DEFAULT_S * NS_PER_S,
+						    .widening_misses = 1,
+						    .extent_regions = 8});
+	assert_int_equal(ask_about(1, ULOG_FLUSH, 0), 0);
+	peer_sends(XR_DUE, 2);
+	peer_sends(XR_DUE, 3);
+	peer_sends(XR_CLAIM, UNCOPIED);
+	assert_int_equal(table_status(1)->lingering_regions, 7);
+	peer_sends(XR_CLAIM, 2);
+	assert_int_equal(table_status(1)->lingering_regions, 5);
+}
+
 /* --- the log device --- */
 
 TEST(nosync_applies_to_a_blank_device_but_not_to_an_unknown_version)

@@ -87,3 +87,26 @@ TEST(a_restated_kernel_copy_precedes_the_marks_of_other_members)
 	assert_true(region_set_contains(&log_member(log, 2, 0)->waiting, 3));
 	log_replica_free(replica);
 }
+
+/* Rule 22. Region 3 needs a resync because node 2 has left with a mark on it. */
+TEST(a_due_region_is_restored_from_the_second_leg_unless_that_leg_may_lack_writes)
+{
+	for (int is_outdated = 0; is_outdated <= 1; is_outdated++) {
+		struct log_replica *replica = log_replica_new();
+		const struct external_record restore = {.type = XR_RESTORE,
+							.value = 3,
+							.restore = {leg_mask_of(1), FIRST_LEG}};
+
+		apply(replica, 0, 1, record_of(XR_JOIN));
+		apply(replica, 0, 1, record_of(XR_LEAD));
+		apply(replica, 0, 2, record_of(XR_JOIN));
+		apply(replica, 0, 2, record_of(XR_MARK));
+		if (is_outdated)
+			apply(replica, 0, 2,
+			      (struct external_record){.type = XR_LEGS,
+						       .report.flags = MEMBER_WRITES_FIRST_ONLY});
+		apply(replica, 0, 2, record_of(XR_LEAVE));
+		assert_int_equal(log_find_restore(apply(replica, 0, 1, restore)) == NULL, is_outdated);
+		log_replica_free(replica);
+	}
+}
