@@ -136,9 +136,6 @@ static void take_reply(const struct effect *effect)
 
 static void perform(void *context, const struct effect *effect)
 {
-	static const struct external_inspection blank = {.size_bytes = sizeof(lone.log_device),
-							 .block_bytes = 512};
-
 	(void)context;
 	lone.effects[effect->type]++;
 	switch (effect->type) {
@@ -156,9 +153,11 @@ static void perform(void *context, const struct effect *effect)
 	case EFFECT_WAKE: lone.woken_region = (region_t)(effect->wake->start_sector / REGION_SECTORS); break;
 	case EFFECT_INSPECT:
 		lone.has_read_content = effect->inspect.read_content;
-		enqueue(INSPECTIONS, EVENT_INSPECTED, effect->token)->event.inspected = &blank;
+		enqueue(INSPECTIONS, EVENT_INSPECTED, effect->token)->event.inspected = &lone.inspection;
 		break;
 	case EFFECT_LOG:
+		if (effect->log.priority == LOG_NOTICE)
+			(void)snprintf(lone.last_notice, sizeof(lone.last_notice), "%s", effect->log.text);
 		if (effect->log.priority != LOG_ERR)
 			break;
 		lone.errors++;
@@ -181,6 +180,8 @@ static struct leg_letters letters_of(unsigned leg_count)
 	struct leg_letters letters = {""};
 
 	memset(letters.text, 'A', leg_count);
+	if (lone.has_read_error)
+		letters.text[0] = 'R';
 	if (lone.has_write_error)
 		letters.text[1] = 'D';
 	return letters;
@@ -279,6 +280,8 @@ void lone_create(const struct external_config *config)
 {
 	(void)lone_end(NULL);
 	lone.now_ns = CORE_NS_PER_S;
+	lone.inspection = (struct external_inspection){.size_bytes = sizeof(lone.log_device),
+						       .block_bytes = 512};
 	port.config = config != NULL ? *config
 				     : (struct external_config){.fencing = FENCING_DLM,
 								.linger_ns = LINGER_DEFAULT_S * NS_PER_S};

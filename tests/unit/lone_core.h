@@ -45,13 +45,14 @@ extern struct lone_core {
 	bool has_no_space, has_reads, has_writes;
 	struct mirror_target targets[4];
 	size_t target_count;
-	bool has_write_error;
+	bool has_read_error, has_write_error;		     /* on the first leg, and on the second */
 	bool has_old_kernel;				     /* only a status query shows its leg errors */
 	struct external_device devices[TARGET_LEGS_MAX + 1]; /* of each table */
+	struct external_inspection inspection;		     /* at first of a blank log device */
 	uint8_t log_device[128 * 1024];
 	/* What the core has done. */
 	unsigned effects[EFFECT_TABLE_IO + 1], io[EXTERNAL_IO_KINDS], sent[XR_TYPES_END], errors;
-	char last_error[256];
+	char last_error[256], last_notice[256];
 	bool has_read_content; /* in the last inspection */
 	size_t largest_frame_bytes;
 	uint64_t second_number; /* of the last reply that had two */

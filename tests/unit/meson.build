@@ -11,6 +11,7 @@ unit_tests = {
   'disk_key': common_dep,
   'extension': protocol_dep,
   'external_debtors': core_dep,
+  'external_devices': lone_core_dep,
   'external_frame': protocol_dep,
   'findings': core_dep,
   'external_leg_errors': lone_core_dep,

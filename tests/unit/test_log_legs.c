@@ -134,6 +134,9 @@ TEST(tables_are_judged_by_the_record)
 	    {"A?", "", 0, "AC", false, ACCEPTED, false, 0, ""},
 	    {"AB", "", 0, "Ac", false, ACCEPTED, false, 0, ""},
 	    {"ABC", "", 0, "?B", false, ACCEPTED, false, 0, ""},
+	    /* A leg that the record names is never taken for a recorded one without an identity. */
+	    {"AB?", "", 4, "AB", false, ACCEPTED, false, 0, ""},
+	    {"A?", "B", 0, "AB", false, ACCEPTED, true, 2, ""},
 	};
 
 	for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(*rows); row++) {
