@@ -139,6 +139,22 @@ TEST(nobody_is_stranded_if_each_node_waits_for_another_disk)
 	assert_int_equal(run_for(cluster, 60, NULL, NULL), 0);
 }
 
+TEST(node_without_quorum_is_not_well)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 5,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	members_are(cluster, node_bit(1) | node_bit(2));
+	leg_hangs(cluster, 1, 1);
+	assert_int_equal(run_for(cluster, 60, &STUCK_WRITE, NULL), 0);
+	members_are(cluster, node_set_up_to(5));
+	assert_in_range(run_for(cluster, 10, &STUCK_WRITE, NULL), 1, 11);
+}
+
 TEST(node_that_is_stuck_in_its_kernel_is_not_well)
 {
 	const struct io_sample stalled = {.mirror.queues[IO_WRITES].in_flight = 1};

@@ -159,6 +159,25 @@ TEST(a_node_can_die_twice)
 	}
 }
 
+TEST(a_repeated_confirmation_changes_nothing_while_another_node_is_unreachable)
+{
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 2};
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 5,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
+
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	node_kill_daemon(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 1000);
+	assert_int_equal(command(cluster, 1, &confirm, NULL), 0);
+	assert_int_equal(last_result_of(cluster, 1), RESULT_NONE);
+	assert_int_equal(command(cluster, 1, &confirm, NULL), 0);
+	assert_int_equal(last_result_of(cluster, 1), RESULT_UNCHANGED);
+}
+
 /* Nobody knows whose it was, or what it said. */
 TEST(what_a_dead_node_has_left_is_copied_though_its_header_is_damaged)
 {

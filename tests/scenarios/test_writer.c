@@ -308,6 +308,37 @@ TEST(a_halted_writer_that_was_declared_dead_does_not_resume)
 	writes(cluster, 3, 5);
 }
 
+TEST(a_standby_that_was_declared_dead_resumes_and_can_be_promoted)
+{
+	struct small_cluster *cluster = with_writer_1();
+
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, 10000);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 60000);
+	assert_true(status_on(cluster, 2).active);
+	succeeds(cluster, 1, DEMOTE);
+	succeeds(cluster, 2, PROMOTE);
+}
+
+/* Node 2 cannot load the tables for its vote, so it suspends all its legs instead. */
+TEST(a_standby_that_has_suspended_its_legs_resumes_as_a_standby)
+{
+	struct small_cluster *cluster = with_writer_1();
+
+	only_stop_plans_work(cluster, 2);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	only_stop_plans_work(cluster, NODE_NONE);
+	pass_ms(cluster, 30000);
+	assert_int_equal(nodes_with_device(cluster), node_bit(1));
+	succeeds(cluster, 1, DEMOTE);
+	succeeds(cluster, 2, PROMOTE);
+	writes(cluster, 2, 5);
+}
+
 TEST(a_lost_role_outlasts_the_change_to_the_shared_mode)
 {
 	struct small_cluster *cluster = with_writer_1();
@@ -349,6 +380,38 @@ TEST(an_interrupted_promotion_does_not_complete_later)
 	pass_ms(cluster, 60000);
 	assert_false(has_device(cluster, 2));
 	succeeds(cluster, 3, PROMOTE);
+}
+
+TEST(a_promotion_continues_when_another_command_ends)
+{
+	struct small_cluster *cluster = with_writer_1();
+	struct event other = {.type = EVENT_COMMAND_ENDED, .token = 1000};
+	struct effects effects;
+
+	node_kill_daemon(cluster, 1);
+	command_begins(cluster, 2, &PROMOTE);
+	other.now_ns = cluster_now_ns(cluster);
+	core_step(core_of(cluster, 2), &other, &effects);
+	assert_int_equal(effects.count, 0);
+	node_is_dead(cluster, 1);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_true(has_device(cluster, 2));
+}
+
+/* The restarted daemon cannot confirm that the device exists until its first table change has ended. */
+TEST(a_repeated_promotion_that_times_out_leaves_the_writer_its_device)
+{
+	struct small_cluster *cluster = with_writer_1();
+
+	node_kill_daemon(cluster, 1);
+	tables_wait(cluster, true);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_fails(cluster, 1, PROMOTE, "in time");
+	tables_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_int_equal(nodes_with_device(cluster), node_bit(1));
+	writes(cluster, 1, 5);
 }
 
 TEST(a_restarted_standby_never_reports_itself_as_the_writer)
