@@ -278,6 +278,31 @@ TEST(real_helper_answers_through_the_launcher)
 	assert_string_equal(ask(test, request_of("nonsense", NULL)), "error 22 unknown request\n");
 }
 
+/* The request has no lock, so a plan that the helper accepts fails before it reaches a device. */
+TEST(real_helper_refuses_a_route_beyond_the_mirror)
+{
+	struct port_test *test = *state;
+	struct route_plan plan = {
+	    .tables =
+		{.name = "data",
+		 .listed = FIRST_LEGS,
+		 .size_bytes = 64 << 20,
+		 .region_bytes = 1 << 20,
+		 .data_offset_bytes = 1 << 20,
+		 .legs = {{.major = 8}, {.major = 8, .minor = 16}, {.state = LEG_OUT}, {.state = LEG_OUT}}},
+	    .runs = {.count = 1, .items = {{.first = 63, .count = 1}}},
+	};
+	struct helper_request route = request_of("route", NULL);
+
+	route.input = &plan;
+	route.input_bytes = sizeof(plan);
+	end_daemon(test);
+	test->config.launcher = launcher_new(test->config.loop, HELPER_PROGRAM, HELPER_NAME);
+	assert_string_equal(ask(test, route), "error 9 cannot lock out other helpers: Bad file descriptor\n");
+	plan.runs.items[0].count++;
+	assert_string_equal(ask(test, route), "error 22 this is no plan of tables\n");
+}
+
 int main(int argc, char *argv[])
 {
 	if (argc > 0 && strcmp(argv[0], FAKE_NAME) == 0)
