@@ -7,19 +7,16 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from umlcluster.busy import DISK_BROKEN, Busy
-from umlcluster.cluster import on_each
+from umlcluster.busy import Busy
 from umlcluster.lab import Lab, exclusive, test
 from umlcluster.node import PRIORITY_STEPS
 from umlcluster.sandbox import start_with_priority
 
-from .leg_tests import disk_returns, leg_state_wait
+from .leg_tests import disk_fails, disk_returns
 from .rounds import leg_choose, some
 
 FAILURES = 5
 FAILURES_PER_CLUSTER = 5  # so that some failures hit a mirror whose writes are not routed yet
-# The daemon has a node expelled after that long without its vote, so a longer wait means that a node has not voted.
-VOTE_SECONDS = 30
 
 
 @contextlib.contextmanager
@@ -37,14 +34,11 @@ def busy_host() -> Iterator[None]:
 
 def leg_fails_and_returns(busy: Busy) -> float:
     """Returns the longest wait of a write."""
-    victims, (leg, disk) = some(busy), leg_choose(busy)
-    busy.allowed = DISK_BROKEN
+    victims, (_, disk) = some(busy), leg_choose(busy)
     with busy_host():
         busy.load.progress_wait(busy.nodes)
         broken = time.time()
-        on_each(lambda node: busy.mirror.disk_break(node, disk), victims)
-        leg_state_wait(busy, leg, "out")
-        busy.in_time(f"{disk} failed", broken, VOTE_SECONDS)
+        disk_fails(busy, victims, disk)
         waited = max(busy.load.longest_wait(node, broken) for node in busy.nodes)
     disk_returns(busy, victims, disk)
     busy.check()
