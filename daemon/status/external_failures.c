@@ -337,6 +337,14 @@ void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *
 	bool is_destination = waits_for_destination(table);
 	bool can_heal = !table->keep_log && !table->legs[0].is_incomplete;
 
+	if (table->is_missed_leg_unknown) {
+		set_text(diagnosis,
+			 "I/O is stopped, because a leg has missed a write as the resync ended, and "
+			 "the kernel has forgotten which");
+		set_help(diagnosis, "do NOT drop a leg yet. Reboot this node, which loses no acknowledged "
+				    "write: systemctl reboot" MANUAL);
+		return;
+	}
 	if (needs_first_leg(table)) {
 		explain_wait_for_first_leg(diagnosis, node);
 		return;

@@ -95,6 +95,11 @@ enum table_leg_flag {
 	 * legs were known to have had all data (rule 16 of protocol/EXTERNAL).
 	 */
 	LEGS_WERE_COMPLETE = 32,
+	/*
+	 * The table has keep_log, and after an error on the first leg its kernel has switched to another leg
+	 * (rule 22 of protocol/EXTERNAL).
+	 */
+	LEGS_FIRST_IS_LEFT = 64,
 };
 
 /* What is known of a table's legs. */

@@ -10,6 +10,9 @@
  *   3  Once it has, no further region is written.
  *   4  When no step is left and a write has gone to one leg alone, the table has failed.
  *
+ * A resync can become due at any time, and stays due. If a status query then gets a lower count soon after the worker's full one,
+ * its STATUS_INFO cancels that full count, and invariant 4 is not required.
+ *
  * STATUS_INFO is assumed to follow its count before the daemon's timer expires. Repeated requests and restarts of the daemon are
  * not modelled, nor an error between the kernel's two adjacent statements that set `in_sync` and erase the errors. With
  * KEEP_LOG=1, invariant 1 does not hold: the error moves the default leg, and the erasure hides that.
@@ -19,6 +22,9 @@
  * rule MATCHES     a STATUS_INFO cancels a recent full count
  * rule UNMIXED     a full count and a lower one are never recent together, or the STATUS_INFO of one would cancel the other
  * rule WAKES       after a lower count during an examination, the daemon wakes the worker so that it asks again
+ * rule LOWER_TOO   while a resync is due, a lower count after the full one takes the place of the second full count
+ * rule MATCHES_LOW a STATUS_INFO cancels such a lower count too
+ * rule REREADS     such a lower count proves an erased error only if the letters show none
  * rule FAILS_FLUSH the FLUSH requests of the failed table fail
  */
 #ifndef KEEP_LOG
@@ -40,9 +46,10 @@ byte writes = 3, queries = 2;
 
 /* The daemon. */
 byte marked, recent_full, tally, examinations = 1;
-bool recent_lower, has_failed, is_detected;
+bool recent_lower, has_failed, is_detected, is_due;
+byte later; /* the recent lower counts that have followed a full one because a resync is due */
 
-bool was_erased, wrote_alone;
+bool was_erased, wrote_alone, is_mixed;
 
 inline answer(who, is_full)
 {
@@ -58,7 +65,9 @@ inline answer(who, is_full)
 	if :: flush_failure -> nosync = nosync | BIT(r) :: else -> marked = marked & ~BIT(r) fi }
 #define EACH_REPLY(who) \
 	:: d_step { request[who] == ASKS && !has_failed -> has_failed = has_error && CHECKS; request[who] = CHECKED } \
-	:: d_step { request[who] == CHECKED && !has_failed && !(recent_lower && UNMIXED) -> recent_full++; answer(who, true) } \
+	:: d_step { request[who] == CHECKED && !has_failed && !is_due && !(recent_lower && UNMIXED) -> recent_full++; answer(who, true) } \
+	:: d_step { (request[who] == ASKS || request[who] == CHECKED) && !has_failed && is_due -> \
+		is_mixed = is_mixed || who == STATUS && recent_full; later = later + (tally + recent_full > 0); answer(who, false) } \
 	:: d_step { (request[who] == ASKS || request[who] == CHECKED) && has_failed -> answer(who, false) } \
 	:: d_step { /* during an examination */ \
 		request[who] == ASKS && examinations > 0 && !(recent_full && UNMIXED) -> \
@@ -67,6 +76,7 @@ inline answer(who, is_full)
 init
 {
 	do
+	:: d_step { !is_due -> is_due = true }
 	:: submit(0) :: submit(1) :: finish(0) :: finish(1)
 	:: d_step { flush == IDLE && request[WORKER] == IDLE -> flush = FLYING }
 	:: d_step { flush == FLYING -> flush = LISTED; has_error = true; default_leg = in_sync || KEEP_LOG; is_woken = true }
@@ -97,16 +107,25 @@ init
 	}
 
 	:: d_step { queries > 0 && request[STATUS] == IDLE -> queries--; request[STATUS] = ASKS }
-	:: d_step { request[STATUS] == ANSWERED -> request[STATUS] = IDLE; recent_full = recent_full - (recent_full && MATCHES) }
+	:: d_step {
+		request[STATUS] == ANSWERED -> request[STATUS] = IDLE;
+		if :: recent_full && MATCHES -> recent_full-- :: else -> later = later - (later && MATCHES_LOW) fi;
+		later = (tally + recent_full > 0 -> later : 0)
+	}
 
 	EACH_REPLY(WORKER)
 	EACH_REPLY(STATUS)
 	:: d_step { /* the timer */
-		(recent_full || recent_lower) && request[STATUS] != ANSWERED ->
+		(recent_full || recent_lower || later) && request[STATUS] != ANSWERED ->
 		tally = tally + recent_full; is_woken = is_woken || recent_lower && WAKES; recent_full = 0; recent_lower = false;
-		if :: tally >= 2 && TALLIES -> assert(was_erased); has_failed = true; is_detected = true :: else fi
+		has_failed = has_failed || later && has_error && REREADS;
+		if
+		:: tally >= 2 && TALLIES || later && !has_failed && LOWER_TOO -> assert(was_erased); has_failed = true; is_detected = true
+		:: else
+		fi;
+		later = 0
 	}
 	:: timeout -> break
 	od;
-	assert(has_failed || !wrote_alone)
+	assert(has_failed || !wrote_alone || is_mixed)
 }
