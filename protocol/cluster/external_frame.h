@@ -144,7 +144,7 @@ enum member_flag {
 	MEMBER_MISSES_WRITES = 8,
 	/* The table has met a bad sector, so as the leader it copies only the regions for which I/O waits. */
 	MEMBER_MEETS_BAD_SECTOR = 16,
-	/* A write has failed on the first leg, so the table's kernel does not read that leg. */
+	/* After an error on the first leg, the table's kernel has switched to another leg for good. */
 	MEMBER_AVOIDS_FIRST_LEG = 32,
 	/*
 	 * The table's kernel was told that all regions are in sync, so it reveals a failed flush before its
