@@ -14,6 +14,7 @@ DIRECTORY = Path(__file__).resolve().parents[1] / "fixtures"
 SUFFIX = ".tar.xz"
 DISK_MIB = 4
 RECORD_DIR = "state"  # in a node's /run/share
+CTL_STATE_DIR = "/var/lib/mirrorlogd"  # mirrorlogctl does not know the daemon's --state-dir
 # The log device of an external table.
 LOG_UUID = "stored-log"
 LOG_REGIONS = 128
@@ -26,6 +27,8 @@ class Facts:
 
     name: str = "data"
     nodes: int = 1
+    is_shared: bool = True
+    writer: int = 0  # the node of a cluster whose slot claims the role of the only writer; the other slots are those of standbys
     legs: dict[str, str] = dataclasses.field(default_factory=dict)  # the state of each disk that is not out
     failed: list[str] = dataclasses.field(default_factory=list)  # disks that have missed writes
     leaving: list[str] = dataclasses.field(default_factory=list)  # disks that an open proposal takes out
@@ -34,6 +37,7 @@ class Facts:
     flaws: list[int] = dataclasses.field(default_factory=list)  # of leg 1, as offsets on its disk
     settings: dict[str, object] = dataclasses.field(default_factory=dict)  # by their keys in the status
     is_in_sync: bool = False  # nothing is left to copy
+    repeatable: list[str] = dataclasses.field(default_factory=list)  # commands that only the disk history shows to be done
 
 
 def release_number(release: str) -> tuple[int, ...]:
@@ -71,6 +75,10 @@ class Fixture:
         """Overwrites the shared disks and the node records. No daemon may be running."""
         for disk in cluster.disk_names:
             self.restore_disk(cluster, disk)
+        self.restore_records(cluster)
+
+    def restore_records(self, cluster: Cluster) -> None:
+        """Overwrites the state directories. No daemon may be running."""
         for node in cluster.nodes:
             directory = Path(node.share, RECORD_DIR)
             shutil.rmtree(directory, ignore_errors=True)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nodes that run this release on the disks and node records of a fixture."""
 
+import json
 from pathlib import Path
 
 from . import checks
@@ -13,6 +14,14 @@ from .metadata import BLOCK_BYTES
 from .mirror import Mirror
 
 
+def check_incidents(daemon: Daemon, fixture: Fixture) -> None:
+    """A daemon that has just started reports the incidents that the release has stored. It may add keys to them."""
+    stored = json.loads(fixture.records(daemon.node).get("incidents", "[]"))
+    reported = daemon.status()["incidents"]
+    checks.expect("the number of incidents", len(reported), len(stored))
+    checks.expect("the incidents", [{key: new.get(key) for key in old} for new, old in zip(reported, stored)], stored)
+
+
 class Stored:
     """One boot serves many fixtures. One node alone has no corosync."""
 
@@ -22,6 +31,7 @@ class Stored:
         options = [f"--state-dir={SHARE}/{RECORD_DIR}", *lab.options.daemon_option]
         self.daemons = {node: Daemon(node, "corosync" if node_count > 1 else "none", "none", options) for node in self.nodes}
         self.mirror = Mirror(self.cluster)
+        self._writers = self.nodes
         self._content = bytearray()
         self._torn_blocks: list[int] = []
         on_each(self.mirror.disks_create, self.nodes)
@@ -32,6 +42,7 @@ class Stored:
         on_each(lambda daemon: (daemon.stop(), daemon.node.run("rm", "-r", RUN_DIR)), running)
         fixture.restore(self.cluster)
         self.mirror = Mirror(self.cluster, fixture.facts.name)
+        self._writers = self.nodes if fixture.facts.is_shared else self.nodes[-1:]
         self._content, self._torn_blocks = bytearray(fixture.files["content"]), fixture.facts.torn_blocks
         for daemon in self.daemons.values():
             daemon.start()
@@ -48,8 +59,8 @@ class Stored:
             self.mirror.good_wait(daemon, 60)
 
     def write(self) -> None:
-        """Each node writes a block of its own."""
-        for node in self.nodes:
+        """Each node writes a block of its own. If the mirror has one writer, that must be the last node."""
+        for node in self._writers:
             text, start = f"{node.name} of this release", node.number * BLOCK_BYTES
             node.shell(f"echo -n {text} | dd of={self.mirror.device} bs={BLOCK_BYTES} seek={node.number} conv=sync oflag=direct")
             self._content[start : start + BLOCK_BYTES] = text.encode().ljust(BLOCK_BYTES, b"\0")

@@ -9,10 +9,10 @@ from umlcluster import checks
 from umlcluster.checks import expect
 from umlcluster.cluster import on_each
 from umlcluster.external.expect import expect_failure
-from umlcluster.fixtures import Facts, Fixture, releases_with, states_by_release
-from umlcluster.lab import Lab, test
-from umlcluster.machines import CTL
-from umlcluster.stored import Stored
+from umlcluster.fixtures import CTL_STATE_DIR, Facts, Fixture, releases_with, states_by_release
+from umlcluster.lab import Lab, test, wait_until
+from umlcluster.machines import CTL, STATE_DIR
+from umlcluster.stored import Stored, check_incidents
 
 from .wrong_disk_tests import STALE
 
@@ -28,10 +28,35 @@ def check_record_of_failure(stored: Stored, fixture: Fixture) -> None:
         on_each(lambda each: mirror.disk_mend(each, disk), stored.nodes)
 
 
+def check_disk_history(stored: Stored, facts: Facts) -> None:
+    """The commands that the release has carried out can be repeated, but only with its disk history."""
+    node = stored.node
+    node.run("rm", "-rf", CTL_STATE_DIR)
+    for line in facts.repeatable:
+        expect_failure(node.start(CTL, *line.split()))
+    node.run("install", "-D", f"--target-directory={CTL_STATE_DIR}", f"{STATE_DIR}/disk-history")
+    for line in facts.repeatable:
+        node.run(CTL, *line.split())
+
+
+def check_claim(stored: Stored, facts: Facts) -> None:
+    """While the other nodes have no daemon, only their slots can show which of them is the writer."""
+    first, *others = stored.daemons.values()
+    on_each(lambda daemon: daemon.stop(), others)
+    stored.mirror.activate(first.node)
+    status = first.mirror_status(facts.name)
+    expect("the role of the first node, and the writers", (status["role"], status["writers"]), ("standby", [facts.writer]))
+    for daemon in others:
+        daemon.start()
+    for daemon in others:
+        daemon.ready_wait()
+
+
 def check_state(stored: Stored, facts: Facts) -> None:
     """Directly after the activation."""
     statuses = [daemon.mirror_status(facts.name) for daemon in stored.daemons.values()]
     for status in statuses:
+        expect("the mirror is shared", status["shared"], facts.is_shared)
         expect("the settings", {key: status[key] for key in facts.settings}, facts.settings)
         states = {disk: leg["state"] for disk, leg in zip(stored.mirror.leg_disks(), status["legs"], strict=True)}
         expect("the legs that are out", [disk for disk in states if states[disk] == "out" and disk not in facts.leaving],
@@ -61,12 +86,20 @@ def restore_redundancy(stored: Stored, facts: Facts) -> None:
 def open_mirror(stored: Stored, fixture: Fixture) -> None:
     mirror, facts = stored.mirror, fixture.facts
     label = mirror.label
+    for daemon in stored.daemons.values():
+        check_incidents(daemon, fixture)
+    if facts.repeatable:
+        check_disk_history(stored, facts)
     if facts.failed and fixture.records(stored.node):
         check_record_of_failure(stored, fixture)
     if facts.flaws:
         examined = json.loads(mirror.tell(stored.node, "examine", mirror.disk_device("leg1"), "--json"))
         expect("the flaws", [flaw["disk_offset_bytes"] for flaw in examined["mirror"]["legs"][1]["flaws"]], facts.flaws)
+    if facts.writer:
+        check_claim(stored, facts)
     mirror.activate(*stored.nodes)
+    if facts.writer:
+        mirror.tell(stored.nodes[-1], "promote", facts.name)
     stored.check_content()
     mirror.converted_wait()
     current = mirror.newest_areas()[0]
@@ -74,6 +107,8 @@ def open_mirror(stored: Stored, fixture: Fixture) -> None:
     check_state(stored, facts)
     stored.write()
     restore_redundancy(stored, facts)
+    for daemon in stored.daemons.values():
+        wait_until("all incidents end", lambda: all(incident["ended_s"] for incident in daemon.status()["incidents"]))
     stored.end()
 
 
@@ -97,7 +132,7 @@ def for_each(lab: Lab, fixtures: list[Fixture], function: Callable[[Stored, Fixt
 
 def mirrors(are_of_cluster: bool) -> list[Fixture]:
     return [Fixture(release, state) for release, states in states_by_release().items() for state in states
-            if state != "external" and state.startswith("cluster_") == are_of_cluster]
+            if not state.startswith("external") and state.startswith("cluster_") == are_of_cluster]
 
 
 def of_each_release(*states: str) -> list[Fixture]:

@@ -80,6 +80,8 @@ FAULTS = Suite("external_faults", "External tables on one node: the daemon, a le
                options=[f"--state-dir={STATE_DIR}"])  # fmt: skip
 ALONE = Suite("external_alone", "External tables with --cluster=none.", cluster_kind="none")
 STORED = Suite("external_stored", "A log device that each release has left dirty is resynced.", cluster_kind="none")
+STORED_RECORDS = Suite("external_stored_records", "The record of legs and the pending resync of each release are honoured.",
+                       cluster_kind="none", options=[f"--state-dir={STATE_DIR}"])  # fmt: skip
 LVM = Suite("external_lvm", "The operations of LVM 2.02 on one node, replayed with dmsetup.")
 LVM_CLUSTER = Suite("external_lvm_cluster", "The operations of LVM 2.02 on three nodes.", node_count=3, fencing="dlm")
 DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons restart, nodes are fenced.",
