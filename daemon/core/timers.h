@@ -182,6 +182,11 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
  */
 #define KERNEL_REQUEST_NS (KERNEL_REPEAT_NS / 3)
 /*
+ * The delay of each reply to IS_REMOTE_RECOVERING for an external table whose writes keep waiting. It shifts
+ * the kernel's next retry, so that the other tables also get their turn under the shared limit (hazard K22).
+ */
+#define RETRY_SHIFT_NS (30 * NS_PER_MS)
+/*
  * A kernel that has lost its connection to the daemon reconnects by sending the log requests CTR and RESUME
  * again. If the RESUME does not follow the CTR within this time, the daemon reloads the mirror's table.
  */

@@ -23,6 +23,7 @@ MISTAKES = {
                      lambda good, bad: {"legs": (bad.legs[0], bad.legs[0]), "offsets": (0, 31 * REGION_SECTORS)}),
 }  # fmt: skip
 BETWEEN_MIRRORS = ("log_in_use", "leg_in_use", "uuid_in_use")
+RESUMES = 20  # only some of them put the retries of two tables into the same phase (hazard K22)
 
 
 def expect_unaffected(good, nodes):
@@ -72,7 +73,8 @@ def wrong_table_is_corrected_by_reload(testbed):
     bad.table = dataclasses.replace(bad.table, log=good.log)
     reason_wait(bad.create(), testbed.node, "refused", "dmsetup resume --noflush --nolockfs")
     write = bad.content.start_write(3)
-    expect_unaffected(good, testbed.nodes)
+    for _ in range(RESUMES):
+        expect_unaffected(good, testbed.nodes)
     bad.change("disk").load()
     bad.dmsetup("resume", "--noflush", "--nolockfs")
     bad.content.complete(write)
