@@ -496,7 +496,9 @@ static void check_waits(struct sim *sim, unsigned mirror)
 			if (!bio->id || bio->mirror != mirror || is_excused(&truth, &sim->nodes[number], bio))
 				continue;
 			bio->waited_ns += SECOND;
-			if (bio->waited_ns > WAIT_MAX_NS + slow_legs_wait_ns(sim, bio))
+			bio->has_met_reconnect |= sim->nodes[number].devices[mirror].reconnects > 0;
+			if (bio->waited_ns >
+			    WAIT_MAX_NS + slow_legs_wait_ns(sim, bio) + slow_legs_reconnect_ns(sim, bio))
 				sim_fail(
 				    sim, 5,
 				    "node %u: request %llu to region %u of %s waits, and nothing excuses it",

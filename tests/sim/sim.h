@@ -401,6 +401,7 @@ struct user_bio {
 	uint64_t earliest_ns;	      /* from when the status may count it */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 	uint64_t served_ns;	      /* of its device when it began */
+	bool has_met_reconnect;	      /* it has waited while its kernel was reconnecting the log */
 	bool is_excused_local; /* a local read has met legs that differ, under an exception of guarantee 4 */
 	uint64_t owed_ns;      /* since the faults have ended */
 	uint64_t stalled_ns;   /* of that, while guarantee 9 applies without an exception */
@@ -1059,6 +1060,8 @@ void slow_legs_set(struct sim *sim, struct sim_disk *disk, node_mask_t nodes, ui
 uint64_t slow_legs_lag_ns(const struct sim *sim, unsigned mirror, uint64_t since_ns);
 uint64_t slow_legs_wait_ns(const struct sim *sim, const struct user_bio *bio);	 /* for any I/O */
 uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio); /* for guarantee 9 */
+/* What the lag adds to a wait that has included a log reconnect; otherwise 0. */
+uint64_t slow_legs_reconnect_ns(const struct sim *sim, const struct user_bio *bio);
 /* What the lag adds to that many requests in sequence, for each mirror in turn. */
 uint64_t slow_legs_time_ns(const struct sim *sim, unsigned requests);
 uint64_t slow_legs_delay_ns(const struct sim_disk *disk, unsigned node);

@@ -6,6 +6,8 @@
 
 /* In sequence: for the marks and writes that are queued before a write, and for its own. */
 #define WAIT_REQUESTS 16
+/* In sequence, before those: a new daemon's search (1), its reactivation (8), and the reconnect flag for two threads (3). */
+#define RECONNECT_REQUESTS 12
 /* In sequence: for the rest of one leg change, another one, and the write that waits. */
 #define RESUME_REQUESTS 78
 /* These read the disks of all mirrors: one for a restarted daemon, and one before a leg is failed. */
@@ -91,6 +93,12 @@ uint64_t slow_legs_lag_ns(const struct sim *sim, unsigned number, uint64_t since
 uint64_t slow_legs_wait_ns(const struct sim *sim, const struct user_bio *bio)
 {
 	return WAIT_REQUESTS * slow_legs_lag_ns(sim, bio->mirror, bio->begun_ns);
+}
+
+uint64_t slow_legs_reconnect_ns(const struct sim *sim, const struct user_bio *bio)
+{
+	return bio->has_met_reconnect ? RECONNECT_REQUESTS * slow_legs_lag_ns(sim, bio->mirror, bio->begun_ns)
+				      : 0;
 }
 
 uint64_t slow_legs_resume_ns(const struct sim *sim, const struct user_bio *bio)
