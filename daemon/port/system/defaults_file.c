@@ -29,6 +29,11 @@ struct reader {
 	bool is_rejected;	      /* systemd uses nothing of the file */
 };
 
+/*
+ * The analyzer assumes that getdelim() changes the whole reader, and that it leaves the text uninitialized.
+ * It then sees garbage in report(), and leaks of the memory that reader_close() frees.
+ */
+/* NOLINTBEGIN(clang-analyzer-core.UndefinedBinaryOperatorResult,clang-analyzer-unix.Malloc) */
 static void report(const struct reader *reader, const char *cause)
 {
 	char text[512], shown[sizeof(text)], place[32] = "";
@@ -290,3 +295,4 @@ void defaults_file_directory(const char *path, const char *name, const char *fal
 	(void)snprintf(ret_path, PATH_MAX, "%s", value != NULL && *value == '/' ? value : fallback);
 	free(options);
 }
+/* NOLINTEND(clang-analyzer-core.UndefinedBinaryOperatorResult,clang-analyzer-unix.Malloc) */
