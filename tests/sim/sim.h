@@ -615,6 +615,7 @@ struct sim_node {
 	uint64_t started_ns, paused_until_ns;
 	uint64_t slow_until_ns; /* its last slow I/O ends */
 	uint64_t hung_until_ns; /* its last I/O that takes seconds ends */
+	uint64_t searched_ns;	/* its last search that waits for a slow disk ends */
 	uint64_t timer_ns;	/* the next one that is planned; NEVER: none */
 	bool listening;		/* the socket is open, perhaps without a daemon */
 	unsigned kill_after;	/* effects */

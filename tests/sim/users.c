@@ -290,6 +290,13 @@ static bool has_met_fault(struct sim *sim, unsigned node, const struct user_bio 
 	return disturbance_of_node(sim, node, since_ns) || sim->nodes[node].slow_until_ns >= since_ns;
 }
 
+/* A new daemon must find the disks before it can replace its predecessor's table (protocol/ACTIVATION 3). */
+static bool has_met_slow_search(const struct sim_node *node, const struct user_bio *bio)
+{
+	return node->devices[bio->mirror].built_by != node->daemon &&
+	       node->searched_ns > sim_before(bio->begun_ns, RELOAD_NS);
+}
+
 /* A request may fail only if every leg in sync has failed for this node; a discard, if any disk has. */
 static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
@@ -309,7 +316,8 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 	if (!any || (!all && bio->type != KERNEL_DISCARD))
 		sim_fail(sim, 9, "node %u: request %llu fails, although %s has failed for this node", node,
 			 (unsigned long long)bio->id, any ? "not every leg in sync" : "no disk");
-	if (bio->type == KERNEL_WRITE && !has_met_fault(sim, node, bio))
+	if (bio->type == KERNEL_WRITE && !has_met_fault(sim, node, bio) &&
+	    !excuse_if(sim, EXCUSE_SLOW_SEARCH, has_met_slow_search(&sim->nodes[node], bio)))
 		sim_fail(sim, 9, "node %u: write %llu fails, although all disks had returned before", node,
 			 (unsigned long long)bio->id);
 }
