@@ -161,7 +161,8 @@ static bool may_return(struct sim *sim, const struct tool *tool, const struct st
 						     ? find_disk(sim, tool, &leg->disk, &label)
 						     : NULL;
 
-		if (witness != NULL && !agrees_with(sim, returning, witness))
+		if (witness != NULL && !superblock_is_of_new_disk(&label) &&
+		    !agrees_with(sim, returning, witness))
 			return false;
 	}
 	return true;

@@ -58,7 +58,11 @@ static bool agrees_with(const struct labelled_disk *disk, const struct labelled_
 	return verdict.fault.kind == DISK_INTACT;
 }
 
-/* Each leg in sync has receipts of its own, and the last heartbeat may have reached only one of them. */
+/*
+ * Compares the returning disk with each leg in sync, because the last heartbeat may have reached only one of
+ * them. A further leg that still has its first superblock is skipped: a slow write can delay the next one
+ * beyond the end of its rebuild, and its old epoch would look like a rollback.
+ */
 static bool may_return(const struct legs *legs, const struct labelled_disk *disk,
 		       const struct labelled_disk *source, const struct leg *leg)
 {
@@ -71,6 +75,7 @@ static bool may_return(const struct legs *legs, const struct labelled_disk *disk
 	}
 	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
 		if (other->state == LEG_GOOD && other->in_use != NULL && other->in_use != source &&
+		    !superblock_is_of_new_disk(&other->in_use->label) &&
 		    !agrees_with(disk, other->in_use, leg))
 			return false;
 	return agrees_with(disk, source, leg);
