@@ -29,11 +29,6 @@ struct reader {
 	bool is_rejected;	      /* systemd uses nothing of the file */
 };
 
-/*
- * The analyzer assumes that getdelim() changes the whole reader, and that it leaves the text uninitialized.
- * It then sees garbage in report(), and leaks of the memory that reader_close() frees.
- */
-/* NOLINTBEGIN(clang-analyzer-core.UndefinedBinaryOperatorResult,clang-analyzer-unix.Malloc) */
 static void report(const struct reader *reader, const char *cause)
 {
 	char text[512], shown[sizeof(text)], place[32] = "";
@@ -54,9 +49,11 @@ static void report(const struct reader *reader, const char *cause)
 static void reader_open(struct reader *reader)
 {
 	FILE *file = fopen(reader->path, "re");
+	char *text = NULL;
 	size_t capacity = 0;
-	ssize_t size = file == NULL ? -1 : getdelim(&reader->text, &capacity, '\0', file);
+	ssize_t size = file == NULL ? -1 : getdelim(&text, &capacity, '\0', file);
 
+	reader->text = text;
 	reader->next = "";
 	if (file == NULL ? errno != ENOENT : ferror(file) != 0)
 		report(reader, strerror(errno));
@@ -295,4 +292,3 @@ void defaults_file_directory(const char *path, const char *name, const char *fal
 	(void)snprintf(ret_path, PATH_MAX, "%s", value != NULL && *value == '/' ? value : fallback);
 	free(options);
 }
-/* NOLINTEND(clang-analyzer-core.UndefinedBinaryOperatorResult,clang-analyzer-unix.Malloc) */
