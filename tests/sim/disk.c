@@ -1328,8 +1328,6 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 
 /* --- EFFECT_FIND --- */
 
-#define SLOW_SEARCH_NS (50 * MS) /* the same limit as for any other I/O of a daemon */
-
 struct search {
 	uint64_t token;
 	struct uuid mirror, awaited;
@@ -1511,7 +1509,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		labels = NULL;
 		input->event.found.count++;
 	}
-	if (delay_ns > SLOW_SEARCH_NS)
+	if (delay_ns > SLOW_NS)
 		sim->nodes[event->node].searched_ns = sim->now_ns + delay_ns;
 	host_post(sim, event->node, input, NULL,
 		  hangs ? search_patience_ns(search, &input->event) : delay_ns);

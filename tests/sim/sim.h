@@ -573,6 +573,8 @@ enum cost { COST_REQUESTS, COST_BYTES, COST_FRAMES_SENT, COST_FRAMES_DELIVERED, 
 /* Machines talk to and fence only those with the same value. */
 enum sim_cluster { CLUSTER_HOME, CLUSTER_OTHER, CLUSTER_CUT_OFF, CLUSTER_SPARE, CLUSTERS };
 
+#define SLOW_NS (50 * MS) /* a daemon's I/O or search that takes longer counts as slow */
+
 struct sim_node {
 	unsigned id; /* the number of the machine; see machines.h */
 	node_id_t node_id;

@@ -8,7 +8,6 @@
 /* The window of protocol/HEARTBEAT: until the next check. That takes a few I/Os, and then the leg is suspended. */
 #define CHECK_NS     (200 * MS)
 #define DETECTION_NS (HEARTBEAT_INTERVAL_S * SECOND + CHECK_NS)
-#define SLOW_NS	     (50 * MS) /* an I/O that takes longer is not covered by CHECK_NS */
 
 static leg_set_t numbers_of(struct sim *sim, const struct open_disk *open)
 {
