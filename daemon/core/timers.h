@@ -182,8 +182,9 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
  */
 #define KERNEL_REQUEST_NS (KERNEL_REPEAT_NS / 3)
 /*
- * The delay of each reply to IS_REMOTE_RECOVERING for an external table whose writes keep waiting. It shifts
- * the kernel's next retry, so that the other tables also get their turn under the shared limit (hazard K22).
+ * The delay of each reply to IS_REMOTE_RECOVERING for an external table whose writes keep waiting. The kernel
+ * sends one such request in 250 ms for all tables together, and each table retries every 200 ms (hazard K22).
+ * The delay shifts this table's retries, so that it cannot always ask just before another table.
  */
 #define RETRY_SHIFT_NS (30 * NS_PER_MS)
 /*
