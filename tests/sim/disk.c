@@ -346,10 +346,17 @@ struct kernel_io {
 	bool done;
 };
 
+static void note_kernel_delay(const struct sim *sim, struct sim_device *device, uint64_t delay_ns)
+{
+	if (delay_ns > SLOW_NS && sim->now_ns + delay_ns > device->slow_io_until_ns)
+		device->slow_io_until_ns = sim->now_ns + delay_ns;
+}
+
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out)
 {
 	int mirror = tables_mirror(sim, node, out->device);
 	struct kernel_io *io = sim_alloc(sizeof(*io));
+	uint64_t delay_ns;
 
 	if (mirror < 0)
 		sim_fail(sim, 0, "I/O of an unknown device");
@@ -360,10 +367,10 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 	io->mirror = (unsigned)mirror;
 	io->watched = out->type == KERNEL_LEG_FLUSH ? -1
 						    : disk_watched(&sim->mirrors[mirror], out->leg.region);
-	sim_plan(sim, SIM_LEG, node,
-		 sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US) +
-		     slow_legs_delay_ns(&sim->disks[out->leg.disk], node))
-	    ->data = io;
+	delay_ns = sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US) +
+		   slow_legs_delay_ns(&sim->disks[out->leg.disk], node);
+	sim_plan(sim, SIM_LEG, node, delay_ns)->data = io;
+	note_kernel_delay(sim, &sim->nodes[node].devices[mirror], delay_ns);
 	/* Judged when it is issued: nobody can call back a read that a slow disk holds. */
 	if (out->type == KERNEL_LEG_READ && out->leg.disk &&
 	    !disk_is_broken(&sim->disks[out->leg.disk], node))

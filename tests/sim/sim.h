@@ -471,6 +471,7 @@ struct sim_device {
 	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
 	uint64_t move_pause_ns;		 /* when a source change suspended it; 0: none has; NEVER: excused */
 	uint64_t draining_ns;		 /* when a sample last found a table helper at work */
+	uint64_t slow_io_until_ns;	 /* when the last slow request of the kernel to its disks ends */
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	uint64_t kept_ns[IO_DIRECTIONS]; /* the same for what is left of an inherited wait */
@@ -541,6 +542,7 @@ enum helper_thread { THREAD_DIRECT, THREAD_FLUSH, HELPER_THREADS };
 struct helper {
 	struct helper *next;
 	uint64_t daemon, token;
+	uint64_t planned_ns; /* when the daemon asked for `plan` */
 	struct table_plan plan;
 	struct route_plan *route; /* in the same memory; NULL: it has only `plan` */
 	struct route_result result;
@@ -573,7 +575,7 @@ enum cost { COST_REQUESTS, COST_BYTES, COST_FRAMES_SENT, COST_FRAMES_DELIVERED, 
 /* Machines talk to and fence only those with the same value. */
 enum sim_cluster { CLUSTER_HOME, CLUSTER_OTHER, CLUSTER_CUT_OFF, CLUSTER_SPARE, CLUSTERS };
 
-#define SLOW_NS (50 * MS) /* a daemon's I/O or search that takes longer counts as slow */
+#define SLOW_NS (50 * MS) /* an I/O or a search that takes longer counts as slow */
 
 struct sim_node {
 	unsigned id; /* the number of the machine; see machines.h */

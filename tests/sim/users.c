@@ -297,6 +297,17 @@ static bool has_met_slow_search(const struct sim_node *node, const struct user_b
 	       node->searched_ns > sim_before(bio->begun_ns, RELOAD_NS);
 }
 
+/* The reload that ends the write errors of a table (hazard K7) must wait for all I/O in flight. */
+static bool has_met_slow_reload(const struct sim_node *node, const struct user_bio *bio)
+{
+	const struct sim_device *device = &node->devices[bio->mirror];
+	const struct helper *helper = device->helpers;
+
+	return helper != NULL && helper->plan.fail_held &&
+	       device->slow_io_until_ns > helper->planned_ns + SLOW_NS &&
+	       device->slow_io_until_ns > sim_before(bio->begun_ns, RELOAD_NS);
+}
+
 /* A request may fail only if every leg in sync has failed for this node; a discard, if any disk has. */
 static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
@@ -317,7 +328,8 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 		sim_fail(sim, 9, "node %u: request %llu fails, although %s has failed for this node", node,
 			 (unsigned long long)bio->id, any ? "not every leg in sync" : "no disk");
 	if (bio->type == KERNEL_WRITE && !has_met_fault(sim, node, bio) &&
-	    !excuse_if(sim, EXCUSE_SLOW_SEARCH, has_met_slow_search(&sim->nodes[node], bio)))
+	    !excuse_if(sim, EXCUSE_SLOW_SEARCH, has_met_slow_search(&sim->nodes[node], bio)) &&
+	    !excuse_if(sim, EXCUSE_SLOW_RELOAD, has_met_slow_reload(&sim->nodes[node], bio)))
 		sim_fail(sim, 9, "node %u: write %llu fails, although all disks had returned before", node,
 			 (unsigned long long)bio->id);
 }
