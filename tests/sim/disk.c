@@ -1443,14 +1443,95 @@ static int area_read(struct sim_disk *disk, struct input *input)
 	return 0;
 }
 
+/* What a search has found so far. */
+struct search_result {
+	struct input *input;
+	uint8_t *labels; /* an area of the input that no found disk uses; NULL: there is none */
+};
+
+/* Reads the disk's superblocks, and adds the disk to the result if it belongs to the mirror. */
+static void search_read_disk(struct sim *sim, unsigned node, const struct search *search,
+			     struct sim_disk *disk, struct search_result *result)
+{
+	struct input *input = result->input;
+	struct found_disk *found = (struct found_disk *)input->more + input->event.found.count;
+	enum superblock_verdict verdict;
+	struct superblock label;
+
+	if (result->labels == NULL)
+		result->labels = areas_add(&input->areas, disk->owned_bytes);
+	if (area_read(disk, input) != 0 || disk_is_broken(disk, node))
+		return;
+	verdict = superblock_decode(result->labels, &label);
+	for (unsigned leg = 0; leg < LEGS && verdict == SUPERBLOCK_NONE; leg++)
+		if (search->mapped[leg].minor == disk->number && is_mapped(&sim->nodes[node], disk))
+			input->event.found.overwritten |= leg_bit(leg);
+	if (verdict != SUPERBLOCK_GOOD || !search_matches(search, &label))
+		return;
+	input->has_wrong_disk |= disk->wrong;
+	*found = (struct found_disk){.disk = open_disk(sim, node, disk, &label),
+				     .major = 8,
+				     .minor = disk->number,
+				     .in_mirror = is_mapped(&sim->nodes[node], disk),
+				     .traits.size_bytes = label.data_offset_bytes + FIT_TAIL_BYTES +
+							  sim->mirrors[disk->mirror].regions * REGION_BYTES,
+				     .traits.is_write_through = !disk->cache,
+				     .path = "/dev/disk",
+				     .label = result->labels};
+	result->labels = NULL;
+	input->event.found.count++;
+}
+
+/* Records the search's request to a disk for the checks. Returns the disk that the node sees in its place. */
+static struct sim_disk *search_ask_disk(struct sim *sim, unsigned node, const struct search *search,
+					unsigned number, struct input *input)
+{
+	struct sim_disk *disk = wrong_disk_seen(sim, node, &sim->disks[number],
+						!strcmp(search->name, sim->mirrors[0].name));
+
+	count_requests(sim, node, 1, SUPERBLOCK_AREA_BYTES);
+	request_rate_note_search(sim, node, disk);
+	(void)note_error(sim, disk, node, disk->sightings[node] != SEEN_WHOLE ? -EIO : 0);
+	input->bad_disks |= (uint32_t)(disk->sightings[node] != SEEN_WHOLE || disk->wrong) << number;
+	return disk;
+}
+
+/* How long a search takes. */
+struct search_time {
+	uint64_t delay_ns; /* the longest wait for a disk that does not hang for ever */
+	bool hangs;	   /* a disk never answers */
+};
+
+/* Adds the wait for a disk to the search's time. Returns false if the search ends without its answer. */
+static bool search_await_disk(const struct sim *sim, unsigned node, const struct sim_disk *disk,
+			      bool is_given_up, struct search_time *time)
+{
+	uint64_t wait_ns = is_given_up ? SECOND : slow_legs_delay_ns(disk, node);
+
+	if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, node)) {
+		time->hangs = true;
+		return false;
+	}
+	if (time->delay_ns < wait_ns)
+		time->delay_ns = wait_ns;
+	return !is_given_up;
+}
+
+/* Delivers the result when the search's time is over. */
+static void search_end(struct sim *sim, unsigned node, const struct search *search, struct input *input,
+		       struct search_time time)
+{
+	if (time.delay_ns > SLOW_NS)
+		sim->nodes[node].searched_ns = sim->now_ns + time.delay_ns;
+	host_post(sim, node, input, NULL,
+		  time.hangs ? search_patience_ns(search, &input->event) : time.delay_ns);
+}
+
 void disk_find_event(struct sim *sim, struct sim_event *event)
 {
 	const struct search *search = event->data;
-	struct input *input;
-	struct found_disk *found;
-	uint8_t *labels = NULL;
-	uint64_t delay_ns = sim_latency(sim, MS);
-	bool hangs = false;
+	struct search_time time = {.delay_ns = sim_latency(sim, MS)};
+	struct search_result result = {};
 
 	/* I/O of the former daemon may still land (hazard R2). */
 	if (former_io(sim, event->node, search)) {
@@ -1458,68 +1539,23 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		event->data = NULL;
 		return;
 	}
-	input = host_input(EVENT_FOUND, search->token, SIM_DISKS * sizeof(*found));
-	found = (struct found_disk *)input->more;
-	input->event.found.disks = found;
+	result.input = host_input(EVENT_FOUND, search->token, SIM_DISKS * sizeof(struct found_disk));
+	result.input->event.found.disks = (struct found_disk *)result.input->more;
 	/* The disks that take longer than the short wait come in a second pass. */
 	for (unsigned step = 0; step < 2 * sim_disk_count(sim); step++) {
 		unsigned i = 1 + step % sim_disk_count(sim);
 		bool is_late = slow_legs_delay_ns(&sim->disks[i], event->node) > SECOND;
-		enum superblock_verdict verdict;
-		struct superblock label;
 		struct sim_disk *disk;
+		bool is_given_up;
 
 		if (is_late != (step >= sim_disk_count(sim)))
 			continue;
-		disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
-				       !strcmp(search->name, sim->mirrors[0].name));
-		count_requests(sim, event->node, 1, SUPERBLOCK_AREA_BYTES);
-		request_rate_note_search(sim, event->node, disk);
-		(void)note_error(sim, disk, event->node,
-				 disk->sightings[event->node] != SEEN_WHOLE ? -EIO : 0);
-		input->bad_disks |= (uint32_t)(disk->sightings[event->node] != SEEN_WHOLE || disk->wrong)
-				    << i;
-		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
-			hangs = true;
-			continue;
-		}
-		if (is_late && search_patience_ns(search, &input->event) == SECOND) {
-			delay_ns = delay_ns > SECOND ? delay_ns : SECOND;
-			continue;
-		}
-		if (delay_ns < slow_legs_delay_ns(disk, event->node))
-			delay_ns = slow_legs_delay_ns(disk, event->node);
-		if (labels == NULL)
-			labels = areas_add(&input->areas, disk->owned_bytes);
-		if (area_read(disk, input) != 0)
-			continue;
-		if (disk_is_broken(disk, event->node))
-			continue;
-		verdict = superblock_decode(labels, &label);
-		for (unsigned leg = 0; leg < LEGS && verdict == SUPERBLOCK_NONE; leg++)
-			if (search->mapped[leg].minor == disk->number &&
-			    is_mapped(&sim->nodes[event->node], disk))
-				input->event.found.overwritten |= leg_bit(leg);
-		if (verdict != SUPERBLOCK_GOOD || !search_matches(search, &label))
-			continue;
-		input->has_wrong_disk |= disk->wrong;
-		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk, &label),
-					       .major = 8,
-					       .minor = disk->number,
-					       .in_mirror = is_mapped(&sim->nodes[event->node], disk),
-					       .traits.size_bytes = label.data_offset_bytes + FIT_TAIL_BYTES +
-								    sim->mirrors[disk->mirror].regions *
-									REGION_BYTES,
-					       .traits.is_write_through = !disk->cache,
-					       .path = "/dev/disk",
-					       .label = labels};
-		labels = NULL;
-		input->event.found.count++;
+		disk = search_ask_disk(sim, event->node, search, i, result.input);
+		is_given_up = is_late && search_patience_ns(search, &result.input->event) == SECOND;
+		if (search_await_disk(sim, event->node, disk, is_given_up, &time))
+			search_read_disk(sim, event->node, search, disk, &result);
 	}
-	if (delay_ns > SLOW_NS)
-		sim->nodes[event->node].searched_ns = sim->now_ns + delay_ns;
-	host_post(sim, event->node, input, NULL,
-		  hangs ? search_patience_ns(search, &input->event) : delay_ns);
+	search_end(sim, event->node, search, result.input, time);
 }
 
 void disk_cache_left(struct sim_disk *disk, node_mask_t nodes)
