@@ -331,6 +331,25 @@ static void explain_wait_for_first_leg(struct diagnosis *diagnosis, const struct
 		 name.text, name.text);
 }
 
+/* The suspend of a pvmove waits for a copy to the destination, on which this node has had no error. The
+ * likely obstacle is a failed table on another node, which keeps its marks until it is suspended. */
+static void explain_blocked_suspend(struct diagnosis *diagnosis, const struct diagnosis_node *node)
+{
+	const struct shell_word name = name_of(diagnosis);
+
+	set_text(diagnosis,
+		 "the suspend of this pvmove waits, because %s may have missed a write. A failed table on "
+		 "another node can block the copy to that leg",
+		 title_of(diagnosis, node, 1).text);
+	set_help(
+	    diagnosis,
+	    "on each other node where the table still runs: dmsetup suspend --noflush %s, and resume it "
+	    "when all suspends have ended. If they do not, restore the paths to that disk. If that is "
+	    "impossible, detach it from all nodes, and declare that leg lost: mirrorlogctl fail-kept %s. "
+	    "%s" MANUAL,
+	    name.text, name.text, after_declaring_lost(diagnosis->table));
+}
+
 void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node)
 {
 	const struct external_table_status *table = diagnosis->table;
@@ -347,6 +366,10 @@ void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *
 	}
 	if (needs_first_leg(table)) {
 		explain_wait_for_first_leg(diagnosis, node);
+		return;
+	}
+	if (is_destination && table->legs[1].errors == 0 && strcmp(table->state, "resumed") != 0) {
+		explain_blocked_suspend(diagnosis, node);
 		return;
 	}
 	set_text(diagnosis, "%s, because %s has missed a write%s",

@@ -218,6 +218,19 @@ TEST(suspend_of_a_pvmove_waits_for_its_destination)
 	assert_contains(node_check(node, NULL), "the suspend of this pvmove waits, because leg 1 (/dev/sdb)");
 }
 
+TEST(suspend_of_a_pvmove_without_a_leg_error_advises_to_suspend_the_other_nodes)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = begin_pvmove(node);
+
+	table->wait = EXTERNAL_WAIT_LEG;
+	table->state = "suspended";
+	table->failures = EXTERNAL_FAILED_STATE_LOST;
+	assert_contains(node_check(node, NULL), "A failed table on another node can block the copy");
+	assert_contains(node_check(node, NULL), "where the table still runs: dmsetup suspend --noflush");
+	assert_contains(node_check(node, NULL), "has missed are lost; see mirrorlog-external(7)");
+}
+
 /* --- refused tables --- */
 
 static struct external_table_status *add_clone(struct monitored_node *node, enum table_refusal refusal)
