@@ -151,7 +151,7 @@ def second_cluster(machines: Machines) -> None:
     machines.expect_healthy(first, second)
 
 
-def usurp(machines: Machines) -> None:
+def usurp(machines: Machines, refusal: str) -> None:
     """Node 2 is cut off and cannot be fenced. The third machine joins with its name, address and node ID."""
     first, old, new = machines.nodes
     on_each(lambda node: node.run("rm", "-r", FENCE_DIR), [first, old])
@@ -164,7 +164,7 @@ def usurp(machines: Machines) -> None:
     expect_lasting("the slot of the running node stays", lambda: not machines.is_recovered(2))
     machines.write(old)
     machines.fails(first, "confirm-dead 2", "--force")
-    machines.fails(new, "activate data", "machine ID")
+    machines.fails(new, "activate data", refusal)
 
 
 def end_usurped(machines: Machines) -> None:
@@ -181,7 +181,7 @@ def foreign_writers(lab: Lab) -> None:
     """Two clusters use the mirror only in turn. A new machine with the ID of a running node does not end that node's slot."""
     machines = Machines(lab, 3, members=2)
     second_cluster(machines)
-    usurp(machines)
+    usurp(machines, "machine ID")
     machines.status_wait(machines.nodes[0], "another machine")
     end_usurped(machines)
 
@@ -192,6 +192,6 @@ def second_boot(lab: Lab) -> None:
     machines = Machines(lab, 3, members=2)
     first, old, new = machines.nodes
     machines.set_machine_id(new, like=old)
-    usurp(machines)
+    usurp(machines, "another host writes heartbeats")
     machines.status_wait(first, "a clone with the same machine ID")
     end_usurped(machines)
