@@ -61,8 +61,8 @@ bool traffic_is_promising(struct traffic *traffic);
 bool traffic_justifies(struct traffic *traffic, const struct region_set *added);
 
 /*
- * Call when no region bypasses the daemon any more, as after a table reload. Begins a new sample of writes,
- * and ends the pause between decisions.
+ * Call when all writes pass through the daemon again, as after a table reload. Begins a new sample of writes,
+ * and allows at once the next decision on which regions are written without asking the daemon.
  */
 void traffic_restart(struct traffic *traffic);
 

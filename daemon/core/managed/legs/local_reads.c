@@ -229,8 +229,8 @@ static bool read_from(struct local_reads *reads, leg_set_t legs)
  * - The heartbeats show that the leg being read cannot be trusted, as after a rollback. That leg must be
  *   suspended at once, and a reload would delay that.
  *
- * The table stays until the bad leg has been failed, because no reload is possible before. So the second case
- * applies only if the table reads no leg besides the bad one and the source.
+ * A suspended leg blocks every reload until that leg has been failed, and the table would meanwhile keep
+ * reading its other legs. So the second case applies only if it reads just the bad leg and the source.
  */
 static bool keeps_table(const struct context *context, leg_set_t legs)
 {
