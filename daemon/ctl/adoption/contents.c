@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/adoption/contents.h"
 
-#include <blkid.h>
+#include <blkid/blkid.h>
 #include <ctype.h>
 #include <endian.h>
 #include <fcntl.h>
