@@ -273,8 +273,9 @@ def running_host_is_not_confirmed_dead(lab):
     expect_refusal(second, "mirrorlogctl confirm-dead 1", "activate", "data")
     expect_refusal(second, "of data as node 1: power it off first", "confirm-dead", "1")
     first.kill()
-    for is_repeated in False, True:
-        checks.expect("the confirmation changes nothing", "unchanged: " in mirror.tell(second, "confirm-dead", "1"), is_repeated)
+    checks.expect("the confirmation changes nothing", "unchanged: " in mirror.tell(second, "confirm-dead", "1"), False)
+    # The other machine is now known to be dead, so the ID names only this host.
+    expect_refusal(second, "node 1 is alive, and a member", "confirm-dead", "1")
     mirror.activate(second)
 
 
