@@ -48,6 +48,10 @@ def quorum_device_add(hosts):
 
 def sbd_enable(hosts):
     hosts.type_in(*recipe.commands("Fencing with SBD")[0])
+    # These commands stop the cluster, at which the crm_mon of Pacemaker 2.1.5 can crash.
+    for node in hosts.nodes:
+        if not node.shell("pidof crm_mon || true").strip():
+            hosts.monitor_start(node)
     hosts.settled_wait()
     hosts.good_wait()
 
