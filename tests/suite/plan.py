@@ -50,7 +50,7 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
 
 CLUSTERS = 2  # at a time
 LIGHT_CLUSTERS = 4
-LARGE_SEARCHES = 2  # at a time; each may take 4 GB
+LARGE_SEARCHES = 2  # at a time; each may take 5 GB
 TIMEOUT_FACTOR = 10  # the limits in meson.build are for a machine that does nothing else
 GCC, CLANG, SANITIZE = "build/gcc", "build/clang", "build/sanitize"
 UML_INPUTS = [*inputs.programs(GCC), *inputs.UML_HARNESS]
