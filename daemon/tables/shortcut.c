@@ -103,8 +103,11 @@ int shortcut_withdraw(const struct table_plan *plan)
 static int create_direct(const struct table_plan *plan, struct layer *direct)
 {
 	struct device_number legs[LEGS] = {{0}};
-	int error = spec_remove(plan, DEVICE_DIRECT, true);
+	int error;
 
+	if (direct->device.exists)
+		write_counters_delete(direct->spec.name);
+	error = spec_remove(plan, DEVICE_DIRECT, true);
 	for (unsigned leg = 0; leg < LEGS && error == 0; leg++)
 		if (leg_set_has(plan->listed, leg))
 			error = number_of(plan, leg, &legs[leg]);
@@ -189,8 +192,11 @@ int shortcut_remove(const struct table_plan *plan)
 	struct layer direct;
 	int error = spec_remove(plan, DEVICE_ROUTE, false);
 
-	if (error == 0 && layer_read(plan, DEVICE_DIRECT, &direct) == 0)
+	if (error == 0 && layer_read(plan, DEVICE_DIRECT, &direct) == 0) {
 		read_status(&direct);
+		if (direct.device.exists)
+			write_counters_delete(direct.spec.name);
+	}
 	return error != 0 ? error : spec_remove(plan, DEVICE_DIRECT, false);
 }
 

@@ -48,3 +48,9 @@ void write_counters_take(const char *name, const struct table_plan *plan, struct
 	}
 	free(text);
 }
+
+void write_counters_delete(const char *name)
+{
+	if (kernel_defect_warning(DEFECT_SPLIT_STATISTICS, NULL) == NULL)
+		(void)device_message(name, "@stats_delete 0", NULL);
+}

@@ -14,4 +14,7 @@ void write_counters_create(const char *name, const struct table_plan *plan);
 /* Add the regions of the parts that were written since the last call. */
 void write_counters_take(const char *name, const struct table_plan *plan, struct route_runs *written);
 
+/* Call it before the device is removed. The kernel would then check its counters, and warn of its own miscounts. */
+void write_counters_delete(const char *name);
+
 #endif

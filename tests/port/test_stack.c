@@ -24,7 +24,7 @@ static struct fake {
 	struct device device;
 	struct table_line inactive;
 	unsigned below, below_inactive; /* a bit for each device in the table */
-	bool is_stable, is_doomed, refuses_tables, refuses_swap, has_error_target;
+	bool is_stable, is_doomed, refuses_tables, refuses_swap, has_error_target, has_counters;
 } fakes[DEVICES];
 
 static const struct device_number LEG_NUMBERS[LEGS] = {{MAJOR, 0}, {MAJOR, 1}};
@@ -158,6 +158,7 @@ int device_remove(const char *name, bool deferred)
 	unsigned index = index_of(name);
 
 	note("remove", name);
+	assert_false(fakes[index].has_counters);
 	for (unsigned user = 0; user < DEVICES; user++)
 		if (fakes[user].below >> index & 1) {
 			assert_true(deferred);
@@ -238,7 +239,14 @@ void suspend_timeout_stop(struct suspend_timeout *timeout)
 
 void write_counters_create(const char *name, const struct table_plan *unused)
 {
-	(void)name, (void)unused;
+	(void)unused;
+	fakes[index_of(name)].has_counters = true;
+}
+
+void write_counters_delete(const char *name)
+{
+	assert_true(fakes[index_of(name)].device.exists);
+	fakes[index_of(name)].has_counters = false;
 }
 
 void write_counters_take(const char *name, const struct table_plan *unused, struct route_runs *ret_written)
@@ -428,6 +436,19 @@ TEST(flushes_continue_if_the_kernel_rejects_both_tables_at_the_swap)
 	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), -EINVAL);
 	for (unsigned index = 0; index < DEVICES; index++)
 		assert_false(fakes[index].device.suspended);
+}
+
+/* Hazard W5. The fake device_remove() checks it. */
+TEST(write_counters_are_deleted_before_their_device_is_replaced_or_removed)
+{
+	activate(true, 0);
+	route_writes();
+	update();
+	route_writes();
+	assert_non_null(strstr(steps, "remove m:direct, "));
+	assert_true(fakes[DEVICE_DIRECT].has_counters);
+	assert_int_equal(stack_remove(&plan), 0);
+	assert_false(fakes[DEVICE_DIRECT].device.exists);
 }
 
 /* --- NAME:spread --- */

@@ -85,7 +85,10 @@ small_regions() {
 	await is_degraded
 	await is_routed
 	writers_stop
-	on_mirror fill
+	# The kernel miscounts about one in 2,000 pieces of these split writes, which must not end in a warning (hazard W5).
+	for _ in $(seq 12); do
+		on_mirror fill
+	done
 
 	step rebuild-under-writes
 	writers_start
