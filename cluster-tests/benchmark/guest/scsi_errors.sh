@@ -95,22 +95,21 @@ writes_use_the_stripe() {
 	dmsetup status scsi:direct | grep striped && dmsetup deps -o devname scsi:route | grep direct
 }
 
-# Follows "Writes may have been lost" in mirrorlog-rescue(7).
-only_leg_fails_a_discard() {
+# A discard that failed on the only leg would look like a failed write (hazard W7), but that mirror refuses it (hazard B15).
+only_leg_gets_no_discard() {
 	scsi_mirror_create /dev/sda /dev/sdb
 	mirrorlogctl fail scsi 1
 	mount -t debugfs none /sys/kernel/debug
 	await writes_use_the_stripe
 	dmesg -c >/dev/null
-	# The disk answers one UNMAP with ILLEGAL REQUEST.
+	# The disk would answer one UNMAP with ILLEGAL REQUEST.
 	echo '2 -1 0x42 0 0 0x2 0x5 0x26 0x0' >"/sys/kernel/debug/scsi_debug/$(ls /sys/block/sda/device/scsi_device)/error"
 	! blkdiscard -o 0 -l 65536 $SCSI_MIRROR || scsi_fail "the discard has succeeded"
-	await sh -c 'mirrorlogctl status | grep accept-loss'
-	dmesg | grep 'dev sda.*(DISCARD)' || scsi_fail "the kernel's log does not name the discard"
-	mirrorlogctl accept-loss scsi
+	! dmesg | grep 'dev sda.*(DISCARD)' || scsi_fail "the discard has reached the disk"
+	expect_state_for 5 degraded
 	await writes_use_the_stripe
-	! mirrorlogctl status | grep accept-loss || scsi_fail "the alarm has returned"
-	echo "note ok: the kernel's log explains the alarm after a failed discard"
+	! mirrorlogctl status | grep accept-loss || scsi_fail "a refused discard has raised the alarm"
+	echo "note ok: a mirror with one leg refuses a discard, and raises no alarm"
 	scsi_mirror_destroy
 }
 
@@ -160,5 +159,5 @@ group_scsi_errors() {
 		protected_disk_joins $type
 	done
 	protected_from_the_start
-	only_leg_fails_a_discard
+	only_leg_gets_no_discard
 }
