@@ -14,7 +14,10 @@ void write_counters_create(const char *name, const struct table_plan *plan);
 /* Add the regions of the parts that were written since the last call. */
 void write_counters_take(const char *name, const struct table_plan *plan, struct route_runs *written);
 
-/* Call it before the device is removed. The kernel would then check its counters, and warn of its own miscounts. */
+/*
+ * Deletes the device's write statistics. Call this before removing the device, because at a removal the
+ * kernel checks the statistics, and logs a WARNING if it has miscounted a write (hazard W5).
+ */
 void write_counters_delete(const char *name);
 
 #endif

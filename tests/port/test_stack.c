@@ -438,7 +438,7 @@ TEST(flushes_continue_if_the_kernel_rejects_both_tables_at_the_swap)
 		assert_false(fakes[index].device.suspended);
 }
 
-/* Hazard W5. The fake device_remove() checks it. */
+/* The fake device_remove() fails the test if its device still has write counters (hazard W5). */
 TEST(write_counters_are_deleted_before_their_device_is_replaced_or_removed)
 {
 	activate(true, 0);
