@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 project('mirrorlogd', 'c',
-  version: '0.8.0',
+  version: '0.9.0',
   license: 'GPL-2.0-or-later',
   meson_version: '>=0.63.0',
   # gnu2x is C23. meson knows the name gnu23 only from version 1.4 on, and Debian 12 has 1.0.

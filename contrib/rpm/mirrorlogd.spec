@@ -9,7 +9,7 @@
 %global ocf_root %{_prefix}/lib/ocf
 
 Name:           mirrorlogd
-Version:        0.8.0
+Version:        0.9.0
 Release:        1%{?dist}
 Summary:        RAID 1 across shared disks for all nodes of a cluster
 License:        GPL-2.0-or-later
@@ -155,6 +155,9 @@ fi
 %{_mandir}/man8/mirrorlog*.8*
 
 %changelog
+* Sat Jan 09 2027 mirrorlogd developers <mirrorlogd@example.org> - 0.9.0-1
+- See NEWS.
+
 * Tue Jan 05 2027 mirrorlogd developers <mirrorlogd@example.org> - 0.8.0-1
 - See NEWS.
 
