@@ -70,12 +70,12 @@ struct features {
 
 /*
  * The oldest release that may be in the CPG group, and its compatible flags: bits 0 to 8 and 10, and those of
- * the settings 2 to 10. That release checks each of them, so this one writes them all.
+ * the settings 2 to 11. That release checks each of them, so this one writes them all.
  */
-#define OLDEST_RELEASE	  "0.7"
-#define FEATURES_REQUIRED (UINT64_C(0x5ff) | (FEATURE_SETTING(11) - FEATURE_SETTING(2)))
+#define OLDEST_RELEASE	  "0.8"
+#define FEATURES_REQUIRED (UINT64_C(0x5ff) | (FEATURE_SETTING(12) - FEATURE_SETTING(2)))
 
-#define FEATURES_COMPATIBLE   (FEATURES_REQUIRED | FEATURE_SETTING(SETTING_ONE_WRITER))
+#define FEATURES_COMPATIBLE   FEATURES_REQUIRED
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

@@ -25,7 +25,8 @@ void node_is_too_old(struct small_cluster *cluster, node_id_t node)
 	node_hangs(cluster, node);
 	node_sends(cluster, node,
 		   &(struct record){.type = RECORD_FEATURES,
-				    .features.compatible = FEATURES_REQUIRED & ~(UINT64_C(1) << 10)});
+				    .features.compatible = FEATURES_REQUIRED &
+							   ~FEATURE_SETTING(SETTING_ONE_WRITER)});
 	replica_members(&core_of(cluster, node)->host.replica, &complete.complete);
 	node_sends(cluster, node, &complete);
 }

@@ -8,7 +8,7 @@
 /* As cluster_new(), but the mirror has format 1. */
 struct small_cluster *cluster_of_format_1(bool clean);
 
-/* Until its daemon is restarted, the node reports as one of release 0.6, and does nothing else. */
+/* Until its daemon is restarted, the node reports as one of release 0.7, and does nothing else. */
 void node_is_too_old(struct small_cluster *cluster, node_id_t node);
 
 /* Node 1 leads the mirror with release 0.7, and postpones the conversion. It does nothing else. */

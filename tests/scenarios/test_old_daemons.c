@@ -7,8 +7,8 @@
 #include "tests/scenarios/old_releases.h"
 #include "tests/unit/runner.h"
 
-#define CAUSE "the daemon of node 3 is older than 0.7"
-#define WAY   "upgrade that node to 0.7 first, or upgrade it with its mirrors stopped"
+#define CAUSE "the daemon of node 3 is older than 0.8"
+#define WAY   "upgrade that node to 0.8 first, or upgrade it with its mirrors stopped"
 
 static struct small_cluster *beside_old_daemon(void)
 {

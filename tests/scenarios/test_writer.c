@@ -525,14 +525,11 @@ TEST(the_shared_mode_ends_once_only_one_node_has_the_device)
 	writes(cluster, 2, 5);
 }
 
-TEST(the_shared_mode_stays_beside_release_0_7_or_an_unreachable_node)
+TEST(the_shared_mode_stays_beside_an_unreachable_node)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
 
 	succeeds(cluster, 2, DEMOTE);
-	node_sends(cluster, 3,
-		   &(struct record){.type = RECORD_FEATURES, .features.compatible = FEATURES_REQUIRED});
-	assert_fails(cluster, 1, sharing(false), "older release");
 	node_kill_daemon(cluster, 2);
 	assert_fails(cluster, 1, sharing(false), "unreachable");
 	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.values[SETTING_ONE_WRITER], 0);

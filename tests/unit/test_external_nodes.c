@@ -96,10 +96,11 @@ static void peer_states(uint64_t features)
 							     .records_bytes = sizeof(stated)}});
 }
 
-/* Releases 0.3 and 0.4 send no STATED record, and 0.5 and 0.6 lack a flag. */
-TEST(a_daemon_older_than_0_7_blocks_its_view)
+/* Releases 0.3 and 0.4 send no STATED record, and 0.5 to 0.7 lack a flag. */
+TEST(a_daemon_older_than_0_8_blocks_its_view)
 {
-	const uint64_t features[] = {0, FEATURES_REQUIRED & ~(UINT64_C(1) << 10), FEATURES_REQUIRED};
+	const uint64_t features[] = {0, FEATURES_REQUIRED & ~FEATURE_SETTING(SETTING_ONE_WRITER),
+				     FEATURES_REQUIRED};
 
 	for (size_t i = 0; i < 3; i++) {
 		bool is_refused = features[i] != FEATURES_REQUIRED;
@@ -110,7 +111,7 @@ TEST(a_daemon_older_than_0_7_blocks_its_view)
 		if (features[i] != 0)
 			peer_states(features[i]);
 		node_sends(2, (struct external_record){.type = XR_COMPLETE});
-		assert_int_equal(strstr(lone.last_error, "node 2 is older than 0.7") != NULL, is_refused);
+		assert_int_equal(strstr(lone.last_error, "node 2 is older than 0.8") != NULL, is_refused);
 		assert_int_equal(table_status(1)->wait == EXTERNAL_WAIT_CHECKPOINT, is_refused);
 		assert_int_equal(lone.sent[XR_COMPLETE], 2);
 	}

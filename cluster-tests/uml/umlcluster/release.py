@@ -13,8 +13,8 @@ from .sandbox import command_run
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../.."))
 CACHE = os.path.join(ROOT, "build/releases")
 PROGRAMS = ("daemon/mirrorlogd", "daemon/ctl/mirrorlogctl")
-PREVIOUS_COMMIT = "016cd11d4361eb83882f230bc5e860e3f1a514ca"
-PREVIOUS_VERSION = "0.7.0"
+PREVIOUS_COMMIT = "58e08909a0601fd975ae3a95c39640b51523b201"
+PREVIOUS_VERSION = "0.8.0"
 
 
 def build_release(destination):

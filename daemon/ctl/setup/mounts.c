@@ -66,7 +66,7 @@ static void check_guard(struct setup *setup, const struct mount *mount)
 				 mount->type, mount->source),
 		   TWICE_CONSEQUENCE,
 		   managed != NULL
-		       ? "give the mirror one writer; NEWS of 0.8.0 has the steps, and " RECIPE_HELP
+		       ? "give the mirror one writer; NEWS has the steps, and " RECIPE_HELP
 		       : RECIPE_HELP);
 }
 
