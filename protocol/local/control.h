@@ -36,6 +36,9 @@
  *   confirm-dead                 "node": NUMBER
  *   confirm-dead-forced          "node": without the check of its heartbeats
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
+ *   verify-log                   "uuid": as verify for an external log. The answer is that of differences
+ *   verify-log-due               "uuid", "age"
+ *   verify-log-cancel            "uuid"
  *   repair-throttle              "rate", "uuid" (default: all logs)
  *   status, copy-pause, copy-resume, repair-pause, repair-resume, trace-on, trace-off   nothing else
  *
@@ -102,6 +105,9 @@ enum control_request_type {
 	CONTROL_MAILED,
 	CONTROL_TRACE_ON,
 	CONTROL_TRACE_OFF,
+	CONTROL_VERIFY_LOG,
+	CONTROL_VERIFY_LOG_DUE,
+	CONTROL_VERIFY_LOG_CANCEL,
 	CONTROL_REQUEST_END
 };
 
@@ -132,6 +138,12 @@ enum result_code control_refusal_code(const char *why);
 static inline bool control_setting_applies(unsigned number, size_t leg_count)
 {
 	return number < SETTING_LEG0_NODES + leg_count || number >= SETTING_LEG0_NODES + LEGS;
+}
+
+static inline bool control_verifies_log(enum control_request_type type)
+{
+	return type == CONTROL_VERIFY_LOG || type == CONTROL_VERIFY_LOG_DUE ||
+	       type == CONTROL_VERIFY_LOG_CANCEL;
 }
 
 /* A request as a line without newline, to be freed with free(3); NULL when memory is short. */

@@ -16,7 +16,7 @@ static enum health check_on(struct small_cluster *cluster, node_id_t node)
 	struct core_status *status = status_of(cluster, node);
 	struct json_object *object = managed_status_json(status);
 	FILE *out = fmemopen(line, sizeof(line), "w");
-	enum health health = check_print(out, object, MIRROR);
+	enum health health = check_print(out, object, MIRROR, true);
 
 	assert_int_equal(fclose(out), 0);
 	json_object_put(object);

@@ -140,7 +140,7 @@ const char *node_check(struct monitored_node *node, const char *name)
 {
 	FILE *out = print_begin(node);
 
-	node->health = check_print(out, node->status, name);
+	node->health = check_print(out, node->status, name, true);
 	return print_end(node, out);
 }
 

@@ -106,6 +106,9 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_MAILED, .name = "data", .mark = UINT64_C(1) << 48},
 	    {.type = CONTROL_TRACE_ON},
 	    {.type = CONTROL_TRACE_OFF},
+	    {.type = CONTROL_VERIFY_LOG, .uuid = "log"},
+	    {.type = CONTROL_VERIFY_LOG_DUE, .uuid = "log", .age_s = 1},
+	    {.type = CONTROL_VERIFY_LOG_CANCEL, .uuid = "log"},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};
 

@@ -264,7 +264,7 @@ static void assert_check_of(const char *name, const char *json, enum health heal
 	struct json_object *status = parse(json);
 	FILE *out = print_begin();
 
-	assert_int_equal(check_print(out, status, name), health);
+	assert_int_equal(check_print(out, status, name, true), health);
 	assert_string_equal(print_end(out), expected);
 	json_object_put(status);
 }

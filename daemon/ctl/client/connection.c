@@ -141,7 +141,9 @@ static int progress_draw(void *context)
 {
 	struct progress *progress = context;
 	struct answer answer = daemon_status(progress->run_dir);
-	struct json_object *mirror = status_mirror(answer.object, progress->request->name);
+	struct json_object *mirror = control_verifies_log(progress->request->type)
+					 ? status_log(answer.object, progress->request->uuid)
+					 : status_mirror(answer.object, progress->request->name);
 
 	if (member_flag(mirror, "verifying"))
 		progress_bar_draw(&progress->bar, answer.object, mirror);
@@ -169,7 +171,9 @@ static int ask(const char *run_dir, const struct control_request *request, struc
 	error = socket_connect(run_dir, &fd);
 	if (error == 0) {
 		error = line_send(fd, line);
-		if (error == 0 && (request->type == CONTROL_VERIFY || request->type == CONTROL_VERIFY_DUE) &&
+		if (error == 0 &&
+		    (request->type == CONTROL_VERIFY || request->type == CONTROL_VERIFY_DUE ||
+		     control_verifies_log(request->type)) &&
 		    progress_bar_is_visible())
 			error = answer_wait(fd, BAR_MS, progress_draw, &progress, ret_object);
 		else if (error == 0 && command)

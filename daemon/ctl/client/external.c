@@ -22,12 +22,23 @@ bool log_is_called(struct json_object *log, const char *word)
 
 struct json_object *status_log(struct json_object *status, const char *word)
 {
-	struct json_object *logs = member(status, "logs");
+	struct json_object *logs = member(status, "logs"), *found = NULL;
 
 	for (size_t i = 0; i < array_count(logs); i++)
-		if (log_is_called(json_object_array_get_idx(logs, i), word))
-			return json_object_array_get_idx(logs, i);
-	return NULL;
+		if (log_is_called(json_object_array_get_idx(logs, i), word) &&
+		    (found == NULL || member_flag(found, "refused")))
+			found = json_object_array_get_idx(logs, i);
+	return found;
+}
+
+bool is_external_log(struct json_object *mirror)
+{
+	return member(mirror, "legs") == NULL;
+}
+
+uint64_t mirror_regions(struct json_object *mirror)
+{
+	return member_number(mirror, is_external_log(mirror) ? "region_count" : "regions");
 }
 
 const char *log_title(struct json_object *log)

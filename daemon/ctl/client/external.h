@@ -14,8 +14,14 @@
  * `log` may also be an element of "leg_events". */
 bool log_is_called(struct json_object *log, const char *word);
 
-/* The first such log, borrowed from `status`; NULL if there is none. */
+/* The first such log, borrowed from `status`; NULL if there is none. A refused table comes last. */
 struct json_object *status_log(struct json_object *status, const char *word);
+
+/* Tells an element of "logs" from one of "mirrors". */
+bool is_external_log(struct json_object *mirror);
+
+/* Returns the number of regions of either kind of mirror. */
+uint64_t mirror_regions(struct json_object *mirror);
 
 /* The name of the log's device, or its UUID if no table has been resumed yet. */
 const char *log_title(struct json_object *log);

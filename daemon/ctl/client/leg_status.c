@@ -126,5 +126,6 @@ bool can_be_verified(struct json_object *mirror)
 
 const char *no_leg_text(struct json_object *mirror)
 {
-	return count_legs(mirror) > LEGS_MIN ? "no leg" : "neither leg";
+	return count_legs(mirror) + array_count(member(mirror, "leg_states")) > LEGS_MIN ? "no leg"
+											 : "neither leg";
 }

@@ -6,9 +6,11 @@
 #include <unistd.h>
 
 #include "common/duration.h"
+#include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/say.h"
 #include "daemon/port/system/clock.h"
+#include "protocol/fields.h"
 
 #define BAR	   "##############################"
 #define BAR_WIDTH  ((int)sizeof(BAR) - 1)
@@ -60,10 +62,12 @@ bool progress_bar_is_visible(void)
 
 void progress_bar_draw(struct progress_bar *bar, struct json_object *status, struct json_object *mirror)
 {
-	bool verifying = member_flag(mirror, "verifying");
-	uint64_t regions = member_number(mirror, "regions"),
-		 region_bytes = member_number(mirror, "region_bytes");
+	bool verifying = member_flag(mirror, "verifying"), is_log = is_external_log(mirror);
+	uint64_t regions = mirror_regions(mirror);
+	uint64_t region_bytes = is_log ? member_number(mirror, "region_size_sectors") * SECTOR_BYTES
+				       : member_number(mirror, "region_bytes");
 	uint64_t done = verifying ? member_number(mirror, "verified_regions")
+			: is_log  ? member_number(mirror, "synced_regions")
 				  : regions - member_number(mirror, "dirty_regions");
 	int64_t now_ms = progress_clock_ms();
 	char text[PROGRESS_TEXT_BYTES];
@@ -82,7 +86,7 @@ void progress_bar_draw(struct progress_bar *bar, struct json_object *status, str
 	(void)fprintf(stderr, ERASE_LINE "%s [%-*.*s] %s", verifying ? "verify" : "resync", BAR_WIDTH,
 		      (int)(done * BAR_WIDTH / regions), BAR,
 		      progress_text(done, regions, (unsigned __int128)(regions - done) * region_bytes,
-				    progress_expected_rate(status, verifying, rate), text));
+				    is_log ? rate : progress_expected_rate(status, verifying, rate), text));
 }
 
 void progress_bar_erase(struct progress_bar *bar)

@@ -25,16 +25,13 @@ static bool has_state(struct json_object *mirror, const char *state)
 	return strcmp(member_text(mirror, "state"), state) == 0;
 }
 
-/* An external table has no "legs". Only its owner knows whether an incomplete leg is a move or a repair. */
-static bool is_managed(struct json_object *mirror)
-{
-	return member(mirror, "legs") != NULL;
-}
-
-/* While a mirror is activated or deactivated, its legs may be unknown, and their disks closed. */
+/*
+ * While a mirror is activated or deactivated, its legs may be unknown, and their disks closed. Only the owner
+ * of an external table knows whether an incomplete leg is a move or a repair.
+ */
 static bool has_known_legs(struct json_object *mirror)
 {
-	return is_managed(mirror) && !has_state(mirror, "joining");
+	return !is_external_log(mirror) && !has_state(mirror, "joining");
 }
 
 /* A leg that is built beside two legs in sync, as in a planned move, costs no redundancy. */
@@ -103,7 +100,7 @@ void check_mirror_print(FILE *out, struct json_object *mirror)
 		fprintf(out, ": %s", text);
 	if (*help != '\0')
 		fprintf(out, ". Next: %s", help);
-	else if (mismatched > 0)
+	else if (mismatched > 0 || (unreadable > 0 && is_external_log(mirror)))
 		fprintf(out, ". Next: %s", repair_advice(mirror, advice));
 	else if (unreadable > 0 && can_be_verified(mirror))
 		fprintf(out, ". Next: mirrorlogctl verify %s --list", log_title(mirror));
@@ -161,7 +158,7 @@ static struct json_object *find_named(struct json_object *status, const char *na
 	return found;
 }
 
-static void inactive_print(FILE *out, struct json_object *status, const char *name)
+static void inactive_print(FILE *out, struct json_object *status, const char *name, bool is_recorded)
 {
 	struct json_object *refused = member(status, "refused");
 
@@ -179,8 +176,13 @@ static void inactive_print(FILE *out, struct json_object *status, const char *na
 		fprintf(out, ". Its activation was refused: %s", member_text(refusal, "text"));
 		return;
 	}
-	fprintf(out, ". Next: pcs status, or without Pacemaker: mirrorlogctl activate %s",
-		shell_word(name, "NAME").text);
+	if (is_recorded)
+		fprintf(out, ". Next: pcs status, or without Pacemaker: mirrorlogctl activate %s",
+			shell_word(name, "NAME").text);
+	else
+		fputs(". Next: load an external table with dmsetup or LVM. For a managed mirror: "
+		      "mirrorlogctl scan",
+		      out);
 }
 
 /* Says why a mirror that has not failed is not usable. */
@@ -188,7 +190,7 @@ static void unusable_print(FILE *out, struct json_object *mirror)
 {
 	const char *name = log_title(mirror), *text = member_text(mirror, "text");
 
-	if (!is_managed(mirror))
+	if (is_external_log(mirror))
 		fprintf(out, "the external table %s is not resumed on this node. Next: dmsetup info -c",
 			name);
 	else if (has_state(mirror, "joining"))
@@ -203,7 +205,7 @@ static void unusable_print(FILE *out, struct json_object *mirror)
 }
 
 /* Begins the line, and returns true, if `name` is not usable. A mirror that has failed is left to the common report. */
-static bool named_print(FILE *out, struct json_object *status, const char *name)
+static bool named_print(FILE *out, struct json_object *status, const char *name, bool is_recorded)
 {
 	struct json_object *mirror = find_named(status, name);
 
@@ -211,7 +213,7 @@ static bool named_print(FILE *out, struct json_object *status, const char *name)
 		return false;
 	fprintf(out, "%s: ", health_word(HEALTH_CRITICAL));
 	if (mirror == NULL)
-		inactive_print(out, status, name);
+		inactive_print(out, status, name, is_recorded);
 	else
 		unusable_print(out, mirror);
 	return true;
@@ -262,13 +264,13 @@ static void counts_print(FILE *out, struct json_object *status)
 		fprintf(out, ", external logs: %zu", logs);
 }
 
-enum health check_print(FILE *out, struct json_object *status, const char *name)
+enum health check_print(FILE *out, struct json_object *status, const char *name, bool is_recorded)
 {
 	struct json_object *mirrors = member(status, "mirrors"), *logs = member(status, "logs");
 	enum health worst = worst_of(logs, worst_of(mirrors, check_node_health(status)));
 	const char *separator = ": ";
 
-	if (name != NULL && named_print(out, status, name)) {
+	if (name != NULL && named_print(out, status, name, is_recorded)) {
 		worst = HEALTH_CRITICAL;
 		separator = "; ";
 	} else {

@@ -28,9 +28,10 @@ static const char *const mirror_members[] = {"uuid",
 					     "last_verify",
 					     "lost_writes_s",
 					     NULL};
-static const char *const log_members[] = {"name",	 "state",      "reason", "waits_for_node",
-					  "health",	 "size_bytes", "leader", "active_nodes",
-					  "repair_rate", "leg_states", NULL};
+static const char *const log_members[] = {"name",	 "state",      "reason",    "waits_for_node",
+					  "health",	 "size_bytes", "leader",    "active_nodes",
+					  "repair_rate", "leg_states", "verifying", "last_verify",
+					  NULL};
 
 #define NODE_KEY	   ""  /* no mirror has this name */
 #define LOG_KEY_PREFIX	   '/' /* nor one that begins with this; the key of an external log follows */

@@ -12,6 +12,7 @@
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/nodes.h"
+#include "daemon/ctl/client/records.h"
 #include "daemon/ctl/monitor/absence.h"
 #include "daemon/ctl/monitor/site.h"
 #include "daemon/ctl/monitor/status_text.h"
@@ -143,13 +144,17 @@ static enum health absence_print(const struct answer *answer, const char *name)
 enum exit_status command_check(const struct arguments *arguments)
 {
 	struct answer answer = daemon_status(arguments->run_dir);
+	const char *name = arguments->words[0];
 	enum health health;
 
 	nodes_name_in_texts(answer.object);
 	if (answer.status == STATUS_GOOD)
-		health = check_print(stdout, answer.object, arguments->words[0]);
+		health = check_print(stdout, answer.object, name,
+				     name != NULL && status_mirror(answer.object, name) == NULL &&
+					 status_log(answer.object, name) == NULL &&
+					 records_look_up(arguments, name) != KNOWN_NEVER);
 	else
-		health = absence_print(&answer, arguments->words[0]);
+		health = absence_print(&answer, name);
 	json_object_put(answer.object);
 	return (enum exit_status)health;
 }

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "common/duration.h"
+#include "common/shell_word.h"
 #include "common/size_text.h"
+#include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/nodes.h"
@@ -290,6 +292,8 @@ static void last_verify_note(struct table *table, struct json_object *mirror)
 		(void)strftime(when, sizeof(when), "%F %H:%M", &local);
 	if (member_number(last, "different_regions") == 0 && member_number(last, "repaired_regions") > 0)
 		table_note(table, "last verify: its differences were repaired (%s %s)", result, when);
+	else if (is_external_log(mirror))
+		table_note(table, "last verify on this node: %s (%s)", member_text(last, "text"), when);
 	else
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed (%s %s)",
 			   member_number(last, "different_regions"), member_number(mirror, "regions"), result,
@@ -318,7 +322,13 @@ const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVIC
 	const struct legs legs = legs_decode(mirror);
 	const struct leg *worn = worn_leg(&legs), *source = legs_source(&legs);
 
-	if (member(mirror, "damaged_offset_bytes") != NULL)
+	if (is_external_log(mirror))
+		(void)snprintf(
+		    ret_text, REPAIR_ADVICE_BYTES,
+		    "mirrorlogctl verify %.400s --list. Before any resync, see \"The legs differ\" in "
+		    "mirrorlog-external(7)",
+		    shell_word(log_title(mirror), "NAME").text);
+	else if (member(mirror, "damaged_offset_bytes") != NULL)
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
 			       "restore the file at offset %" PRIu64
 			       ", and then: mirrorlogctl verify %s --repair",
@@ -372,8 +382,7 @@ static void flaw_notes(struct table *table, struct json_object *mirror)
 
 static void verify_note(struct table *table, struct json_object *mirror, const struct node_names *names)
 {
-	uint64_t verified = member_number(mirror, "verified_regions"),
-		 regions = member_number(mirror, "regions");
+	uint64_t verified = member_number(mirror, "verified_regions"), regions = mirror_regions(mirror);
 	uint64_t different = member_number(mirror, "different_regions");
 	uint64_t unreadable = member_number(mirror, "unreadable_regions");
 	char advice[REPAIR_ADVICE_BYTES];
@@ -388,7 +397,9 @@ static void verify_note(struct table *table, struct json_object *mirror, const s
 		last_verify_note(table, mirror);
 	flaw_notes(table, mirror);
 	/* Any other problem has advice of its own, and comes first. */
-	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
+	if (!member_flag(mirror, "verifying") &&
+	    (member_number(mirror, "mismatched_regions") > 0 ||
+	     (unreadable > 0 && is_external_log(mirror))) &&
 	    *member_text(mirror, "help") == '\0')
 		table_advice(table, repair_advice(mirror, advice));
 	if (unreadable > 0)
@@ -735,6 +746,7 @@ static void log_add(struct table *table, struct json_object *log, time_t now)
 	if (member_number(log, "repair_rate") > 0)
 		table_note(table, "repair by this node is limited to %s/s",
 			   size_text(member_number(log, "repair_rate"), size));
+	verify_note(table, log, &NO_NAMES);
 	external_legs_note(table, member(log, "leg_states"));
 	tables_note(table, member(log, "tables"));
 }

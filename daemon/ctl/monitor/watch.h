@@ -23,8 +23,11 @@ void check_node_print(FILE *out, struct json_object *status);
 /* The mirror or external table passes I/O through its device on this node or, for a standby, on a writer. */
 bool check_is_usable(struct json_object *mirror);
 
-/* Print one line for monitoring. With a `name`, that mirror or external table has to be usable; NULL: any may be, or none. */
-enum health check_print(FILE *out, struct json_object *status, const char *name);
+/*
+ * Print one line for monitoring. With a `name`, that mirror or external table has to be usable; NULL: any may be,
+ * or none. `is_recorded` says that this node has a record of a managed mirror with that name.
+ */
+enum health check_print(FILE *out, struct json_object *status, const char *name, bool is_recorded);
 
 /* Print the text format of Prometheus. */
 void metrics_print(FILE *out, struct json_object *status);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mirrorlogctl wait: return when a mirror is in sync, is active, or has its device. */
+/* mirrorlogctl wait: return when a mirror of either kind is in sync, is active, or has its device. */
 #include <poll.h>
 #include <string.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/client/connection.h"
@@ -13,6 +14,7 @@
 #include "daemon/ctl/client/progress.h"
 #include "daemon/ctl/outcome.h"
 #include "daemon/port/control/json_add.h"
+#include "protocol/local/usable.h"
 
 #define POLL_MS 500
 
@@ -50,16 +52,17 @@ static enum exit_status go_on(struct wait *wait, const char *lack)
 }
 
 #define NOT_ACTIVE  "is not active on this node"
+#define NOT_WORKING "does not work on this node"
 #define NOT_IN_SYNC "is not in sync"
 #define TOO_SMALL   "has grown, but its device on this node still has the old size"
 
-static enum exit_status judge_absent(struct wait *wait, struct json_object *status)
+static enum exit_status judge_absent(struct wait *wait)
 {
 	const char *name = wait->arguments->words[0];
 
 	progress_bar_erase(&wait->bar);
-	if (complain_if_external(status, name))
-		return STATUS_FAILED;
+	if (!wait->is_known && !mirror_name_is_valid(name))
+		return name_complain_invalid(name);
 	if (!wait->awaits_start)
 		return complain("%s " NOT_ACTIVE, name);
 	if (!wait->is_known && !name_is_known(wait->arguments))
@@ -75,7 +78,7 @@ static enum exit_status judge_start(struct wait *wait, struct json_object *mirro
 	if (!member_flag(mirror, "active") || strcmp(state, "joining") == 0)
 		return go_on(wait, NOT_ACTIVE);
 	if (strcmp(state, "failed") == 0)
-		return go_on(wait, "does not work on this node");
+		return go_on(wait, NOT_WORKING);
 	if (wait->arguments->until_device && (is_standby(mirror) || mirror_device(mirror) == 0))
 		return go_on(wait, "has no device on this node");
 	return wait->arguments->until_device && device_lags(mirror) ? go_on(wait, TOO_SMALL) : STATUS_GOOD;
@@ -99,13 +102,73 @@ static enum exit_status judge_sync(struct wait *wait, struct json_object *status
 	return go_on(wait, NOT_IN_SYNC);
 }
 
+/* The state "failed" alone does not tell, because it also means that I/O waits. */
+static bool has_failed_table(struct json_object *log)
+{
+	struct json_object *members = member(log, "members");
+
+	for (size_t i = 0; i < array_count(members); i++)
+		if (member_flag(json_object_array_get_idx(members, i), "failed"))
+			return true;
+	return member_flag(log, "refused");
+}
+
+static enum exit_status judge_log(struct wait *wait, struct json_object *status, struct json_object *log)
+{
+	const char *name = wait->arguments->words[0], *state = member_text(log, "state");
+
+	text_add(outcome_members(), "name", log_title(log));
+	text_add(outcome_members(), "state", state);
+	if (!wait->awaits_start && has_failed_table(log)) {
+		progress_bar_erase(&wait->bar);
+		return complain(
+		    "%s has a table that has failed or is refused, so it will not get in sync. Next: "
+		    "mirrorlogctl status %s",
+		    name, shell_word(name, "NAME").text);
+	}
+	if (!mirror_state_is_usable(state, false))
+		return go_on(wait,
+			     strcmp(state, "failed") == 0 ? NOT_WORKING : "is not resumed on this node");
+	if (wait->awaits_start ||
+	    (strcmp(state, "good") == 0 && member_flag(log, "known") && !member_flag(log, "verifying")))
+		return STATUS_GOOD;
+	progress_bar_draw(&wait->bar, status, log);
+	return go_on(wait, NOT_IN_SYNC);
+}
+
+/* A device has a log for each of its mirror targets. A refused table may have the UUID of a running one. */
+static enum exit_status judge_logs(struct wait *wait, struct json_object *status)
+{
+	const char *name = wait->arguments->words[0];
+	struct json_object *logs = member(status, "logs"), *first = status_log(status, name);
+	enum exit_status worst = STATUS_GOOD;
+	uint64_t size_bytes = 0;
+
+	for (size_t i = 0; i < array_count(logs) && worst != STATUS_FAILED; i++) {
+		struct json_object *log = json_object_array_get_idx(logs, i);
+
+		if (!log_is_called(log, name) ||
+		    (log != first && strcmp(member_text(log, "uuid"), name) == 0))
+			continue;
+		size_bytes += member_number(log, "size_bytes");
+		if (worst == STATUS_GOOD || has_failed_table(log))
+			worst = judge_log(wait, status, log);
+	}
+	number_add(outcome_members(), "size_bytes", size_bytes);
+	return worst;
+}
+
 /* Returns STATUS_TIMEOUT while the wait goes on. */
 static enum exit_status judge(struct wait *wait, struct json_object *status)
 {
 	struct json_object *mirror = status_mirror(status, wait->arguments->words[0]);
 
+	if (mirror == NULL && status_log(status, wait->arguments->words[0]) != NULL) {
+		wait->is_known = true;
+		return judge_logs(wait, status);
+	}
 	if (mirror == NULL)
-		return member_flag(status, "starting") ? STATUS_TIMEOUT : judge_absent(wait, status);
+		return member_flag(status, "starting") ? STATUS_TIMEOUT : judge_absent(wait);
 	text_add(outcome_members(), "name", member_text(mirror, "name"));
 	text_add(outcome_members(), "state", member_text(mirror, "state"));
 	number_add(outcome_members(), "size_bytes", member_number(mirror, "size_bytes"));
@@ -129,7 +192,7 @@ enum exit_status command_wait(const struct arguments *arguments)
 		if (status == STATUS_GOOD) {
 			status = judge(&wait, answer.object);
 		} else if (status == STATUS_NO_DAEMON && awaits_start) {
-			status = judge_absent(&wait, NULL);
+			status = judge_absent(&wait);
 		} else if (status == STATUS_NO_DAEMON && !first) {
 			status = STATUS_TIMEOUT; /* the next daemon continues the resync */
 		} else {
