@@ -591,6 +591,13 @@ static int host_read_letters(void *context, const struct target_layout *target,
 	return device_read_letters(&loop->config, target, ret_letters);
 }
 
+static leg_mask_t host_preloaded_legs(void *context, const struct target_layout *target)
+{
+	const struct loop *loop = context;
+
+	return device_preloaded_legs(&loop->config, target);
+}
+
 static int host_resolve_path(void *context, const char *path, struct device_id *ret_device)
 {
 	(void)context;
@@ -622,7 +629,6 @@ static struct external *external_create(struct loop *loop)
 	    .linger_ns = options->linger_ns,
 	    .linger_regions = options->linger_regions,
 	    .repair_rate_bytes = options->repair_rate_bytes,
-	    .copy_on_access = !options->no_copy_on_access,
 	};
 	const struct external_host host = {.context = loop,
 					   .perform = host_perform,
@@ -631,6 +637,7 @@ static struct external *external_create(struct loop *loop)
 					   .reads_in_flight = host_reads_in_flight,
 					   .writes_in_flight = host_writes_in_flight,
 					   .read_letters = host_read_letters,
+					   .preloaded_legs = host_preloaded_legs,
 					   .resolve_path = host_resolve_path};
 
 	return external_new(&config, &host);

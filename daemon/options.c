@@ -24,7 +24,6 @@ enum long_option {
 	OPTION_LINGER,
 	OPTION_LINGER_REGIONS,
 	OPTION_REPAIR_RATE,
-	OPTION_COPY_ON_ACCESS,
 	OPTION_COPY_WINDOW,
 	OPTION_RESYNC_ZEROES,
 	OPTION_WRITE_SHORTCUT,
@@ -51,7 +50,6 @@ static const struct option long_options[] = {
     {"linger", required_argument, NULL, OPTION_LINGER},
     {"linger-regions", required_argument, NULL, OPTION_LINGER_REGIONS},
     {"repair-rate", required_argument, NULL, OPTION_REPAIR_RATE},
-    {"copy-on-access", optional_argument, NULL, OPTION_COPY_ON_ACCESS},
     {"copy-window", required_argument, NULL, OPTION_COPY_WINDOW},
     {"resync-zeroes", required_argument, NULL, OPTION_RESYNC_ZEROES},
     {"write-shortcut", required_argument, NULL, OPTION_WRITE_SHORTCUT},
@@ -117,8 +115,6 @@ const char *options_help(void)
 	       "  -V, --version             version\n"
 	       "\n"
 	       "For external tables (loaded by dmsetup or LVM) only:\n"
-	       "      --copy-on-access=MODE on (default): during a resync, copy a region when it is first\n"
-	       "                            written; off: the kernel admits only a few writes a second\n"
 	       "      --linger=TIME         how long a region stays marked after its last write (60s)\n"
 	       "      --repair-rate=RATE    bytes per second that the daemon copies for each log, as in\n"
 	       "                            20M; 0 (default): no limit\n";
@@ -235,9 +231,6 @@ static bool value_parse(struct options *options, int option, const char *value, 
 				      value);
 		options->repair_rate_bytes = (uint64_t)size;
 		return true;
-	case OPTION_COPY_ON_ACCESS:
-		return switch_parse(options, "copy-on-access", value[0] != 0 ? value : "on",
-				    &options->no_copy_on_access);
 	case OPTION_COPY_WINDOW:
 		if (!size_parse(value, &size) || size < OPTIONS_COPY_WINDOW_MIN ||
 		    size > OPTIONS_COPY_WINDOW_MAX)

@@ -37,7 +37,6 @@ struct options {
 	/* For external tables only. */
 	uint64_t linger_ns;	    /* 0: cleared regions do not stay marked */
 	uint64_t repair_rate_bytes; /* per second and log; 0: no limit */
-	bool no_copy_on_access;
 	/* For tests, not in the manual. */
 	uint32_t netlink_peer;	  /* port number of a stand-in for the kernel; 0: the kernel */
 	const char *disks_dir;	  /* see struct port_config */

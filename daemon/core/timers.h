@@ -192,13 +192,6 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
  * again. If the RESUME does not follow the CTR within this time, the daemon reloads the mirror's table.
  */
 #define RECONNECT_NS (2 * KERNEL_REPEAT_NS)
-/*
- * The daemon can delay the reply to a log request of an external table until a region has been copied. If the
- * table has failed on some node, the delay is limited to this time. The copy may then need a reload of the
- * table, and the suspend for that reload waits for the reply. The daemon does not even know of such a suspend
- * if the kernel's PRESUSPEND request was lost.
- */
-#define FAILED_TABLE_NS (8 * KERNEL_REPEAT_NS)
 
 /* --- polls and retries, by the cost of an attempt. A growing pause (backoff.h) may reach a multiple --- */
 

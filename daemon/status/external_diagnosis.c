@@ -13,9 +13,6 @@
 
 #define HANG_HELP "look for a device that hangs or is suspended: dmsetup info -c; dmesg"
 
-#define THROTTLE_HELP                                                                                        \
-	"for faster writes during the resync, restart mirrorlogd here without --copy-on-access=off"
-
 const char *diagnosis_wait_name(enum external_wait wait)
 {
 	static const char *const names[EXTERNAL_WAITS_END] = {
@@ -193,8 +190,7 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		break;
 	case EXTERNAL_WAIT_RESYNC:
 		set_text(diagnosis, "I/O waits until the leader has resynced its region");
-		set_help(diagnosis, "%s the resync makes no progress, on the leader: mirrorlogctl status",
-			 table->is_throttled ? THROTTLE_HELP ". If" : "if");
+		set_help(diagnosis, "if the resync makes no progress, on the leader: mirrorlogctl status");
 		break;
 	case EXTERNAL_WAIT_LEG:
 		diagnosis->table = table;
@@ -224,12 +220,6 @@ static void explain_kernel_wait(struct diagnosis *diagnosis, const struct diagno
 	const struct external_leg_status *leg = find_hung_leg(table);
 	const struct shell_word name = shell_word(diagnosis->name, "NAME");
 
-	if (leg == NULL && table->is_throttled) {
-		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_RESYNC);
-		set_text(diagnosis, "the kernel admits only a few writes a second until the resync ends");
-		set_help(diagnosis, THROTTLE_HELP);
-		return;
-	}
 	if (leg != NULL) {
 		diagnosis->reason = "disk";
 		set_text(diagnosis, "%s has not answered for %" PRIu64 " s",
@@ -381,14 +371,6 @@ static void report_failure(struct diagnosis *diagnosis, const struct diagnosis_n
 	explain_failure(diagnosis, node, log, failure);
 }
 
-static bool is_throttled(const struct external_log_status *log)
-{
-	for (size_t i = 0; i < log->table_count; i++)
-		if (log->tables[i].is_throttled)
-			return true;
-	return false;
-}
-
 static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_node *node,
 			   const struct external_log_status *log)
 {
@@ -402,18 +384,13 @@ static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_n
 	diagnosis->reason = "copying";
 	/* Advice would make a warning of a routine pvmove. */
 	if (diagnosis->table->is_pvmove && !log->is_starved) {
-		set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be moved%s",
-			 log->regions - log->synced_regions, log->regions,
-			 is_throttled(log)
-			     ? ". Until then writes are slow; see --copy-on-access in mirrorlogd(8)"
-			     : "");
+		set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be moved",
+			 log->regions - log->synced_regions, log->regions);
 		return;
 	}
 	set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be resynced",
 		 log->regions - log->synced_regions, log->regions);
-	if (is_throttled(log))
-		set_help(diagnosis, THROTTLE_HELP);
-	else if (log->is_starved)
+	if (log->is_starved)
 		set_help(diagnosis,
 			 "the writes to a region do not end. On each node that writes: dmsetup suspend "
 			 "--nolockfs %s, and 10 seconds later dmsetup resume",

@@ -37,21 +37,18 @@ static const char *effect_of_lost_leg(const struct external_table_status *table)
 {
 	if (table->legs[0].is_incomplete)
 		return "The first leg is outdated, and must not be used again";
-	if (table->handle_errors && !table->keep_log &&
-	    leg_find_error(table, LEG_ERROR_WRITE) < table->leg_count)
+	if (table->handle_errors && leg_find_error(table, LEG_ERROR_WRITE) < table->leg_count)
 		return "Writes wait until the table is replaced";
 	if ((table->legs[0].errors & LEG_ERROR_WRITE) != 0)
 		return "The regions that only this leg has are unreadable on this node until the table is "
 		       "replaced";
-	if (table->legs[0].errors != 0 && !table->keep_log)
+	if (table->legs[0].errors != 0)
 		return table->is_pvmove ? "The move has stopped, and the volume keeps running on its first "
 					  "leg, the source, as far as that leg works"
 					: "Resync has stopped, and the volume keeps running on its first "
 					  "leg, as far as that leg works";
 	if (table->is_pvmove)
 		return "The move has stopped, and the volume keeps running on its first leg, the source";
-	if (table->keep_log)
-		return "Resync has stopped, and so does I/O when it meets a region that was not copied";
 	return "Resync has stopped, and the volume keeps running on its first leg";
 }
 
@@ -203,6 +200,7 @@ static const char *correction(enum table_refusal refusal)
 		return "a complete leg first. Only if the present first leg has the data that you want, add "
 		       "`sync` instead, which overwrites the other legs";
 	case REFUSAL_STALE_KERNEL: return "the table that the other nodes have, or else the same one";
+	case REFUSAL_KEEP_LOG: return "the features `1 handle_errors`";
 	case REFUSAL_NONE:
 	case REFUSALS_END: break;
 	}
@@ -241,8 +239,16 @@ static void explain_lost_state(struct diagnosis *diagnosis)
 {
 	const struct shell_word name = name_of(diagnosis);
 
-	set_text(diagnosis, "the daemon has lost the state of this table. All regions count as dirty until "
-			    "the table is replaced; a suspend and resume is not enough");
+	if (diagnosis->table->keep_log) {
+		set_text(diagnosis,
+			 "the table has keep_log, which can lose acknowledged writes. Its writes fail");
+		set_help(diagnosis, "load the table with %s: " RELOAD_COMMANDS, correction(REFUSAL_KEEP_LOG),
+			 name.text, name.text);
+		return;
+	}
+	set_text(diagnosis,
+		 "the daemon has lost the state of this table. Nothing is resynced until the table is "
+		 "replaced; a suspend and resume is not enough");
 	if (diagnosis->table->is_pvmove)
 		set_help(diagnosis, ABORT_HELP ", and start pvmove again");
 	else
@@ -354,7 +360,7 @@ void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *
 {
 	const struct external_table_status *table = diagnosis->table;
 	bool is_destination = waits_for_destination(table);
-	bool can_heal = !table->keep_log && !table->legs[0].is_incomplete;
+	bool can_heal = !table->legs[0].is_incomplete;
 
 	if (table->is_missed_leg_unknown) {
 		set_text(diagnosis,

@@ -131,8 +131,7 @@ enum member_flag {
 	 */
 	MEMBER_FAILS_OVER = 1,
 	/*
-	 * The table has had a failure after which it copies nothing as the leader, so I/O should not wait for
-	 * it to be reloaded.
+	 * The table has had a failure after which it copies nothing as the leader.
 	 */
 	MEMBER_STOPS_COPIES = 2,
 	/* The table's kernel may write marked regions to the first leg alone. */
@@ -144,18 +143,12 @@ enum member_flag {
 	MEMBER_MISSES_WRITES = 8,
 	/* The table has met a bad sector, so as the leader it copies only the regions for which I/O waits. */
 	MEMBER_MEETS_BAD_SECTOR = 16,
-	/* After an error on the first leg, the table's kernel has switched to another leg for good. */
-	MEMBER_AVOIDS_FIRST_LEG = 32,
 	/*
 	 * The table's kernel was told that all regions are in sync, so it reveals a failed flush before its
 	 * next write, by asking for the sync count again.
 	 */
 	MEMBER_HAD_FULL_COUNT = 64,
-	/*
-	 * The table has stopped waiting for a copy while some table had MEMBER_FAILS_OVER, which proves that
-	 * all legs had all data.
-	 */
-	MEMBER_SAW_COMPLETE_LEGS = 128,
+	/* Release 0.8 also sends the flags 32 and 128, which are ignored. */
 };
 
 /* What a resumed table broadcasts about its legs. */

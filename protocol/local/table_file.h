@@ -27,10 +27,7 @@ enum table_phase {
 	TABLE_CONSTRUCTED,
 	TABLE_RESUMED,
 	TABLE_SUSPENDING, /* after PRESUSPEND */
-	/*
-	 * Suspending, and the kernel was told that every region is in sync, so that its queued writes can end
-	 * (rule 2 of protocol/EXTERNAL).
-	 */
+	/* Stored only by releases up to 0.8. It is read as TABLE_SUSPENDING with a lifted hint. */
 	TABLE_DRAINING,
 	TABLE_SUSPENDED,
 	/* Requests from the kernel were lost, and device-mapper does not list the table as running. */
@@ -80,26 +77,14 @@ enum table_leg_flag {
 	 * protocol/EXTERNAL).
 	 */
 	LEGS_ERROR_WAS_ERASED = 4,
-	/*
-	 * `mirrorlogctl fail-kept` has ended the table's waits for a failing leg (rule 22 of
-	 * protocol/EXTERNAL).
-	 */
+	/* The table no longer waits for a leg or a suspend (rules F and K of protocol/EXTERNAL). */
 	LEGS_ARE_GIVEN_UP = 8,
 	/*
 	 * In the kernel's present pass over its queued I/O, the daemon has guessed that an IN_SYNC request
 	 * was for a read, but it may have been for a write (rule 24 of protocol/EXTERNAL).
 	 */
 	LEGS_READ_IS_GUESSED = 16,
-	/*
-	 * Since the table was resumed, the daemon has reported an uncopied region as in sync, because all
-	 * legs were known to have had all data (rule 16 of protocol/EXTERNAL).
-	 */
-	LEGS_WERE_COMPLETE = 32,
-	/*
-	 * The table has keep_log, and after an error on the first leg its kernel has switched to another leg
-	 * (rule 22 of protocol/EXTERNAL).
-	 */
-	LEGS_FIRST_IS_LEFT = 64,
+	/* Release 0.8 may have stored the flags 32 and 64. */
 };
 
 /* What is known of a table's legs. */

@@ -32,6 +32,8 @@ enum table_refusal {
 	 * leg that lacks data.
 	 */
 	REFUSAL_STALE_KERNEL,
+	/* The table has keep_log, whose kernel leaves a failed first leg and still acknowledges writes. */
+	REFUSAL_KEEP_LOG,
 	REFUSALS_END
 };
 

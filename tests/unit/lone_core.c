@@ -241,6 +241,12 @@ void hold(unsigned kinds)
 
 /* --- the daemon --- */
 
+static leg_mask_t preloaded_legs(void *context, const struct target_layout *target)
+{
+	(void)context, (void)target;
+	return 0;
+}
+
 static int read_letters(void *context, const struct target_layout *target, struct leg_letters *ret_letters)
 {
 	(void)context;
@@ -256,7 +262,8 @@ static void replace_core(void)
 						  .file_create = create_file,
 						  .reads_in_flight = has_reads,
 						  .writes_in_flight = has_writes,
-						  .read_letters = read_letters};
+						  .read_letters = read_letters,
+						  .preloaded_legs = preloaded_legs};
 
 	external_free(lone.core);
 	port.queued = port.view_size = 0;

@@ -108,11 +108,6 @@ static bool lacks_handle_errors(const char *table)
 	       (strstr(table, "-pvmove ") == NULL || strstr(table, "clustered-core ") == NULL);
 }
 
-static bool has_keep_log(const char *table)
-{
-	return after_prefix(table, "userspace ") != NULL && strstr(table, " keep_log") != NULL;
-}
-
 static void check_table(void *context, dev_t device)
 {
 	(void)context;
@@ -126,11 +121,6 @@ static void check_table(void *context, dev_t device)
 			   "the kernel acknowledges writes and flushes that have missed a leg, and raises no "
 			   "device-mapper event",
 			   "reload it with handle_errors; see mirrorlog-external(7)");
-	else if (dm_table_contains(device, "mirror", has_keep_log))
-		report_add("external-table", HEALTH_WARNING, name,
-			   report_format("the table of %s has keep_log", name),
-			   "the kernel acknowledges writes and flushes that have missed a leg",
-			   "reload it without keep_log; see mirrorlog-external(7)");
 }
 
 static dev_t external_leg_device(struct json_object *log, size_t leg)

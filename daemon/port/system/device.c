@@ -67,6 +67,56 @@ int device_read_letters(const struct port_config *config, const struct target_la
 	return error != 0 ? error : leg_letters_parse(line, target, ret_letters);
 }
 
+/* --- preloaded tables --- */
+
+struct preload {
+	const struct target_layout *target;
+	dev_t owner;	 /* the device whose inactive table is being searched */
+	leg_mask_t leg;	 /* the leg that is being looked for */
+	leg_mask_t used; /* the result */
+};
+
+static dev_t number_of(struct device_id device)
+{
+	return makedev(device.major, device.minor);
+}
+
+static void note_use(void *context, dev_t device)
+{
+	struct preload *preload = context;
+
+	if (dm_inactive_table_uses(preload->owner, device))
+		preload->used |= preload->leg;
+}
+
+/* When a mirror of LVM becomes linear, its next table bypasses the leg's volume, and lies on the disks below. */
+static void search_table(void *context, dev_t owner)
+{
+	struct preload *preload = context;
+
+	if (dm_inactive_table_uses(owner, number_of(preload->target->device)))
+		return;
+	preload->owner = owner;
+	for (unsigned position = 0; position < preload->target->leg_count; position++) {
+		const dev_t leg = number_of(preload->target->legs[position].device);
+
+		preload->leg = leg_mask_of(position);
+		note_use(preload, leg);
+		sysfs_visit(leg, "slaves", note_use, preload);
+	}
+}
+
+leg_mask_t device_preloaded_legs(const struct port_config *config, const struct target_layout *target)
+{
+	struct preload preload = {.target = target};
+
+	if (config->disks_dir != NULL)
+		return 0;
+	search_table(&preload, number_of(target->device));
+	sysfs_visit(number_of(target->device), "holders", search_table, &preload);
+	return preload.used;
+}
+
 /* --- sysfs --- */
 
 /* True if the attribute begins with a number other than 0. */

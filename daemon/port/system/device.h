@@ -20,6 +20,9 @@ int device_resolve(const char *path, struct device_id *ret_device);
 int device_read_letters(const struct port_config *config, const struct target_layout *target,
 			struct leg_letters *ret_letters);
 
+/* As preloaded_legs() of struct external_host. Causes no log request and no I/O on a disk. */
+leg_mask_t device_preloaded_legs(const struct port_config *config, const struct target_layout *target);
+
 /* These read sysfs, which does not wait for the device. An unknown device gives false. */
 
 /* True if this is a suspended device-mapper device. */

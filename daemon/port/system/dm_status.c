@@ -39,13 +39,10 @@ static int check_measurement(void)
 	return error == 0 && mapper.version[1] < MEASUREMENT_VERSION_MINOR ? -EOPNOTSUPP : error;
 }
 
-/* One line for each target of the live table. The caller frees the answer. Returns NULL after an error, and sets errno. */
-static struct dm_ioctl *read_lines(dev_t device, enum dm_line line)
+/* The caller frees the answer. Returns NULL after an error, and sets errno. */
+static struct dm_ioctl *query(unsigned long command, dev_t device, uint32_t flags)
 {
-	static const uint32_t flags[] = {[DM_LINE_STATUS] = 0,
-					 [DM_LINE_TABLE] = DM_STATUS_TABLE_FLAG,
-					 [DM_LINE_MEASUREMENT] = DM_IMA_MEASUREMENT_FLAG};
-	int error = line == DM_LINE_MEASUREMENT ? check_measurement() : 0;
+	int error = 0;
 
 	for (uint32_t size_bytes = ANSWER_BYTES_MIN; error == 0 && size_bytes <= ANSWER_BYTES_MAX;
 	     size_bytes *= 4) {
@@ -55,14 +52,28 @@ static struct dm_ioctl *read_lines(dev_t device, enum dm_line line)
 			return NULL;
 		*request = (struct dm_ioctl){.data_size = size_bytes - 1,
 					     .data_start = sizeof(*request),
-					     .flags = DM_NOFLUSH_FLAG | flags[line],
+					     .flags = flags,
 					     .dev = device};
-		error = call_mapper(DM_TABLE_STATUS, request);
+		error = call_mapper(command, request);
 		if (error == 0 && (request->flags & DM_BUFFER_FULL_FLAG) == 0)
 			return request;
 		free(request);
 	}
 	errno = error != 0 ? -error : EOVERFLOW;
+	return NULL;
+}
+
+/* One line for each target of the live table, as an answer of query(). */
+static struct dm_ioctl *read_lines(dev_t device, enum dm_line line)
+{
+	static const uint32_t flags[] = {[DM_LINE_STATUS] = 0,
+					 [DM_LINE_TABLE] = DM_STATUS_TABLE_FLAG,
+					 [DM_LINE_MEASUREMENT] = DM_IMA_MEASUREMENT_FLAG};
+	int error = line == DM_LINE_MEASUREMENT ? check_measurement() : 0;
+
+	if (error == 0)
+		return query(DM_TABLE_STATUS, device, DM_NOFLUSH_FLAG | flags[line]);
+	errno = -error;
 	return NULL;
 }
 
@@ -162,4 +173,20 @@ int dm_read_target(dev_t device, uint64_t start_sector, const char *type, enum d
 	error = copy_line(answer, start_sector, type, ret_text, size) ? 0 : -ESTALE;
 	free(answer);
 	return error;
+}
+
+bool dm_inactive_table_uses(dev_t device, dev_t lower)
+{
+	struct dm_ioctl *answer = query(DM_TABLE_DEPS, device, DM_QUERY_INACTIVE_TABLE_FLAG);
+	bool is_used = false;
+
+	/* Without such a table, the answer ends before its data. */
+	if (answer != NULL && answer->data_size > answer->data_start) {
+		const struct dm_target_deps *list = (const void *)((const char *)answer + answer->data_start);
+
+		for (uint32_t i = 0; i < list->count; i++)
+			is_used |= list->dev[i] == lower;
+	}
+	free(answer);
+	return is_used;
 }

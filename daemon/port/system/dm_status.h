@@ -27,4 +27,7 @@ bool dm_read_sole_target(dev_t device, const char *type, char *ret_text, size_t 
 int dm_read_target(dev_t device, uint64_t start_sector, const char *type, enum dm_line line, char *ret_text,
 		   size_t size);
 
+/* True if the device has an inactive table that lies directly on `lower`. */
+bool dm_inactive_table_uses(dev_t device, dev_t lower);
+
 #endif
