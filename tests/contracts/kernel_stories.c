@@ -21,6 +21,7 @@
 #define DO(action) {action, 0}
 #define START(table) {LOAD, table}, DO(RESUME)
 #define RELOAD(table) {LOAD, table}, DO(SUSPEND_NOFLUSH), DO(RESUME)
+#define COPY_FAILS {UNSYNC, 1}, {OFFER_RESYNC, 1}, {BREAK, 1}, START(PLAIN)
 #define STOP DO(STATUS), DO(SUSPEND), DO(REMOVE)
 
 static const struct story {
@@ -35,7 +36,7 @@ static const struct story {
 	{"suspended", {START(PLAIN), DO(SUSPEND_NOFLUSH), {WRITE, 1}, DO(RESUME), STOP}},
 	{"frozen-leg", {START(PLAIN), {FREEZE, 1}, {WRITE, 1}, {READ, 2}, {MEND, 1}, STOP}},
 	{"resync", {{UNSYNC, 1}, {OFFER_RESYNC, 1}, START(PLAIN), {WRITE, 1}, STOP}},
-	{"resync-target-fails", {{UNSYNC, 1}, {OFFER_RESYNC, 1}, {BREAK, 1}, START(PLAIN), STOP}},
+	{"resync-target-fails", {COPY_FAILS, STOP}},
 	{"resync-source-fails", {{UNSYNC, 1}, {OFFER_RESYNC, 1}, {BREAK, 0}, START(PLAIN), STOP}},
 	{"out-of-sync", {{UNSYNC, 1}, START(PLAIN), {READ, 1}, {WRITE, 1}, {WRITE, 2}, {BREAK, 0}, {READ, 1}, STOP}},
 	{"remote-resync", {{UNSYNC, 1}, {REMOTE_BEGINS, 1}, START(PLAIN), {WRITE, 1}, {WRITE, 0}, {REMOTE_ENDS, 1}, STOP}},
@@ -45,9 +46,22 @@ static const struct story {
 	{"all-legs-fail", {START(PLAIN), {BREAK, 0}, {BREAK, 1}, {WRITE, 1}, STOP}},
 	{"flush-fails", {START(PLAIN), {BREAK, 1}, DO(FLUSH), {MEND, 1}, {WRITE, 1}, {WRITE, 1}, STOP}},
 	{"discard-fails", {START(PLAIN), {BREAK, 1}, {DISCARD, 1}, STOP}},
-	{"keep-log", {START(KEEP_LOG), {BREAK, 1}, {WRITE, 1}, {MEND, 1}, {WRITE, 1}, {WRITE, 2}, STOP}},
 	{"errors-ignored", {START(IGNORE_ERRORS), {BREAK, 0}, {WRITE, 1}, {MEND, 0}, {READ, 1}, {WRITE, 1}, STOP}},
 	{"log-flush-fails", {START(PLAIN), {REPLY_EIO, ULOG_FLUSH}, {WRITE, 1}, STOP}},
+	/* Rule B of protocol/EXTERNAL: after an error on the first leg, the reply 1 serves a read, and the reply 0 fails it. */
+	{"read-after-missed-write", {START(IGNORE_ERRORS), {BREAK, 0}, {WRITE, 1}, {MEND, 0}, {READ, 2}, {UNSYNC, 2}, {READ, 2}, STOP}},
+	/* Rule D: after a failed copy, the reply 0 holds a write. With the reply 1 it succeeds, or turns the letter S into D. */
+	{"failed-copy-reply-0", {COPY_FAILS, {UNSYNC, 2}, {WRITE, 2}, STOP}},
+	{"failed-copy-reply-1", {COPY_FAILS, {MEND, 1}, {WRITE, 2}, DO(STATUS), {BREAK, 1}, {WRITE, 3}, STOP}},
+	/* Rule D: a failed FLUSH holds the write, so a dead leg keeps its A. */
+	{"log-flush-hides-dead-leg", {START(PLAIN), {BREAK, 1}, {REPLY_EIO, ULOG_FLUSH}, {WRITE, 1}, STOP}},
+	/* Rule G: the kernel writes a restored region to the first leg alone, although the letters are DA. */
+	{"write-after-restore", {START(IGNORE_ERRORS), {BREAK, 0}, {WRITE, 1}, {MEND, 0}, {UNSYNC, 3}, {REMOTE_ENDS, 1}, {WRITE, 1}, STOP}},
+	/* Rule I: with keep_log, a failed FLUSH ends this write and all later ones with EIO. */
+	{"keep-log", {{UNSYNC, 1}, {REMOTE_BEGINS, 1}, START(KEEP_LOG), {WRITE, 1}, {REPLY_EIO, ULOG_FLUSH}, {REMOTE_ENDS, 1}, {WRITE, 2}, STOP}},
+	/* Rule J: a failed FLUSH stops no write after the reply 0, and none without handle_errors. */
+	{"log-flush-fails-reply-0", {{UNSYNC, 1}, START(PLAIN), {REPLY_EIO, ULOG_FLUSH}, {WRITE, 1}, STOP}},
+	{"log-flush-is-ignored", {START(IGNORE_ERRORS), {BREAK, 1}, {REPLY_EIO, ULOG_FLUSH}, {WRITE, 1}, STOP}},
 	{"mark-fails", {START(PLAIN), {REPLY_EIO, ULOG_MARK_REGION}, {WRITE, 1}, STOP}},
 	{"query-fails", {START(PLAIN), {REPLY_EIO, ULOG_IN_SYNC}, {WRITE, 1}, STOP}},
 	{"request-repeated", {START(PLAIN), {REPLY_EAGAIN, ULOG_IN_SYNC}, {DROP, ULOG_FLUSH}, {WRITE, 1}, STOP}},
@@ -110,7 +124,8 @@ static bool compare(const struct story *story)
 		if (!await_agreement(&model, &real))
 			return false;
 	}
-	printf("ok %s: %s\n", story->name, real.results);
+	printf("ok %s: results %s, disks %s %s, health %s\n", story->name, real.results, real.disks[0],
+	       real.disks[1], real.health);
 	return true;
 }
 
