@@ -25,7 +25,7 @@ class Mirror:
     disk_share: how much of each disk there is until disks_grow().
     write_cache: what the kernel believes of leg0 and leg1; the spare disk always has one.
     first_legs: the disks with which it is created; None for a missing leg.
-    shared: it is created with --shared. Releases before 0.8 lack that option, and their mirrors are always shared."""
+    shared: it is created with --shared."""
 
     def __init__(self, cluster, name="data", region_kib=128, leg_delay_ms=0, slices_per_node=1, disk_share=1,
                  write_cache=True, first_legs=("leg0", "leg1"), shared=True):  # fmt: skip

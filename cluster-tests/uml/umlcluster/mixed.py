@@ -38,13 +38,13 @@ def release_dir(lab):
 
 
 class Mixed(Busy):
-    """More than one node means DLM, with a fence device. The release creates the mirror, which is shared without an option."""
+    """More than one node means DLM, with a fence device. The release creates the mirror."""
 
     def __init__(self, lab, node_count=3, **arguments):
         self._release = release_dir(lab)
         self.installed = {}  # OLD or NEW for each node; it survives a reboot
         self.switch = None
-        super().__init__(lab, node_count, fencing="dlm" if node_count > 1 else "none", shared=False, **arguments)
+        super().__init__(lab, node_count, fencing="dlm" if node_count > 1 else "none", **arguments)
 
     def prepare(self, nodes):
         if not self.installed:

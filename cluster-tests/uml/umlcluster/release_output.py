@@ -8,16 +8,10 @@ from .checks import CheckError, few
 from .load import PROGRESS_SECONDS
 
 KEYWORD_KEYS = ("state", "reason", "name", "schema")
-# The facts of the previous release that this one has removed on purpose, as NEWS says.
-REMOVED = re.compile(
-    r"/schema = 1$|/(ready|active|epoch|nodes|digest|waits_for|queues/(records_dropped|backlog_bytes|backlog_overflows))[:/]|"
-    r"/node_options\S*/resync_zeroes\b|"
-    r"(# TYPE )?mirrorlogd_(nodes|log_ghost_regions|log_failed_regions|records_dropped_total|backlog_(bytes|overflows_total))\b"
-)
 QUERIES = ("status", "status --json", "metrics", "check", "check data")
 # Commands, then the state and reason in which they leave the mirror; there, the queries are made.
 LIFE = (
-    (("scan", "activate data", "create data --leg {leg0} --leg {leg1} --wipe --assume-clean --region-size 1M --nodes 3 {mode}",
+    (("scan", "activate data", "create data --leg {leg0} --leg {leg1} --wipe --assume-clean --region-size 1M --nodes 3",
       "examine {leg0}", "examine {spare}", "activate data"), "good", "none"),
     (("verify data", "verify data --repair", "destroy data", "grow data --size 1M", "confirm-dead 1", "fail data 1", "fail data 0"),
      "degraded", "leg-out"),
@@ -58,18 +52,18 @@ def facts_of(line, command):
         facts.update(metric_facts(command.stdout()))
     elif line.startswith("check"):
         facts.update(re.findall(r"\b(?:OK|WARNING|CRITICAL|UNKNOWN)\b", command.stdout()))
-    return {fact for fact in facts if not REMOVED.match(fact)}
+    return facts
 
 
-def record(busy, version, mode=""):
-    """Returns [(command line, facts)]. No mirror exists before or after. mode: an option for `create`."""
+def record(busy, version):
+    """Returns [(command line, facts)]. No mirror exists before or after."""
     node, mirror = busy.nodes[0], busy.mirror
     devices = {disk: mirror.disk_device(disk) for disk in ("leg0", "leg1", "spare")}
     found = []
 
     def run(lines):
         for line in lines:
-            found.append((line, facts_of(line, node.start(f"{version}/mirrorlogctl", *line.format(mode=mode, **devices).split()))))
+            found.append((line, facts_of(line, node.start(f"{version}/mirrorlogctl", *line.format(**devices).split()))))
 
     for lines, state, reason in LIFE:
         run(lines)

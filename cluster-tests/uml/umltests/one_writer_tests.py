@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Mirrors with one writer, without Pacemaker: promote, demote, and the standbys as members."""
 
-import pathlib
 import time
 
 from umlcluster import checks
@@ -14,7 +13,7 @@ from umlcluster.guest import BUILD
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mirror import Mirror
-from umlcluster.mixed import NEW, Mixed
+from umlcluster.mixed import Mixed
 from umlcluster.node import Node
 from umlcluster.torn import check_torn, start_torn_writes
 
@@ -241,48 +240,22 @@ def one_writer_is_fenced(lab: Lab) -> None:
     end(busy)
 
 
-def release_leaves_disks_alone(busy: Busy, old: Node) -> None:
-    """The other nodes are standbys. They deactivate the mirror meanwhile, so that no heartbeat protects or changes the disks."""
-
-    def disks() -> list[bytes]:
-        return [pathlib.Path(busy.cluster.disk_path(disk)).read_bytes() for disk in busy.cluster.disk_names]
-
-    busy.mirror.deactivate(*busy.others(old))
-    before = disks()
-    for line in "activate data", "activate data --degraded":
-        expect_refusal(old, line, "newer release")
-    expect("the devices of the old node", [line for line in old.run("dmsetup", "ls").splitlines() if line.startswith("data")], [])
-    expect("the disks are unchanged", disks() == before, True)
-    busy.mirror.activate(*busy.others(old))
-
-
 @test
 def one_writer_beside_release(lab: Lab) -> None:
-    """A mirror of the previous release stays shared. It gets one writer only without that release, which then refuses it."""
+    """The mirror gets one writer during an upgrade. The role then moves between the two releases."""
     busy = Mixed(lab)
     first, second, old = busy.nodes
     busy.upgrade_by_reload(first)
     busy.upgrade_by_restart(second)
-    expect_in(busy.mirror.tell(first, "set", "data"), "shared: on\n")
     demote(busy, second)
-    expect_refusal(first, "set data --shared off", "older release")
-    demote(busy, first)
-    expect_refusal(first, "set data --shared off", "older release")
-    promote(busy, first)
-    busy.deactivate(old)
-    expect_refusal(first, "set data --shared off", "older release")
-    busy.daemons[old].stop()
+    demote(busy, old)
     busy.mirror.tell(first, "set", "data", "--shared", "off")
-    busy.daemons_start([old])
-    expect_refusal(old, "activate data", "newer release")
-    expect("the old node has the device", has_device(old), False)
+    expect_refusal(old, "promote data", f"node {first.number} is the writer")
     demote(busy, first)
-    release_leaves_disks_alone(busy, old)
+    promote(busy, old)
+    expect_refusal(second, "promote data", f"node {old.number} is the writer")
+    demote(busy, old)
     promote(busy, second)
-    busy.daemons[old].stop()
-    busy.install(old, NEW)
-    busy.daemons_start([old])
-    busy.mirror.activate(old)
     expect_writers(busy, second)
     end(busy)
     busy.expect_fenced()

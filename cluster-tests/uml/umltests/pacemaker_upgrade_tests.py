@@ -38,10 +38,6 @@ class Outdated(UnderLoad):
             agent.chmod(0o755)
         super().__init__(lab)
 
-    def creation(self) -> str:
-        """The mirrors of the previous release are shared without that option."""
-        return super().creation().replace(" --shared", "")
-
     def disks_attach(self, node: Node) -> None:
         super().disks_attach(node)
         shutil.copytree(self._release, os.path.join(node.share, "release"))

@@ -98,8 +98,6 @@ class Service(Daemon):
 class Packaged(Busy):
     """One node, where the package is installed, and a program that writes."""
 
-    shared = False
-
     def __init__(self, lab):  # pylint: disable=super-init-not-called
         self.lab = lab
         self.alone = True
@@ -110,7 +108,7 @@ class Packaged(Busy):
         self.daemons = {self.nodes[0]: self.service}
         self.install()
         self.service.systemctl("start")
-        self.mirror = Mirror(self.cluster, shared=self.shared)
+        self.mirror = Mirror(self.cluster, shared=False)
         self.mirror.disks_scramble(lab.options.seed)
         self.mirror.create(self.nodes[0])
         self.mirror.activate(self.nodes[0])
@@ -133,8 +131,6 @@ class Packaged(Busy):
 
 class RpmPackaged(Packaged):
     """The RPM package of the previous release is installed, and that of this tree is new.rpm."""
-
-    shared = True  # this tree's mirrorlogctl creates the mirror, and the previous release refuses one with one writer
 
     def install(self) -> None:
         for name, commit in ("old", [PREVIOUS_COMMIT]), ("new", []):

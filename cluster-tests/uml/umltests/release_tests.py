@@ -128,8 +128,7 @@ def release_commands(lab: Lab) -> None:
     busy.end()
     busy.mirror.tell(node, "destroy", "data")
     released = release_output.record(busy, OLD)
-    # The old daemon refuses a mirror with one writer.
-    release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW, "--shared"))
+    release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW))
     busy.daemons[node].stop()
     busy.install(node, NEW)
     busy.daemons_start([node])
