@@ -28,7 +28,7 @@ UML_REST_LIGHT = """stored_mirrors release_commands external_faults
     external_reload external_lvm snapshots external_alone stored_snapshot
     upkeep_survives_power_cut disks_at_odds first_disk_missing second_disk_missing thin_stays_thin sector_size_stays
     stored_sector_size external_stored_records demoted_leg_is_kept flushes_survive_re_add map_drops_flushes orderly_restart
-    external_throttled missing_module spread_adopted reads_during_drain spread_device_is_removed
+    external_linger missing_module spread_adopted reads_during_drain spread_device_is_removed
     internal_names_are_taken reads_need_no_daemon reads_stop_for_unknown_disks degraded_after_interrupted_reload
     external_old_kernel external_legs external_usable real_legs write_after_all_disks_return one_writer_alone
     zeroes_stay_on_hidden_pool disk_that_zeroes_stays_thin cache_is_enabled_later plain_mkfs_leaves_legs_equal

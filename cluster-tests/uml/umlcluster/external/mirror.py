@@ -18,11 +18,9 @@ SLOW_REGIONS = 256
 # Once a write has waited, the daemon copies 8 MiB at a time. So a resync under load lasts only in a larger mirror.
 LONG_PADDING_MIB = 1024
 SHORT_PADDING_MIB = 128
-THROTTLE = "--copy-on-access=off"
 # How a table treats errors. The kernel of all but the first acknowledges a write that has missed a leg.
 KINDS = {
     "handle_errors": {},
-    "keep_log": {"keep_log": True},
     "plain": {"handle_errors": False},
     "plain_core": {"log": "core", "handle_errors": False},
     "pvmove": {"log": "core", "handle_errors": False},
@@ -125,9 +123,7 @@ class ExternalMirror(Device):
 
     def start_resyncing(self, padding_mib=LONG_PADDING_MIB):
         """With load on all nodes during a slow resync."""
-        if padding_mib and THROTTLE not in self.testbed.options:
-            self.pad(padding_mib)
-        self.slow_down().create().start_load()
+        self.pad(padding_mib).slow_down().create().start_load()
         self.expect_resyncing()
         return self
 

@@ -26,7 +26,6 @@ class Testbed:
         self.daemons = daemons
         self.chance = chance
         self.switch = None  # with DLM
-        self.options = []  # of the daemons
         self._volumes = []
         self._allowed = []
         self.major = int(re.search(r"(\d+) device-mapper", self.alive[0].run("cat", "/proc/devices"))[1])
@@ -41,7 +40,7 @@ class Testbed:
         options = [*options, *lab.options.daemon_option]
         daemons = daemons_start(cluster, cluster_kind=cluster_kind, fencing=fencing, options=options)
         testbed = cls(cluster, daemons, lab.chance)
-        testbed.switch, testbed.options = switch, options
+        testbed.switch = switch
         return testbed
 
     @property

@@ -9,7 +9,7 @@ from umlcluster.external.mirror import LONG_PADDING_MIB, SLOW_LEG_MS, SLOW_REGIO
 from umlcluster.lab import wait_until
 
 from .device_fault_cases import LEG_FAILED
-from .suites import FAULTS, SYNC, THROTTLED
+from .suites import FAULTS, SYNC
 
 REWRITE = """
 for block in {blocks}; do
@@ -52,14 +52,6 @@ def table_without_state_writes_all_legs(testbed):
     expect_equal("reason", testbed.log_status(node)["reason"], "state-lost")
     mirror.check_legs()
     mirror.reload()
-    mirror.finish()
-
-
-@THROTTLED.case()
-def status_names_the_option(testbed):
-    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
-    testbed.status_wait(testbed.node, "without --copy-on-access=off")
-    mirror.speed_up()
     mirror.finish()
 
 

@@ -4,7 +4,8 @@
 import importlib
 
 TOPICS = ("sync", "access", "log", "reload", "refusal", "client", "lvm", "manual", "device_fault", "copy_fault", "leg_record",
-          "conflict", "lenient", "leg_error", "restart", "name", "usable", "membership", "stored", "upgrade")
+          "conflict", "lenient", "leg_error", "restart", "name", "usable", "blocked", "keep_log", "membership", "stored",
+          "upgrade")
 
 for topic in TOPICS:
     importlib.import_module(f"{__package__}.{topic}_cases")

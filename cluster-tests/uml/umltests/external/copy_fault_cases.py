@@ -4,7 +4,7 @@
 from umlcluster.alerts import expect_alerts
 from umlcluster.external.content import BLOCK_BYTES, REGION_BLOCKS
 from umlcluster.external.diagnosis import leg_errors, reason_wait
-from umlcluster.external.expect import expect, expect_blocked, expect_equal
+from umlcluster.external.expect import expect, expect_equal
 from umlcluster.external.mirror import ExternalMirror
 from umlcluster.external.table import REGION_SECTORS
 from umlcluster.external.volume import SECTOR_BYTES
@@ -67,23 +67,6 @@ def bad_sector_on_source(testbed, kind):
 @legs_case("pvmove", "handle_errors", "plain")
 def bad_sector_on_destination(testbed, kind):
     copy_past_bad_sector(testbed, kind, 1)
-
-
-@legs_case(0, 1)
-def bad_sector_with_keep_log(testbed, position):
-    """After one read error this kernel would read the incomplete leg. So I/O to an uncopied region waits for a new table."""
-    mirror = ExternalMirror.of_kind(testbed, "keep_log")
-    testbed.allow(COPY_FAILED)
-    mirror.legs[position].fail_sectors(testbed.nodes, BAD_SECTOR, BLOCK_SECTORS)
-    entry = reason_wait(mirror.create(), testbed.node, "leg-failed", mirror.legs[position].name, f"sector {BAD_SECTOR}")
-    expect(entry["leg_states"][1]["incomplete"], "the second leg is incomplete")
-    write = mirror.content.start_write(BAD_REGION, testbed.nodes[-1])
-    expect_blocked(write.command)
-    reason_wait(mirror, testbed.nodes[-1], "leg", "I/O is stopped, because the kernel could use a leg that lacks data")
-    mirror.legs[position].restore(testbed.nodes)
-    mirror.reload()
-    mirror.content.complete(write)
-    mirror.finish()
 
 
 @LEGS.case()

@@ -61,10 +61,10 @@ def pvmove_raises_no_alarm(testbed):
     mirror.finish_on(mirror.legs[1])
 
 
-@legs_case("plain", "keep_log")
-def flush_fails_on_second_leg(testbed, kind):
+@legs_case()
+def flush_fails_on_second_leg(testbed):
     """The kernel acknowledges the flush, and then writes the first leg alone. No status query may erase the error."""
-    mirror, node = ExternalMirror.of_kind(testbed, kind).start_synced(), testbed.nodes[-1]
+    mirror, node = ExternalMirror.of_kind(testbed, "plain").start_synced(), testbed.nodes[-1]
     testbed.allow(LEG_FAILED)
     mirror.clean_wait()
     mirror.content.write(24, node)  # its mark lingers, so the daemon has nothing to flush

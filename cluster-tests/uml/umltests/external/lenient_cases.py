@@ -95,8 +95,8 @@ def drop_first_leg(mirror, writes):
     """The second leg has all data, and a disk log refuses the first one as its source after it has returned."""
     first, second = mirror.legs
     mirror.make_linear(second)
-    # Without keep_log the kernel sends the writes that were queued behind the first one to the dead leg alone, and fails them.
-    acknowledged = [write for write in writes if write.command.wait(90) == 0 or mirror.table.keep_log]
+    # The kernel sends the writes that were queued behind the first one to the dead leg alone, and fails them.
+    acknowledged = [write for write in writes if write.command.wait(90) == 0]
     expect(acknowledged, "the write that has reached the second leg succeeds")
     mirror.content.complete(*acknowledged)
     mirror.finish_on(second)
@@ -106,14 +106,7 @@ def drop_first_leg(mirror, writes):
     mirror.change(legs=(second, first)).create().finish()
 
 
-@legs_case("keep_log")
-@LEGS_SHORT.case("keep_log")
-def dead_first_leg_is_dropped_by_suspend(testbed, kind):
-    mirror = start(testbed, kind)
-    drop_first_leg(mirror, stop_on_first_leg(mirror, [testbed.nodes[-1]]))
-
-
-@legs_case("plain", "plain_core", "pvmove", "keep_log")
+@legs_case("plain", "plain_core", "pvmove")
 def dead_first_leg_is_dropped_by_command(testbed, kind):
     mirror, node = start(testbed, kind), testbed.nodes[-1]
     writes = stop_on_first_leg(mirror, [node])
@@ -122,10 +115,10 @@ def dead_first_leg_is_dropped_by_command(testbed, kind):
     drop_first_leg(mirror, writes)
 
 
-@legs_case("plain", "keep_log")
-def second_leg_misses_write(testbed, kind):
+@legs_case()
+def second_leg_misses_write(testbed):
     """The write goes on at once. The leg that has missed it cannot become the source."""
-    mirror, node = start(testbed, kind), testbed.nodes[-1]
+    mirror, node = start(testbed, "plain"), testbed.nodes[-1]
     mirror.legs[1].fail([node])
     mirror.content.write(REGION, node)
     mirror.legs[1].restore([node])
@@ -172,7 +165,7 @@ def destination_misses_write_after_full_count(testbed):
     mirror.finish_on(destination)
 
 
-@legs_case("plain", "keep_log", "pvmove")
+@legs_case("plain", "pvmove")
 def lenient_resync_under_load(testbed, kind):
     """The daemon copies these tables, several regions at a time, so the load starts before the resync can end."""
     mirror = ExternalMirror.of_kind(testbed, kind, regions=SLOW_REGIONS)

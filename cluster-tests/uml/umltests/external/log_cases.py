@@ -8,7 +8,7 @@ from umlcluster.external.testbed import Testbed
 from umlcluster.lab import wait_until
 from umlcluster.trace import expect_trace, quiet_wait
 
-from .suites import ALONE, SYNC, THROTTLED, THROTTLED_CLUSTER
+from .suites import ALONE, LINGER, LINGER_CLUSTER, SYNC
 
 REGIONS = 128
 WRITTEN = (5, 77)
@@ -56,8 +56,8 @@ def write_waits_for_log_device(testbed, log):
     mirror.finish()
 
 
-@THROTTLED.case()
-@THROTTLED_CLUSTER.case()
+@LINGER.case()
+@LINGER_CLUSTER.case()
 def mark_expires(testbed: Testbed) -> None:
     """After the --linger time of these suites, which is far below the default."""
     mirror = ExternalMirror(testbed).start_synced()

@@ -88,7 +88,7 @@ def suspend_cycles_under_load(testbed, log):
 
 @RELOAD.case("noflush", "nolockfs")
 def suspend_cycles_during_resync(testbed, option):
-    """The suspend waits for writes to regions that its kernel no longer resyncs; see rule 2 (a suspending table)."""
+    """The suspend waits for writes to regions that its kernel no longer resyncs, so the daemon copies them (rule C)."""
     mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
     cycle_ten_times(mirror, f"--{option}")
     mirror.expect_resyncing()

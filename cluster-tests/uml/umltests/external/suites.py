@@ -6,7 +6,6 @@ import time
 import traceback
 
 from umlcluster.checks import CheckError
-from umlcluster.external.mirror import THROTTLE
 from umlcluster.external.testbed import Testbed
 from umlcluster.lab import test
 from umlcluster.machines import STATE_DIR
@@ -20,7 +19,6 @@ class Suite:
         self._name = name
         self._arguments = arguments
         self._cases = []
-        self._repeated_cases = []
 
         def run(lab):
             self._run(lab)
@@ -28,24 +26,20 @@ class Suite:
         run.__name__, run.__doc__ = name, description
         test(run)
 
-    def case(self, *variants, is_repeated=True):
-        """Adds function(testbed) as a case, or function(testbed, variant) for each variant.
-
-        is_repeated: also by the suites that repeat this one with other options."""
+    def case(self, *variants):
+        """Adds function(testbed) as a case, or function(testbed, variant) for each variant."""
 
         def add(function):
             for arguments in [(variant,) for variant in variants] or [()]:
                 name = ":".join([function.__name__, *(str(argument).replace(" ", ",") for argument in arguments)])
                 self._cases.append((name, function, arguments))
-                if is_repeated:
-                    self._repeated_cases.append(self._cases[-1])
             return function
 
         return add
 
     def _run(self, lab):
         """A case that fails may leave anything behind, so the next one gets a new testbed."""
-        known = self._cases + [case for suite in self._repeats for case in suite._repeated_cases]
+        known = self._cases + [case for suite in self._repeats for case in suite._cases]
         cases = [case for case in known if not lab.options.case or {case[0], case[1].__name__} & set(lab.options.case)]
         if not cases:
             raise CheckError("it has no such case")
@@ -92,11 +86,9 @@ ASSUME = Suite("external_assume", "External tables on three nodes with --fencing
 USABLE = Suite("external_usable", "External tables on one node: reads and writes during a resync.")
 USABLE_CLUSTER = Suite("external_usable_cluster", "The same on three nodes, which may also be absent or crash.", node_count=3)
 # Few cases last for the default linger time, so marks expire mainly in these two.
-THROTTLED = Suite("external_throttled", "The cases of one node, with --copy-on-access=off and --linger=1.",
-                  repeats=(SYNC, RELOAD, LVM), options=[THROTTLE, "--linger=1"])  # fmt: skip
-THROTTLED_CLUSTER = Suite("external_throttled_cluster", "The same for the cases of three nodes with DLM.",
-                          repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm",
-                          options=[THROTTLE, "--linger=1"])  # fmt: skip
+LINGER = Suite("external_linger", "The cases of one node, with --linger=1.", repeats=(SYNC, RELOAD, LVM), options=["--linger=1"])
+LINGER_CLUSTER = Suite("external_linger_cluster", "The same for the cases of three nodes with DLM.",
+                       repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm", options=["--linger=1"])  # fmt: skip
 UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of which run the previous release.", node_count=3)
 LEGS = Suite("external_legs", "External tables on one node: failed copies, missed writes, and wrong legs or log devices.")
 LEGS_CLUSTER = Suite("external_legs_cluster", "The same on two nodes, which may also disagree.", node_count=2)

@@ -18,7 +18,7 @@ from .suites import SYNC, USABLE, USABLE_CLUSTER
 ALL_REGIONS = frozenset(range(SLOW_REGIONS))
 WRITTEN_FIRST, UNCOPIED = 0, 9
 BRISK_LEG_MS = 15
-# A write to a new region takes at most eight. A throttled one lasts for hundreds, with which the kernel copies meanwhile.
+# A write to a new region takes at most eight. One that waited in IS_REMOTE_RECOVERING would take hundreds.
 REQUESTS_PER_WRITE = 20
 
 
@@ -46,7 +46,7 @@ def end(mirror: ExternalMirror) -> None:
     mirror.finish()
 
 
-@SYNC.case("disk integrated_flush", is_repeated=False)
+@SYNC.case("disk integrated_flush")
 @USABLE.case("core", "disk")
 @USABLE_CLUSTER.case("disk integrated_flush")
 def writes_overtake_the_resync(testbed: Testbed, log: str) -> None:
