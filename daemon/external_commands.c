@@ -36,8 +36,8 @@ static int find_log(const struct external_status *status, const char *word, char
 	return matches == 1 ? 0 : matches == 0 ? -ENOENT : -ENOTUNIQ;
 }
 
-static int resolve_log(const struct external_status *status, const char *word, char ret_uuid[LOG_UUID_BYTES],
-		       char ret_text[CONTROL_TEXT_BYTES])
+int admin_resolve_log(const struct external_status *status, const char *word, char ret_uuid[LOG_UUID_BYTES],
+		      char ret_text[CONTROL_TEXT_BYTES])
 {
 	int error = find_log(status, word, ret_uuid);
 
@@ -117,7 +117,7 @@ int admin_command(struct external *external, const struct external_status *statu
 	int error;
 
 	ret_text[0] = '\0';
-	error = all ? 0 : resolve_log(status, request->uuid, uuid, ret_text);
+	error = all ? 0 : admin_resolve_log(status, request->uuid, uuid, ret_text);
 	if (error != 0)
 		return error;
 	switch (request->type) {

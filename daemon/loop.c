@@ -18,6 +18,7 @@
 #include "daemon/port/system/file.h"
 #include "daemon/sampling/device_inspector.h"
 #include "daemon/external_commands.h"
+#include "daemon/external_verify.h"
 #include "daemon/sampling/io_sampler.h"
 #include "daemon/identity/kept_identity.h"
 #include "daemon/identity/node_id.h"
@@ -42,6 +43,7 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/service_manager.h"
+#include "daemon/port/system/state_file.h"
 #include "daemon/port/system/table_files.h"
 #include "daemon/state/state_files.h"
 #include "daemon/status/collector.h"
@@ -91,6 +93,7 @@ struct loop {
 		struct target_list *targets;
 		struct wakes *wakes;
 		struct examiner *examiner;
+		struct verifier *verifier;
 		struct node_fencing nodes[EXTERNAL_NODES_MAX]; /* for EVENT_START */
 		size_t node_count;
 		uint64_t *debts; /* likewise */
@@ -268,8 +271,10 @@ static struct json_object *on_status_json(void *context, const struct core_statu
 {
 	struct loop *loop = context;
 	const struct status_source source = status_source(loop);
+	struct json_object *json = collector_json(loop->collector, &source, status, clients_dropped);
 
-	return collector_json(loop->collector, &source, status, clients_dropped);
+	verifier_add_json(loop->external.verifier, json);
+	return json;
 }
 
 static int on_external_command(void *context, const struct control_request *request,
@@ -282,6 +287,15 @@ static int on_external_command(void *context, const struct control_request *requ
 	external_status_free(status);
 	timer_arm(loop, external_deadline_ns(loop->external.core));
 	return error;
+}
+
+static void on_verify_command(struct loop *loop, const struct event *event)
+{
+	struct external_status *status = on_external_status(loop);
+
+	verifier_command(loop->external.verifier, status, &event->command, event->token);
+	external_status_free(status);
+	timer_arm(loop, external_deadline_ns(loop->external.core));
 }
 
 static bool set_trace(void *context, bool is_on)
@@ -314,7 +328,7 @@ static void store_incidents(struct loop *loop, uint64_t now_ns)
 	struct incidents *incidents = collector_incidents(loop->collector);
 
 	if (incidents_take_change(incidents) || state_files_incidents_are_due(loop->state_files, now_ns))
-		state_files_store_incidents(loop->state_files, incidents_json(incidents));
+		state_files_store_json(loop->state_files, INCIDENTS_FILE, incidents_json(incidents));
 }
 
 static void look(void *context)
@@ -511,6 +525,10 @@ static void event_post(void *context, const struct event *event)
 		external_post(loop, event);
 		return;
 	}
+	if (event->type == EVENT_COMMAND && control_verifies_log(event->command.type)) {
+		on_verify_command(loop, event);
+		return;
+	}
 	if (event->type == EVENT_TABLES)
 		health_plan_ended(loop->health, event->token);
 	if (has_real_devices(loop))
@@ -612,6 +630,13 @@ static void host_table_refused(void *context, const char *uuid, const char *caus
 				     clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S);
 }
 
+static void host_verify_ended(void *context, const struct verify_report *report)
+{
+	const struct loop *loop = context;
+
+	verifier_run_ended(loop->external.verifier, report);
+}
+
 /* --- start --- */
 
 static void on_refused(void *context)
@@ -633,6 +658,7 @@ static struct external *external_create(struct loop *loop)
 	const struct external_host host = {.context = loop,
 					   .perform = host_perform,
 					   .table_refused = host_table_refused,
+					   .verify_ended = host_verify_ended,
 					   .file_create = host_file_create,
 					   .reads_in_flight = host_reads_in_flight,
 					   .writes_in_flight = host_writes_in_flight,
@@ -688,6 +714,14 @@ static void recall_state(struct loop *loop)
 		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
 	incidents_restore(collector_incidents(loop->collector), state->incidents);
 	json_object_put(state->incidents);
+	loop->external
+	    .verifier = verifier_new(&(struct verifier_config){.core = loop->external.core,
+							       .control = loop->control,
+							       .state_files = loop->state_files,
+							       .namer = collector_leg_namer(loop->collector),
+							       .node = loop->core_config.node},
+				     state->verify);
+	json_object_put(state->verify);
 	loop->external.debts = state->debts;
 	loop->external.debt_count = state->debt_count;
 	free(state);
@@ -920,6 +954,7 @@ static void close_external(struct loop *loop)
 	examiner_free(loop->external.examiner);
 	wakes_free(loop->external.wakes);
 	target_list_free(loop->external.targets);
+	verifier_free(loop->external.verifier);
 	external_free(loop->external.core);
 	free(loop->external.debts);
 	table_files_free(loop->external.files);

@@ -6,7 +6,7 @@ if build_daemon
   subdir('status')
   subdir('trace')
   invariant_switch = files('invariant_switch.c')
-  daemon_sources = files('main.c', 'loop.c', 'options.c', 'external_commands.c',
+  daemon_sources = files('main.c', 'loop.c', 'options.c', 'external_commands.c', 'external_verify.c',
     'aborts/abort_handler.c', 'aborts/abort_limit.c', 'identity/kept_identity.c', 'identity/node_id.c',
     'sampling/device_inspector.c', 'sampling/io_sampler.c', 'state/state_files.c',
     'writeback/throttling_watch.c', 'writeback/writeback_watch.c')

@@ -156,6 +156,7 @@ core_sources = files(
   'external/construct.c',
   'external/targets.c',
   'external/io_samples.c',
+  'external/verify.c',
   'external/status.c',
   'external/external.c',
 )

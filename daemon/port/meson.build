@@ -37,6 +37,7 @@ port_sources = files(
   'disk/inspect.c',
   'disk/io_lock.c',
   'disk/io_stats.c',
+  'disk/leg_hashes.c',
   'disk/leg_probe.c',
   'disk/scsi_reservation.c',
   'disk/search.c',

@@ -38,8 +38,8 @@ struct file_write {
 	uint8_t bytes[SECTOR_BYTES + sizeof(struct last_names)];
 	size_t size;
 	int error;
-	struct stored_state *found;    /* only for a late load, which writes nothing */
-	struct json_object *incidents; /* if it is not NULL, it is written instead of `bytes` */
+	struct stored_state *found; /* only for a late load, which writes nothing */
+	struct json_object *json;   /* if it is not NULL, it is written instead of `bytes` */
 };
 
 struct state_files {
@@ -97,7 +97,7 @@ static void discard(struct job *job)
 	if (request->found != NULL)
 		free(request->found->debts);
 	free(request->found);
-	json_object_put(request->incidents);
+	json_object_put(request->json);
 	free(request);
 }
 
@@ -168,19 +168,19 @@ static void load_directory(const char *path, struct stored_state *state)
 }
 
 /* Returns NULL if the file is missing or damaged. A FIFO in its place must not hold up the other records. */
-static struct json_object *load_incidents(const char *dir)
+static struct json_object *load_json(const char *dir, const char *name)
 {
-	struct json_object *incidents;
+	struct json_object *json;
 	char path[PATH_MAX];
 	int fd;
 
-	(void)snprintf(path, sizeof(path), "%s/" INCIDENTS_FILE, dir);
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	if (fd < 0)
 		return NULL;
-	incidents = json_object_from_fd(fd);
+	json = json_object_from_fd(fd);
 	close(fd);
-	return incidents;
+	return json;
 }
 
 static void load_run(struct job *job)
@@ -189,10 +189,12 @@ static void load_run(struct job *job)
 
 	load_directory(load->dir, load->state);
 	load->state->node_count = fencing_recall_nodes(load->dir, load->state->nodes);
-	load->state->incidents = load_incidents(load->dir);
+	load->state->incidents = load_json(load->dir, INCIDENTS_FILE);
+	load->state->verify = load_json(load->dir, VERIFY_FILE);
 	if (!atomic_exchange(&load->is_released, true))
 		return;
 	json_object_put(load->state->incidents);
+	json_object_put(load->state->verify);
 	free(load->state->debts);
 	free(load->state);
 	free(load);
@@ -266,12 +268,12 @@ static void erase_run(struct job *job)
 	request->error = state_file_erase(request->files->dir, request->name);
 }
 
-static void incidents_run(struct job *job)
+static void json_run(struct job *job)
 {
 	struct file_write *request = (struct file_write *)job;
 	size_t size;
-	const char *text = json_object_to_json_string_length(request->incidents,
-							     JSON_C_TO_STRING_NOSLASHESCAPE, &size);
+	const char *text = json_object_to_json_string_length(request->json, JSON_C_TO_STRING_NOSLASHESCAPE,
+							     &size);
 
 	request->error = state_file_replace(request->files->dir, request->name, text, size);
 }
@@ -286,7 +288,7 @@ static void write_finish(struct job *job)
 		log_write(LOG_WARNING, "cannot write %s/%s: %s", files->dir, request->name,
 			  strerror(-request->error));
 	files->last_error = request->error;
-	if (request->incidents != NULL)
+	if (strcmp(request->name, INCIDENTS_FILE) == 0)
 		files->incidents_retry_ns = request->error != 0
 						? clock_ns(CLOCK_BOOTTIME) + RETRY_S * NS_PER_S
 						: 0;
@@ -327,23 +329,22 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 	enqueue(files, request);
 }
 
-void state_files_store_incidents(struct state_files *files, struct json_object *incidents)
+void state_files_store_json(struct state_files *files, const char *name, struct json_object *json)
 {
 	struct file_write *request;
 
-	files->incidents_retry_ns = 0;
+	if (strcmp(name, INCIDENTS_FILE) == 0)
+		files->incidents_retry_ns = 0;
 	/* A write that has not begun takes the newer record, so that a hanging disk does not let copies pile up. */
 	STAILQ_FOREACH (request, &files->writes, entry)
-		if (request->incidents != NULL && request != STAILQ_FIRST(&files->writes)) {
-			json_object_put(request->incidents);
-			request->incidents = incidents;
+		if (strcmp(request->name, name) == 0 && request != STAILQ_FIRST(&files->writes)) {
+			json_object_put(request->json);
+			request->json = json;
 			return;
 		}
 	request = port_alloc(sizeof(*request));
-	*request = (struct file_write){.job.finish_fn = write_finish,
-				       .work_fn = incidents_run,
-				       .name = INCIDENTS_FILE,
-				       .incidents = incidents};
+	*request = (struct file_write){.job.finish_fn = write_finish, .work_fn = json_run, .json = json};
+	(void)snprintf(request->name, sizeof(request->name), "%s", name);
 	enqueue(files, request);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state directory: node records, the debts of external logs, the fencing modes of other nodes, and the
- * record of incidents. It may lie on a disk that hangs, so only threads touch it.
+ * The state directory: node records, the debts of external logs and the results of their verify runs, the
+ * fencing modes of other nodes, and the record of incidents. It may lie on a disk that hangs, so only threads touch it.
  */
 #ifndef DAEMON_STATE_STATE_FILES_H
 #define DAEMON_STATE_STATE_FILES_H
@@ -32,7 +32,7 @@ struct stored_state {
 	size_t node_count;
 	uint64_t *debts; /* their keys; the caller frees it */
 	size_t debt_count;
-	struct json_object *incidents; /* NULL if none could be read; the caller frees it */
+	struct json_object *incidents, *verify; /* NULL if none could be read; the caller frees them */
 };
 
 /*
@@ -44,8 +44,8 @@ struct stored_state *state_files_load(struct state_files *files, bool is_urgent)
 /* EFFECT_STORE, EFFECT_DEBT and EFFECT_REMEMBER_FENCING. */
 void state_files_perform(struct state_files *files, const struct effect *effect);
 
-/* Replaces the stored record of incidents, and takes over the caller's reference to `incidents`. */
-void state_files_store_incidents(struct state_files *files, struct json_object *incidents);
+/* Replaces INCIDENTS_FILE or VERIFY_FILE, and takes over the caller's reference to `json`. */
+void state_files_store_json(struct state_files *files, const char *name, struct json_object *json);
 
 /*
  * Returns true if the record of incidents could not be written, as on a full file system, and it is time to

@@ -49,6 +49,11 @@ void collector_free(struct collector *collector)
 	free(collector);
 }
 
+struct leg_namer collector_leg_namer(const struct collector *collector)
+{
+	return leg_paths_namer(collector->leg_paths);
+}
+
 struct incidents *collector_incidents(const struct collector *collector)
 {
 	return history_incidents(collector->history);

@@ -8,6 +8,7 @@
 #include "daemon/core/external/status.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/kernel/netlink.h"
+#include "daemon/status/external_legs.h"
 #include "daemon/status/incidents.h"
 #include "daemon/status/listener_watch.h"
 
@@ -35,6 +36,9 @@ void collector_free(struct collector *collector); /* NULL is allowed */
 
 /* The record of incidents, which each of the following calls updates. It belongs to the collector. */
 struct incidents *collector_incidents(const struct collector *collector);
+
+/* Gives the paths of the legs of external tables. It borrows the collector. */
+struct leg_namer collector_leg_namer(const struct collector *collector);
 
 /* The status of the node and its managed mirrors, for core_status_free(). NULL when memory is short. */
 struct core_status *collector_status(struct collector *collector, const struct status_source *source);

@@ -152,6 +152,7 @@ static const struct {
     [EXTERNAL_IO_FLUSH_WRITES] = {"flush writes", TOPIC_WRITES},
     [EXTERNAL_IO_FLUSH_COPIES] = {"flush copies", TOPIC_RESYNC},
     [EXTERNAL_IO_SAMPLE] = {"compare a sample", TOPIC_STATE},
+    [EXTERNAL_IO_HASH] = {"read for verify", TOPIC_RESYNC},
 };
 
 static uint64_t external_key(uint64_t table, enum external_io kind)

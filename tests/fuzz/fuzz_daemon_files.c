@@ -62,6 +62,7 @@ static void check_debt(const char *text)
 	FUZZ_CHECK(state->debt_count == (strcmp(again, text) == 0));
 	FUZZ_CHECK(state->debt_count == 0 || state->debts[0] == key);
 	json_object_put(state->incidents);
+	json_object_put(state->verify);
 	free(state->debts);
 	free(state);
 }

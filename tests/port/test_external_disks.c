@@ -35,6 +35,8 @@ static struct {
 	uint8_t bytes[4096];
 	struct external_device devices[TARGET_LEGS_MAX + 1];
 	unsigned device_count; /* that the next open reports */
+	uint64_t hashes[3 * 1024];
+	size_t hash_count; /* that the next completion has */
 	struct external_inspection inspection;
 	char content[128];
 } last;
@@ -48,6 +50,8 @@ static void on_event(void *context, const struct event *event)
 		last.result = *event->table_io;
 		if (last.result.bytes != NULL)
 			memcpy(last.bytes, last.result.bytes, sizeof(last.bytes));
+		if (last.result.kind == EXTERNAL_IO_HASH)
+			memcpy(last.hashes, last.result.hashes, last.hash_count * sizeof(*last.hashes));
 		if (last.result.kind == EXTERNAL_IO_OPEN)
 			memcpy(last.devices, last.result.devices, last.device_count * sizeof(*last.devices));
 	} else {
@@ -486,6 +490,38 @@ TEST_WITH(failed_flush_names_its_legs, setup, teardown_faults)
 	}
 	copy(test, 0, leg_mask_further(3), true, -EIO);
 	expect_fault(leg_mask_of(2), FIRST_SECTOR, false);
+	close_table(test);
+}
+
+/* --- hashes --- */
+
+TEST_WITH(hashes_show_the_blocks_that_differ_or_are_unreadable, setup, teardown_faults)
+{
+	const size_t blocks = 2 * MIB / 4096 + 1;
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 3);
+
+	open_table(test, &target);
+	for (unsigned leg = 0; leg < 3; leg++)
+		fill_leg(test, leg, 1);
+	/* Block 512 is the last one, and has one sector. */
+	device_put(test, 1, 2 * 4096 + 8192 + 2 * MIB + 500, "other", 5);
+	device_put(test, 2, 3 * 4096 + 8192 + 2 * MIB + 512, "beyond", 6);
+	set_fault(test, 0, 16 + 8 * 300 + 7, 1, INT_MAX);
+	set_fault(test, 2, 16 + 8 * 240, 8 * 8, INT_MAX); /* the rest of that piece is given up */
+	last.hash_count = 3 * blocks;
+	START(TABLE, .kind = EXTERNAL_IO_HASH, .offset_bytes = 8192, .size_bytes = 2 * MIB + 512,
+	      .block_bytes = 4096);
+	expect(test, TABLE, EXTERNAL_IO_HASH, 0);
+	for (size_t block = 0; block < blocks; block++) {
+		const uint64_t *hashes = &last.hashes[3 * block];
+		const uint64_t right = hashes[block == 300 ? 1 : 0];
+
+		assert_int_not_equal(right, EXTERNAL_HASH_UNREADABLE);
+		assert_int_equal(hashes[0], block == 300 ? EXTERNAL_HASH_UNREADABLE : right);
+		assert_int_equal(hashes[1] == right, block != 512);
+		assert_int_equal(hashes[2], block >= 240 && block < 256 ? EXTERNAL_HASH_UNREADABLE : right);
+	}
 	close_table(test);
 }
 

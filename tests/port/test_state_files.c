@@ -234,9 +234,9 @@ TEST_WITH(the_last_record_of_incidents_replaces_all_others, port_test_setup, por
 
 	assert_int_equal(state_file_write(test->dir, INCIDENTS_FILE ".new", "left by a crash", 15), 0);
 	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
-	state_files_store_incidents(files, json_tokener_parse("[\"the first\"]"));
-	state_files_store_incidents(files, json_tokener_parse("[\"the second\"]"));
-	state_files_store_incidents(files, json_tokener_parse("[3]"));
+	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the first\"]"));
+	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the second\"]"));
+	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[3]"));
 	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
 	port_test_run(test, 1);
 	stored = state_files_load(files, false);
@@ -267,7 +267,7 @@ TEST_WITH(a_failed_replacement_keeps_the_old_file_and_leaves_no_other, port_test
 /* Only the erasure of the debt has an answer, which follows the write of the incidents. */
 static void store_incidents_and_wait(struct port_test *test, struct state_files *files)
 {
-	state_files_store_incidents(files, json_object_new_array());
+	state_files_store_json(files, INCIDENTS_FILE, json_object_new_array());
 	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
 	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
 	port_test_run(test, test->event_count + 1);

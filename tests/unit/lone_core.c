@@ -29,6 +29,7 @@ static struct {
 	unsigned held;
 	node_id_t nodes[NODES_MAX];
 	struct external_status *status;
+	uint64_t *hashes;
 } port;
 
 /* --- effects --- */
@@ -104,6 +105,20 @@ static void send_frame(const uint8_t *bytes, size_t size_bytes)
 	}
 }
 
+static const uint64_t *hash_blocks(const struct external_io_request *request)
+{
+	const unsigned legs = lone.targets[0].layout.leg_count;
+	const uint64_t blocks = (request->size_bytes - 1) / request->block_bytes + 1;
+
+	free(port.hashes);
+	port.hashes = memory_new(blocks * legs * sizeof(*port.hashes));
+	for (uint64_t i = 0; i < blocks * legs; i++)
+		port.hashes[i] = lone.hash_fn((unsigned)(i % legs),
+					      request->offset_bytes + i / legs * request->block_bytes);
+	lone.hashed_bytes += request->size_bytes;
+	return port.hashes;
+}
+
 static void start_io(uint64_t table, const struct external_io_request *request)
 {
 	unsigned kind = 1u << request->kind;
@@ -111,7 +126,10 @@ static void start_io(uint64_t table, const struct external_io_request *request)
 						  .error = lone.failing & kind ? -EIO : 0,
 						  .block_bytes = 512,
 						  .bytes = lone.log_device,
-						  .devices = lone.devices};
+						  .devices = lone.devices,
+						  .hashes = request->kind == EXTERNAL_IO_HASH
+								? hash_blocks(request)
+								: NULL};
 	const uint8_t *data = request->data;
 
 	lone.io[request->kind]++;
@@ -256,9 +274,16 @@ static int read_letters(void *context, const struct target_layout *target, struc
 	return 0;
 }
 
+static void verify_ended(void *context, const struct verify_report *report)
+{
+	(void)context;
+	lone.verify_ended_fn(report);
+}
+
 static void replace_core(void)
 {
 	static const struct external_host host = {.perform = perform,
+						  .verify_ended = verify_ended,
 						  .file_create = create_file,
 						  .reads_in_flight = has_reads,
 						  .writes_in_flight = has_writes,
@@ -276,6 +301,7 @@ int lone_end(void **state)
 	(void)state;
 	external_free(lone.core);
 	external_status_free(port.status);
+	free(port.hashes);
 	for (size_t i = 0; i < port.file_count; i++)
 		free(port.files[i].memory);
 	memset(&lone, 0, sizeof(lone));

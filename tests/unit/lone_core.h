@@ -50,7 +50,10 @@ extern struct lone_core {
 	struct external_device devices[TARGET_LEGS_MAX + 1]; /* of each table */
 	struct external_inspection inspection;		     /* at first of a blank log device */
 	uint8_t log_device[128 * 1024];
+	uint64_t (*hash_fn)(unsigned leg, uint64_t offset_bytes); /* of a block of the first target */
+	void (*verify_ended_fn)(const struct verify_report *report);
 	/* What the core has done. */
+	uint64_t hashed_bytes;
 	unsigned effects[EFFECT_TABLE_IO + 1], io[EXTERNAL_IO_KINDS], sent[XR_TYPES_END], errors;
 	char last_error[256], last_notice[256];
 	bool has_read_content; /* in the last inspection */

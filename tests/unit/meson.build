@@ -21,6 +21,7 @@ unit_tests = {
   'external_resize': lone_core_dep,
   'external_samples': lone_core_dep,
   'external_tables': lone_core_dep,
+  'external_verify': lone_core_dep,
   'flaws': protocol_dep,
   'frame': protocol_dep,
   'heartbeat': protocol_dep,

@@ -19,6 +19,7 @@
 #include "daemon/port/disk/device_facts.h"
 #include "daemon/port/disk/inspect.h"
 #include "daemon/port/disk/io_lock.h"
+#include "daemon/port/disk/leg_hashes.h"
 #include "daemon/port/disk/leg_probe.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/device.h"
@@ -97,6 +98,8 @@ struct table {
 		uint64_t length_bytes;
 		bool differs;
 	} sample;
+
+	struct leg_hashes hash;
 };
 
 struct inspect_job {
@@ -301,6 +304,16 @@ static void run_sample(struct job *job)
 				       &table->sample.differs));
 }
 
+static void run_hash(struct job *job)
+{
+	struct table *table = part_table(job);
+
+	for (unsigned leg = 0; leg < table->leg_count; leg++)
+		table->hash.legs[leg] = device_reader(&table->devices[leg]);
+	leg_hashes_read(table->crew, &table->hash);
+	part_end(job, 0);
+}
+
 /* --- copies, in the table's threads --- */
 
 static bool is_target(const struct table *table, unsigned leg)
@@ -428,6 +441,8 @@ static void table_free(struct table *table)
 	LIST_REMOVE(table, entry);
 	write_buffer_release(table);
 	copy_buffer_free(table->copy.buffer);
+	copy_buffer_free(table->hash.buffer);
+	free(table->hash.hashes);
 	free(table->kept_buffer);
 	free(table->read_bytes);
 	free(table);
@@ -459,6 +474,7 @@ static void operation_finish(struct job *job)
 					    .failed_legs = (leg_mask_t)atomic_load(&operation->failed_legs),
 					    .block_bytes = 512};
 	uint8_t *read_bytes = NULL;
+	uint64_t *hashes = NULL;
 	uint64_t id = table->id;
 
 	if (result.error != 0)
@@ -479,6 +495,10 @@ static void operation_finish(struct job *job)
 		result.is_dead = table->copy.fault.is_dead;
 	} else if (result.kind == EXTERNAL_IO_SAMPLE) {
 		result.differs = table->sample.differs;
+	} else if (result.kind == EXTERNAL_IO_HASH) {
+		copy_buffer_give(&table->disks->spare_buffer, table->disks->config.loop, table->hash.buffer);
+		result.hashes = hashes = table->hash.hashes;
+		table->hash = (struct leg_hashes){};
 	} else if (result.kind == EXTERNAL_IO_CLOSE) {
 		if (table->crew != NULL)
 			(void)crew_stop(table->crew, 0);
@@ -486,6 +506,7 @@ static void operation_finish(struct job *job)
 	}
 	event_sink_post(sink, &(struct event){.type = EVENT_TABLE_IO, .token = id, .table_io = &result});
 	free(read_bytes);
+	free(hashes);
 }
 
 static void operation_start(struct table *table, enum external_io kind, unsigned parts,
@@ -592,6 +613,20 @@ static void start_sample(struct table *table, const struct external_io_request *
 	operation_start(table, EXTERNAL_IO_SAMPLE, 1, run_sample);
 }
 
+static void start_hash(struct table *table, const struct external_io_request *request)
+{
+	size_t count = (size_t)howmany(request->size_bytes, request->block_bytes) * table->leg_count;
+
+	table->hash = (struct leg_hashes){.leg_count = table->leg_count,
+					  .offset_bytes = request->offset_bytes,
+					  .size_bytes = request->size_bytes,
+					  .block_bytes = request->block_bytes,
+					  .buffer = copy_buffer_take(&table->disks->spare_buffer,
+								     COPY_DEPTH_BASIC),
+					  .hashes = port_alloc(count * sizeof(uint64_t))};
+	operation_start(table, EXTERNAL_IO_HASH, 1, run_hash);
+}
+
 static void start_io(struct external_disks *disks, uint64_t id, const struct external_io_request *request)
 {
 	struct table *table = request->kind == EXTERNAL_IO_OPEN ? NULL : table_find(disks, id);
@@ -608,6 +643,7 @@ static void start_io(struct external_disks *disks, uint64_t id, const struct ext
 		break;
 	case EXTERNAL_IO_COPY: start_copy(table, request); break;
 	case EXTERNAL_IO_SAMPLE: start_sample(table, request); break;
+	case EXTERNAL_IO_HASH: start_hash(table, request); break;
 	case EXTERNAL_IO_FLUSH_WRITES:
 	case EXTERNAL_IO_FLUSH_COPIES:
 		operation_start(table, request->kind, table->leg_count, run_flush);

@@ -7,6 +7,7 @@
 
 #define STATE_DIR_DEFAULT "/var/lib/mirrorlogd"
 #define INCIDENTS_FILE	  "incidents"
+#define VERIFY_FILE	  "verify"
 
 /* Overwrites the start of the file. */
 int state_file_write(const char *dir, const char *name, const void *bytes, size_t size);
