@@ -4,7 +4,7 @@
 import importlib
 
 TOPICS = ("sync", "access", "log", "reload", "refusal", "client", "lvm", "manual", "device_fault", "copy_fault", "leg_record",
-          "conflict", "lenient", "leg_error", "restart", "name", "usable", "blocked", "keep_log", "membership", "stored",
+          "conflict", "lenient", "leg_error", "restart", "name", "usable", "verify", "blocked", "keep_log", "membership", "stored",
           "upgrade")
 
 for topic in TOPICS:

@@ -93,6 +93,8 @@ UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of whi
 LEGS = Suite("external_legs", "External tables on one node: failed copies, missed writes, and wrong legs or log devices.")
 LEGS_CLUSTER = Suite("external_legs_cluster", "The same on two nodes, which may also disagree.", node_count=2)
 LEGS_SHORT = Suite("external_legs_short", "One case of each topic of external_legs_cluster.", node_count=2)
+VERIFY = Suite("external_verify", "External tables on two nodes: verify and wait.", node_count=2,
+               options=[f"--state-dir={STATE_DIR}"])  # fmt: skip
 OLD_KERNEL = Suite("external_old_kernel", "The cases of one node, with leg errors read as before Linux 5.18.",
                    repeats=(SYNC, FAULTS, LEGS), options=["--no-measurement", f"--state-dir={STATE_DIR}"])  # fmt: skip
 OLD_KERNEL_SHORT = Suite("external_old_kernel_short", "A failed flush, with leg errors read as before Linux 5.18.",
