@@ -324,6 +324,12 @@ void lone_create(const struct external_config *config)
 	replace_core();
 }
 
+struct table_file *lone_table_file(void)
+{
+	assert_int_equal(port.file_count, 1);
+	return port.files[0].memory;
+}
+
 void lone_restart(void)
 {
 	struct external_file files[FILES_MAX];

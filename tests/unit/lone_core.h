@@ -11,6 +11,7 @@
 #include "common/duration.h"
 #include "daemon/core/external/status.h"
 #include "protocol/cluster/external_frame.h"
+#include "protocol/local/table_file.h"
 #include "tests/unit/runner.h"
 
 #define REGIONS	       64
@@ -71,6 +72,8 @@ void lone_create(const struct external_config *config);
 void lone_begin(const struct external_config *config);
 int lone_end(void **state);
 void lone_restart(void); /* alone, with its files, but without the netlink socket */
+
+struct table_file *lone_table_file(void); /* of the only table */
 
 void post(struct event event);
 void hold(unsigned kinds); /* and complete all others */

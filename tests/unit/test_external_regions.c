@@ -9,8 +9,6 @@ GROUP_TEARDOWN(lone_end);
 
 #define UNCOPIED 9
 
-static const struct external_config on_access = {.copy_on_access = true};
-
 /* Node 2 leads, and acknowledges everything. All regions but UNCOPIED are in sync. */
 static void begin_as_follower(const struct external_config *config)
 {
@@ -216,7 +214,7 @@ TEST(a_failed_table_forgets_nosync_and_its_last_activation)
 
 TEST(sync_applies_only_to_the_first_resume)
 {
-	lone_begin(&on_access);
+	lone_begin(NULL);
 	activate(1, ON_DISK " sync");
 	ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED);
 	pass_ms(1000);
@@ -290,7 +288,7 @@ TEST(a_failed_log_device_is_reported_once)
 
 TEST(a_failed_copy_is_not_counted)
 {
-	lone_begin(&on_access);
+	lone_begin(NULL);
 	lone.failing = IO(COPY);
 	activate(1, UNSYNCED);
 	pass_ms(1900);
@@ -301,13 +299,13 @@ TEST(a_failed_copy_is_not_counted)
 	assert_int_equal(node_status()->logs->repaired_regions, 0);
 }
 
-TEST(a_copy_is_discarded_if_the_table_fails_or_gives_up_meanwhile)
+TEST(a_copy_is_discarded_if_the_table_fails_or_is_lost_meanwhile)
 {
-	for (int gives_up = 0; gives_up <= 1; gives_up++) {
-		lone_begin(&on_access);
+	for (int is_lost = 0; is_lost <= 1; is_lost++) {
+		lone_begin(NULL);
 		hold(IO(COPY));
 		activate(1, UNSYNCED);
-		if (gives_up) {
+		if (is_lost) {
 			post((struct event){.type = EVENT_DISTRUST});
 			ask_about(1, ULOG_IN_SYNC, 3);
 			pass_ms(120000);
@@ -316,7 +314,7 @@ TEST(a_copy_is_discarded_if_the_table_fails_or_gives_up_meanwhile)
 			ask_about_two(1, ULOG_SET_REGION_SYNC, 3, 0);
 		}
 		hold(0);
-		assert_int_equal(last_reply(), 0);
+		assert_int_equal(last_reply(), is_lost);
 		assert_int_equal(node_status()->logs->unsynced_regions, REGIONS);
 		assert_int_equal(lone.io[EXTERNAL_IO_FLUSH_COPIES], 0);
 	}
@@ -353,18 +351,29 @@ TEST(the_daemon_copies_for_the_waiting_write_of_a_failed_table)
 	assert_int_equal(node_status()->logs->repaired_regions, repaired + 1);
 }
 
-TEST(the_hint_is_the_first_uncopied_region_until_a_suspend_drains)
+TEST(a_suspend_admits_no_write_to_an_uncopied_region)
 {
 	begin_as_follower(NULL);
 	ask(1, ULOG_PRESUSPEND);
-	for (unsigned retry = 0; retry < 3; retry++) {
-		for (unsigned repetition = 0; repetition < 2; repetition++)
-			assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 1);
-		assert_int_equal(lone.second_number, UNCOPIED);
-		pass_ms(1000);
-	}
-	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 0);
+	assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED), 1);
 	assert_int_equal(lone.second_number, REGIONS);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, UNCOPIED), WAITS);
+	pass_ms(600000);
+	assert_int_equal(last_reply(), WAITS);
+}
+
+/* Release 0.8 has told this kernel that all regions are in sync, so its next write is not announced. */
+TEST(a_table_that_was_stored_as_draining_waits_for_copies)
+{
+	lone_begin(NULL);
+	activate(1, UNSYNCED);
+	lone_table_file()->phase = TABLE_DRAINING;
+	hold(IO(COPY));
+	lone_restart();
+	assert_string_equal(table_status(1)->state, "suspending");
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), WAITS);
+	hold(0);
+	assert_int_equal(last_reply(), 1);
 }
 
 TEST(the_kernel_is_not_given_a_marked_region)
@@ -378,7 +387,7 @@ TEST(the_kernel_is_not_given_a_marked_region)
 
 TEST(a_claim_waits_for_the_flush_of_an_earlier_view)
 {
-	lone_begin(&on_access);
+	lone_begin(NULL);
 	hold(IO(FLUSH_COPIES));
 	activate(1, UNSYNCED);
 	ask_about(1, ULOG_IS_REMOTE_RECOVERING, UNCOPIED);
@@ -447,22 +456,23 @@ TEST(a_pause_needs_a_region_that_the_kernel_does_not_hold)
 
 static void access_waits_without_quorum(void)
 {
-	begin_as_follower(&on_access);
+	begin_as_follower(NULL);
 	ask_about(1, ULOG_IS_REMOTE_RECOVERING, 0);
 	view_begins(2, false);
 	assert_int_equal(ask_about(1, ULOG_IN_SYNC, UNCOPIED), WAITS);
 }
 
-TEST(an_access_gives_up_after_two_minutes_with_quorum)
+TEST(an_access_gives_up_only_a_region_that_a_failed_table_marks)
 {
-	access_waits_without_quorum();
+	begin_as_follower(NULL);
+	ask_about(1, ULOG_IS_REMOTE_RECOVERING, 0);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, UNCOPIED), WAITS);
+	peer_sends(XR_MARK, 3);
 	peer_sends(XR_FAILED, 0);
-	pass_ms(200000);
-	view_begins(2, true);
-	pass_ms(119999);
+	pass_ms(600000);
 	assert_int_equal(table_status(1)->failures, 0);
 	hold(FRAMES);
-	pass_ms(1);
+	peer_sends(XR_MARK, UNCOPIED);
 	assert_int_equal(last_reply(), WAITS);
 	hold(0);
 	assert_int_equal(last_reply(), 0);
@@ -476,10 +486,9 @@ TEST(after_fail_kept_a_suspend_ends_an_access_that_holds_up_reads)
 	access_waits_without_quorum();
 	assert_int_equal(external_fail_kept(lone.core, lone.now_ns, NULL, &tables), 0);
 	lone.has_reads = lone.has_writes = true;
-	ask(1, ULOG_PRESUSPEND);
-	pass_ms(999);
+	pass_ms(10000);
 	assert_int_equal(table_status(1)->waiting_requests, 1);
-	pass_ms(1);
+	ask(1, ULOG_PRESUSPEND);
 	assert_int_equal(table_status(1)->waiting_requests, 0);
 }
 

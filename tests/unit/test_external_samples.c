@@ -67,11 +67,6 @@ TEST(io_is_blocked_throughout_a_suspend_that_the_kernel_does_not_show_yet)
 	expect_blocked("resumed", false);
 	ask(1, ULOG_PRESUSPEND);
 	expect_blocked("suspending", true);
-	for (unsigned retry = 0; retry < 4; retry++) {
-		pass_ms(250);
-		ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3);
-	}
-	expect_blocked("draining", true);
 	hold(IO(CLOSE));
 	ask(1, ULOG_POSTSUSPEND);
 	expect_blocked("suspended", true);

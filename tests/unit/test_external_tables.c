@@ -162,27 +162,17 @@ TEST(a_suspended_table_gets_the_full_count_only_after_io_has_implied_its_resume)
 	assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), REGIONS);
 }
 
-TEST(several_retries_imply_a_lost_presuspend_unless_the_kernel_copies)
+TEST(the_hint_is_not_lifted_while_the_kernel_copies_unless_the_table_is_lost)
 {
-	static const struct row {
-		bool copies, is_distrusted;
-		const char *state;
-	} rows[] = {{false, false, "suspending"}, {true, false, "resumed"}, {true, true, "resumed"}};
-
-	for (const struct row *row = rows; row < END_OF(rows); row++) {
+	for (int is_lost = 0; is_lost <= 1; is_lost++) {
 		lone_begin(NULL);
 		activate(1, UNSYNCED);
-		if (row->copies)
-			assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
+		assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
 		lone_restart();
-		if (row->is_distrusted)
+		if (is_lost)
 			post((struct event){.type = EVENT_DISTRUST});
-		for (unsigned retry = 0; retry < 4; retry++) {
-			assert_string_equal(table_status(1)->state, "resumed");
-			assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 1);
-		}
-		assert_string_equal(table_status(1)->state, row->state);
-		assert_int_equal(lone.second_number, row->is_distrusted ? REGIONS : 0);
+		assert_int_equal(ask_about(1, ULOG_IS_REMOTE_RECOVERING, 3), 1);
+		assert_int_equal(lone.second_number, is_lost ? REGIONS : 0);
 	}
 }
 
@@ -386,17 +376,15 @@ TEST(a_table_whose_resume_was_lost_is_not_adopted)
 	assert_int_equal(external_table_count(lone.core), 1);
 }
 
-TEST(an_adopted_table_with_keep_log_copies_nothing)
+TEST(an_adopted_table_copies_nothing)
 {
-	for (int keeps = 0; keeps <= 1; keeps++) {
-		lone_create(NULL);
-		list_target(1, SYNCED, 1)->keep_log = keeps;
-		list_target(OTHER_LOG, "512 clustered-unknown 8", 2);
-		lone_restart();
-		assert_int_equal(external_table_count(lone.core), 1);
-		assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), 1);
-		assert_int_equal(lone.io[EXTERNAL_IO_COPY], !keeps);
-	}
+	lone_create(NULL);
+	(void)list_target(1, SYNCED, 1);
+	list_target(OTHER_LOG, "512 clustered-unknown 8", 2);
+	lone_restart();
+	assert_int_equal(external_table_count(lone.core), 1);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), 1);
+	assert_int_equal(lone.io[EXTERNAL_IO_COPY], 0);
 }
 
 TEST(a_stored_sync_owes_nothing_after_a_restart)

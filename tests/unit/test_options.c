@@ -167,21 +167,6 @@ static uint64_t linger_ns_of(const char *argument)
 	return options.linger_ns;
 }
 
-static void copy_on_access_is_the_default_and_can_be_switched_off(void **state)
-{
-	struct options options;
-
-	(void)state;
-	assert_int_equal(PARSE(&options, "-D"), OPTIONS_RUN);
-	assert_false(options.no_copy_on_access);
-	assert_int_equal(PARSE(&options, "--copy-on-access=off"), OPTIONS_RUN);
-	assert_true(options.no_copy_on_access);
-	assert_int_equal(PARSE(&options, "--copy-on-access=off", "--copy-on-access", "-f"), OPTIONS_RUN);
-	assert_false(options.no_copy_on_access);
-	assert_int_equal(PARSE(&options, "--copy-on-access=never"), OPTIONS_ERROR);
-	assert_non_null(strstr(options.error, "on or off"));
-}
-
 static void linger_takes_fractions_of_seconds(void **state)
 {
 	(void)state;
@@ -253,7 +238,6 @@ int main(void)
 	    cmocka_unit_test(help_and_version),
 	    cmocka_unit_test(timeouts),
 	    cmocka_unit_test(limits_of_numbers),
-	    cmocka_unit_test(copy_on_access_is_the_default_and_can_be_switched_off),
 	    cmocka_unit_test(linger_takes_fractions_of_seconds),
 	    cmocka_unit_test(zero_linger_regions_disable_lingering),
 	    cmocka_unit_test(repair_rate_takes_suffixes),

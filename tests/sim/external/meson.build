@@ -34,7 +34,7 @@ test('external tables, a seed replays', find_program('../replay'), args: [simula
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
 foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush', 'fencing', 'formats', 'found', 'lenient',
-  'misfits', 'operation', 'power_cut', 'reads', 'recovery', 'repeated_misses', 'requests', 'tenure', 'unstored_sync',
+  'misfits', 'operation', 'power_cut', 'reads', 'recovery', 'preloaded', 'keep_log', 'requests', 'tenure', 'unstored_sync',
   'widening', 'wrong_tables']
   test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
     dependencies: [external_world_dep, cmocka_dep]), suite: ['unit', 'leaks'], protocol: 'exitcode')
