@@ -14,8 +14,7 @@
  * its STATUS_INFO cancels that full count, and invariant 4 is not required.
  *
  * STATUS_INFO is assumed to follow its count before the daemon's timer expires. Repeated requests and restarts of the daemon are
- * not modelled, nor an error between the kernel's two adjacent statements that set `in_sync` and erase the errors. With
- * KEEP_LOG=1, invariant 1 does not hold: the error moves the default leg, and the erasure hides that.
+ * not modelled, nor an error between the kernel's two adjacent statements that set `in_sync` and erase the errors.
  *
  * rule CHECKS      the letters are read before each full count, and a 'D' fails the table
  * rule TALLIES     the second full count that no STATUS_INFO follows fails the table
@@ -27,9 +26,6 @@
  * rule REREADS     such a lower count proves an erased error only if the letters show none
  * rule FAILS_FLUSH the FLUSH requests of the failed table fail
  */
-#ifndef KEEP_LOG
-#define KEEP_LOG 0
-#endif
 
 #define BIT(x) (1 << (x))
 #define WORKER 0
@@ -79,7 +75,7 @@ init
 	:: d_step { !is_due -> is_due = true }
 	:: submit(0) :: submit(1) :: finish(0) :: finish(1)
 	:: d_step { flush == IDLE && request[WORKER] == IDLE -> flush = FLYING }
-	:: d_step { flush == FLYING -> flush = LISTED; has_error = true; default_leg = in_sync || KEEP_LOG; is_woken = true }
+	:: d_step { flush == FLYING -> flush = LISTED; has_error = true; default_leg = in_sync; is_woken = true }
 
 	/* A pass of the worker takes its lists, asks for the count, dispatches the writes, and handles the failures. */
 	:: d_step {
@@ -89,7 +85,7 @@ init
 	:: d_step {
 		request[WORKER] == ANSWERED -> request[WORKER] = IDLE;
 		if
-		:: taken & nosync && (!has_error || KEEP_LOG) ->
+		:: taken & nosync && !has_error ->
 			wrote_alone = true; assert(!(taken & nosync & ~marked)); assert(default_leg == 0 || has_error)
 		:: else
 		fi;

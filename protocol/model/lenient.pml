@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A lenient external table (rule 22 of protocol/EXTERNAL): one region on two legs, written by two nodes. Each write goes to a
+ * A lenient external table (rules F and G of protocol/EXTERNAL): one region on two legs, written by two nodes. Each write goes to a
  * block of its own, so a leg's content is a set of writes. A leg becomes unreachable for one node or both, and returns or dies.
  * In the end the owner suspends both tables, and continues from one leg: by a reload, by dropping the first leg, or by finishing
  * or aborting a pvmove.
@@ -8,19 +8,18 @@
  * Safety: the leg from which the owner continues has every acknowledged write.
  * Progress (PROGRESS=1): after one outage that ends and fails only writes, no reply is withheld for ever.
  *
- * The kernel's worker takes writes and failures in any order. A kernel that has the region as NOSYNC writes only its default leg,
- * without a request. The default leg is the first, but with keep_log any error there moves it. Storing the record of legs is one
+ * The kernel's worker takes writes and failures in any order. A kernel that has the region as NOSYNC writes only the first leg,
+ * without a request. Storing the record of legs is one
  * step (leg_record.pml), and node 0 leads. Not modelled: a third leg, a second region, giving up a copy, the data of reads,
- * write caches, crashes, and erased errors (erased_error.pml). So a suspend gives up the first leg here without
- * waiting for the other node's reads to end, which includes each order that the daemon allows.
+ * write caches, crashes, and erased errors (erased_error.pml).
  *
  * rule WITHHOLDS      SET_REGION_SYNC 0 is not answered while the first leg lacks the write
- * rule NOT_AT_SUSPEND ... even after PRESUSPEND, unless the table has keep_log, or `fail-kept` declares a dead leg lost
+ * rule NOT_AT_SUSPEND ... even after PRESUSPEND, unless the owner has given the first leg up
+ * rule ONLY_DEAD      ... and that leg is dead
  * rule FIRST_OUTDATED a reply without a restore first records the first leg as outdated
  * rule OUTDATES       any other reply first records the second leg as outdated
- * rule ALL_FAILED     ... also if no leg is 'A': the kernel fails only that write, and sends later ones to its default leg
+ * rule ALL_FAILED     ... also if no leg is 'A': the kernel fails only that write, and sends later ones to the first leg
  * rule ONE_COMPLETE   the reply waits if both legs would then be recorded as outdated
- * rule COUNT_RECORDS  the count request after a failed flush waits for the record too, since no SET_REGION_SYNC comes
  * rule DRAINS         a restore waits for the writes in flight on its source
  * rule EXCLUDES       a restore waits for other members' marks
  * rule SHARES         ... except those of members that wait for the same restore
@@ -28,11 +27,8 @@
  * rule COPIES_BACK    before POSTSUSPEND is answered, the first leg is copied to a second leg that the owner may keep
  * rule ANY_ERROR      ... also if the error was on the first leg
  * rule LOST_TOO       ... and if the table has lost its file, and so does not know whether LVM has seen 100 %
- * rule COPIES_FIRST   a write waits for the resync of its region even during a suspend, unlike under rule 2
+ * rule COPIES_FIRST   a write waits for the resync of its region even during a suspend
  */
-#ifndef KEEP_LOG
-#define KEEP_LOG 0 /* 1: handle_errors and keep_log. 0: neither */
-#endif
 #ifndef PVMOVE
 #define PVMOVE 0 /* a core log. LVM has seen 100 %, and suspends the volume above before this table */
 #endif
@@ -40,7 +36,7 @@
 #define FAULTS 1
 #endif
 #ifndef FLUSHES
-#define FLUSHES 0 /* the application also flushes and reads */
+#define FLUSHES 0 /* the application also flushes */
 #endif
 #ifndef WRITES
 #define WRITES 3 /* or 2 */
@@ -75,7 +71,7 @@ byte issued, acked, data[2];
 
 /* The kernels. */
 mtype table[2] = LIVE, asks[2] = NONE;
-byte asks_for[2], errors[2], default_leg[2];
+byte asks_for[2], errors[2];
 bool nosync[2], flush_failure[2];
 
 /* The daemons. `answered`: a SET_REGION_SYNC 0 has had its reply. `alone`: the kernel may have written one leg alone. */
@@ -84,6 +80,7 @@ bool lost[2], uncopied = UNCOPIED;
 byte outdated, buffer;
 mtype copy = NONE;
 
+bool drops; /* the owner has preloaded a table without the first leg, or has run `fail-kept` */
 byte faults = FAULTS, down[2], dead; /* `down`: for each leg, the nodes that cannot reach it */
 
 #define ANY(test, n)	 (test(0, n) || test(1, n) || test(WRITES - 1, n))
@@ -91,17 +88,13 @@ byte faults = FAULTS, down[2], dead; /* `down`: for each leg, the nodes that can
 #define is_begun(w, n)	 (owner[w] == n && (state[w] == FLYING || state[w] == FAILED))
 #define on_second(w, n)	 (owner[w] == n && pending[w] & SECOND)
 #define may_outdate(leg) (!(outdated & ~(leg)) || !ONE_COMPLETE)
-#define needs_restore(n) (!KEEP_LOG && asks[n] == REGION && errors[n] == FIRST && !restored[n])
+#define needs_restore(n) (asks[n] == REGION && errors[n] == FIRST && !restored[n])
 #define is_drained(n)	 (!ANY(on_second, n) || !DRAINS)
 #define lets_restore(m, n) (!marked[m] || !EXCLUDES || SHARES && needs_restore(m) && is_drained(m))
 #define copies_back(n)	 (COPIES_BACK && alone[n] && !(outdated & FIRST) && (!lost[n] || LOST_TOO) && \
 			  (PVMOVE && errors[n] & SECOND || ANY_ERROR && errors[n] == FIRST))
 
-inline fail_legs(n, legs)
-{
-	errors[n] = errors[n] | legs;
-	default_leg[n] = default_leg[n] || KEEP_LOG && errors[n] == FIRST
-}
+inline fail_legs(n, legs) { errors[n] = errors[n] | legs }
 
 inline end_write(w, succeeds)
 {
@@ -128,7 +121,7 @@ inline reply(n, legs)
 #define dispatch(w) d_step { \
 	state[w] == QUEUED && owner[w] == n && asks[n] == NONE && (marked[n] || copy == NONE) && \
 	(!uncopied || table[n] == SUSPENDING && !COPIES_FIRST) -> \
-	marked[n] = true; state[w] = FLYING; pending[w] = (nosync[n] -> BIT(default_leg[n]) : BOTH); \
+	marked[n] = true; state[w] = FLYING; pending[w] = (nosync[n] -> FIRST : BOTH); \
 	missed[w] = nosync[n] * SINGLE }
 #define land(w, l) d_step { \
 	owner[w] == n && pending[w] & BIT(l) -> pending[w] = pending[w] & ~BIT(l); \
@@ -143,7 +136,7 @@ inline reply(n, legs)
 #define fail_flush(l) d_step { \
 	FLUSHES && table[n] == LIVE && asks[n] == NONE && down[l] & BIT(n) && !flush_failure[n] -> \
 	fail_legs(n, BIT(l)); flush_failure[n] = true; \
-	asks[n] = (COUNT_RECORDS -> COUNT : NONE) }
+	asks[n] = COUNT }
 #define EACH_WRITE(w) :: dispatch(w) :: land(w, 0) :: land(w, 1) :: report(w)
 
 proctype node(byte n)
@@ -157,23 +150,22 @@ end:	do
 	EACH_WRITE(WRITES - 1)
 	:: fail_flush(0)
 	:: fail_flush(1)
-	:: d_step { FLUSHES && KEEP_LOG && table[n] == LIVE && down[0] & BIT(n) && !errors[n] -> fail_legs(n, FIRST) } /* a read */
 	:: d_step { marked[n] && !nosync[n] && asks[n] == NONE && !ANY(is_begun, n) -> marked[n] = false }
 	:: d_step { LOSES_FILES && table[n] == LIVE && !lost[n] -> lost[n] = true }
 
 	/* --- the daemon's replies --- */
-	:: d_step { /* the default leg is the first, and has the write */
+	:: d_step { /* the first leg has the write */
 		asks[n] != NONE && copy == NONE && may_outdate(SECOND) && errors[n] != BOTH &&
-		(errors[n] == SECOND || !KEEP_LOG && asks[n] == COUNT || restored[n] || !WITHHOLDS) ->
+		(errors[n] == SECOND || asks[n] == COUNT || restored[n] || !WITHHOLDS) ->
 		restored[n] = restored[n] && ONCE; reply(n, OUTDATES * SECOND)
 	}
-	:: d_step { /* no leg is 'A'. With keep_log the default leg is then unknown */
-		asks[n] != NONE && copy == NONE && errors[n] == BOTH && (!KEEP_LOG && may_outdate(SECOND) || !ALL_FAILED) ->
+	:: d_step { /* no leg is 'A' */
+		asks[n] != NONE && copy == NONE && errors[n] == BOTH && (may_outdate(SECOND) || !ALL_FAILED) ->
 		reply(n, ALL_FAILED * SECOND)
 	}
 	:: d_step { /* the first leg is given up */
 		asks[n] != NONE && copy == NONE && errors[n] == FIRST && table[n] == SUSPENDING && may_outdate(FIRST) &&
-		(KEEP_LOG || dead & FIRST || !NOT_AT_SUSPEND) ->
+		(drops && (dead & FIRST || !ONLY_DEAD) || !NOT_AT_SUSPEND) ->
 		reply(n, FIRST_OUTDATED * FIRST)
 	}
 	:: d_step { /* a restore reads the second leg, unless that may lack acknowledged writes */
@@ -187,6 +179,7 @@ end:	do
 	:: d_step { table[n] == LEAVING && (!copies_back(n) || !PVMOVE && dead) -> table[n] = SUSPENDED }
 
 	/* --- the owner --- */
+	:: d_step { !drops && errors[n] == FIRST -> drops = true }
 	:: d_step { table[n] == LIVE && !(PVMOVE && (ANY(is_open, 0) || ANY(is_open, 1))) -> table[n] = SUSPENDING }
 	:: d_step { table[n] == SUSPENDING && !ANY(is_open, n) && asks[n] == NONE -> table[n] = LEAVING }
 	od
