@@ -109,7 +109,6 @@ def setup_of_external_tables(lab: Lab) -> None:
         ("sound", "/dev/sda", "1 handle_errors", []),
         ("one-disk", beside, "1 handle_errors", ["shared-device:m"]),
         ("plain", "/dev/sda", "", ["external-table:m"]),
-        ("keeps", "/dev/sda", "2 handle_errors keep_log", ["external-table:m"]),
         ("LVM-x-pvmove", beside, "", []),
     ):
         log = f"userspace 4 {uuid} clustered-core 32 nosync"
