@@ -38,7 +38,7 @@ bool is_external_log(struct json_object *mirror)
 
 uint64_t mirror_regions(struct json_object *mirror)
 {
-	return member_number(mirror, is_external_log(mirror) ? "region_count" : "regions");
+	return member_number(mirror, member(mirror, "regions") != NULL ? "regions" : "region_count");
 }
 
 const char *log_title(struct json_object *log)
