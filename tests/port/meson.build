@@ -78,3 +78,5 @@ endif
 
 test('defaults_file', executable('test_defaults_file', 'test_defaults_file.c', dependencies: [disk_scan_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)
+test('preloaded legs', executable('test_preloaded_legs', 'test_preloaded_legs.c', dependencies: port_test_dep,
+  link_args: '-Wl,--wrap=open64,--wrap=ioctl,--wrap=sysfs_visit'), suite: ['unit', 'leaks'], protocol: 'exitcode')

@@ -85,7 +85,7 @@ static void note_use(void *context, dev_t device)
 {
 	struct preload *preload = context;
 
-	if (dm_inactive_table_uses(preload->owner, device))
+	if (dm_inactive_table_reads(preload->owner, device))
 		preload->used |= preload->leg;
 }
 
@@ -94,7 +94,7 @@ static void search_table(void *context, dev_t owner)
 {
 	struct preload *preload = context;
 
-	if (dm_inactive_table_uses(owner, number_of(preload->target->device)))
+	if (dm_inactive_table_reads(owner, number_of(preload->target->device)))
 		return;
 	preload->owner = owner;
 	for (unsigned position = 0; position < preload->target->leg_count; position++) {

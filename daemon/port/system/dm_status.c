@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #define ANSWER_BYTES_MIN (UINT32_C(16) << 10)
@@ -39,10 +40,15 @@ static int check_measurement(void)
 	return error == 0 && mapper.version[1] < MEASUREMENT_VERSION_MINOR ? -EOPNOTSUPP : error;
 }
 
-/* The caller frees the answer. Returns NULL after an error, and sets errno. */
-static struct dm_ioctl *query(unsigned long command, dev_t device, uint32_t flags)
+/* One line for each target. The caller frees the answer. Returns NULL after an error, and sets errno. */
+static struct dm_ioctl *read_lines(dev_t device, enum dm_line line)
 {
-	int error = 0;
+	static const uint32_t flags[] = {[DM_LINE_STATUS] = 0,
+					 [DM_LINE_TABLE] = DM_STATUS_TABLE_FLAG,
+					 [DM_LINE_MEASUREMENT] = DM_IMA_MEASUREMENT_FLAG,
+					 [DM_LINE_INACTIVE_TABLE] = DM_STATUS_TABLE_FLAG |
+								    DM_QUERY_INACTIVE_TABLE_FLAG};
+	int error = line == DM_LINE_MEASUREMENT ? check_measurement() : 0;
 
 	for (uint32_t size_bytes = ANSWER_BYTES_MIN; error == 0 && size_bytes <= ANSWER_BYTES_MAX;
 	     size_bytes *= 4) {
@@ -52,28 +58,14 @@ static struct dm_ioctl *query(unsigned long command, dev_t device, uint32_t flag
 			return NULL;
 		*request = (struct dm_ioctl){.data_size = size_bytes - 1,
 					     .data_start = sizeof(*request),
-					     .flags = flags,
+					     .flags = DM_NOFLUSH_FLAG | flags[line],
 					     .dev = device};
-		error = call_mapper(command, request);
+		error = call_mapper(DM_TABLE_STATUS, request);
 		if (error == 0 && (request->flags & DM_BUFFER_FULL_FLAG) == 0)
 			return request;
 		free(request);
 	}
 	errno = error != 0 ? -error : EOVERFLOW;
-	return NULL;
-}
-
-/* One line for each target of the live table, as an answer of query(). */
-static struct dm_ioctl *read_lines(dev_t device, enum dm_line line)
-{
-	static const uint32_t flags[] = {[DM_LINE_STATUS] = 0,
-					 [DM_LINE_TABLE] = DM_STATUS_TABLE_FLAG,
-					 [DM_LINE_MEASUREMENT] = DM_IMA_MEASUREMENT_FLAG};
-	int error = line == DM_LINE_MEASUREMENT ? check_measurement() : 0;
-
-	if (error == 0)
-		return query(DM_TABLE_STATUS, device, DM_NOFLUSH_FLAG | flags[line]);
-	errno = -error;
 	return NULL;
 }
 
@@ -175,18 +167,32 @@ int dm_read_target(dev_t device, uint64_t start_sector, const char *type, enum d
 	return error;
 }
 
-bool dm_inactive_table_uses(dev_t device, dev_t lower)
+/* Of the devices in a mirror's line, the first leg is the first that is followed by an offset and another device. */
+static bool line_reads(const char *text, bool is_mirror, dev_t lower)
 {
-	struct dm_ioctl *answer = query(DM_TABLE_DEPS, device, DM_QUERY_INACTIVE_TABLE_FLAG);
-	bool is_used = false;
+	for (const char *word = text; word != NULL; word = strchr(word + 1, ' ')) {
+		unsigned numbers[4];
+		int count = sscanf(word, "%u:%u %*u %u:%u", &numbers[0], &numbers[1], &numbers[2],
+				   &numbers[3]);
+		bool is_lower = count >= 2 && makedev(numbers[0], numbers[1]) == lower;
 
-	/* Without such a table, the answer ends before its data. */
-	if (answer != NULL && answer->data_size > answer->data_start) {
-		const struct dm_target_deps *list = (const void *)((const char *)answer + answer->data_start);
+		if (is_mirror ? count == 4 : is_lower)
+			return is_lower;
+	}
+	return false;
+}
 
-		for (uint32_t i = 0; i < list->count; i++)
-			is_used |= list->dev[i] == lower;
+bool dm_inactive_table_reads(dev_t device, dev_t lower)
+{
+	struct dm_ioctl *answer = read_lines(device, DM_LINE_INACTIVE_TABLE);
+	struct dm_target_spec target = {.next = 0};
+	bool reads = false;
+
+	for (unsigned i = 0; answer != NULL && i < answer->target_count && !reads; i++) {
+		const char *text = next_line(answer, &target);
+
+		reads = *text != '\0' && line_reads(text, strcmp(target.target_type, "mirror") == 0, lower);
 	}
 	free(answer);
-	return is_used;
+	return reads;
 }

@@ -7,8 +7,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* What `dmsetup status`, `table` and `measure` print. Of these, only the status of a mirror waits for its log. */
-enum dm_line { DM_LINE_STATUS, DM_LINE_TABLE, DM_LINE_MEASUREMENT };
+/* What `dmsetup status`, `table`, `measure` and `table --inactive` print. Of these, only the status of a mirror waits for its log. */
+enum dm_line { DM_LINE_STATUS, DM_LINE_TABLE, DM_LINE_MEASUREMENT, DM_LINE_INACTIVE_TABLE };
 
 /* True if the device has a single target of this type, and `match_fn` accepts that line of it. Causes no I/O on a disk. */
 bool dm_status_matches(dev_t device, const char *type, enum dm_line line, bool (*match_fn)(const char *text));
@@ -27,7 +27,7 @@ bool dm_read_sole_target(dev_t device, const char *type, char *ret_text, size_t 
 int dm_read_target(dev_t device, uint64_t start_sector, const char *type, enum dm_line line, char *ret_text,
 		   size_t size);
 
-/* True if the device has an inactive table that lies directly on `lower`. */
-bool dm_inactive_table_uses(dev_t device, dev_t lower);
+/* True if the device has an inactive table that takes data from `lower`. A mirror takes it from its first leg alone. */
+bool dm_inactive_table_reads(dev_t device, dev_t lower);
 
 #endif
