@@ -70,7 +70,7 @@ const struct command command_table[] = {
 		 {"--fail-on-mismatch", "exit with status 4 if they differ"},
 		 {"--list", "list the ranges that differ"},
 		 {"--older-than TIME", "only if no node has done so for that long, as in 25d"},
-		 {"--cancel", "end a comparison, on whichever node it runs"}},
+		 {"--cancel", "end a comparison (managed mirror: on any node)"}},
      .example = "data --repair", .prints_json = true},
     {"create", command_create, NAME_NONE, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
      .summary = "create a mirror on blank disks, or adopt a disk",

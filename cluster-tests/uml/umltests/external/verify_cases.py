@@ -62,14 +62,9 @@ def scheduled_verify_finds_a_stale_block(testbed):
     ctl(testbed, SCHEDULED, 0, "skipped: the node that leads", node=testbed.nodes[1])
     ctl(testbed, SCHEDULED, 0, f"mirror: 1 of 32 regions are different, first at offset {offset};",
         f"\noffset {5 * REGION_BYTES} length {REGION_BYTES}\n")  # fmt: skip
-    ctl(testbed, SCHEDULED, 0, "skipped: the legs were compared recently")
     ctl(testbed, "check", 1, "WARNING: mirror good, verify found 1 differing region. " + ADVICE)
     expect_equal("regions that still differ", mirror.differing_regions(), {5})
-    mirror.reload("disk sync")
-    ctl(testbed, "wait mirror --timeout 90", 0)
-    ctl(testbed, "verify mirror --fail-on-mismatch", 0, "0 of 32 regions are different\n")
-    ctl(testbed, "check", 0)
-    mirror.finish()
+    mirror.remove()
 
 
 @VERIFY.case()
@@ -158,7 +153,7 @@ def legs_with_large_sectors(testbed):
 @VERIFY.case()
 def warning_outlasts_the_daemon_and_the_table(testbed):
     mirror, node = ExternalMirror(testbed).start_synced(), testbed.nodes[1]
-    spoil(testbed, mirror.legs[0], 0)
+    spoil(testbed, mirror.legs[1], 0)
     ctl(testbed, "verify mirror", 0, f"no majority shows whether leg 0 ({mirror.legs[0].device})", node=node)
     ctl(testbed, "verify mirror --repair", 1, "does not repair", node=node)
     mirror.remove()
@@ -168,7 +163,9 @@ def warning_outlasts_the_daemon_and_the_table(testbed):
     mirror.create()
     ctl(testbed, "check mirror", 1, ADVICE, node=node)
     ctl(testbed, "status", 0, "last verify on this node: 1 of 32 regions are different", "The legs differ", node=node)
-    mirror.content.write(0, block=0)
+    ctl(testbed, SCHEDULED, 0, "skipped: the legs were compared recently", node=node)
+    mirror.reload("disk sync")
+    ctl(testbed, "wait mirror --timeout 90", 0, node=node)
     ctl(testbed, "verify --all --older-than 1s", 0, "0 of 32", node=node)
     ctl(testbed, "check mirror", 0, node=node)
     mirror.finish()
