@@ -5,14 +5,14 @@ import time
 
 from umlcluster.daemon import RUN_DIR
 from umlcluster.external.diagnosis import entry_of, reason_wait
-from umlcluster.external.expect import BLOCKED_SECONDS, expect, expect_equal
-from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.expect import BLOCKED_SECONDS, expect_equal
+from umlcluster.external.mirror import LONG_PADDING_MIB, SLOW_REGIONS, ExternalMirror
 from umlcluster.external.testbed import Testbed
 from umlcluster.node import Node
 
 from .device_fault_cases import LEG_FAILED
 from .suites import LEGS_CLUSTER, legs_case
-from .usable_cases import UNCOPIED, end, expect_copies, start_used
+from .usable_cases import UNCOPIED, WRITTEN_FIRST, end, expect_copies, start_used
 
 # Enough for a loaded machine, and well below the two minutes for which release 0.8 lets such a write wait.
 AT_ONCE_SECONDS = 45
@@ -48,20 +48,19 @@ def lost_table_copies_nothing(testbed: Testbed) -> None:
 @LEGS_CLUSTER.case()
 def write_behind_mark_of_failed_table(testbed: Testbed) -> None:
     """A table resumes without a reload after its write has missed the second leg. It marks that region, which is not in sync."""
-    mirror, (node, failed) = ExternalMirror.of_kind(testbed, "plain").start_synced(), testbed.nodes
+    mirror, (node, failed) = ExternalMirror.of_kind(testbed, "plain", regions=SLOW_REGIONS), testbed.nodes
+    mirror.pad(LONG_PADDING_MIB, in_front=True).slow_down().create()
     testbed.allow(LEG_FAILED)
+    mirror.content.write(WRITTEN_FIRST, node)
     mirror.legs[1].fail([failed])
     mirror.content.write(UNCOPIED, failed)
     mirror.legs[1].restore([failed])
-    for each in testbed.nodes:
-        mirror.suspend([each])
-    testbed.start_ctl(node, "repair", "pause").check(90)
+    mirror.suspend()
     for each in testbed.nodes:
         mirror.resume([each])
     write_at_once(mirror, UNCOPIED, node)
     expect_equal("the state of the writer's table", entry_of(mirror, node)["state"], "failed")
-    expect(UNCOPIED in mirror.differing_regions() & mirror.dirty_regions(), "the region is dirty, and was not copied")
-    mirror.content.check_device(mirror.length)
-    testbed.start_ctl(node, "repair", "resume").check(90)
+    expect_copies(mirror, set())
+    mirror.content.check_device(mirror.length, padded=True)
     mirror.reload()
-    mirror.finish()
+    end(mirror)
