@@ -70,7 +70,7 @@ void raid1_fail(struct table *table, unsigned leg, enum error_bit error)
 	if (known || !table->handle_errors)
 		return;
 	kernel_complain(table, KERNEL_LEG_FAILURE, 0, 0, (int)leg);
-	if (leg == table->default_leg && (table->in_sync || table->keep_log)) {
+	if (leg == table->default_leg && table->in_sync) {
 		int valid = raid1_valid_leg(table);
 		if (valid >= 0)
 			table->default_leg = (unsigned)valid;
@@ -417,7 +417,7 @@ static bool worker_dispatch(struct table *table)
 		TAILQ_INSERT_TAIL(&region->delayed, bio, link);
 	}
 	while ((bio = bio_list_pop(&worker->nosync)))
-		if (table->leg_failure && table->handle_errors && !table->keep_log)
+		if (table->leg_failure && table->handle_errors)
 			raid1_queue_failure(table, bio);
 		else
 			leg_write_bio(table, bio, false);
@@ -468,9 +468,10 @@ static bool worker_failures(struct table *table)
 				return false;
 		}
 		TAILQ_REMOVE(&worker->failures, bio, link);
+		/* The daemon serves no table with keep_log, so its handling of leg errors is not modelled. */
 		if (raid1_valid_leg(table) < 0 || (table->keep_log && table->log_failure))
 			device_end_bio(table, bio, -EIO, 0, false);
-		else if (table->handle_errors && !table->keep_log)
+		else if (table->handle_errors)
 			raid1_hold_bio(table, bio);
 		else
 			device_end_bio(table, bio, 0, 0, false);

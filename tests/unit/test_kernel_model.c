@@ -26,7 +26,6 @@ struct host {
 	bool deaf;   /* requests reach nobody */
 	bool silent; /* requests are heard and not answered */
 	bool flushes_fail, discards_fail;
-	unsigned bad_leg; /* writes there fail, 0: none */
 	uint32_t last_seq;
 	luid_t resumed; /* newest table told to resume: the count of others reads 0 (hazard K3) */
 	bool on_disks;	/* legs are devices: tags are kept by disk, else by leg */
@@ -121,8 +120,7 @@ static void host_output(struct host *host, const struct kernel_output *out)
 		*host_block(host, &out->leg) = out->leg.tag;
 		snprintf(text, sizeof(text), "write(%u,%u)", out->leg.leg, out->leg.region);
 		host_note(host, text);
-		kernel_leg_done(host->kernel, out->leg.op,
-				host->bad_leg && out->leg.leg == host->bad_leg ? -EIO : 0, 0);
+		kernel_leg_done(host->kernel, out->leg.op, 0, 0);
 		break;
 	case KERNEL_LEG_READ:
 		kernel_leg_done(host->kernel, out->leg.op, 0, *host_block(host, &out->leg));
@@ -520,31 +518,6 @@ static void test_discard(void **state)
 	kernel_free(host.kernel);
 }
 
-/* With keep_log a write that one leg has is acknowledged, the log is told, and later ones go to
- * the default leg. */
-static void test_keep_log(void **state)
-{
-	struct host host;
-	struct kernel_table table = *host_table(false);
-
-	(void)state;
-	host_start(&host, true, false);
-	table.keep_log = true;
-	host_command(&host, KERNEL_LOAD, &table);
-	host_command(&host, KERNEL_RESUME, NULL);
-	host.bad_leg = 1;
-	host.trace[0] = '\0';
-	host_write(&host, 3, 55);
-	assert_false(host.in_sync[3]);
-	assert_non_null(strstr(host.trace, "SET_REGION_SYNC"));
-	assert_non_null(strstr(host.trace, "bio-done"));
-	host.in_sync[3] = true; /* as far as this log lets writes pass */
-	host.trace[0] = '\0';
-	host_write(&host, 3, 56);
-	assert_non_null(strstr(host.trace, "[write-one-leg] write(0,3) bio-done"));
-	kernel_free(host.kernel);
-}
-
 static void leg_load(struct host *host, unsigned device, uint32_t reads, uint32_t writes)
 {
 	const struct kernel_linear line = {.reads = reads, .writes = writes};
@@ -638,7 +611,6 @@ int main(void)
 	    cmocka_unit_test(test_leg_failure),
 	    cmocka_unit_test(test_flush_failure),
 	    cmocka_unit_test(test_discard),
-	    cmocka_unit_test(test_keep_log),
 	    cmocka_unit_test(test_leg_devices),
 	    cmocka_unit_test(test_flush_without_cache),
 	};
