@@ -65,9 +65,8 @@ static void check_guard(struct setup *setup, const struct mount *mount)
 		   report_format("%s is shared, so another node can also mount the %s on %s", place.mirror,
 				 mount->type, mount->source),
 		   TWICE_CONSEQUENCE,
-		   managed != NULL
-		       ? "give the mirror one writer; NEWS has the steps, and " RECIPE_HELP
-		       : RECIPE_HELP);
+		   managed != NULL ? "give the mirror one writer; NEWS has the steps, and " RECIPE_HELP
+				   : RECIPE_HELP);
 }
 
 static void report_cloned(const struct mount *mount, const char *subject, const char *help)

@@ -14,7 +14,7 @@ from .device_fault_cases import LEG_FAILED
 from .suites import LEGS_CLUSTER, legs_case
 from .usable_cases import UNCOPIED, WRITTEN_FIRST, end, expect_copies, start_used
 
-# Enough for a loaded machine, and well below the two minutes for which release 0.8 lets such a write wait.
+# Enough for a loaded machine, and well below the two minutes for which release 0.8 can let such a write wait.
 AT_ONCE_SECONDS = 45
 
 
