@@ -36,7 +36,7 @@
  * rule FLAGS        the record lists the failed legs
  * rule NOTES        the pending resync lists them if the log device has failed
  * rule RECOPIES     after a broken start, a failed leg makes all regions due
- * rule DISTRUSTS    ... and is refused as the first leg, if the record has another complete one
+ * rule DISTRUSTS    ... and is refused as the first leg
  * rule EVEN_ALL     ... even if all legs have failed
  * rule SUSPECTS     ... and so is an unknown first leg, which may be the failed one
  */
@@ -100,7 +100,7 @@ inline load(f, set, migrated)
 		is_unknown = !HAS(known, f);
 		is_refused = sound && !HAS(sound, f) && (is_unknown -> SAMPLES && !HAS(used, f) || !MIGRATES : REFUSES);
 		doubted = (is_broken && (EVEN_ALL || (failed | noted) != (complete | incomplete)) -> failed | noted : 0);
-		is_distrusted = DISTRUSTS && HAS(doubted, f) && (SUSPECTS || !migrated) && complete & ~BIT(f);
+		is_distrusted = DISTRUSTS && HAS(doubted, f) && (SUSPECTS || !migrated);
 		if
 		:: is_refused || is_distrusted -> assert(!HAS(trusted, f) || is_distrusted)
 		:: else ->
