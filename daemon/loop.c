@@ -96,7 +96,7 @@ struct loop {
 		struct verifier *verifier;
 		struct node_fencing nodes[EXTERNAL_NODES_MAX]; /* for EVENT_START */
 		size_t node_count;
-		uint64_t *debts; /* likewise */
+		struct stored_debt *debts; /* likewise */
 		size_t debt_count;
 	} external;
 	struct io_sampler *io_sampler;

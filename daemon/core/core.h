@@ -72,7 +72,7 @@ enum event_type {
 	EVENT_EXAMINED,	 /* answers EFFECT_EXAMINE */
 	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
 
-	EVENT_DEBT_FOUND, /* the token is a key that was read too late for EVENT_START. It precedes every EVENT_DEBT */
+	EVENT_DEBT_FOUND, /* `debt` was read too late for EVENT_START. It precedes every EVENT_DEBT */
 };
 
 /*
@@ -221,6 +221,7 @@ struct event {
 		int store_error; /* 0 or a negative errno */
 		struct control_request command;
 		const struct external_start *start;
+		const struct stored_debt *debt;
 		struct {
 			const node_id_t *nodes;
 			size_t count;
@@ -272,7 +273,7 @@ enum effect_type {
 	EFFECT_WAKE, /* make the kernel's worker run, by a read at `start_sector` that may block indefinitely. No answer */
 	EFFECT_REMEMBER_FENCING, /* keep the mode of another node for the next daemon */
 	EFFECT_FILE_REMOVE,	 /* unmap and delete the table file. No answer */
-	EFFECT_DEBT,	/* store or erase a debt durably. The token is its key. One at a time for each */
+	EFFECT_DEBT, /* store, replace or erase a debt durably. The token is its key. One at a time for each */
 	EFFECT_INSPECT, /* examine a prospective log device without writing to it */
 	/* Read the legs' letters with a status query from another process, which causes GET_SYNC_COUNT and STATUS_INFO for each
 	 * target of that device. One at a time for a device. */
@@ -375,7 +376,10 @@ struct effect {
 			struct uuid mirror;
 			struct uuid target; /* writes to a disk with another disk_key() do not count */
 		} idle;
-		const char *debt;   /* the UUID of its log; NULL: erase it */
+		struct {
+			const char *uuid; /* of its log; NULL: erase it */
+			const struct noted_legs *noted;
+		} debt;
 		const char *health; /* name of the mirror */
 		struct {
 			int priority; /* LOG_ERR .. LOG_DEBUG of syslog(3) */

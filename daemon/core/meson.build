@@ -138,6 +138,7 @@ core_sources = files(
   'external/leg_errors.c',
   'external/devices.c',
   'external/leg_record.c',
+  'external/leg_watch.c',
   'external/leader.c',
   'external/wide_marks.c',
   'external/marks.c',

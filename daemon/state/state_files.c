@@ -21,6 +21,7 @@
 
 #define THREAD_NAME   "state-files"
 #define DEBT_PREFIX   "resync."
+#define NOTED_OFFSET  256 /* in the file of a debt, after the UUID */
 #define LOAD_S	      15
 #define URGENT_LOAD_S 2
 #define CLOSE_S	      1
@@ -141,15 +142,27 @@ static void load_record(int dir_fd, const char *name, struct stored_state *state
 		*place = record;
 }
 
-/* The name alone counts, because a crash or a full file system can leave the file empty. */
-static void load_debt(const char *key, struct stored_state *state)
+/* The name alone makes a debt, because a crash or a full file system can leave the file empty. */
+static void load_debt(int dir_fd, const char *name, struct stored_state *state)
 {
+	const char *key = name + strlen(DEBT_PREFIX);
+	uint8_t bytes[NOTED_LEGS_BYTES];
+	struct bytes_reader reader;
+	ssize_t size;
+	int fd;
+
 	if (strspn(key, "0123456789abcdef") != 16 || key[16] != '\0')
 		return;
+	fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	size = fd < 0 ? 0 : pread(fd, bytes, sizeof(bytes), NOTED_OFFSET);
+	if (fd >= 0)
+		close(fd);
+	bytes_reader_init(&reader, bytes, size < 0 ? 0 : (size_t)size);
 	state->debts = reallocarray(state->debts, state->debt_count + 1, sizeof(*state->debts));
 	if (state->debts == NULL)
 		abort(); /* see port_alloc() */
-	state->debts[state->debt_count++] = strtoull(key, NULL, 16);
+	state->debts[state->debt_count++] = (struct stored_debt){strtoull(key, NULL, 16),
+								 noted_legs_read(reader)};
 }
 
 static void load_directory(const char *path, struct stored_state *state)
@@ -162,7 +175,7 @@ static void load_directory(const char *path, struct stored_state *state)
 		if (uuid_from_text(entry->d_name, &id))
 			load_record(dirfd(dir), entry->d_name, state);
 		else if (strncmp(entry->d_name, DEBT_PREFIX, strlen(DEBT_PREFIX)) == 0)
-			load_debt(entry->d_name + strlen(DEBT_PREFIX), state);
+			load_debt(dirfd(dir), entry->d_name, state);
 	if (dir != NULL)
 		(void)closedir(dir);
 }
@@ -214,7 +227,7 @@ static void late_load_finish(struct job *job)
 	dequeue(request->files);
 	for (size_t i = 0; i < request->found->debt_count; i++)
 		event_sink_post(&request->files->sink,
-				&(struct event){.type = EVENT_DEBT_FOUND, .token = request->found->debts[i]});
+				&(struct event){.type = EVENT_DEBT_FOUND, .debt = &request->found->debts[i]});
 	discard(job);
 }
 
@@ -299,6 +312,16 @@ static void write_finish(struct job *job)
 	discard(job);
 }
 
+static void encode_debt(const char *uuid, const struct noted_legs *noted, struct file_write *request)
+{
+	struct bytes_writer writer;
+
+	(void)snprintf((char *)request->bytes, NOTED_OFFSET, "%s\n", uuid);
+	bytes_writer_init_borrowed(&writer, request->bytes + NOTED_OFFSET, NOTED_LEGS_BYTES);
+	noted_legs_write(&writer, noted);
+	request->size = NOTED_OFFSET + NOTED_LEGS_BYTES;
+}
+
 void state_files_perform(struct state_files *files, const struct effect *effect)
 {
 	struct file_write *request = port_alloc(sizeof(*request));
@@ -317,9 +340,8 @@ void state_files_perform(struct state_files *files, const struct effect *effect)
 		request->answer = EVENT_DEBT;
 		(void)snprintf(request->name, sizeof(request->name), DEBT_PREFIX "%016" PRIx64,
 			       effect->token);
-		if (effect->debt != NULL)
-			request->size = (size_t)snprintf((char *)request->bytes, SECTOR_BYTES, "%s\n",
-							 effect->debt);
+		if (effect->debt.uuid != NULL)
+			encode_debt(effect->debt.uuid, effect->debt.noted, request);
 		else
 			request->work_fn = erase_run;
 	} else {

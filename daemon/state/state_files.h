@@ -30,7 +30,7 @@ struct stored_state {
 	size_t record_count;
 	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 	size_t node_count;
-	uint64_t *debts; /* their keys; the caller frees it */
+	struct stored_debt *debts; /* the caller frees it */
 	size_t debt_count;
 	struct json_object *incidents, *verify; /* NULL if none could be read; the caller frees them */
 };

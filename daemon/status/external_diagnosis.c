@@ -7,6 +7,7 @@
 
 #include "daemon/core/io_wait.h"
 #include "daemon/core/timers.h"
+#include "daemon/status/external_doubts.h"
 #include "daemon/status/external_entries.h"
 #include "daemon/status/external_failures.h"
 #include "daemon/status/external_sentences.h"
@@ -174,7 +175,10 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		set_help(diagnosis, node->fencing == FENCING_DLM ? "dlm_tool status; dlm_tool ls"
 								 : "corosync-cmapctl nodelist");
 		break;
-	case EXTERNAL_WAIT_ACTIVATION: explain_mismatch(diagnosis, table); break;
+	case EXTERNAL_WAIT_ACTIVATION:
+		explain_mismatch(diagnosis, table);
+		explain_names(diagnosis, table);
+		break;
 	case EXTERNAL_WAIT_FENCING:
 		explain_fencing(
 		    diagnosis, node,
@@ -430,7 +434,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 	struct diagnosis *diagnosis = ret_diagnosis;
 	struct summary summary;
 
-	*diagnosis = (struct diagnosis){.reason = "none"};
+	*diagnosis = (struct diagnosis){.reason = "none", .has_lvm_uuid = log_uuid_is_of_lvm(log->uuid)};
 	summary = summarize(node, log, diagnosis);
 	diagnosis->state = state_name(&summary, log, diagnosis->wait_ns);
 	if (failure_comes_first(&summary)) {
@@ -464,5 +468,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 		explain_leg_error(diagnosis, node);
 	} else if (summary.member && log->synced_regions < log->regions) {
 		explain_resync(diagnosis, node, log);
+	} else if (summary.member) {
+		explain_doubted_legs(diagnosis, node);
 	}
 }

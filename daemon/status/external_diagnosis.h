@@ -12,7 +12,7 @@
 #define DIAGNOSIS_STALL_NS (5 * CORE_NS_PER_S)
 
 #define DIAGNOSIS_NAME_BYTES PRINTABLE_BYTES(LOG_UUID_BYTES)
-#define DIAGNOSIS_TEXT_BYTES (DIAGNOSIS_NAME_BYTES + 320)
+#define DIAGNOSIS_TEXT_BYTES (DIAGNOSIS_NAME_BYTES + 400 + (TARGET_LEGS_MAX + 1) * EXTERNAL_DEVICE_NAME_BYTES)
 #define DIAGNOSIS_HELP_BYTES (3 * DIAGNOSIS_NAME_BYTES + 480)
 
 /* What the diagnosis needs to know about this node. */
@@ -35,6 +35,7 @@ struct diagnosis {
 	uint64_t wait_ns;			   /* of the oldest waiting request or I/O */
 	const struct external_table_status *table; /* whose legs are reported; borrowed from the log */
 	bool is_failure;			   /* the reason is a failed table, on any node */
+	bool has_lvm_uuid; /* LVM has loaded the table, so the administrator cannot change its words */
 	/* Filled in by history_update_external(). */
 	uint64_t since_s, copy_bytes_per_s;
 };

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/status/external_doubts.h"
 #include "daemon/status/external_sentences.h"
 
 #define LEG_LOST (LEG_ERROR_WRITE | LEG_ERROR_COPY)
@@ -197,6 +198,7 @@ static const char *correction(enum table_refusal refusal)
 	case REFUSAL_MISMATCH: return "the legs, size and log of the running tables";
 	case REFUSAL_FIRST_LEG_OUTDATED:
 	case REFUSAL_FIRST_LEG_FOREIGN:
+	case REFUSAL_FIRST_LEG_FAILED:
 		return "a complete leg first. Only if the present first leg has the data that you want, add "
 		       "`sync` instead, which overwrites the other legs";
 	case REFUSAL_STALE_KERNEL: return "the table that the other nodes have, or else the same one";
@@ -286,7 +288,10 @@ void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *n
 		break;
 	case EXTERNAL_FAILED_STATE_LOST: explain_lost_state(diagnosis); break;
 	case EXTERNAL_FAILED_UNCOPIED: explain_uncopied(diagnosis, node, log); break;
-	case EXTERNAL_FAILED_REFUSED: explain_refusal(diagnosis); break;
+	case EXTERNAL_FAILED_REFUSED:
+		explain_refusal(diagnosis);
+		explain_names(diagnosis, diagnosis->table);
+		break;
 	}
 }
 

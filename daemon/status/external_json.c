@@ -115,6 +115,21 @@ static void add_legs(struct json_object *object, const struct external_table_sta
 	}
 }
 
+static void add_device_names(struct json_object *object, const struct external_log_status *log)
+{
+	for (const struct external_table_status *table = log->tables; table < log->tables + log->table_count;
+	     table++) {
+		struct json_object *names;
+
+		if (!table->rival.is_by_name)
+			continue;
+		names = array_add(object, "device_names");
+		for (unsigned i = 0; i <= table->leg_count; i++)
+			json_object_array_add(names, json_object_new_string(table->device_names[i]));
+		return;
+	}
+}
+
 /* Rounded down, so that 100 means that nothing is left to copy. */
 static void add_percent(struct json_object *object, const struct external_log_status *log)
 {
@@ -159,6 +174,7 @@ void external_json_add_log(struct json_object *status, const struct external_log
 	flag_add(object, "refused", external_entry_is_refused(log));
 	flag_add(object, "pvmove", diagnosis->table->is_pvmove);
 	add_legs(object, diagnosis->table, namer);
+	add_device_names(object, log);
 	flag_add(object, "disk", log->disk);
 	text_add(object, "device", device);
 	text_add(object, "health", log->device_failed ? "D" : "A");

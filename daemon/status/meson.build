@@ -2,6 +2,7 @@
 status_lib = static_library('status',
   'collector.c',
   'external_diagnosis.c',
+  'external_doubts.c',
   'external_entries.c',
   'external_failures.c',
   'external_json.c',

@@ -152,6 +152,7 @@ static const struct {
     [EXTERNAL_IO_FLUSH_WRITES] = {"flush writes", TOPIC_WRITES},
     [EXTERNAL_IO_FLUSH_COPIES] = {"flush copies", TOPIC_RESYNC},
     [EXTERNAL_IO_SAMPLE] = {"compare a sample", TOPIC_STATE},
+    [EXTERNAL_IO_LABELS] = {"compare the labels", TOPIC_STATE},
     [EXTERNAL_IO_HASH] = {"read for verify", TOPIC_RESYNC},
 };
 
@@ -201,7 +202,7 @@ void trace_external_io(struct trace *trace, const struct effect *effect)
 	if (io->kind == EXTERNAL_IO_COPY)
 		add_external_copy(&line, io);
 	else if (io->kind == EXTERNAL_IO_SAMPLE)
-		line_add(&line, " of legs 0 and %u", io->source);
+		add_positions(&line, " of", FIRST_LEG | io->targets);
 	pending_add(&trace->external_io, external_key(effect->token, io->kind), io->kind, &line);
 	log_trace(line.text);
 }
@@ -215,8 +216,10 @@ void trace_external_result(struct trace *trace, const struct event *event)
 		return;
 	if (result->error != 0)
 		add_external_error(&io.line, result);
-	else if (result->kind == EXTERNAL_IO_SAMPLE)
-		line_add(&io.line, ": %s", result->differs ? "different" : "not different");
+	else if (result->kind == EXTERNAL_IO_SAMPLE || result->kind == EXTERNAL_IO_LABELS)
+		line_add(&io.line, ": %s",
+			 (result->differing_legs | result->unrelated_legs) != 0 ? "different"
+										: "not different");
 	else
 		line_add(&io.line, ": %s", result->kind == EXTERNAL_IO_WRITE_LOG ? "durable" : "done");
 	operation_finish(&io);

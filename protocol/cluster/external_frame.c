@@ -111,6 +111,7 @@ static void write_parts(struct bytes_writer *writer, const struct external_recor
 	if (has & INCOMPLETE) {
 		bytes_write_u16(writer, record->incomplete.uncopied);
 		bytes_write_u16(writer, record->incomplete.outdated);
+		bytes_write_u16(writer, record->incomplete.failed);
 	}
 	if (has & RESTORE) {
 		bytes_write_u16(writer, record->restore.source);
@@ -119,6 +120,8 @@ static void write_parts(struct bytes_writer *writer, const struct external_recor
 	if (has & DEBT) {
 		bytes_write_u64(writer, record->debt_key);
 		bytes_write_varint(writer, record->value);
+		if (record->noted.incomplete.failed != 0)
+			noted_legs_write(writer, &record->noted);
 	}
 	if (has & REGIONS)
 		region_set_serialize(regions != NULL ? regions : &REGION_SET_EMPTY, writer);
@@ -222,6 +225,8 @@ static void read_parts(struct bytes_reader *reader, unsigned type, struct extern
 	if (has & INCOMPLETE) {
 		ret_record->incomplete.uncopied = bytes_read_u16(reader);
 		ret_record->incomplete.outdated = bytes_read_u16(reader);
+		if (bytes_reader_left(reader) > 0) /* release 0.8 sends no failed legs */
+			ret_record->incomplete.failed = bytes_read_u16(reader);
 	}
 	if (has & RESTORE) {
 		ret_record->restore.source = bytes_read_u16(reader);
@@ -230,6 +235,7 @@ static void read_parts(struct bytes_reader *reader, unsigned type, struct extern
 	if (has & DEBT) {
 		ret_record->debt_key = bytes_read_u64(reader);
 		ret_record->value = bytes_read_varint(reader);
+		ret_record->noted = noted_legs_read(*reader);
 	}
 	if (has & REGIONS)
 		(void)region_set_deserialize(&ret_record->regions, reader, LOG_REGIONS_MAX);

@@ -10,7 +10,7 @@
  *   numbers   one or three varints
  *   modes     one byte, a fencing_set_t
  *   legs      le64 identities of nine legs and the log device, and one byte of enum member_flag
- *   masks     two le16 masks of legs
+ *   masks     two or three le16 masks of legs
  *   regions   a region set (common/region_set.h)
  *   extension feature flags and skippable records (extension.h)
  *
@@ -95,7 +95,7 @@ enum external_record_type {
 	 * table's last such report.
 	 */
 	XR_LEGS,
-	/* These legs are new or may lack acknowledged writes (rule 20 of protocol/EXTERNAL). */
+	/* These legs are new, may lack acknowledged writes, or have failed (rule 20 of protocol/EXTERNAL). */
 	XR_INCOMPLETE,
 	/*
 	 * A write has missed a leg, so the table does no I/O until the leader has copied region `value`
@@ -196,6 +196,7 @@ struct external_record {
 	struct restore_legs restore;	   /* only in XR_RESTORE and XR_RESTORED */
 	/* XR_OWED and XR_PAID: the key of the log that needs a resync, derived from its UUID. */
 	uint64_t debt_key;
+	struct noted_legs noted; /* only in XR_OWED */
 	struct region_set regions;
 	/*
 	 * The content of an XR_EXTENSION. After external_record_unwrap() has replaced the record, only the

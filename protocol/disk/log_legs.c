@@ -8,6 +8,7 @@
 
 #define RECORD_MAGIC	UINT64_C(0x315347454c444c4d) /* "MLDLEGS1" */
 #define CHECKSUM_OFFSET (LOG_LEGS_SECTOR_BYTES - 8)
+#define FAILED_OFFSET	(CHECKSUM_OFFSET - 2)
 #define NO_POSITION	TARGET_LEGS_MAX
 
 /* --- the encoding --- */
@@ -42,6 +43,7 @@ void log_legs_encode(const struct log_legs *record, uint8_t sector[LOG_LEGS_SECT
 		bytes_write_u64(&writer, record->legs[i]);
 	for (unsigned i = 0; i < record->removed_count; i++)
 		bytes_write_u64(&writer, record->removed[i]);
+	bytes_put_u16(sector + FAILED_OFFSET, record->incomplete.failed);
 	bytes_put_u64(sector + CHECKSUM_OFFSET, XXH3_64bits(sector, CHECKSUM_OFFSET));
 }
 
@@ -65,6 +67,7 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 	record.region_sectors = bytes_read_u64(&reader);
 	record.incomplete.uncopied = bytes_read_u16(&reader);
 	record.incomplete.outdated = bytes_read_u16(&reader);
+	record.incomplete.failed = bytes_get_u16(sector + FAILED_OFFSET);
 	record.leg_count = bytes_read_u8(&reader);
 	record.is_all_in_sync = bytes_read_u8(&reader) != 0;
 	record.removed_count = bytes_read_u16(&reader);
@@ -85,6 +88,29 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 		return false;
 	*ret_record = record;
 	return true;
+}
+
+void noted_legs_write(struct bytes_writer *writer, const struct noted_legs *noted)
+{
+	bytes_write_u16(writer, noted->incomplete.uncopied);
+	bytes_write_u16(writer, noted->incomplete.outdated);
+	bytes_write_u16(writer, noted->incomplete.failed);
+	bytes_write_u8(writer, (uint8_t)noted->leg_count);
+	for (unsigned leg = 0; leg < TARGET_LEGS_MAX; leg++)
+		bytes_write_u64(writer, noted->legs[leg]);
+}
+
+struct noted_legs noted_legs_read(struct bytes_reader reader)
+{
+	struct noted_legs noted = {};
+
+	noted.incomplete.uncopied = bytes_read_u16(&reader);
+	noted.incomplete.outdated = bytes_read_u16(&reader);
+	noted.incomplete.failed = bytes_read_u16(&reader);
+	noted.leg_count = bytes_read_u8(&reader);
+	for (unsigned leg = 0; leg < TARGET_LEGS_MAX; leg++)
+		noted.legs[leg] = bytes_read_u64(&reader);
+	return reader.failed || noted.leg_count > TARGET_LEGS_MAX ? (struct noted_legs){} : noted;
 }
 
 /* --- judging a table --- */
@@ -159,7 +185,7 @@ static struct pairing pair(const struct log_legs *record, const struct log_legs 
 /*
  * Translates a mask of legs from their positions in the log device's record to their positions in the table.
  */
-static leg_mask_t translate(const struct pairing *pairing, unsigned leg_count, leg_mask_t listed)
+static leg_mask_t translate(const struct pairing *pairing, unsigned leg_count, unsigned listed)
 {
 	leg_mask_t legs = 0;
 
@@ -168,6 +194,17 @@ static leg_mask_t translate(const struct pairing *pairing, unsigned leg_count, l
 		    (listed & leg_mask_of(pairing->partners[leg])) != 0)
 			legs |= leg_mask_of(leg);
 	return legs;
+}
+
+static unsigned listed_legs(const struct log_legs *record)
+{
+	return (1u << record->leg_count) - 1;
+}
+
+/* The listed legs that have all data, by their positions in the record. */
+static unsigned whole_legs(const struct log_legs *record)
+{
+	return listed_legs(record) & ~(unsigned)(record->incomplete.uncopied | record->incomplete.outdated);
 }
 
 static void add_removed(struct log_legs *table, device_identity_t leg)
@@ -181,19 +218,33 @@ static void add_removed(struct log_legs *table, device_identity_t leg)
  * Carries identities and removed legs over from the log device's record to `table`, and adds the recorded
  * legs that the table lacks to the removed ones. It adds none if a leg of the table cannot be identified,
  * because that could be any leg that seems to be missing.
+ *
+ * An unknown first leg is taken for a sound leg whose WWID has changed, and may change back. So the former
+ * identity, which is that of the first such leg that is missing, does not count as removed.
  */
 static void remember_legs(const struct log_legs *record, const struct pairing *pairing,
 			  struct log_legs *table)
 {
+	const unsigned missing = whole_legs(record) & ~(unsigned)(record->incomplete.failed | pairing->taken);
+	const unsigned renamed = is_unpaired(pairing, 0) && missing != 0 ? (unsigned)__builtin_ctz(missing)
+									 : NO_POSITION;
+
 	for (unsigned leg = 0; leg < table->leg_count; leg++)
 		if (table->legs[leg] == 0 && pairing->partners[leg] == leg &&
 		    table->leg_count == record->leg_count)
 			/* Keep the recorded identity of this leg, which another node may be able to see. */
 			table->legs[leg] = record->legs[leg];
 	for (unsigned listed = 0; pairing->unsure == 0 && listed < record->leg_count; listed++)
-		add_removed(table, record->legs[listed]);
+		if (listed != renamed)
+			add_removed(table, record->legs[listed]);
 	for (unsigned i = 0; i < record->removed_count; i++)
 		add_removed(table, record->removed[i]);
+}
+
+static bool is_of_other_mirror(const struct log_legs *record, const struct log_legs *table,
+			       const struct pairing *pairing)
+{
+	return (pairing->known | pairing->removed) == 0 && record->mirror != table->mirror;
 }
 
 struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trusts_unknown_legs,
@@ -203,12 +254,13 @@ struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trust
 	const leg_mask_t further = leg_mask_further(table->leg_count);
 	leg_mask_t uncopied = translate(&pairing, table->leg_count, record->incomplete.uncopied);
 	leg_mask_t outdated = translate(&pairing, table->leg_count, record->incomplete.outdated);
-	leg_mask_t complete = (pairing.known | pairing.unsure) & further &
-			      (leg_mask_t) ~(uncopied | outdated);
 	leg_mask_t fresh = pairing.removed & further;
-	struct log_legs_verdict verdict = {.first = FIRST_LEG_ACCEPTED};
+	struct log_legs_verdict verdict = {.first = FIRST_LEG_ACCEPTED,
+					   .complete = translate(&pairing, table->leg_count,
+								 whole_legs(record)) &
+						       further};
 
-	if ((pairing.known | pairing.removed) == 0 && record->mirror != table->mirror) {
+	if (is_of_other_mirror(record, table, &pairing)) {
 		table->incomplete = (struct incomplete_legs){.uncopied = further};
 		return (struct log_legs_verdict){.needs_full_copy = !trusts_unknown_legs};
 	}
@@ -216,11 +268,11 @@ struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trust
 		fresh |= further & (leg_mask_t) ~(pairing.known | pairing.unsure);
 	if (is_unpaired(&pairing, 0))
 		verdict.first = FIRST_LEG_UNKNOWN;
-	else if (((pairing.removed | (pairing.known & (uncopied | outdated))) & FIRST_LEG) != 0)
+	else if ((pairing.removed & FIRST_LEG) != 0)
+		verdict.first = FIRST_LEG_REMOVED;
+	else if ((pairing.known & (uncopied | outdated) & FIRST_LEG) != 0)
 		verdict.first = FIRST_LEG_OUTDATED;
-	if (complete != 0) {
-		verdict.complete = (unsigned)__builtin_ctz(complete);
-	} else if (verdict.first != FIRST_LEG_ACCEPTED) {
+	if (verdict.complete == 0 && verdict.first != FIRST_LEG_ACCEPTED) {
 		/*
 		 * The table has no other leg that is known to have all data, so its first leg is the source
 		 * from now on.
@@ -229,7 +281,39 @@ struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trust
 		verdict.first = FIRST_LEG_ACCEPTED;
 	}
 	verdict.needs_full_copy = fresh != 0;
-	table->incomplete = (struct incomplete_legs){(uncopied & further) | fresh, outdated & further};
+	table->incomplete = (struct incomplete_legs){.uncopied = (uncopied & further) | fresh,
+						     .outdated = outdated & further};
 	remember_legs(record, &pairing, table);
 	return verdict;
+}
+
+/* Returns the positions in the record that this leg of the table may have had. */
+static unsigned find_origins(const struct log_legs *record, const struct pairing *pairing, unsigned leg,
+			     bool has_same_order)
+{
+	unsigned origins = listed_legs(record);
+
+	if ((pairing->known & leg_mask_of(leg)) != 0 ||
+	    (has_same_order && (pairing->unsure & leg_mask_of(leg)) != 0))
+		return leg_mask_of(pairing->partners[leg]);
+	for (unsigned other = 0; other < TARGET_LEGS_MAX; other++)
+		if ((pairing->known & leg_mask_of(other)) != 0)
+			origins &= ~(unsigned)leg_mask_of(pairing->partners[other]);
+	return origins;
+}
+
+struct leg_suspicion log_legs_suspect(const struct log_legs *record, const struct log_legs *table,
+				      bool has_same_order)
+{
+	const struct pairing pairing = pair(record, table);
+	struct leg_suspicion suspicion = {};
+
+	if (is_of_other_mirror(record, table, &pairing))
+		return suspicion;
+	for (unsigned leg = 0; leg < table->leg_count; leg++)
+		if ((find_origins(record, &pairing, leg, has_same_order) & record->incomplete.failed) != 0)
+			suspicion.failed |= leg_mask_of(leg);
+	suspicion.complete = translate(&pairing, table->leg_count, whole_legs(record)) &
+			     leg_mask_further(table->leg_count);
+	return suspicion;
 }

@@ -16,11 +16,38 @@
 #define LOG_LEGS_REMOVED_MAX  32
 #define LOG_LEGS_SECTOR_BYTES 512
 
-/* The legs that lack data. */
+/* The legs that lack data, or may lack it. */
 struct incomplete_legs {
 	leg_mask_t uncopied; /* new legs, until every region is in sync */
 	leg_mask_t outdated; /* legs that may lack acknowledged writes, until no region needs a resync */
+	/*
+	 * Legs on which a write, flush or copy has failed. This mask alone does not say that they lack data,
+	 * but the owner may have gone on without them, or exchanged their disks.
+	 */
+	leg_mask_t failed;
 };
+
+static inline bool incomplete_legs_equal(struct incomplete_legs a, struct incomplete_legs b)
+{
+	return a.uncopied == b.uncopied && a.outdated == b.outdated && a.failed == b.failed;
+}
+
+/*
+ * The part of a record that a pending resync carries, if legs have failed and no log device could store that.
+ * It is all zero otherwise.
+ */
+struct noted_legs {
+	unsigned leg_count;
+	device_identity_t legs[TARGET_LEGS_MAX];
+	struct incomplete_legs incomplete;
+};
+
+#define NOTED_LEGS_BYTES (7 + 8 * TARGET_LEGS_MAX)
+
+void noted_legs_write(struct bytes_writer *writer, const struct noted_legs *noted);
+
+/* Yields no legs if the reader is at its end, as in the formats of release 0.8, or if they are malformed. */
+struct noted_legs noted_legs_read(struct bytes_reader reader);
 
 struct log_legs {
 	uint64_t mirror; /* the hash of the log's UUID, from log_legs_mirror() */
@@ -57,18 +84,19 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 
 enum first_leg_verdict {
 	FIRST_LEG_ACCEPTED,
-	/* The first leg lacks data or was removed earlier, and the leg `complete` has all data. */
+	/* The first leg lacks data, or was removed earlier, and a further leg has all data. */
 	FIRST_LEG_OUTDATED,
+	FIRST_LEG_REMOVED,
 	/*
 	 * The first leg is not recorded: it is new, or has migrated to another array. Only a comparison with
-	 * the leg `complete` can tell which.
+	 * a complete leg can tell which.
 	 */
 	FIRST_LEG_UNKNOWN,
 };
 
 struct log_legs_verdict {
 	enum first_leg_verdict first;
-	unsigned complete; /* the position of a leg, other than the first, that has all data */
+	leg_mask_t complete; /* the legs, other than the first, that have all data */
 	/* All regions need a resync, because the log's clean bits do not hold for every leg of the table. */
 	bool needs_full_copy;
 };
@@ -81,5 +109,18 @@ struct log_legs_verdict {
  */
 struct log_legs_verdict log_legs_judge(const struct log_legs *record, bool trusts_unknown_legs,
 				       struct log_legs *table);
+
+/* What a record or a pending resync says about failures. The masks have a bit for each leg of the table. */
+struct leg_suspicion {
+	leg_mask_t failed;   /* the legs that have failed, or cannot be told from one that has */
+	leg_mask_t complete; /* the legs, other than the first, that had all data */
+};
+
+/*
+ * Finds the failed legs of `record` in `table`. A leg that is not listed with its identity may be any listed
+ * leg that the table seems to lack, unless `has_same_order` says that the table has the record's order.
+ */
+struct leg_suspicion log_legs_suspect(const struct log_legs *record, const struct log_legs *table,
+				      bool has_same_order);
 
 #endif

@@ -73,13 +73,17 @@ static const char *parse_options(const char *rest, struct constructor *construct
 			if (constructor->sync_mode != SYNC_DEFAULT)
 				return "sync or nosync is given twice";
 			constructor->sync_mode = word_is(word, "sync") ? SYNC_FORCE : SYNC_NOSYNC;
+		} else if (word_is(word, "ignore_identities")) {
+			if (constructor->ignores_identities)
+				return "ignore_identities is given twice";
+			constructor->ignores_identities = true;
 		} else if (word_is(word, "block_on_error")) {
 			if (constructor->block_on_error)
 				return "block_on_error is given twice";
 			constructor->block_on_error = true;
 		} else {
-			return "unknown word: only sync, nosync and block_on_error may follow the region "
-			       "size";
+			return "unknown word: only sync, nosync, ignore_identities and block_on_error may "
+			       "follow the region size";
 		}
 	}
 	return NULL;

@@ -4,8 +4,8 @@
  * drivers/md/dm-log-userspace-base.c). It is the length of the mirror and the words of its table from the log
  * type on:
  *
- *   SECTORS clustered-core REGION_SECTORS [sync|nosync] [block_on_error]
- *   SECTORS clustered-disk DEVICE REGION_SECTORS [sync|nosync] [block_on_error]
+ *   SECTORS clustered-core REGION_SECTORS [sync|nosync] [ignore_identities] [block_on_error]
+ *   SECTORS clustered-disk DEVICE REGION_SECTORS [sync|nosync] [ignore_identities] [block_on_error]
  *
  * DEVICE is MAJOR:MINOR or an absolute path.
  */
@@ -28,6 +28,7 @@ struct constructor {
 	struct device_id device;		    /* of a disk log, unless it is given as a path */
 	char device_path[TARGET_CONSTRUCTOR_BYTES]; /* empty otherwise */
 	enum sync_mode sync_mode;
+	bool ignores_identities;	     /* the table's devices count as having no WWID or LVM UUID */
 	bool block_on_error;		     /* has no effect, as in the kernel's own logs */
 	char text[TARGET_CONSTRUCTOR_BYTES]; /* the whole string */
 };

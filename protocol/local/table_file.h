@@ -85,12 +85,14 @@ enum table_leg_flag {
 	 */
 	LEGS_READ_IS_GUESSED = 16,
 	/* Release 0.8 may have stored the flags 32 and 64. */
+	LEGS_REFUSAL_IS_BY_NAME =
+	    128, /* the refusal rests only on WWIDs, LVM UUIDs or a copied record of legs */
 };
 
 /* What is known of a table's legs. */
 struct table_legs {
 	struct table_identities identities;
-	/* The legs that lacked data when the table last had the state of its log. */
+	/* The legs that lacked data when the table last had the state of its log. `failed` is not stored. */
 	struct incomplete_legs incomplete;
 	leg_mask_t read_errors, write_errors, copy_errors;
 	/* Where the first failed resync copy met its error, in sectors from the start of the target. */

@@ -15,6 +15,8 @@ const char *table_refusal_text(enum table_refusal refusal)
 	    [REFUSAL_FIRST_LEG_OUTDATED] = "its first leg lacks data that another of its legs has",
 	    [REFUSAL_FIRST_LEG_FOREIGN] =
 		"its first leg is new, and is not known to have the data of its other legs",
+	    [REFUSAL_FIRST_LEG_FAILED] =
+		"its first leg has failed earlier, and is not known to have the latest data",
 	    [REFUSAL_STALE_KERNEL] =
 		"it was resumed without a reload, and its kernel would use a leg that lacks data",
 	    [REFUSAL_KEEP_LOG] = "it has keep_log, which can lose acknowledged writes",

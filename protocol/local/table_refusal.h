@@ -34,6 +34,8 @@ enum table_refusal {
 	REFUSAL_STALE_KERNEL,
 	/* The table has keep_log, whose kernel leaves a failed first leg and still acknowledges writes. */
 	REFUSAL_KEEP_LOG,
+	/* The first leg has failed earlier, and the volume may have been written without it, or its data differs. */
+	REFUSAL_FIRST_LEG_FAILED,
 	REFUSALS_END
 };
 

@@ -60,7 +60,7 @@ static void check_debt(const char *text)
 	state = state_files_load(files, false);
 	(void)snprintf(again, sizeof(again), "%016" PRIx64, key);
 	FUZZ_CHECK(state->debt_count == (strcmp(again, text) == 0));
-	FUZZ_CHECK(state->debt_count == 0 || state->debts[0] == key);
+	FUZZ_CHECK(state->debt_count == 0 || state->debts[0].key == key);
 	json_object_put(state->incidents);
 	json_object_put(state->verify);
 	free(state->debts);

@@ -17,8 +17,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bytes_put_u64(sector + sizeof(sector) - 8, XXH3_64bits(sector, sizeof(sector) - 8));
 	if (!log_legs_decode(sector, 1, &record))
 		return 0;
+	FUZZ_CHECK(log_legs_suspect(&record, &table, size % 2).failed >> 3 == 0);
 	verdict = log_legs_judge(&record, false, &table);
-	FUZZ_CHECK(verdict.first == FIRST_LEG_ACCEPTED || verdict.complete == 1 || verdict.complete == 2);
+	FUZZ_CHECK(verdict.first == FIRST_LEG_ACCEPTED || (verdict.complete & leg_mask_further(3)) != 0);
 	FUZZ_CHECK(((table.incomplete.uncopied | table.incomplete.outdated) & ~leg_mask_further(3)) == 0);
 	log_legs_encode(&table, sector);
 	FUZZ_CHECK(log_legs_decode(sector, 1, &record) && record.removed_count == table.removed_count);

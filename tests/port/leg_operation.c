@@ -60,7 +60,7 @@ static void print_result(const struct external_io_result *result)
 		printf("%d %u %" PRIu64 " %d\n", result->error, result->failed_legs, result->failed_sector,
 		       result->is_dead);
 	if (result->kind == EXTERNAL_IO_SAMPLE)
-		printf("%d %d\n", result->error, result->differs);
+		printf("%d %d\n", result->error, result->differing_legs != 0);
 	for (unsigned i = 0; result->kind == EXTERNAL_IO_OPEN && i <= target.leg_count; i++) {
 		const struct external_device *device = &result->devices[i];
 
@@ -103,6 +103,7 @@ static void read_letters(const struct port_config *config, char *words[])
 
 static void start_io(const struct port_config *config, char *words[])
 {
+	static const struct region_set nothing_due;
 	struct external_io_request open = {.kind = EXTERNAL_IO_OPEN, .target = &target, .uuid = words[2]};
 	struct device_id log;
 
@@ -111,7 +112,12 @@ static void start_io(const struct port_config *config, char *words[])
 					       .size_bytes = LENGTH_BYTES,
 					       .source = (unsigned)number(words[1]),
 					       .targets = (leg_mask_t)number(words[2]),
-					       .is_durable = true};
+					       .is_durable = true,
+					       .due = &nothing_due,
+					       .region_bytes = LENGTH_BYTES,
+					       .equal_bytes = LENGTH_BYTES};
+	if (request.kind == EXTERNAL_IO_SAMPLE)
+		request.targets = leg_mask_of(request.source);
 	if (strcmp(words[0], "open") == 0) {
 		log = resolve(words[1]);
 		open.log_device = &log;

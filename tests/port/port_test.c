@@ -95,6 +95,7 @@ static void copy_borrowed(struct seen_event *seen)
 					    event->targets.count * sizeof(struct mirror_target));
 		break;
 	case EVENT_EXAMINED: event->examined = copy(seen, event->examined, sizeof(*event->examined)); break;
+	case EVENT_DEBT_FOUND: event->debt = copy(seen, event->debt, sizeof(*event->debt)); break;
 	case EVENT_START:
 	case EVENT_INSPECTED:
 	case EVENT_TABLE_IO: fail_msg("event %d needs a sink of its own", event->type); break;
@@ -105,7 +106,6 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_EXIT:
 	case EVENT_IDLE_CHECKED:
 	case EVENT_DEBT:
-	case EVENT_DEBT_FOUND:
 	case EVENT_STORED:
 	case EVENT_COMMAND:
 	case EVENT_COMMAND_ENDED:

@@ -14,6 +14,7 @@
 #include "tests/unit/runner.h"
 
 #define NAA	 "6001405abcdef0123456789abcdef012"
+#define NVME	 "uuid.8a1c3f52-77e0-4b6d-9c21-0123456789ab"
 #define GROUP	 "LVM-gggggggggggggggggggggggggggggggg"
 #define IMPORTED "LVM-iiiiiiiiiiiiiiiiiiiiiiiiiiiiiiii"
 #define VOLUME	 "vvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvv"
@@ -101,6 +102,7 @@ TEST(map_without_paths_is_the_same_as_a_path)
 	    {"naa.6001405ABCDEF012", "mpath-36001405abcdef012", "naa.6001405abcdef012"},
 	    {"eui.0011223344556677", "mpath-20011223344556677", "eui.0011223344556677"},
 	    {"eui.00253885000000aa", "mpath-eui.00253885000000aa", "eui.00253885000000aa"},
+	    {NVME, "mpath-" NVME, NVME},
 	    {"naa.6001405newlega", "mpath-36001405newlega", "naa.6001405newlega"},
 	};
 
@@ -111,8 +113,10 @@ TEST(map_without_paths_is_the_same_as_a_path)
 		for (unsigned minor = 0; minor <= 2; minor++) {
 			assert_int_equal(facts_at(minor, 8, NULL).identity,
 					 device_identity(IDENTITY_WWID, luns[i].name, 8));
+			assert_string_equal(facts(minor).name, luns[i].name);
 			expect_position(minor, 0, 0);
 		}
+		assert_int_not_equal(facts(0).disk_number, facts(1).disk_number);
 	}
 	add_disk(3, "naa." NAA);
 	assert_int_not_equal(facts(3).disk, facts(0).disk);

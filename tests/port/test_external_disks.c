@@ -527,43 +527,81 @@ TEST_WITH(hashes_show_the_blocks_that_differ_or_are_unreadable, setup, teardown_
 
 /* --- samples --- */
 
-static bool differs(struct port_test *test, uint64_t length_bytes, int error)
+#define SAMPLE_REGION_BYTES 65536
+
+/* Compares legs 0 and 2. The region `dirty` is due, unless it is negative. */
+static bool differs(struct port_test *test, uint64_t equal_bytes, int dirty, int error)
 {
-	START(TABLE, .kind = EXTERNAL_IO_SAMPLE, .source = 2, .size_bytes = length_bytes);
+	struct region_set due = REGION_SET_EMPTY;
+
+	if (dirty >= 0)
+		(void)region_set_add(&due, (region_t)dirty);
+	START(TABLE, .kind = EXTERNAL_IO_SAMPLE, .targets = leg_mask_of(2), .size_bytes = 3 * MIB,
+	      .due = &due, .region_bytes = SAMPLE_REGION_BYTES, .equal_bytes = equal_bytes);
+	region_set_fini(&due);
 	expect(test, TABLE, EXTERNAL_IO_SAMPLE, error);
-	return last.result.differs;
+	return last.result.differing_legs == leg_mask_of(2);
 }
 
-TEST_WITH(legs_differ_only_if_no_sampled_data_is_equal, setup, teardown_faults)
+TEST_WITH(legs_differ_if_one_sampled_block_of_a_clean_region_does, setup, teardown_faults)
 {
 	const size_t last_head_block = (size_t)63 * 4096;
 	struct port_test *test = *state;
 	struct target_layout target = make_target(test, 3);
-	const uint8_t *source;
-	uint8_t ones[4096];
-
-	open_table(test, &target);
-	fill_leg(test, 0, 1);
-	assert_false(differs(test, 3 * MIB, 0));
-	source = fill_leg(test, 2, 2);
-	assert_true(differs(test, 3 * MIB, 0));
-	assert_true(differs(test, 4096 + 512, 0));
+	const uint8_t *data;
+	uint8_t ones[16384];
 
 	memset(ones, 0xff, sizeof(ones));
+	open_table(test, &target);
 	device_put(test, 0, 4096, ones, sizeof(ones));
-	device_put(test, 2, (size_t)3 * 4096, ones, sizeof(ones));
-	assert_true(differs(test, 3 * MIB, 0));
-	assert_false(differs(test, 4096, 0));
+	assert_false(differs(test, UINT64_MAX, -1, 0));
+	data = fill_leg(test, 2, 2);
+	assert_false(differs(test, 0, -1, 0));
+	assert_int_equal(last.result.unrelated_legs, leg_mask_of(2));
 
-	/* The last 16 KiB are equal, and then a block of the head. */
-	device_put(test, 0, 4096 + 3 * MIB - 16384, source + 3 * MIB - 16384, 16384);
-	assert_false(differs(test, 3 * MIB, 0));
-	assert_true(differs(test, 2 * MIB, 0));
-	device_put(test, 0, 4096 + last_head_block, source + last_head_block, 4096);
-	assert_false(differs(test, 2 * MIB, 0));
+	device_put(test, 0, 4096, data, 3 * MIB);
+	assert_false(differs(test, UINT64_MAX, -1, 0));
+	device_put(test, 0, 4096 + last_head_block, ones, 4096);
+	assert_true(differs(test, UINT64_MAX, -1, 0));
+	assert_false(differs(test, last_head_block, -1, 0));
+	assert_false(differs(test, UINT64_MAX, 3, 0));
+	assert_int_equal(last.result.unrelated_legs, 0);
+	device_put(test, 0, 4096 + 3 * MIB - sizeof(ones), ones, sizeof(ones));
+	assert_true(differs(test, UINT64_MAX, 3, 0));
 
 	set_fault(test, 0, 16, 1, INT_MAX);
-	assert_false(differs(test, 2 * MIB, -EIO));
+	assert_false(differs(test, UINT64_MAX, -1, -EIO));
+	assert_int_equal(last.result.failed_legs, FIRST_LEG);
+	close_table(test);
+}
+
+static leg_mask_t mislabelled(struct port_test *test, int error)
+{
+	START(TABLE, .kind = EXTERNAL_IO_LABELS, .targets = leg_mask_further(3), .size_bytes = 3 * MIB);
+	expect(test, TABLE, EXTERNAL_IO_LABELS, error);
+	return last.result.differing_legs;
+}
+
+/* The label is that of swap space: a version, the last page, a UUID, and a signature. */
+TEST_WITH(labels_differ_by_type_or_uuid_at_the_offset_of_each_leg, setup, teardown_faults)
+{
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 3);
+	uint8_t page[4096] = {[1024] = 1, [1028] = 100, [1036] = 7, [4086] = 'S', 'W', 'A', 'P',
+			      'S',	  'P',		'A',	    'C',	  'E', '2'};
+
+	open_table(test, &target);
+	assert_int_equal(mislabelled(test, 0), 0);
+	for (unsigned leg = 0; leg < 2; leg++)
+		device_put(test, leg, target.legs[leg].offset_sectors * 512, page, sizeof(page));
+	assert_int_equal(mislabelled(test, 0), leg_mask_of(2));
+	device_put(test, 2, target.legs[2].offset_sectors * 512, page, sizeof(page));
+	page[1036]++;
+	device_put(test, 1, target.legs[1].offset_sectors * 512, page, sizeof(page));
+	assert_int_equal(mislabelled(test, 0), leg_mask_of(1));
+	set_fault(test, 1, target.legs[1].offset_sectors, 1, INT_MAX);
+	assert_int_equal(mislabelled(test, -EIO), 0);
+	assert_int_equal(last.result.failed_legs, leg_mask_of(1));
 	close_table(test);
 }
 

@@ -56,9 +56,9 @@ TEST(copy_shows_its_legs_and_its_fault)
 
 TEST(sample_shows_its_result)
 {
-	trace_io((struct external_io_request){.kind = EXTERNAL_IO_SAMPLE, .source = 2},
-		 (struct external_io_result){.differs = true});
-	expect_line("compare a sample of legs 0 and 2: different");
+	trace_io((struct external_io_request){.kind = EXTERNAL_IO_SAMPLE, .targets = 4},
+		 (struct external_io_result){.differing_legs = 4});
+	expect_line("compare a sample of legs 0 2: different");
 }
 
 TEST(status_query_shows_the_letters)

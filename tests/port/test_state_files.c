@@ -193,8 +193,11 @@ TEST_WITH(closing_keeps_the_order_of_the_queued_writes, port_test_setup, port_te
 
 	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
 	for (uint64_t key = 1; key <= 9; key++) {
-		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = "a"});
-		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = NULL});
+		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
+							    .token = key,
+							    .debt = {"a", &(struct noted_legs){}}});
+		state_files_perform(files,
+				    &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = {NULL}});
 	}
 	close_patiently(files);
 	for (unsigned key = 1; key <= 9; key++) {
@@ -205,22 +208,27 @@ TEST_WITH(closing_keeps_the_order_of_the_queued_writes, port_test_setup, port_te
 
 TEST_WITH(a_debt_is_found_until_it_is_erased, port_test_setup, port_test_teardown)
 {
+	const struct noted_legs noted = {.leg_count = 2, .legs = {5, 6}, .incomplete.failed = 2};
 	struct port_test *test = *state;
 	struct state_files *files = NULL;
 	struct stored_state *stored;
 
 	assert_int_equal(state_file_write(test->dir, "resync.0000000000000005~", "x", 1), 0);
 	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
-	state_files_perform(files,
-			    &(struct effect){.type = EFFECT_DEBT, .token = UINT64_MAX, .debt = "../a"});
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = "b"});
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
+						    .token = UINT64_MAX,
+						    .debt = {"../a", &noted}});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
+						    .token = 3,
+						    .debt = {"b", &(struct noted_legs){}}});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {NULL}});
 	port_test_run(test, 3);
 	assert_int_equal(test->events[2].event.type, EVENT_DEBT);
 	assert_int_equal(test->events[2].event.token, 3);
 	stored = state_files_load(files, false);
 	assert_int_equal(stored->debt_count, 1);
-	assert_int_equal(stored->debts[0], UINT64_MAX);
+	assert_int_equal(stored->debts[0].key, UINT64_MAX);
+	assert_true(stored->debts[0].noted.legs[1] == 6 && stored->debts[0].noted.incomplete.failed == 2);
 	free(stored->debts);
 	free(stored);
 	close_patiently(files);
@@ -237,7 +245,7 @@ TEST_WITH(the_last_record_of_incidents_replaces_all_others, port_test_setup, por
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the first\"]"));
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the second\"]"));
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[3]"));
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {NULL}});
 	port_test_run(test, 1);
 	stored = state_files_load(files, false);
 	assert_string_equal(json_object_to_json_string(stored->incidents), "[ 3 ]");
@@ -269,7 +277,7 @@ static void store_incidents_and_wait(struct port_test *test, struct state_files 
 {
 	state_files_store_json(files, INCIDENTS_FILE, json_object_new_array());
 	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = NULL});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {NULL}});
 	port_test_run(test, test->event_count + 1);
 }
 
@@ -317,13 +325,16 @@ TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, 
 	assert_int_equal(state_files_open(&test->config, dir, &files), 0);
 	pthread_mutex_lock(&directory_hangs);
 	stored = state_files_load(files, true);
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = "b"});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
+						    .token = 3,
+						    .debt = {"b", &(struct noted_legs){}}});
 	pthread_mutex_unlock(&directory_hangs);
 	assert_int_equal(stored->debt_count, 0);
 	free(stored);
 	port_test_run(test, 2);
 	assert_int_equal(test->events[0].event.type, EVENT_DEBT_FOUND);
-	assert_int_equal(test->events[0].event.token, 5);
+	assert_int_equal(test->events[0].event.debt->key, 5);
+	assert_int_equal(test->events[0].event.debt->noted.incomplete.failed, 0);
 	assert_int_equal(test->events[1].event.type, EVENT_DEBT);
 	close_patiently(files);
 }

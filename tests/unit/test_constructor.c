@@ -74,8 +74,10 @@ static void test_all_words_are_parsed(void **state)
 	assert_string_equal(constructor.device_path, "/dev/disk/by-path/pci-0:1");
 	assert_int_equal(constructor.sync_mode, SYNC_FORCE);
 
+	assert_true(accepted("8 clustered-core 2 ignore_identities sync").ignores_identities);
+
 	constructor = accepted("8589934590 clustered-core 2");
-	assert_false(constructor.disk || constructor.block_on_error);
+	assert_false(constructor.disk || constructor.ignores_identities || constructor.block_on_error);
 	assert_true(constructor.regions == LOG_REGIONS_MAX);
 	assert_int_equal(constructor.sync_mode, SYNC_DEFAULT);
 }
@@ -96,6 +98,7 @@ static void test_refusal_names_the_cause(void **state)
 	    {"1024 clustered-core 32 quickly", "unknown word"},
 	    {"1024 clustered-core 32 sync nosync", "twice"},
 	    {"1024 clustered-core 32 block_on_error block_on_error", "twice"},
+	    {"1024 clustered-core 32 ignore_identities ignore_identities", "twice"},
 	    {"1024 clustered-tape 32", "log type"},
 	    {"0 clustered-core 32", "length"},
 	};

@@ -137,7 +137,7 @@ TEST(the_status_keeps_one_event_for_each_of_the_latest_leg_errors)
 		const struct external_status *status;
 
 		lone.last_request = 0;
-		activate(table, SYNCED);
+		activate(table, UNSYNCED " sync"); /* the failed leg is remembered, and could be the first */
 		for (unsigned read = 0; read < 2; read++) {
 			ask_about(table, ULOG_IN_SYNC, 3);
 			pass_ms(2000);

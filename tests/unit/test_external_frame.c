@@ -141,6 +141,16 @@ TEST(test_records_about_pending_resyncs_have_fixed_bytes)
 	}
 }
 
+TEST(test_incomplete_of_release_0_8_has_no_failed_legs)
+{
+	const uint8_t wrapped[] = {30, 0, 14, 0, 1, 'a', 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 1};
+	struct external_record record = {.type = XR_EXTENSION,
+					 .extension = {.records = wrapped, .records_bytes = sizeof(wrapped)}};
+
+	assert_int_equal(external_record_unwrap(&record), 0);
+	assert_true(incomplete_legs_equal(record.incomplete, (struct incomplete_legs){2, 256, 0}));
+}
+
 TEST(test_records_about_legs_have_fixed_bytes)
 {
 	static const struct {
@@ -148,7 +158,7 @@ TEST(test_records_about_legs_have_fixed_bytes)
 		uint8_t number, size_bytes, payload[81];
 	} rows[] = {
 	    {XR_LEGS, 29, 81, {[0] = 5, [8] = 6, [72] = 7, [80] = 4}},
-	    {XR_INCOMPLETE, 30, 4, {2, 0, 0, 1}},
+	    {XR_INCOMPLETE, 30, 6, {2, 0, 0, 1, 3, 0}},
 	    {XR_RESTORE, 31, 5, {3, 2, 0, 1, 0}},
 	    {XR_RESTORED, 32, 5, {3, 2, 0, 1, 0}},
 	    {XR_RESIGN, 33, 0, {0}},
@@ -161,7 +171,7 @@ TEST(test_records_about_legs_have_fixed_bytes)
 						 .uuid = "ab",
 						 .value = 3,
 						 .report = {{{5, 6}, 7}, MEMBER_WRITES_FIRST_ONLY},
-						 .incomplete = {2, 256},
+						 .incomplete = {2, 256, 3},
 						 .restore = {2, 1}};
 		struct bytes_writer writer;
 		struct bytes_reader reader;

@@ -48,7 +48,7 @@ TEST(the_record_has_fixed_bytes)
 		6, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0,
 	};
 	/* clang-format on */
-	const struct log_legs record = {7, 157, 8, 2, 1, {5, 6}, {2, 1}, {9}, true};
+	const struct log_legs record = {7, 157, 8, 2, 1, {5, 6}, {2, 1, 0}, {9}, true};
 	uint8_t sector[LOG_LEGS_SECTOR_BYTES], again[LOG_LEGS_SECTOR_BYTES];
 	struct log_legs read;
 
@@ -63,12 +63,15 @@ TEST(the_record_has_fixed_bytes)
 
 TEST(the_largest_record_fits)
 {
-	const struct log_legs record = legs_of("ABCDEFGHI", "JKLMNOPQRSTUVWXYZabcdefghijklmno");
+	struct log_legs record = legs_of("ABCDEFGHI", "JKLMNOPQRSTUVWXYZabcdefghijklmno");
 	uint8_t sector[LOG_LEGS_SECTOR_BYTES];
 	struct log_legs read, next = legs_of("AB", "");
 
+	record.incomplete.failed = 0x102;
 	seal(&record, sector);
+	assert_int_equal(bytes_get_u16(sector + 502), 0x102);
 	assert_true(log_legs_decode(sector, REGIONS, &read));
+	assert_int_equal(read.incomplete.failed, 0x102);
 	assert_int_equal(read.removed[LOG_LEGS_REMOVED_MAX - 1], identity_of('o'));
 	(void)log_legs_judge(&read, false, &next);
 	assert_int_equal(next.removed_count, LOG_LEGS_REMOVED_MAX);
@@ -96,7 +99,12 @@ TEST(another_writer_voids_the_record)
 
 TEST(tables_are_judged_by_the_record)
 {
-	enum { ACCEPTED = FIRST_LEG_ACCEPTED, OUTDATED = FIRST_LEG_OUTDATED, UNKNOWN = FIRST_LEG_UNKNOWN };
+	enum {
+		ACCEPTED = FIRST_LEG_ACCEPTED,
+		OUTDATED = FIRST_LEG_OUTDATED,
+		REMOVED = FIRST_LEG_REMOVED,
+		UNKNOWN = FIRST_LEG_UNKNOWN
+	};
 	static const struct row {
 		const char *listed, *removed;
 		leg_mask_t incomplete;
@@ -121,13 +129,15 @@ TEST(tables_are_judged_by_the_record)
 	    /* A first leg that lacks data. */
 	    {"AB", "", 2, "BA", false, OUTDATED, false, 0, ""},
 	    {"AB", "", 1, "AB", true, OUTDATED, false, 0, ""},
-	    {"BC", "A", 0, "AB", false, OUTDATED, false, 0, "C"},
+	    {"BC", "A", 0, "AB", false, REMOVED, false, 0, "C"},
 	    {"AB", "", 1, "BA", false, ACCEPTED, false, 2, ""},
 	    {"ABC", "", 6, "BC", false, ACCEPTED, true, 2, "A"},
-	    /* A first leg that may have migrated. */
-	    {"AB", "", 0, "CB", false, UNKNOWN, false, 0, "A"},
-	    {"AB", "", 2, "CB", false, ACCEPTED, true, 2, "A"},
-	    {"AB", "", 0, "CD", false, ACCEPTED, true, 2, "AB"},
+	    /* A first leg that may have migrated. Its former identity does not count as removed. */
+	    {"AB", "", 0, "CB", false, UNKNOWN, false, 0, ""},
+	    {"ABD", "", 0, "CB", false, UNKNOWN, false, 0, "D"},
+	    {"AB", "", 1, "CB", false, UNKNOWN, false, 0, "A"},
+	    {"AB", "", 2, "CB", false, ACCEPTED, true, 2, ""},
+	    {"AB", "", 0, "CD", false, ACCEPTED, true, 2, "B"},
 	    /* Without an identity of the same kind there is no verdict, and no removal. */
 	    {"AB", "", 0, "??", false, ACCEPTED, false, 0, ""},
 	    {"??", "", 1, "??", false, ACCEPTED, false, 0, ""},
@@ -152,8 +162,71 @@ TEST(tables_are_judged_by_the_record)
 			fail_msg("%s after %s: first leg %d, full copy %d, uncopied %#x, %u removed",
 				 row->table, row->listed, verdict.first, verdict.needs_full_copy,
 				 table.incomplete.uncopied, table.removed_count);
-		assert_true(verdict.first == FIRST_LEG_ACCEPTED || verdict.complete == 1);
+		assert_true(verdict.first == FIRST_LEG_ACCEPTED || verdict.complete == 2);
 	}
+}
+
+TEST(a_leg_is_suspected_if_it_may_be_one_that_has_failed)
+{
+	static const struct row {
+		const char *listed;
+		leg_mask_t failed, uncopied;
+		const char *table;
+		bool has_same_order;
+		leg_mask_t suspected;
+		leg_mask_t complete;
+	} rows[] = {
+	    {"AB", 2, 0, "AB", false, 2, 2},
+	    {"AB", 2, 0, "BA", false, 1, 2},
+	    {"AB", 1, 0, "BA", false, 2, 2},
+	    {"AB", 3, 0, "AB", false, 3, 2},
+	    {"ABC", 4, 0, "AB", false, 0, 2},
+	    {"AB", 1, 2, "AB", false, 1, 0},
+	    {"AB", 1, 0, "AC", false, 1, 0},
+	    /* The failed leg may have returned under another WWID. */
+	    {"AB", 1, 0, "CB", false, 1, 2},
+	    {"AB", 2, 0, "AC", false, 2, 0},
+	    {"AB", 2, 0, "CB", false, 2, 2},
+	    /* Legs without identities can be told apart only by their order. */
+	    {"??", 2, 0, "??", false, 3, 2},
+	    {"??", 2, 0, "??", true, 2, 2},
+	    {"A?", 2, 0, "A?", false, 2, 2},
+	    {"AB", 2, 0, "??", false, 3, 2},
+	};
+
+	for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(*rows); row++) {
+		struct log_legs record = legs_of(row->listed, "");
+		const struct log_legs table = legs_of(row->table, "");
+		struct leg_suspicion found;
+
+		record.incomplete = (struct incomplete_legs){.uncopied = row->uncopied,
+							     .failed = row->failed};
+		found = log_legs_suspect(&record, &table, row->has_same_order);
+		if (found.failed != row->suspected || found.complete != row->complete)
+			fail_msg("%s after %s with %#x failed: %#x suspected, %#x complete", row->table,
+				 row->listed, row->failed, found.failed, found.complete);
+	}
+}
+
+TEST(noted_legs_have_fixed_bytes_and_may_be_missing)
+{
+	static const uint8_t start[] = {1, 0, 2, 0, 3, 0, 2, 5, 0, 0, 0, 0, 0, 0, 0, 6};
+	const struct noted_legs noted = {2, {5, 6}, {1, 2, 3}};
+	uint8_t bytes[NOTED_LEGS_BYTES];
+	struct bytes_writer writer;
+	struct bytes_reader reader;
+
+	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
+	noted_legs_write(&writer, &noted);
+	assert_true(!writer.failed && writer.size == sizeof(bytes));
+	assert_memory_equal(bytes, start, sizeof(start));
+	for (size_t size = 0; size <= sizeof(bytes); size++) {
+		bytes_reader_init(&reader, bytes, size);
+		assert_int_equal(noted_legs_read(reader).incomplete.failed, size == sizeof(bytes) ? 3 : 0);
+	}
+	assert_int_equal(noted_legs_read(reader).legs[1], 6);
+	bytes[6] = TARGET_LEGS_MAX + 1;
+	assert_int_equal(noted_legs_read(reader).leg_count, 0);
 }
 
 TEST(the_record_of_another_mirror_vouches_for_no_leg)
@@ -161,6 +234,8 @@ TEST(the_record_of_another_mirror_vouches_for_no_leg)
 	struct log_legs record = legs_of("??", "C"), table = legs_of("??", "");
 
 	record.mirror++;
+	record.incomplete.failed = 1;
+	assert_int_equal(log_legs_suspect(&record, &table, false).failed, 0);
 	assert_true(log_legs_judge(&record, false, &table).needs_full_copy);
 	assert_int_equal(table.removed_count, 0);
 	/* With a known leg, only the UUID has changed. */

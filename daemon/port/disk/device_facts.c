@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/sysmacros.h>
 
+#include "common/printable.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/dm_status.h"
 #include "daemon/port/system/multipath_map.h"
@@ -18,7 +19,7 @@
 #define LVM_PREFIX    "LVM-"
 #define LVM_ID_LENGTH ((size_t)32)
 
-/* Each NAA or EUI identifier begins with at least the hexadecimal digits of its vendor. */
+/* Each NAA or EUI identifier begins with the hexadecimal digits of its vendor, and a UUID with more than these. */
 #define VENDOR_DIGITS 6
 
 /* Set in a `disk` that is the hash of a WWID, and clear in one that is a device number. */
@@ -31,10 +32,11 @@ static bool has_prefix(const char *text, const char *prefix)
 
 /* --- WWIDs --- */
 
-static bool is_naa_or_eui(const char *wwid)
+/* True for the types of WWID that are meant to be unique. The kernel prefers the UUID of an NVMe namespace to its EUI. */
+static bool is_unique(const char *wwid)
 {
-	return (has_prefix(wwid, "naa.") || has_prefix(wwid, "eui.")) &&
-	       strspn(wwid + strlen("naa."), "0123456789abcdefABCDEF") >= VENDOR_DIGITS;
+	return (has_prefix(wwid, "naa.") || has_prefix(wwid, "eui.") || has_prefix(wwid, "uuid.")) &&
+	       strspn(strchr(wwid, '.') + 1, "0123456789abcdefABCDEF") >= VENDOR_DIGITS;
 }
 
 /*
@@ -55,7 +57,7 @@ static bool wwid_from_uuid(const char *uuid, char ret_wwid[WWID_BYTES])
 	prefix = id[0] == '3' ? "naa." : id[0] == '2' ? "eui." : "";
 	(void)snprintf(ret_wwid, WWID_BYTES, "%s%s%s%s", prefix, prefix[0] == '\0' ? id : id + 1,
 		       length > 0 ? "-part" : "", partition);
-	return is_naa_or_eui(ret_wwid);
+	return is_unique(ret_wwid);
 }
 
 /* The WWID of any type, or an empty string. The UUID comes first, because a map that has lost all paths still has it. */
@@ -63,7 +65,7 @@ static void read_wwid(dev_t device, const char *uuid, char ret_wwid[WWID_BYTES])
 {
 	if (!wwid_from_uuid(uuid, ret_wwid))
 		sysfs_wwid(device, ret_wwid);
-	if (is_naa_or_eui(ret_wwid))
+	if (is_unique(ret_wwid))
 		for (char *at = ret_wwid; *at != '\0'; at++)
 			*at = (char)tolower((unsigned char)*at);
 }
@@ -106,14 +108,26 @@ static device_identity_t volume_identity(dev_t device, const char *uuid, uint64_
 			       offset_sectors);
 }
 
-static device_identity_t read_identity(dev_t device, const char *uuid, uint64_t offset_sectors)
+static void set_name(struct external_device *facts, const char *name)
+{
+	(void)printable(name, facts->name, sizeof(facts->name));
+}
+
+static void read_identity(dev_t device, const char *uuid, uint64_t offset_sectors,
+			  struct external_device *facts)
 {
 	char wwid[WWID_BYTES];
 
-	if (is_volume(uuid))
-		return volume_identity(device, uuid, offset_sectors);
+	if (is_volume(uuid)) {
+		facts->identity = volume_identity(device, uuid, offset_sectors);
+		set_name(facts, uuid);
+		return;
+	}
 	read_wwid(device, uuid, wwid);
-	return is_naa_or_eui(wwid) ? device_identity(IDENTITY_WWID, wwid, offset_sectors) : 0;
+	if (!is_unique(wwid))
+		return;
+	facts->identity = device_identity(IDENTITY_WWID, wwid, offset_sectors);
+	set_name(facts, wwid);
 }
 
 /* --- the position on a disk --- */
@@ -159,8 +173,11 @@ static void find_disk(dev_t device, struct external_device *facts)
 		depth++;
 	(void)sysfs_read(device, "dm/uuid", uuid, sizeof(uuid));
 	read_wwid(device, uuid, wwid);
-	facts->disk = wwid[0] == '\0' ? disk_by_number(device)
+	facts->disk_number = disk_by_number(device);
+	facts->disk = wwid[0] == '\0' ? facts->disk_number
 				      : device_identity(IDENTITY_WWID, wwid, 0) | DISK_BY_WWID;
+	if (facts->name[0] == '\0')
+		set_name(facts, wwid);
 }
 
 struct external_device device_facts(const struct port_config *config, struct target_leg place, int fd,
@@ -179,11 +196,11 @@ struct external_device device_facts(const struct port_config *config, struct tar
 		facts.is_read_only = block_device_is_read_only(fd);
 	}
 	if (config->disks_dir != NULL) {
-		facts.disk = disk_by_number(device);
+		facts.disk = facts.disk_number = disk_by_number(device);
 		return facts;
 	}
 	(void)sysfs_read(device, "dm/uuid", uuid, sizeof(uuid));
-	facts.identity = read_identity(device, uuid, place.offset_sectors);
+	read_identity(device, uuid, place.offset_sectors, &facts);
 	facts.is_volume_of_log = log_uuid != NULL && has_prefix(uuid, LVM_PREFIX) &&
 				 strcmp(uuid, log_uuid) == 0;
 	find_disk(device, &facts);

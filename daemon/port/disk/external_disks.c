@@ -62,6 +62,15 @@ struct operation {
 	atomic_uint failed_legs;
 };
 
+/* The state of EXTERNAL_IO_SAMPLE or EXTERNAL_IO_LABELS, which have a part for each leg. */
+struct comparison {
+	leg_mask_t legs; /* including the first */
+	uint64_t length_bytes;
+	struct sample_plan plan;
+	char labels[TARGET_LEGS_MAX][INSPECT_CONTENT_BYTES];
+	struct sample samples[TARGET_LEGS_MAX];
+};
+
 struct table {
 	LIST_ENTRY(table) entry;
 	struct external_disks *disks;
@@ -93,11 +102,7 @@ struct table {
 		struct copy_fault fault;
 	} copy;
 
-	struct {
-		unsigned source;
-		uint64_t length_bytes;
-		bool differs;
-	} sample;
+	struct comparison *comparisons[EXTERNAL_IO_KINDS]; /* of the operations in progress */
 
 	struct leg_hashes hash;
 };
@@ -295,13 +300,34 @@ static void run_flush(struct job *job)
 	part_end(job, 0);
 }
 
-static void run_sample(struct job *job)
+static void compare_leg(struct operation *operation, struct comparison *comparison, unsigned leg)
 {
-	struct table *table = part_table(job);
+	const struct table *table = operation->table;
+	const struct device *device = &table->devices[leg];
+	const struct target_leg place = {device->id, device->offset_bytes / 512};
+	struct sample *sample = &comparison->samples[leg];
 
-	part_end(job, leg_probe_sample(device_reader(&table->devices[table->sample.source]),
-				       device_reader(&table->devices[0]), table->sample.length_bytes,
-				       &table->sample.differs));
+	if (leg_has_failed(operation, leg, leg_probe_start(device_reader(device))))
+		return;
+	/* An unreadable label is no failure of the leg: libblkid also reads far from its start. */
+	(void)inspect_label(&table->disks->config, place, comparison->length_bytes, comparison->labels[leg]);
+	if (leg == 0)
+		return;
+	*sample = leg_probe_sample(device_reader(&table->devices[0]), device_reader(device),
+				   &comparison->plan);
+	(void)leg_has_failed(operation, 0, sample->first_error);
+	(void)leg_has_failed(operation, leg, sample->other_error);
+}
+
+static void run_comparison(struct job *job)
+{
+	const struct part *part = (struct part *)job;
+	struct comparison *comparison = part_table(job)->comparisons[part->operation->kind];
+	unsigned leg = (unsigned)(part - part->operation->parts);
+
+	if ((comparison->legs & leg_mask_of(leg)) != 0)
+		compare_leg(part->operation, comparison, leg);
+	part_end(job, 0);
 }
 
 static void run_hash(struct job *job)
@@ -443,6 +469,8 @@ static void table_free(struct table *table)
 	copy_buffer_free(table->copy.buffer);
 	copy_buffer_free(table->hash.buffer);
 	free(table->hash.hashes);
+	free(table->comparisons[EXTERNAL_IO_SAMPLE]);
+	free(table->comparisons[EXTERNAL_IO_LABELS]);
 	free(table->kept_buffer);
 	free(table->read_bytes);
 	free(table);
@@ -461,6 +489,25 @@ static void log_device_errors(struct table *table)
 			  device < table->devices + table->leg_count ? "leg" : "log device", device->id.major,
 			  device->id.minor, table->mirror.major, table->mirror.minor, strerror(-error));
 	}
+}
+
+static void end_comparison(struct table *table, struct external_io_result *result)
+{
+	struct comparison *comparison = table->comparisons[result->kind];
+
+	for (unsigned leg = 1; leg < table->leg_count; leg++) {
+		if ((comparison->legs & leg_mask_of(leg)) == 0)
+			continue;
+		/* A label is empty if it was not read. */
+		if (comparison->samples[leg].differs ||
+		    (comparison->labels[0][0] != '\0' && comparison->labels[leg][0] != '\0' &&
+		     strcmp(comparison->labels[0], comparison->labels[leg]) != 0))
+			result->differing_legs |= leg_mask_of(leg);
+		if (comparison->samples[leg].is_unrelated)
+			result->unrelated_legs |= leg_mask_of(leg);
+	}
+	free(comparison);
+	table->comparisons[result->kind] = NULL;
 }
 
 /* The event may start the same operation again, so this one is cleaned up first. */
@@ -493,8 +540,8 @@ static void operation_finish(struct job *job)
 		table->copy.buffer = (struct copy_buffer){0};
 		result.failed_sector = table->copy.fault.sector;
 		result.is_dead = table->copy.fault.is_dead;
-	} else if (result.kind == EXTERNAL_IO_SAMPLE) {
-		result.differs = table->sample.differs;
+	} else if (table->comparisons[result.kind] != NULL) {
+		end_comparison(table, &result);
 	} else if (result.kind == EXTERNAL_IO_HASH) {
 		copy_buffer_give(&table->disks->spare_buffer, table->disks->config.loop, table->hash.buffer);
 		result.hashes = hashes = table->hash.hashes;
@@ -605,12 +652,15 @@ static void start_copy(struct table *table, const struct external_io_request *re
 	operation_start(table, EXTERNAL_IO_COPY, 1, run_copy);
 }
 
-static void start_sample(struct table *table, const struct external_io_request *request)
+static void start_comparison(struct table *table, const struct external_io_request *request)
 {
-	assert(request->source < table->leg_count);
-	table->sample.source = request->source;
-	table->sample.length_bytes = request->size_bytes;
-	operation_start(table, EXTERNAL_IO_SAMPLE, 1, run_sample);
+	struct comparison *comparison = table->comparisons[request->kind] = port_alloc(sizeof(*comparison));
+
+	comparison->legs = FIRST_LEG | request->targets;
+	comparison->length_bytes = request->size_bytes;
+	if (request->kind == EXTERNAL_IO_SAMPLE)
+		leg_probe_plan(request, &comparison->plan);
+	operation_start(table, request->kind, table->leg_count, run_comparison);
 }
 
 static void start_hash(struct table *table, const struct external_io_request *request)
@@ -642,7 +692,8 @@ static void start_io(struct external_disks *disks, uint64_t id, const struct ext
 		start_write_log(table, request->extents, request->extent_count, request->data);
 		break;
 	case EXTERNAL_IO_COPY: start_copy(table, request); break;
-	case EXTERNAL_IO_SAMPLE: start_sample(table, request); break;
+	case EXTERNAL_IO_SAMPLE:
+	case EXTERNAL_IO_LABELS: start_comparison(table, request); break;
 	case EXTERNAL_IO_HASH: start_hash(table, request); break;
 	case EXTERNAL_IO_FLUSH_WRITES:
 	case EXTERNAL_IO_FLUSH_COPIES:

@@ -2,6 +2,7 @@
 #include "daemon/port/disk/inspect.h"
 
 #include <blkid/blkid.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +39,7 @@ static bool find_label(const uint8_t start[SUPERBLOCK_AREA_BYTES], char *ret_tex
 }
 
 /* The first signature is enough, so this does not use the probe that rejects ambiguous results. */
-static void probe_signatures(blkid_probe probe, char *ret_text)
+static int probe_signatures(blkid_probe probe, char *ret_text)
 {
 	const char *type;
 
@@ -47,29 +48,56 @@ static void probe_signatures(blkid_probe probe, char *ret_text)
 	    blkid_probe_enable_partitions(probe, 1) != 0 ||
 	    blkid_probe_set_partitions_flags(probe, BLKID_PARTS_FORCE_GPT) != 0 ||
 	    blkid_do_fullprobe(probe) != 0)
-		return;
+		return -ENOENT;
 	if (blkid_probe_lookup_value(probe, "TYPE", &type, NULL) == 0)
 		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "%s", type);
 	else if (blkid_probe_lookup_value(probe, "PTTYPE", &type, NULL) == 0)
 		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a %s partition table", type);
+	return 0;
 }
 
-/* libblkid reads through the page cache, which does not know what other nodes have written. */
-static void find_signature(const struct port_config *config, struct device_id device, char *ret_text)
+/*
+ * Examine `size_bytes` of a device, or all of it if that is 0. libblkid reads through the page cache, which does not know what
+ * other nodes have written. Returns 0 or a negative errno.
+ */
+static int run_probe(const struct port_config *config, struct target_leg place, uint64_t size_bytes,
+		     int (*probe_fn)(blkid_probe probe, char *ret_text), char *ret_text)
 {
-	int fd = device_open(config, device, O_RDONLY);
+	const off_t offset_bytes = (off_t)(place.offset_sectors * 512);
+	int fd = device_open(config, place.device, O_RDONLY), error;
 	blkid_probe probe;
 
 	if (fd < 0)
-		return;
+		return fd;
 	probe = blkid_new_probe();
 	if (probe == NULL)
 		abort(); /* out of memory, as in port_alloc() */
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-	if (blkid_probe_set_device(probe, fd, 0, 0) == 0)
-		probe_signatures(probe, ret_text);
+	error = blkid_probe_set_device(probe, fd, offset_bytes, (blkid_loff_t)size_bytes) == 0
+		    ? probe_fn(probe, ret_text)
+		    : -EIO;
 	blkid_free_probe(probe);
 	close(fd);
+	return error;
+}
+
+static int probe_label(blkid_probe probe, char *ret_text)
+{
+	const char *type = "", *uuid = "";
+
+	if (blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_UUID) != 0 ||
+	    blkid_do_fullprobe(probe) < 0)
+		return -EIO;
+	(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
+	(void)blkid_probe_lookup_value(probe, "UUID", &uuid, NULL);
+	(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "%s %s", type, uuid);
+	return 0;
+}
+
+int inspect_label(const struct port_config *config, struct target_leg leg, uint64_t size_bytes,
+		  char ret_label[INSPECT_CONTENT_BYTES])
+{
+	return run_probe(config, leg, size_bytes, probe_label, ret_label);
 }
 
 /* Returns true if the start of the device is a log header or a label. */
@@ -109,7 +137,8 @@ void inspect_device(const struct port_config *config, struct device_id device, b
 	result->is_zoned = traits_is_zoned(fd);
 	if (result->error == 0 && read_content && result->size_bytes > 0 &&
 	    !device_stack_is_suspended(config, device) && !examine_start(fd, ret_inspection))
-		find_signature(config, device, ret_inspection->text);
+		(void)run_probe(config, (struct target_leg){.device = device}, 0, probe_signatures,
+				ret_inspection->text);
 	close(fd);
 	if (ret_inspection->text[0] != '\0')
 		result->content = ret_inspection->text;

@@ -10,7 +10,7 @@
 
 #define SAMPLE_BYTES	     ((size_t)4096)
 #define SAMPLE_HEAD_BLOCKS   64 /* superblocks and labels are here, even on a volume that is otherwise empty */
-#define SAMPLE_SPREAD_BLOCKS 256
+#define SAMPLE_SPREAD_BLOCKS (SAMPLE_BLOCKS - SAMPLE_HEAD_BLOCKS)
 
 int open_leg_read(struct open_leg leg, void *bytes, uint64_t size_bytes, uint64_t offset_bytes)
 {
@@ -89,34 +89,69 @@ struct copy_fault leg_probe_fault(const struct failed_copy *copy)
 
 /* --- a sample --- */
 
+int leg_probe_start(struct open_leg leg)
+{
+	const uint32_t block_bytes = logical_block_bytes(&leg);
+	void *block = block_device_buffer(block_bytes);
+	int error = block == NULL ? -ENOMEM : open_leg_read(leg, block, block_bytes, 0);
+
+	free(block);
+	return error;
+}
+
 /* After the head, each sampled block is in the middle of an equal share of the rest. */
 static uint64_t sampled_block(uint64_t index, uint64_t blocks)
 {
-	if (index < SAMPLE_HEAD_BLOCKS || blocks <= SAMPLE_HEAD_BLOCKS + SAMPLE_SPREAD_BLOCKS)
+	if (index < SAMPLE_HEAD_BLOCKS || blocks <= SAMPLE_BLOCKS)
 		return index;
 	return SAMPLE_HEAD_BLOCKS + (2 * (index - SAMPLE_HEAD_BLOCKS) + 1) * (blocks - SAMPLE_HEAD_BLOCKS) /
 					SAMPLE_SPREAD_BLOCKS / 2;
 }
 
-int leg_probe_sample(struct open_leg source, struct open_leg other, uint64_t length_bytes, bool *ret_differs)
+void leg_probe_plan(const struct external_io_request *request, struct sample_plan *ret_plan)
 {
-	const uint64_t blocks = length_bytes / SAMPLE_BYTES;
-	const uint64_t count = MIN(blocks, SAMPLE_HEAD_BLOCKS + SAMPLE_SPREAD_BLOCKS);
-	uint8_t *bytes = block_device_buffer(2 * SAMPLE_BYTES);
-	bool has_data = false, has_match = false;
-	int error = bytes == NULL ? -ENOMEM : 0;
+	const uint64_t blocks = request->size_bytes / SAMPLE_BYTES;
 
-	for (uint64_t i = 0; i < count && error == 0 && !has_match; i++) {
-		uint64_t offset_bytes = sampled_block(i, blocks) * SAMPLE_BYTES;
+	ret_plan->count = (unsigned)MIN(blocks, SAMPLE_BLOCKS);
+	for (unsigned i = 0; i < ret_plan->count; i++) {
+		const uint64_t offset_bytes = sampled_block(i, blocks) * SAMPLE_BYTES;
 
-		error = open_leg_read(source, bytes, SAMPLE_BYTES, offset_bytes);
-		if (error != 0 || memcmp(bytes, bytes + 1, SAMPLE_BYTES - 1) == 0)
-			continue;
-		has_data = true;
-		error = open_leg_read(other, bytes + SAMPLE_BYTES, SAMPLE_BYTES, offset_bytes);
-		has_match = error == 0 && memcmp(bytes, bytes + SAMPLE_BYTES, SAMPLE_BYTES) == 0;
+		ret_plan->blocks[i].offset_bytes = offset_bytes;
+		ret_plan->blocks[i].must_match = offset_bytes < request->equal_bytes &&
+						 region_set_count_range(request->due,
+									offset_bytes / request->region_bytes,
+									howmany(offset_bytes + SAMPLE_BYTES,
+										request->region_bytes)) == 0;
 	}
-	free(bytes);
-	*ret_differs = error == 0 && has_data && !has_match;
-	return error;
+}
+
+static bool is_uniform(const uint8_t *block)
+{
+	return memcmp(block, block + 1, SAMPLE_BYTES - 1) == 0;
+}
+
+struct sample leg_probe_sample(struct open_leg first, struct open_leg other, const struct sample_plan *plan)
+{
+	uint8_t *own = block_device_buffer(2 * SAMPLE_BYTES);
+	struct sample sample = {.first_error = own == NULL ? -ENOMEM : 0};
+	bool has_data = false, has_match = false;
+
+	for (unsigned i = 0; own != NULL && i < plan->count && !sample.differs; i++) {
+		uint8_t *theirs = own + SAMPLE_BYTES;
+
+		sample.first_error = open_leg_read(first, own, SAMPLE_BYTES, plan->blocks[i].offset_bytes);
+		sample.other_error = open_leg_read(other, theirs, SAMPLE_BYTES, plan->blocks[i].offset_bytes);
+		if (sample.first_error != 0 || sample.other_error != 0)
+			break;
+		if (is_uniform(own) && is_uniform(theirs))
+			continue;
+		has_data |= !is_uniform(theirs);
+		if (memcmp(own, theirs, SAMPLE_BYTES) == 0)
+			has_match = true;
+		else
+			sample.differs = plan->blocks[i].must_match;
+	}
+	free(own);
+	sample.is_unrelated = sample.first_error == 0 && sample.other_error == 0 && has_data && !has_match;
+	return sample;
 }

@@ -3,7 +3,7 @@
 #ifndef DAEMON_PORT_DISK_LEG_PROBE_H
 #define DAEMON_PORT_DISK_LEG_PROBE_H
 
-#include <stdint.h>
+#include "daemon/core/external/external.h"
 
 /* Other offsets in this file are relative to `offset_bytes`. */
 struct open_leg {
@@ -30,10 +30,29 @@ struct copy_fault {
 /* Repeat parts of a copy to find its fault. A target gets only the source's data. A dead leg gets three requests at most. */
 struct copy_fault leg_probe_fault(const struct failed_copy *copy);
 
-/*
- * Compare the start of two legs, and blocks spread over the rest. A block that is one repeated byte on `source` proves nothing,
- * and is ignored. The legs differ if there are other blocks, and `other` has none of them. Returns 0 or a negative errno.
- */
-int leg_probe_sample(struct open_leg source, struct open_leg other, uint64_t length_bytes, bool *ret_differs);
+/* Read the first block of a leg. Returns 0 or a negative errno. */
+int leg_probe_start(struct open_leg leg);
+
+#define SAMPLE_BLOCKS 320
+
+/* The blocks that are compared: the start of the legs, and blocks spread over the rest. */
+struct sample_plan {
+	unsigned count;
+	struct {
+		uint64_t offset_bytes;
+		bool must_match; /* sound legs cannot differ here */
+	} blocks[SAMPLE_BLOCKS];
+};
+
+/* `request` is of the kind EXTERNAL_IO_SAMPLE. */
+void leg_probe_plan(const struct external_io_request *request, struct sample_plan *ret_plan);
+
+struct sample {
+	int first_error, other_error; /* 0 or a negative errno; the other fields are false after an error */
+	bool differs, is_unrelated;   /* as in struct external_io_result */
+};
+
+/* A block that is one repeated byte on both legs is ignored, because disks differ in what unwritten blocks contain. */
+struct sample leg_probe_sample(struct open_leg first, struct open_leg other, const struct sample_plan *plan);
 
 #endif

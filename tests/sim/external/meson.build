@@ -3,8 +3,9 @@
 external_world_lib = static_library('external_world',
   'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c',
   'letters.c', 'lines.c', 'missed.c', 'mistakes.c', 'monitoring.c', 'owner.c', 'pvmove.c', 'refusals.c', 'repair.c', 'run.c',
-  'socket.c', 'source.c', 'status.c', 'storage.c', 'users.c', 'world.c',
+  'socket.c', 'source.c', 'stale_legs.c', 'status.c', 'storage.c', 'users.c', 'world.c',
   '../../../daemon/status/external_diagnosis.c',
+  '../../../daemon/status/external_doubts.c',
   '../../../daemon/status/external_entries.c',
   '../../../daemon/status/external_failures.c',
   '../../../daemon/status/external_legs.c',
@@ -33,7 +34,7 @@ test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..20
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
-foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush', 'fencing', 'formats', 'found', 'lenient',
+foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush', 'failed_legs', 'fencing', 'formats', 'found', 'lenient',
   'misfits', 'operation', 'power_cut', 'reads', 'recovery', 'preloaded', 'keep_log', 'requests', 'tenure', 'unstored_sync',
   'widening', 'wrong_tables']
   test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
