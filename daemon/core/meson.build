@@ -156,8 +156,8 @@ core_sources = files(
   'external/debts.c',
   'external/construct.c',
   'external/targets.c',
-  'external/io_samples.c',
   'external/verify.c',
+  'external/io_samples.c',
   'external/status.c',
   'external/external.c',
 )
