@@ -192,6 +192,11 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
  * again. If the RESUME does not follow the CTR within this time, the daemon reloads the mirror's table.
  */
 #define RECONNECT_NS (2 * KERNEL_REPEAT_NS)
+/*
+ * The labels of an external table's legs are compared this long after its resync has ended. A difference counts
+ * only if it has lasted as long again, because mkfs may have been writing.
+ */
+#define LABEL_DELAY_NS DISK_SILENT_NS
 
 /* --- polls and retries, by the cost of an attempt. A growing pause (backoff.h) may reach a multiple --- */
 
