@@ -19,9 +19,14 @@ FAILED = "its first leg has failed earlier"
 BY_NAME = "rests only on the names"
 
 
+def dmsetup_mirror(testbed, log="disk"):
+    """Its UUID is not in LVM's form, for which the daemon has other rules and other advice."""
+    return ExternalMirror(testbed, log, uuid=str(uuid.uuid4()))
+
+
 def used_mirror(testbed):
     """It is in sync, has been written, and is removed."""
-    mirror = ExternalMirror(testbed).start_synced()
+    mirror = dmsetup_mirror(testbed).start_synced()
     mirror.content.write(2)
     mirror.finish()
     return mirror
@@ -194,7 +199,7 @@ def go_on_linear(mirror, position, with_log):
 @LEGS_SHORT.case("alone")
 def second_leg_returns_after_linear(testbed, fault):
     """`nosync` does not excuse a failed leg."""
-    mirror = ExternalMirror(testbed).start_synced()
+    mirror = dmsetup_mirror(testbed).start_synced()
     go_on_linear(mirror, 1, fault == "with log")
     mirror.reload("disk nosync")
     mirror.finish()
@@ -202,7 +207,7 @@ def second_leg_returns_after_linear(testbed, fault):
 
 @legs_case("alone", "with log", "with erased log", "core")
 def first_leg_returns_after_linear(testbed, fault):
-    mirror = ExternalMirror(testbed, "core" if fault == "core" else "disk").start_synced()
+    mirror = dmsetup_mirror(testbed, "core" if fault == "core" else "disk").start_synced()
     go_on_linear(mirror, 0, "log" in fault)
     mirror.remove()
     if fault == "with erased log":
@@ -213,7 +218,7 @@ def first_leg_returns_after_linear(testbed, fault):
 
 @FAULTS.case()
 def dead_array_is_remembered_after_a_crash(testbed):
-    mirror = ExternalMirror(testbed).start_synced()
+    mirror = dmsetup_mirror(testbed).start_synced()
     go_on_linear(mirror, 0, with_log=True)
     testbed.node.kill()
     testbed.reboot(testbed.node)
@@ -224,7 +229,7 @@ def dead_array_is_remembered_after_a_crash(testbed):
 @legs_case("first", "second")
 def failed_leg_returns_with_its_data(testbed, which):
     """A reload copies only the dirty regions, and the log then forgets the failure."""
-    mirror = ExternalMirror(testbed).start_synced()
+    mirror = dmsetup_mirror(testbed).start_synced()
     leg = mirror.legs[which == "second"]
     write = fail_under_write(mirror, leg)
     leg.restore(testbed.nodes)
@@ -239,7 +244,7 @@ def failed_leg_returns_with_its_data(testbed, which):
 
 @legs_case("first", "second")
 def blank_disk_under_cached_wwid(testbed, which):
-    mirror = ExternalMirror(testbed).start_synced()
+    mirror = dmsetup_mirror(testbed).start_synced()
     leg = mirror.legs[which == "second"]
     write = fail_under_write(mirror, leg)
     leg.zero()
@@ -290,7 +295,7 @@ def wwid_changes_and_changes_back(testbed):
 @LEGS.case()
 def two_disks_with_one_wwid(testbed):
     """Two maps cannot have one UUID, but the case of a WWID does not count."""
-    mirror = ExternalMirror(testbed)
+    mirror = dmsetup_mirror(testbed)
     give_wwid(testbed, mirror.legs[0], "36001405abcd")
     give_wwid(testbed, mirror.legs[1], "36001405ABCD")
     reason_wait(mirror.create(), testbed.node, "refused", BY_NAME, "naa.6001405abcd", "ignore_identities")
@@ -301,7 +306,7 @@ def two_disks_with_one_wwid(testbed):
 
 @LEGS_CLUSTER.case()
 def nodes_see_other_wwids(testbed):
-    mirror = ExternalMirror(testbed)
+    mirror = dmsetup_mirror(testbed)
     first, second = testbed.nodes
     give_wwid(testbed, mirror.legs[1], "36001405bbbb", [second])
     mirror.create([first]).sync_wait([first])
