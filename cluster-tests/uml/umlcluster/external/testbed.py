@@ -72,7 +72,7 @@ class Testbed:
 
     def remove_volumes(self):
         """Fails if the daemon keeps one of them open after the last table is gone."""
-        if names := [volume.name for volume in self._volumes]:
+        if names := [volume.name for volume in reversed(self._volumes)]:
             on_each(lambda node: node.run("dmsetup", "remove", "--retry", *names), self.alive)
         self._volumes = []
 

@@ -74,6 +74,11 @@ class Volume:
     def _replace(self, nodes, target):
         self._load(nodes, self._table(target))
 
+    def move_onto(self, nodes: list[Node], lower: "Volume") -> None:
+        """Makes this volume a linear mapping of an earlier one, as a leg of LVM is of its disk."""
+        self._offset = lower._offset
+        self._load(nodes, f"0 {self.size_bytes // SECTOR_BYTES} linear {lower.number} 0")
+
     def delay_writes(self, nodes, milliseconds):
         """Reads and cache flushes are not delayed."""
         self._replace(nodes, f"delay {{backing}} 0 {{backing}} {milliseconds} {{backing}} 0")

@@ -6,9 +6,10 @@ import dataclasses
 from umlcluster.cluster import on_each
 from umlcluster.external import log_device
 from umlcluster.external.content import Content
-from umlcluster.external.expect import expect, expect_equal
+from umlcluster.external.expect import expect, expect_blocked, expect_equal
 from umlcluster.external.mirror import ExternalMirror
 from umlcluster.external.table import REGION_BYTES, REGION_SECTORS, Device, Table
+from umlcluster.external.volume import Volume
 from umlcluster.lab import wait_until
 
 from .device_fault_cases import LEG_FAILED, LOG_FAILED
@@ -30,7 +31,7 @@ def lvcreate(testbed, log="disk", legs=2, **table):
     return mirror.start_busy()
 
 
-def commit(mirror, below, while_suspended=None, inserted=()):
+def switch(mirror, below, while_suspended=None, inserted=()):
     """Suspends the mirror and then the devices below it on all nodes; resumes them in the opposite order.
 
     inserted: devices with a loaded table that are resumed directly before the mirror."""
@@ -41,6 +42,11 @@ def commit(mirror, below, while_suspended=None, inserted=()):
         while_suspended()
     resume = ("dmsetup", "resume", *reversed(names), *(device.name for device in inserted), mirror.name)
     on_each(lambda node: node.run(*resume), mirror.nodes)
+
+
+def commit(mirror, *arguments, **options):
+    """Switches under load."""
+    switch(mirror, *arguments, **options)
     mirror.content.progress_wait()
 
 
@@ -65,7 +71,7 @@ def swap_to_linear(mirror):
 
 def new_log(mirror, fill):
     """Makes a new volume the mirror's disk log from the next change on. Returns the new UUID that LVM then uses."""
-    [mirror.log] = mirror.testbed.add_volumes("new-log", uuid=mirror.testbed.new_uuid())
+    [mirror.log] = mirror.testbed.add_volumes(f"{mirror.log.name}-new", uuid=mirror.testbed.new_uuid())
     log_device.initialize_like_lvm(mirror.log, fill)
     return mirror.log.uuid
 
@@ -180,6 +186,60 @@ def lvconvert_repair_leg(testbed, monitoring):
     mirror.finish()
 
 
+def image_on(testbed, disk):
+    [image] = testbed.add_volumes(f"{disk.name}-image", uuid=testbed.new_uuid())
+    image.move_onto(testbed.nodes, disk)
+    return image
+
+
+def miss_first_leg(testbed, legs, handle_errors, fail=Volume.fail):
+    """The legs are volumes on top of disks, as in LVM. Returns the mirror, the disks, and a waiting write of each node."""
+    mirror = ExternalMirror(testbed, legs=legs, regions=REGIONS, handle_errors=handle_errors)
+    disks = mirror.legs
+    mirror.legs = [image_on(testbed, disk) for disk in disks]
+    mirror.change(legs=tuple(mirror.legs), uuid=new_log(mirror, 0x00)).change("disk").start_synced()
+    testbed.allow(LEG_FAILED + "|Primary mirror .* failed")
+    fail(disks[0], testbed.nodes)
+    writes = [mirror.content.start_write(node.number, node) for node in testbed.nodes]
+    wait_until("a write misses the first leg", lambda: any(write.reached(disks[1]) for write in writes))
+    expect_blocked(*(write.command for write in writes))
+    return mirror, disks, writes
+
+
+@lvm_case("monitored 2", "monitored 3", "unmonitored 2", "unmonitored 3", "unmonitored 2 readable")
+def lvconvert_repair_first_leg(testbed, variant):
+    """The next table is linear on the disk below the second leg, or a monitored mirror of the remaining legs."""
+    monitoring, legs, *is_readable = variant.split()
+    fail = Volume.fail_writes if is_readable else Volume.fail
+    mirror, disks, writes = miss_first_leg(testbed, int(legs), monitoring == "monitored", fail)
+    below, mirror.legs = volumes_of(mirror.table), mirror.legs[1:]
+    if legs == "2":
+        mirror.load_linear(disks[1])
+    else:
+        mirror.change(legs=tuple(mirror.legs), handle_errors=True).load()
+    switch(mirror, below)
+    mirror.content.complete(*writes)
+    mirror.start_load()
+    if legs == "2":
+        convert_from_linear(mirror, *testbed.add_volumes("replacement"))
+    mirror.finish()
+
+
+@lvm_case()
+def lvconvert_keeps_first_leg_that_has_missed_writes(testbed):
+    """`lvconvert -m0` also preloads a table without the first leg's device, but on its disk. The suspend must wait for that."""
+    mirror, disks, writes = miss_first_leg(testbed, 2, handle_errors=False)
+    mirror.load_linear(disks[0])
+    suspends = [mirror.start_dmsetup(node, "suspend", "--noflush", "--nolockfs") for node in testbed.nodes]
+    expect_blocked(*(write.command for write in writes))
+    disks[0].restore(reversed(testbed.nodes))
+    for suspend in suspends:
+        suspend.check(90)
+    mirror.resume()
+    mirror.content.complete(*writes)
+    mirror.finish_on(disks[0])
+
+
 @lvm_case("monitored", "unmonitored")
 def lvconvert_repair_log(testbed, monitoring):
     """The load covers half of the mirror. A write to the other half needs the log device."""
@@ -236,6 +296,28 @@ def pvmove(testbed):
     testbed.scramble(source)
     content.check_device(len(initial))
     device.remove()
+
+
+@lvm_case()
+def pvmove_abort_after_destination_missed_write(testbed):
+    """At 100 %, the suspend would wait for the destination. But LVM has preloaded the volume above with the source alone."""
+    move = ExternalMirror.of_kind(testbed, "pvmove", name="pvmove").start_synced()
+    source, destination = move.legs
+    volume = Device("volume", testbed.nodes)
+    volume.dmsetup("create", table=f"0 {SECTORS} linear {move.path} 0")
+    testbed.allow(LEG_FAILED)
+    destination.fail_writes(testbed.nodes)
+    for node in testbed.nodes:
+        move.content.write(node.number, node)
+    volume.dmsetup("load", table=f"0 {SECTORS} linear {source.number} 0")
+    move.dmsetup("load", table=f"0 {SECTORS} error")
+    for device in (volume, move):
+        device.suspend(flush=True)
+    for device in (move, volume):
+        device.resume()
+    move.remove()
+    volume.remove()
+    move.content.check(source.name, source.read(move.length))
 
 
 @lvm_case()
