@@ -7,6 +7,7 @@
 
 #include "daemon/core/io_wait.h"
 #include "daemon/core/timers.h"
+#include "daemon/status/external_advice.h"
 #include "daemon/status/external_doubts.h"
 #include "daemon/status/external_entries.h"
 #include "daemon/status/external_failures.h"
@@ -130,8 +131,9 @@ static void explain_mismatch(struct diagnosis *diagnosis, const struct external_
 		 "a resume waits until all nodes have suspended the mirror, because its legs, size or log "
 		 "differ from those of %s. This table then takes effect",
 		 other);
-	if (table->is_pvmove)
-		set_help(diagnosis, "if this lasts: mirrorlogctl fail-kept %s, then " ABORT_HELP, name.text);
+	if (table->is_pvmove || advice_is_for_lvm(diagnosis))
+		set_help(diagnosis, "if this lasts: mirrorlogctl fail-kept %s. Then: %s", name.text,
+			 advice_reload(diagnosis).text);
 	else
 		set_help(
 		    diagnosis,
@@ -143,7 +145,7 @@ static void explain_mismatch(struct diagnosis *diagnosis, const struct external_
 }
 
 static void explain_wait(struct diagnosis *diagnosis, const struct external_table_status *table,
-			 const struct diagnosis_node *node)
+			 const struct diagnosis_node *node, const struct external_log_status *log)
 {
 	diagnosis->reason = diagnosis_wait_name(table->wait);
 	diagnosis->node = table->wait_node;
@@ -199,7 +201,7 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 	case EXTERNAL_WAIT_LEG:
 		diagnosis->table = table;
 		diagnosis->is_failure = true;
-		explain_leg_wait(diagnosis, node);
+		explain_leg_wait(diagnosis, node, log);
 		break;
 	case EXTERNAL_WAIT_NONE:
 	case EXTERNAL_WAITS_END: break;
@@ -222,7 +224,6 @@ static void explain_kernel_wait(struct diagnosis *diagnosis, const struct diagno
 {
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *leg = find_hung_leg(table);
-	const struct shell_word name = shell_word(diagnosis->name, "NAME");
 
 	if (leg != NULL) {
 		diagnosis->reason = "disk";
@@ -237,11 +238,9 @@ static void explain_kernel_wait(struct diagnosis *diagnosis, const struct diagno
 	}
 	if (leg != NULL || table->io_blocked)
 		set_help(diagnosis, HANG_HELP);
-	else if (table->is_pvmove)
-		set_help(diagnosis, HANG_HELP ". If there is none: " ABORT_HELP);
-	else /* only a reload ends the wait of a flush whose error the kernel has erased (hazard K3) */
-		set_help(diagnosis, HANG_HELP ". If there is none, load the table again: " RELOAD_COMMANDS,
-			 name.text, name.text);
+	else /* only a new table ends the wait of a flush whose error the kernel has erased (hazard K3) */
+		set_help(diagnosis, HANG_HELP ". If there is none: %s",
+			 advice_keep_first_leg(diagnosis).text);
 }
 
 /* Some waits always mean that something is wrong. The others are part of every write or resume. */
@@ -444,7 +443,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 		   (summary.stalled == NULL || find_hung_leg(diagnosis->table) != NULL)) {
 		explain_kernel_wait(diagnosis, node);
 	} else if (summary.stalled != NULL) {
-		explain_wait(diagnosis, summary.stalled, node);
+		explain_wait(diagnosis, summary.stalled, node, log);
 	} else if (summary.member && find_failed_member(log) != NODE_NONE) {
 		diagnosis->reason = "peer-failed";
 		diagnosis->is_failure = true;

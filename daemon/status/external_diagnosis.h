@@ -13,7 +13,7 @@
 
 #define DIAGNOSIS_NAME_BYTES PRINTABLE_BYTES(LOG_UUID_BYTES)
 #define DIAGNOSIS_TEXT_BYTES (DIAGNOSIS_NAME_BYTES + 400 + (TARGET_LEGS_MAX + 1) * EXTERNAL_DEVICE_NAME_BYTES)
-#define DIAGNOSIS_HELP_BYTES (3 * DIAGNOSIS_NAME_BYTES + 480)
+#define DIAGNOSIS_HELP_BYTES (3 * DIAGNOSIS_NAME_BYTES + 2 * LEG_PATH_BYTES + 640)
 
 /* What the diagnosis needs to know about this node. */
 struct diagnosis_node {
@@ -35,7 +35,7 @@ struct diagnosis {
 	uint64_t wait_ns;			   /* of the oldest waiting request or I/O */
 	const struct external_table_status *table; /* whose legs are reported; borrowed from the log */
 	bool is_failure;			   /* the reason is a failed table, on any node */
-	bool has_lvm_uuid; /* LVM has loaded the table, so the administrator cannot change its words */
+	bool has_lvm_uuid;			   /* see advice_is_for_lvm() */
 	/* Filled in by history_update_external(). */
 	uint64_t since_s, copy_bytes_per_s;
 };

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "daemon/status/external_advice.h"
 #include "daemon/status/external_sentences.h"
 
 __attribute__((format(printf, 3, 4))) static void append(char *text, size_t size, const char *format, ...)
@@ -34,7 +35,7 @@ void explain_names(struct diagnosis *diagnosis, const struct external_table_stat
 		separator = ",";
 	}
 	/* A first leg that the log lists as removed is overruled with `sync`, which also gives the copy its direction. */
-	if (diagnosis->has_lvm_uuid || table->refusal == REFUSAL_FIRST_LEG_OUTDATED)
+	if (advice_is_for_lvm(diagnosis) || table->refusal == REFUSAL_FIRST_LEG_OUTDATED)
 		return;
 	append(diagnosis->help, sizeof(diagnosis->help),
 	       ". If the table is right and only the names mislead, %sload it with `ignore_identities` after "
@@ -56,8 +57,8 @@ void explain_doubted_legs(struct diagnosis *diagnosis, const struct diagnosis_no
 			 leg_title(&node->namer, &table->legs[position], position).text);
 		set_help(diagnosis,
 			 "find the leg with your data: blkid -p on each. Then %s; see mirrorlog-external(7)",
-			 diagnosis->has_lvm_uuid
-			     ? "remove the other one with lvconvert, and add it again"
+			 advice_is_for_lvm(diagnosis)
+			     ? "remove the other one with lvconvert --mirrors -1, and add it again"
 			     : "suspend all nodes, and load a table that has that leg first, with `sync`");
 		return;
 	}

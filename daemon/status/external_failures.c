@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/status/external_advice.h"
 #include "daemon/status/external_doubts.h"
 #include "daemon/status/external_sentences.h"
 
@@ -53,77 +54,74 @@ static const char *effect_of_lost_leg(const struct external_table_status *table)
 	return "Resync has stopped, and the volume keeps running on its first leg";
 }
 
-static void advise_dropping_first_leg(struct diagnosis *diagnosis, unsigned complete)
+/* lvconvert --repair drops a failed first leg even if no other leg is complete. */
+static const char *do_not_drop_first_leg(const struct diagnosis *diagnosis)
 {
+	if (diagnosis->table->is_pvmove)
+		return "do NOT remove the source, which has the only complete copy";
+	return advice_is_for_lvm(diagnosis)
+		   ? "do NOT drop leg 0, as lvconvert --repair would, because no other leg is complete"
+		   : "do NOT drop leg 0, because no other leg is complete";
+}
+
+/* Each node reports only its own errors, so the leg that stays may have failed elsewhere. */
+static void advise_dropping_leg(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+				const struct external_log_status *log, unsigned dropped)
+{
+	unsigned kept = dropped == 0 ? find_complete_leg(diagnosis->table) : 0;
+
 	set_help(diagnosis,
-		 "check the other nodes with mirrorlogctl status. Then suspend all nodes, and load "
-		 "a table that has leg %u first and lacks leg 0 (LVM: lvconvert --repair)" MANUAL,
-		 complete);
+		 "check with mirrorlogctl status that leg %u has failed on no node. Then, %s" MANUAL, kept,
+		 advice_drop_leg(diagnosis, &node->namer, log, dropped, kept).text);
 }
 
 /* Writing a bad sector makes the disk remap it. */
 static void advise_on_unreadable_source(struct diagnosis *diagnosis)
 {
-	const struct shell_word name = name_of(diagnosis);
+	char place[48] = "";
 
-	if (diagnosis->table->is_pvmove)
-		set_help(diagnosis,
-			 "do NOT remove that disk, which has the only complete copy. Run " ABORT_HELP
-			 ", restore the disk's paths or rewrite that sector through the volume (its "
-			 "content is lost), and start pvmove again" MANUAL);
-	else
-		set_help(
-		    diagnosis,
-		    "do NOT drop leg 0, the only complete leg. Restore its paths, or rewrite the bad sector "
-		    "through the mirror (its content is lost), where it is sector %" PRIu64
-		    ". Then, on each node: " RELOAD_COMMANDS MANUAL,
-		    diagnosis->table->legs[0].mirror_sector, name.text, name.text);
+	if (!diagnosis->table->is_pvmove) /* the volume lies above the device of its pvmove */
+		(void)snprintf(place, sizeof(place), ", where it is sector %" PRIu64,
+			       diagnosis->table->legs[0].mirror_sector);
+	set_help(
+	    diagnosis,
+	    "%s. Restore its paths, or rewrite the bad sector through the volume (its content is lost)%s. "
+	    "Then: %s" MANUAL,
+	    do_not_drop_first_leg(diagnosis), place, advice_keep_first_leg(diagnosis).text);
 }
 
-static void advise_on_first_leg(struct diagnosis *diagnosis, const struct external_log_status *log)
+static void advise_on_first_leg(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+				const struct external_log_status *log)
 {
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *first = &table->legs[0];
-	const struct shell_word name = name_of(diagnosis);
-	unsigned complete = table->is_pvmove ? 0 : find_complete_leg(table);
+	bool has_complete = !table->is_pvmove && find_complete_leg(table) != 0;
 
 	if (!first->is_incomplete && (first->errors & LEG_ERROR_WRITE) == 0 &&
-	    (complete == 0 || log->unsynced_regions > 0))
+	    (!has_complete || log->unsynced_regions > 0))
 		advise_on_unreadable_source(diagnosis);
-	else if (complete != 0)
-		advise_dropping_first_leg(diagnosis, complete);
+	else if (has_complete)
+		advise_dropping_leg(diagnosis, node, log, 0);
 	else if (table->is_pvmove && first->is_incomplete)
 		set_help(diagnosis,
-			 "stop the volume's users, and save its data from both disks, which dmsetup "
-			 "table %s shows. " ABORT_HELP
-			 " returns to the source, and loses the writes that it has missed" MANUAL,
-			 name.text);
-	else if (table->is_pvmove)
-		set_help(diagnosis,
-			 "make sure that this disk works, then: " ABORT_HELP ", and start pvmove again");
+			 "stop the volume's users, and save its data from both disks, which dmsetup table %s "
+			 "shows. pvmove --abort returns to the source, and loses the writes that it has "
+			 "missed" MANUAL,
+			 name_of(diagnosis).text);
 	else
-		set_help(
-		    diagnosis,
-		    "do NOT drop leg 0, because no other leg is complete. Make sure that it works, then, on "
-		    "each node: " RELOAD_COMMANDS MANUAL,
-		    name.text, name.text);
+		set_help(diagnosis, "%s. Make sure that it works. Then: %s" MANUAL,
+			 do_not_drop_first_leg(diagnosis), advice_keep_first_leg(diagnosis).text);
 }
 
 /* The kernel can erase its record of an error (hazard K3). */
 static void explain_unknown_leg(struct diagnosis *diagnosis)
 {
-	const struct shell_word name = name_of(diagnosis);
-
 	set_text(diagnosis, "a write, copy or flush failed on a leg, and it is not known on which. The legs "
 			    "differ, and writes may wait, until the table is replaced");
-	if (diagnosis->table->is_pvmove)
-		set_help(diagnosis, "find the disk with dmesg, then: " ABORT_HELP);
-	else
-		set_help(
-		    diagnosis,
-		    "find the disk with dmesg, and read mirrorlog-external(7) before you drop a leg. If all "
-		    "legs work again: " RELOAD_COMMANDS,
-		    name.text, name.text);
+	set_help(diagnosis,
+		 "find the disk with dmesg, and read mirrorlog-external(7) before you drop a leg. If leg 0 "
+		 "works: %s",
+		 advice_keep_first_leg(diagnosis).text);
 }
 
 static void explain_lost_leg(struct diagnosis *diagnosis, const struct diagnosis_node *node,
@@ -144,22 +142,18 @@ static void explain_lost_leg(struct diagnosis *diagnosis, const struct diagnosis
 		set_text(diagnosis, "%s has missed writes. %s", title_of(diagnosis, node, 0).text,
 			 effect_of_lost_leg(table));
 	if (position == 0)
-		advise_on_first_leg(diagnosis, log);
+		advise_on_first_leg(diagnosis, node, log);
 	else if (table->is_pvmove)
-		set_help(diagnosis, ABORT_HELP ", then move the data to a disk that works");
+		set_help(diagnosis, "%s, then move the data to a disk that works",
+			 advice_reload(diagnosis).text);
 	else
-		set_help(
-		    diagnosis,
-		    "on each node: dmsetup suspend --noflush --nolockfs %s. Then load a table in which leg "
-		    "%u is replaced, or works again, and resume (LVM: lvconvert --repair)" MANUAL,
-		    name_of(diagnosis).text, position);
+		advise_dropping_leg(diagnosis, node, log, position);
 }
 
 /* The leader has made the copy, so only its status has the disk and the sector. */
 static void explain_uncopied(struct diagnosis *diagnosis, const struct diagnosis_node *node,
 			     const struct external_log_status *log)
 {
-	const struct shell_word name = name_of(diagnosis);
 	char where[32] = "the other nodes";
 
 	for (size_t i = 0; i < log->member_count; i++)
@@ -172,16 +166,11 @@ static void explain_uncopied(struct diagnosis *diagnosis, const struct diagnosis
 		 "a failed table has stopped the %s. The volume keeps running on its first leg, "
 		 "which alone has the regions that were not copied",
 		 diagnosis->table->is_pvmove ? "move" : "resync");
-	if (diagnosis->table->is_pvmove)
-		set_help(diagnosis,
-			 "on %s, mirrorlogctl status names the disk and the sector. Then: " ABORT_HELP,
-			 where);
-	else
-		set_help(diagnosis,
-			 "do NOT drop leg 0. On %s, mirrorlogctl status names the disk, the sector and the "
-			 "repair. "
-			 "Then load this table again, without nosync: " RELOAD_COMMANDS,
-			 where, name.text, name.text);
+	set_help(
+	    diagnosis,
+	    "do NOT drop leg 0. On %s, mirrorlogctl status names the disk, the sector and the repair. If "
+	    "this table stays failed after that: %s",
+	    where, advice_reload(diagnosis).text);
 }
 
 /* --- refused tables --- */
@@ -209,6 +198,33 @@ static const char *correction(enum table_refusal refusal)
 	return "a correct table";
 }
 
+static bool blames_first_leg(enum table_refusal refusal)
+{
+	return table_refusal_holds_reads(refusal) && refusal != REFUSAL_STALE_KERNEL &&
+	       refusal != REFUSAL_KEEP_LOG;
+}
+
+/* LVM removes the first leg of a mirror that is not in sync only if that leg's disk is missing. */
+static void advise_on_refused_volume(struct diagnosis *diagnosis)
+{
+	const enum table_refusal refusal = diagnosis->table->refusal;
+	const struct shell_word name = advice_name(diagnosis);
+
+	if (diagnosis->table->is_pvmove || refusal == REFUSAL_STALE_KERNEL || refusal == REFUSAL_MISMATCH)
+		set_help(diagnosis, "%s" MANUAL, advice_reload(diagnosis).text);
+	else if (blames_first_leg(refusal))
+		set_help(
+		    diagnosis,
+		    "do NOT run lvchange --resync, and do not activate the volume exclusively: both "
+		    "overwrite "
+		    "the other legs from leg 0. Detach the disk of leg 0, which lvs -a -o +devices shows, "
+		    "from all nodes. Then: lvconvert --repair %s" MANUAL,
+		    name.text);
+	else
+		set_help(diagnosis, "lvchange -an %s, and give it %s before you activate it again" MANUAL,
+			 name.text, correction(refusal));
+}
+
 static void explain_refusal(struct diagnosis *diagnosis)
 {
 	const struct external_table_status *table = diagnosis->table;
@@ -225,46 +241,36 @@ static void explain_refusal(struct diagnosis *diagnosis)
 		(void)snprintf(rival, sizeof(rival), " (on node %u)", table->rival.node);
 	set_text(diagnosis, "the table is refused, because %s%s. Its %s wait",
 		 table_refusal_text(table->refusal), rival, holds_reads ? "reads and writes" : "writes");
-	if (table->is_pvmove)
-		set_help(diagnosis, ABORT_HELP MANUAL);
+	if (table->is_pvmove || advice_is_for_lvm(diagnosis))
+		advise_on_refused_volume(diagnosis);
 	else if (holds_reads)
 		set_help(diagnosis, "dmsetup remove --force --retry %s, then create it again with %s" MANUAL,
 			 name.text, correction(table->refusal));
 	else
-		set_help(diagnosis, "dmsetup remove --force --retry %s. Or give it %s: " RELOAD_COMMANDS,
-			 name.text, correction(table->refusal), name.text, name.text);
+		set_help(diagnosis, "dmsetup remove --force --retry %s. Or give it %s: %s", name.text,
+			 correction(table->refusal), advice_reload(diagnosis).text);
 }
 
 /* --- all failures --- */
 
 static void explain_lost_state(struct diagnosis *diagnosis)
 {
-	const struct shell_word name = name_of(diagnosis);
-
 	if (diagnosis->table->keep_log) {
 		set_text(diagnosis,
 			 "the table has keep_log, which can lose acknowledged writes. Its writes fail");
-		set_help(diagnosis, "load the table with %s: " RELOAD_COMMANDS, correction(REFUSAL_KEEP_LOG),
-			 name.text, name.text);
+		set_help(diagnosis, "load the table with %s: %s", correction(REFUSAL_KEEP_LOG),
+			 advice_reload(diagnosis).text);
 		return;
 	}
 	set_text(diagnosis,
 		 "the daemon has lost the state of this table. Nothing is resynced until the table is "
 		 "replaced; a suspend and resume is not enough");
-	if (diagnosis->table->is_pvmove)
-		set_help(diagnosis, ABORT_HELP ", and start pvmove again");
-	else
-		set_help(diagnosis,
-			 "load the table again, without nosync: " RELOAD_COMMANDS
-			 " (LVM skips an identical reload: lvchange -an, then -ay)",
-			 name.text, name.text);
+	set_help(diagnosis, "%s", advice_reload(diagnosis).text);
 }
 
 void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *node,
 		     const struct external_log_status *log, enum external_failure failure)
 {
-	const struct shell_word name = name_of(diagnosis);
-
 	/* Any other advice would keep the outdated leg. */
 	if (failure != EXTERNAL_FAILED_REFUSED && diagnosis->table->legs[0].is_incomplete)
 		failure = EXTERNAL_FAILED_LEG;
@@ -273,18 +279,14 @@ void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *n
 	case EXTERNAL_FAILED_LOG_DEVICE:
 		set_text(diagnosis, "the log device failed. With handle_errors, writes wait until "
 				    "the table is replaced");
-		set_help(diagnosis,
-			 "suspend all nodes, and on each load a table with an erased log device and without "
-			 "nosync: " RELOAD_COMMANDS " (LVM: lvconvert --repair)" MANUAL,
-			 name.text, name.text);
+		set_help(diagnosis, "%s" MANUAL, advice_replace_log(diagnosis).text);
 		break;
 	case EXTERNAL_FAILED_BY_COMMAND:
 		set_text(diagnosis, "fail-kept has failed this table, and the kernel holds its writes");
-		set_help(diagnosis, "dmsetup suspend --nolockfs %s ends them with an I/O error. Then %s",
-			 name.text,
-			 diagnosis->table->is_pvmove
-			     ? ABORT_HELP
-			     : "remove the table, or load it again when quorum is back");
+		set_help(diagnosis,
+			 "dmsetup suspend --nolockfs %s ends them with an I/O error. Then shut down, or when "
+			 "quorum is back: %s",
+			 name_of(diagnosis).text, advice_reload(diagnosis).text);
 		break;
 	case EXTERNAL_FAILED_STATE_LOST: explain_lost_state(diagnosis); break;
 	case EXTERNAL_FAILED_UNCOPIED: explain_uncopied(diagnosis, node, log); break;
@@ -307,65 +309,81 @@ static bool waits_for_destination(const struct external_table_status *table)
 	       (strcmp(table->state, "resumed") != 0 && (table->legs[1].errors & LEG_ERROR_WRITE) != 0);
 }
 
-static const char *after_declaring_lost(const struct external_table_status *table)
-{
-	if (waits_for_destination(table))
-		return "If LVM then switches to that disk, the writes that it has missed are lost";
-	if (table->is_pvmove)
-		return ABORT_HELP " then loses the writes that only the destination has";
-	if (find_complete_leg(table) == 0)
-		return "But no other leg is complete, so reboot this node instead if that leg may work again";
-	return "The table must then be replaced without that leg";
-}
-
-static bool needs_first_leg(const struct external_table_status *table)
-{
-	return !table->is_pvmove && !table->legs[0].is_incomplete &&
-	       (table->legs[0].errors & LEG_ERROR_WRITE) == 0 && find_complete_leg(table) == 0;
-}
-
 /* A table that has had no error waits because of another member's. */
 static void explain_wait_for_first_leg(struct diagnosis *diagnosis, const struct diagnosis_node *node)
 {
 	const struct external_table_status *table = diagnosis->table;
 	unsigned position = leg_find_error(table, LEG_ERROR_ANY);
-	const struct shell_word name = name_of(diagnosis);
 
 	set_text(diagnosis, "%s. I/O is stopped, because the kernel could use a leg that lacks data",
 		 position < table->leg_count
 		     ? leg_error_text(&node->namer, &table->legs[position], position).text
 		     : "a leg has failed on another node");
-	set_help(diagnosis,
-		 "do NOT drop leg 0, the only complete leg. Stop the programs that use the mirror, because a "
-		 "suspend can give them old data. Repair or replace the disk, then, on each "
-		 "node: " RELOAD_COMMANDS MANUAL,
-		 name.text, name.text);
-}
-
-/* The suspend of a pvmove waits for a copy to the destination, on which this node has had no error. The
- * likely obstacle is a failed table on another node, which keeps its marks until it is suspended. */
-static void explain_blocked_suspend(struct diagnosis *diagnosis, const struct diagnosis_node *node)
-{
-	const struct shell_word name = name_of(diagnosis);
-
-	set_text(diagnosis,
-		 "the suspend of this pvmove waits, because %s may have missed a write. A failed table on "
-		 "another node can block the copy to that leg",
-		 title_of(diagnosis, node, 1).text);
 	set_help(
 	    diagnosis,
-	    "on each other node where the table still runs: dmsetup suspend --noflush %s, and resume it "
-	    "when all suspends have ended. If they do not, restore the paths to that disk. If that is "
-	    "impossible, detach it from all nodes, and declare that leg lost: mirrorlogctl fail-kept %s. "
-	    "%s" MANUAL,
-	    name.text, name.text, after_declaring_lost(diagnosis->table));
+	    "%s. Stop the programs that use the mirror, because a suspend can give them old data. Repair "
+	    "or replace the disk. Then: %s" MANUAL,
+	    do_not_drop_first_leg(diagnosis), advice_keep_first_leg(diagnosis).text);
 }
 
-void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node)
+/* If this node has had no error on the destination, the likely obstacle to the copy is a failed table on another
+ * node, which keeps its marks until it is suspended. */
+static void explain_wait_for_destination(struct diagnosis *diagnosis, const struct diagnosis_node *node)
 {
 	const struct external_table_status *table = diagnosis->table;
-	bool is_destination = waits_for_destination(table);
+	const struct shell_word name = name_of(diagnosis);
+	bool is_blocked = table->legs[1].errors == 0 && strcmp(table->state, "resumed") != 0;
+	char first_step[SHELL_WORD_BYTES + 144] = "";
+
+	set_text(diagnosis, "the suspend of this pvmove waits, because %s %s",
+		 title_of(diagnosis, node, 1).text,
+		 is_blocked ? "may have missed a write. A failed table on another node can block the copy to "
+			      "that leg"
+			    : "has missed a write. It continues by itself when that leg works again");
+	if (is_blocked)
+		(void)snprintf(
+		    first_step, sizeof(first_step),
+		    "on each other node where the table still runs: dmsetup suspend --noflush %s, and "
+		    "resume it when all suspends have ended. If they do not, ",
+		    name.text);
+	set_help(
+	    diagnosis,
+	    "%srestore the paths to that disk. mirrorlogctl fail-kept %s overrides the wait, but if LVM then "
+	    "switches to that disk, the writes that it has missed are lost" MANUAL,
+	    first_step, name.text);
+}
+
+/* The suspend gives up a first leg that is dead, if the preloaded table lacks it (rule F of EXTERNAL). */
+static void explain_missed_write(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+				 const struct external_log_status *log)
+{
+	const struct external_table_status *table = diagnosis->table;
 	bool can_heal = !table->legs[0].is_incomplete;
+	unsigned complete = find_complete_leg(table);
+
+	set_text(diagnosis, "I/O is stopped, because %s has missed a write%s",
+		 title_of(diagnosis, node, 0).text,
+		 can_heal ? ". It continues by itself when that leg works again" : "");
+	if (!table->is_pvmove && complete != 0)
+		set_help(diagnosis, "%sdetach that disk from all nodes. Then, %s" MANUAL,
+			 can_heal ? "restore the paths to that disk. If that is impossible, " : "",
+			 advice_drop_leg(diagnosis, &node->namer, log, 0, complete).text);
+	else
+		set_help(diagnosis,
+			 "%sIf that disk is lost for good, detach it from all nodes, and override the wait: "
+			 "mirrorlogctl fail-kept %s. %s" MANUAL,
+			 can_heal ? "restore the paths to that disk. " : "no leg has all data. ",
+			 name_of(diagnosis).text,
+			 table->is_pvmove
+			     ? "pvmove --abort then loses the writes that only the destination has"
+			     : "Data can then be lost, because no other leg is known to be complete");
+}
+
+void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+		      const struct external_log_status *log)
+{
+	const struct external_table_status *table = diagnosis->table;
+	const struct external_leg_status *first = &table->legs[0];
 
 	if (table->is_missed_leg_unknown) {
 		set_text(diagnosis,
@@ -373,32 +391,20 @@ void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *
 			 "the kernel has forgotten which");
 		set_help(diagnosis, "do NOT drop a leg yet. Reboot this node, which loses no acknowledged "
 				    "write: systemctl reboot" MANUAL);
-		return;
-	}
-	if (needs_first_leg(table)) {
+	} else if (waits_for_destination(table)) {
+		explain_wait_for_destination(diagnosis, node);
+	} else if (!first->is_incomplete && (first->errors & LEG_ERROR_WRITE) == 0 &&
+		   find_complete_leg(table) == 0) {
 		explain_wait_for_first_leg(diagnosis, node);
-		return;
+	} else {
+		explain_missed_write(diagnosis, node, log);
 	}
-	if (is_destination && table->legs[1].errors == 0 && strcmp(table->state, "resumed") != 0) {
-		explain_blocked_suspend(diagnosis, node);
-		return;
-	}
-	set_text(diagnosis, "%s, because %s has missed a write%s",
-		 is_destination ? "the suspend of this pvmove waits" : "I/O is stopped",
-		 title_of(diagnosis, node, is_destination ? 1 : 0).text,
-		 can_heal ? ". It continues by itself when that leg works again" : "");
-	set_help(diagnosis,
-		 "%sdetach that disk from all nodes, and declare that leg lost: mirrorlogctl fail-kept %s. "
-		 "%s" MANUAL,
-		 can_heal ? "restore the paths to that disk. If that is impossible, " : "",
-		 name_of(diagnosis).text, after_declaring_lost(table));
 }
 
 void explain_leg_error(struct diagnosis *diagnosis, const struct diagnosis_node *node)
 {
 	const struct external_table_status *table = diagnosis->table;
 	unsigned position = leg_find_error(table, LEG_ERROR_ANY);
-	const struct shell_word name = name_of(diagnosis);
 
 	set_text(diagnosis, "%s. The table has not failed, and still uses that leg",
 		 leg_error_text(&node->namer, &table->legs[position], position).text);
@@ -406,10 +412,10 @@ void explain_leg_error(struct diagnosis *diagnosis, const struct diagnosis_node 
 		set_help(diagnosis, "check that disk and its paths: dmesg");
 	else
 		set_help(diagnosis,
-			 "check that disk and its paths: dmesg. %s. If it works, a reload ends this "
-			 "warning: " RELOAD_COMMANDS,
+			 "check that disk and its paths: dmesg. %s. If it works, a new table ends this "
+			 "warning: %s",
 			 position == 0 && find_complete_leg(table) == 0
 			     ? "Do NOT drop it, because no other leg is complete"
 			     : "If it is faulty, replace the leg as in mirrorlog-external(7)",
-			 name.text, name.text);
+			 advice_reload(diagnosis).text);
 }

@@ -8,7 +8,8 @@
 /* Each of these sets the text and the help of `diagnosis` for its `table`. */
 void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *node,
 		     const struct external_log_status *log, enum external_failure failure);
-void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node);
+void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+		      const struct external_log_status *log);
 void explain_leg_error(struct diagnosis *diagnosis,
 		       const struct diagnosis_node *node); /* without a failure */
 

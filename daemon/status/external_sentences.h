@@ -9,12 +9,6 @@
 #include "common/shell_word.h"
 #include "daemon/status/external_diagnosis.h"
 
-/* A resume that replaces the table must not flush, because the old table may hold writes back. */
-#define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
-
-/* LVM cannot reload the table of a pvmove. An abort returns the unfinished part to its source. */
-#define ABORT_HELP "pvmove --abort"
-
 __attribute__((format(printf, 2, 3))) static inline void set_text(struct diagnosis *diagnosis,
 								  const char *format, ...)
 {

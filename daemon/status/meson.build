@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 status_lib = static_library('status',
   'collector.c',
+  'external_advice.c',
   'external_diagnosis.c',
   'external_doubts.c',
   'external_entries.c',

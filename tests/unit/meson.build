@@ -79,7 +79,7 @@ if build_daemon
     include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   monitored_node_lib = static_library('monitored_node', 'monitored_node.c', watch_sources, say_sources,
     dependencies: [status_dep, cmocka_dep])
-  foreach name : ['incidents', 'monitor', 'monitor_legs', 'released_names', 'status_legs']
+  foreach name : ['incidents', 'monitor', 'monitor_advice', 'monitor_legs', 'released_names', 'status_legs']
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: monitored_node_lib,
       dependencies: [status_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   endforeach

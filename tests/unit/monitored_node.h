@@ -41,5 +41,6 @@ const char *node_events(struct monitored_node *node);
 const char *node_member(struct monitored_node *node, const char *pointer);
 
 void assert_contains(const char *text, const char *part);
+void assert_lacks(const char *text, const char *part);
 
 #endif

@@ -266,7 +266,7 @@ TEST(longest_name_does_not_cut_the_advice)
 	node->tables[0].failures = EXTERNAL_FAILED_STATE_LOST;
 	for (const char *byte = "'\xff"; *byte != '\0'; byte++) {
 		memset(node->tables[0].name, *byte, sizeof(node->tables[0].name) - 1);
-		assert_contains(node_text(node), "lvchange -an, then -ay)\n");
+		assert_contains(node_text(node), "lacks nosync\n");
 	}
 }
 

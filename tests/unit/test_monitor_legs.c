@@ -7,12 +7,6 @@
 TEST_SETUP(node_set_up);
 TEST_TEARDOWN(node_tear_down);
 
-static void assert_lacks(const char *text, const char *part)
-{
-	if (strstr(text, part) != NULL)
-		fail_msg("'%s' is in:\n%s", part, text);
-}
-
 static struct external_table_status *begin_resync(struct monitored_node *node)
 {
 	node->log.unsynced_regions = 48;
@@ -67,7 +61,7 @@ TEST(unreadable_source_must_not_be_dropped)
 			"CRITICAL: m failed: a copy from leg 0 (/dev/sda) failed at sector 4104. Resync has "
 			"stopped, and the volume keeps running on its first leg, as far as that leg works. "
 			"Next: do NOT drop leg 0");
-	assert_contains(node->printed, "rewrite the bad sector through the mirror");
+	assert_contains(node->printed, "rewrite the bad sector through the volume");
 	assert_contains(node->printed, "where it is sector 2056");
 	assert_contains(node->printed, "dmsetup load m --table");
 	assert_string_equal(node_member(node, "/logs/0/leg_states/0/sector"), "4104");
@@ -83,7 +77,7 @@ TEST(failed_destination_is_to_be_replaced)
 	node->tables[0].legs[1].is_sector_exact = false;
 	assert_contains(node_text(node),
 			"a copy to leg 1 (/dev/sdb) failed in the region that begins at sector 4104");
-	assert_contains(node->printed, "a table in which leg 1 is replaced");
+	assert_contains(node->printed, "dmsetup load m --table '0 2097152 linear /dev/sda 0'");
 	assert_contains(node->printed, "1 /dev/sdb (incomplete, COPY FAILED)\n");
 	assert_contains(node_metrics(node),
 			"_leg_copy_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 1\n");
@@ -97,7 +91,7 @@ TEST(failed_first_leg_is_dropped_only_for_a_complete_one)
 
 	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
 	assert_contains(node_check(node, NULL), "a write or flush to leg 0 (/dev/sda) failed. Writes wait");
-	assert_contains(node->printed, "has leg 1 first and lacks leg 0");
+	assert_contains(node->printed, "linear /dev/sdb 0");
 	(void)begin_resync(node);
 	assert_contains(node_check(node, NULL), "do NOT drop leg 0");
 }
@@ -123,24 +117,23 @@ TEST(wait_for_a_leg_is_critical_at_once)
 	assert_contains(node_check(node, NULL),
 			"CRITICAL: m failed: I/O is stopped, because leg 0 (/dev/sda) has missed a write. It "
 			"continues by itself");
-	assert_contains(node->printed, "mirrorlogctl fail-kept m. The table must then be replaced without");
+	assert_contains(node->printed, "detach that disk from all nodes. Then, on each node");
+	assert_lacks(node->printed, "fail-kept");
 	assert_contains(node->logged, "m: leg: I/O is stopped");
 	table->io_wait_ns = table->legs[0].wait_ns = 20 * CORE_NS_PER_S;
 	assert_string_equal(node_member(node, "/logs/0/reason"), "\"leg\"");
-	table->keep_log = true;
-	assert_lacks(node_check(node, NULL), "by itself");
 	(void)begin_resync(node);
-	assert_contains(node_check(node, NULL), "no other leg is complete, so reboot this node instead");
+	assert_contains(node_check(node, NULL),
+			"override the wait: mirrorlogctl fail-kept m. Data can then be lost");
+	assert_lacks(node->printed, "linear");
 }
 
-TEST(keep_log_waits_for_its_only_complete_leg)
+TEST(read_waits_for_its_only_complete_leg)
 {
 	struct monitored_node *node = *state;
 	struct external_table_status *table = begin_resync(node);
 
-	table->keep_log = true;
 	fail_leg(table, 1, LEG_ERROR_COPY);
-	assert_lacks(node_check(node, NULL), "keeps running");
 	table->wait = EXTERNAL_WAIT_LEG;
 	assert_contains(node_check(node, NULL),
 			"a copy to leg 1 (/dev/sdb) failed at sector 4104. I/O is stopped");
@@ -158,7 +151,7 @@ TEST(outdated_first_leg_is_never_reloaded)
 	assert_lacks(node->printed, "by itself");
 	node->tables[0].wait = EXTERNAL_WAIT_NONE;
 	node->tables[0].failures = EXTERNAL_FAILED_BY_COMMAND;
-	assert_contains(node_check(node, NULL), "has leg 1 first and lacks leg 0");
+	assert_contains(node_check(node, NULL), "linear /dev/sdb 0");
 }
 
 /* --- pvmove --- */
@@ -167,8 +160,6 @@ TEST(running_pvmove_is_no_alarm)
 {
 	struct monitored_node *node = *state;
 
-	begin_resync(node)->is_throttled = true;
-	assert_contains(node_check(node, NULL), "WARNING");
 	(void)begin_pvmove(node);
 	assert_contains(node_check(node, NULL), "OK");
 	assert_contains(node_text(node), "48 of 2048 regions remain to be moved");
@@ -296,7 +287,8 @@ TEST(each_refusal_has_its_cause_and_way_out)
 
 	for (enum table_refusal refusal = REFUSAL_NONE; refusal < REFUSALS_END; refusal++) {
 		bool has_override = refusal == REFUSAL_FIRST_LEG_OUTDATED ||
-				    refusal == REFUSAL_FIRST_LEG_FOREIGN;
+				    refusal == REFUSAL_FIRST_LEG_FOREIGN ||
+				    refusal == REFUSAL_FIRST_LEG_FAILED;
 
 		add_clone(node, refusal)->rival = (struct external_rival){.node = 2};
 		assert_contains(node_check(node, NULL), table_refusal_text(refusal));
@@ -330,7 +322,7 @@ TEST(longest_names_do_not_cut_a_refusal)
 	memset(clone->name, '\'', sizeof(clone->name) - 1);
 	memset(clone->rival.name, 0xfe, sizeof(clone->rival.name) - 1);
 	assert_contains(node_check(node, NULL), "Its writes wait. Next: ");
-	assert_contains(node->printed, "'\n");
+	assert_contains(node->printed, "lacks nosync\n");
 }
 
 /* --- events --- */
