@@ -1,20 +1,23 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The procedures of mirrorlog-external(7), with the commands taken from the page, and the package's view of real tables."""
 
+import itertools
 import pathlib
 import re
 
 from umlcluster.cluster import on_each
+from umlcluster.external.content import Content
 from umlcluster.external.expect import expect, expect_equal, expect_failure
 from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.table import REGION_SECTORS, Device
 from umlcluster.external.volume import SECTOR_BYTES, VOLUME_BYTES
 from umlcluster.guest import BUILD
 from umlcluster.lab import wait_until
 
-from .suites import ALONE, QUORUM
+from .suites import ALONE, MANUAL
 
 CONTRIB = pathlib.Path(__file__).resolve().parents[4] / "contrib"
-WRITE = "dd if=/dev/urandom of=/dev/mapper/m bs=4k count=1 oflag=direct conv=notrunc,nocreat status=none"
+MARK_STEP = 1024 // REGION_SECTORS  # a region of the page's table, in the regions by which Content counts
 
 
 def blocks(heading):
@@ -25,74 +28,182 @@ def blocks(heading):
 
 
 class Reader:
-    """Runs blocks of the page with the variables that it defines."""
+    """Creates the mirror of the page and follows its procedures, with the test's volumes in place of its disks and sizes."""
 
     def __init__(self, testbed):
         self.testbed = testbed
         self.a, self.b, self.log = testbed.add_volumes("a", "b", "log")
         self.sectors = VOLUME_BYTES // SECTOR_BYTES // 2
+        self.content = Content(testbed, Device("m", testbed.nodes), self.a.read())
+        self._regions = itertools.cycle(range(MARK_STEP, self.sectors // REGION_SECTORS, MARK_STEP))
+        testbed.allow(r"I/O error|Userspace log server error|has failed|Primary mirror")
+
+    def create(self, nodes=None):
+        erase, create, wait = blocks("Create a mirror")
+        self.run(erase, [self.testbed.node])
+        self.run(create, nodes)
+        self.run(wait, nodes)
+        return self
+
+    def script(self, block):
+        """The page's own assignments of disks and sizes give way to the attributes."""
+        block = re.sub(r"^(B|LOG|SECTORS)=\S+$", "", block, flags=re.MULTILINE)
+        return (f"set -e; PATH=$PATH:{BUILD}\n{blocks('PROCEDURES')[0]}"
+                f"A={self.a.device} B={self.b.device} LOG={self.log.device} SECTORS={self.sectors}\n{block}")  # fmt: skip
 
     def run(self, block, nodes=None):
-        script = (f"set -e; PATH=$PATH:{BUILD}\n{blocks('PROCEDURES')[0]}"
-                  f"A={self.a.device} B={self.b.device} LOG={self.log.device} SECTORS={self.sectors}\n{block}")  # fmt: skip
-        on_each(lambda node: node.shell(script), nodes or self.testbed.nodes)
+        return on_each(lambda node: node.shell(self.script(block)), nodes or self.testbed.nodes)
 
-    def change_table(self, while_suspended=None):
-        suspend, resume = blocks("Change the table on several nodes")
-        self.run(suspend)
-        if while_suspended:
-            self.run(while_suspended, [self.testbed.node])
-        self.run(resume)
+    def load_and_switch(self, heading):
+        for block in (blocks(heading)[0], *blocks("Switch all nodes to a new table")):
+            self.run(block)
+
+    def exchange_legs(self):
+        [devices] = self.run(blocks("A leg fails")[0] + "echo $A $B", [self.testbed.node])
+        self.a, self.b = ({self.a.device: self.a, self.b.device: self.b}[device] for device in devices.split())
+
+    def start_write(self):
+        """On the last node, to another region each time."""
+        return self.content.start_write(next(self._regions), self.testbed.nodes[-1])
 
     def check_wait(self, node, status, part):
         def matches():
             check = self.testbed.start_ctl(node, "check", "m")
-            return check.wait(90) == status and part in check.stdout()
+            return check.wait(90) == status and part in check.stdout() and check.stdout()
 
-        wait_until(f"check on {node.name} exits with {status} and prints {part!r}", matches, poll_seconds=0.2)
+        return wait_until(f"check on {node.name} exits with {status} and prints {part!r}", matches, poll_seconds=0.2)
+
+    def lose_leg(self, position, *others):
+        """Returns a waiting write, and the advice. The failed leg is then `b`."""
+        leg, node = (self.a, self.b)[position], self.testbed.nodes[-1]
+        for volume in (leg, *others):
+            volume.fail(self.testbed.nodes)
+        write = self.content.start_write(0, node)
+        said = self.check_wait(node, 2, "CRITICAL" if others else f"a write or flush to leg {position} ({leg.device}) failed")
+        if not others:
+            self.check_wait(self.testbed.node, 1, f"node {node.number} ({node.name}) has failed")
+        if position == 0:
+            self.exchange_legs()
+        return write, said
 
     def expect_healthy(self):
+        """Both legs, and the device on each node, have all acknowledged writes."""
+        self.content.complete(self.start_write())
         for node in self.testbed.nodes:
             self.testbed.status_wait(node, r"\nm +good +\S+ MiB +100 % +\d+:\d+ +\d +\d \d \d +m-log\n"
-                                     rf"  legs: 0 {self.a.device}, 1 {self.b.device}\n$")  # fmt: skip
+                                     rf"(  last verify .*\n)?  legs: 0 {self.a.device}, 1 {self.b.device}\n$")  # fmt: skip
             self.check_wait(node, 0, "OK")
         length = self.sectors * SECTOR_BYTES
-        expect(self.a.read(length) == self.b.read(length), "the legs are equal")
+        self.content.check_device(length)
+        for leg in (self.a, self.b):
+            self.content.check(leg.name, leg.read(length))
+
+    def finish(self):
+        self.expect_healthy()
+        self.run(blocks("Remove a mirror")[0])
 
 
-@QUORUM.case()
-def procedures_of_the_manual(testbed):
-    reader, node = Reader(testbed), testbed.nodes[1]
-    testbed.allow(r"I/O error|Userspace log server error|has failed")
-    erase, create = blocks("Create a mirror")
-    data = reader.a.read()
-    reader.run(erase, [node])
-    reader.run(create)
+@MANUAL.case()
+def mirror_is_created_reloaded_and_grown(testbed):
+    reader = Reader(testbed).create()
     reader.expect_healthy()
-    for each in testbed.nodes:
-        reader.run(blocks("Reload the same table")[0], [each])
+    for node in testbed.nodes:
+        reader.run(blocks("Reload the same table")[0], [node])
     reader.sectors *= 2
-    reader.change_table()
-    reader.expect_healthy()
-    expect(reader.b.read() == data, "the second leg has the data of the first")
+    reader.load_and_switch("Grow a mirror")
+    reader.finish()
 
-    reader.b.fail(testbed.nodes)
-    write = node.start(*WRITE.split())
-    reader.check_wait(node, 2, f"a write or flush to leg 1 ({reader.b.device}) failed")
-    reader.check_wait(testbed.node, 1, f"node {node.number} ({node.name}) has failed")
-    (reader.b,) = testbed.add_volumes("new-leg")
-    reader.change_table()
-    write.check(90)
-    reader.expect_healthy()
 
+@MANUAL.case(0, 1)
+def leg_is_replaced_by_a_spare(testbed, position):
+    reader = Reader(testbed).create()
+    write, _ = reader.lose_leg(position)
+    (reader.b,) = testbed.add_volumes("spare")
+    reader.load_and_switch("Replace a leg with a spare disk")
+    reader.content.complete(write)
+    reader.finish()
+
+
+def return_from_linear(reader, write):
+    reader.content.complete(write, reader.start_write(), reader.start_write())
+    for volume in (reader.b, reader.log):
+        volume.restore(reader.testbed.nodes)
+    reader.load_and_switch("Return from a linear table")
+    reader.finish()
+
+
+@MANUAL.case("0", "1", "0 log", "1 log")
+def leg_is_missing_for_a_while(testbed, variant):
+    """Alone, or with the log device in the same array."""
+    reader = Reader(testbed).create()
+    write, _ = reader.lose_leg(int(variant[0]), *([reader.log] if "log" in variant else []))
+    reader.load_and_switch("Continue without a spare disk")
+    return_from_linear(reader, write)
+
+
+@MANUAL.case(0, 1)
+def advice_for_a_failed_leg_is_followed_literally(testbed, position):
+    reader = Reader(testbed).create()
+    write, said = reader.lose_leg(position)
+    commands = re.findall(r"dmsetup load m --table '.*?'|dmsetup [-a-z ]+ m(?=\.)", said)
+    expect_equal("advised commands", [command.split()[1] for command in commands], ["load", "suspend", "resume"])
+    for command in commands:
+        reader.run(command)
+    expect(f"with {reader.a.device} as its first leg and with `sync`" in said, f"the advice has the way back: {said}")
+    return_from_linear(reader, write)
+
+
+@MANUAL.case()
+def log_device_is_replaced(testbed):
+    reader = Reader(testbed).create()
     reader.log.fail(testbed.nodes)
-    write = node.start(*WRITE.split(), "seek=512")
-    reader.check_wait(node, 2, "the log device failed")
+    write = reader.start_write()
+    reader.check_wait(testbed.nodes[-1], 2, "the log device failed")
     (reader.log,) = testbed.add_volumes("new-log")
-    reader.change_table(erase)
-    write.check(90)
-    reader.expect_healthy()
-    reader.run(blocks("Remove a mirror")[0])
+    reader.run(blocks("Create a mirror")[0], [testbed.node])
+    reader.load_and_switch("Replace the log device")
+    reader.content.complete(write)
+    reader.finish()
+
+
+@MANUAL.case(0, 1)
+def differing_leg_is_overwritten(testbed, position):
+    reader = Reader(testbed).create()
+    (reader.a, reader.b)[position].write(bytes(SECTOR_BYTES), reader.sectors * SECTOR_BYTES // 2)
+    verify = blocks("The legs differ")[1]
+    expect_failure(testbed.node.start("bash", "-c", reader.script(verify)))
+    if position == 0:
+        reader.exchange_legs()
+    reader.load_and_switch("The legs differ")
+    reader.run(verify, [testbed.node])
+    reader.finish()
+
+
+@MANUAL.case()
+def node_sees_another_wwid(testbed):
+    reader, node = Reader(testbed).create(testbed.nodes[:-1]), testbed.nodes[-1]
+    node.run("dmsetup", "remove", reader.b.name)
+    node.run("dmsetup", "create", "--concise", reader.b.concise().replace("mpath-36001405", "mpath-36001406"))
+    create = node.start("bash", "-c", reader.script(blocks("Create a mirror")[1]))
+    testbed.status_wait(node, "ignore_identities")
+    end_wait, overrule = blocks("WWIDs differ or change")
+    reader.run(end_wait, [node])
+    create.check(90)
+    reader.run(overrule, [node])
+    reader.finish()
+
+
+@MANUAL.case()
+def node_is_rebooted(testbed):
+    reader, node = Reader(testbed).create(), testbed.nodes[-1]
+    reader.content.complete(reader.start_write())
+    reader.run(blocks("Remove a mirror")[0], [node])
+    testbed.daemons[node].stop()
+    node.kill()
+    reader.content.write(1, testbed.node)
+    testbed.reboot(node)
+    reader.run(blocks("Reboot a node")[0], [node])
+    reader.finish()
 
 
 @ALONE.case()

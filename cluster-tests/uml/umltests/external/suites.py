@@ -82,6 +82,8 @@ DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons re
             node_count=3, fencing="dlm")  # fmt: skip
 QUORUM = Suite("external_quorum", "External tables on three nodes with --fencing=none: quorum, confirm-dead, reloads.",
                node_count=3)  # fmt: skip
+MANUAL = Suite("external_manual", "The procedures of mirrorlog-external(7) on three nodes.", node_count=3,
+               options=[f"--state-dir={STATE_DIR}"])  # fmt: skip
 ASSUME = Suite("external_assume", "External tables on three nodes with --fencing=assume.", node_count=3, fencing="assume")
 USABLE = Suite("external_usable", "External tables on one node: reads and writes during a resync.")
 USABLE_CLUSTER = Suite("external_usable_cluster", "The same on three nodes, which may also be absent or crash.", node_count=3)
