@@ -155,7 +155,7 @@ def listener_fails_requests(testbed: Testbed, log: str) -> None:
     with full_listener(testbed.daemons[testbed.node], mirror.name):
         mirror.content.write(3)
         expect_equal("differing regions", mirror.differing_regions(), {3})
-    testbed.status_wait(testbed.node, "load the table again")
+    testbed.status_wait(testbed.node, "Next: dmsetup load")
     mirror.reload()
     mirror.finish()
     testbed.daemons[testbed.node].stop()  # the next case expects no warning

@@ -2,7 +2,7 @@
 """Tables whose kernel acknowledges a write that has missed a leg. No resync may overwrite the only copy of such a write."""
 
 from umlcluster.external.content import REGION_BLOCKS
-from umlcluster.external.diagnosis import reason_wait, run_advice
+from umlcluster.external.diagnosis import reason_wait
 from umlcluster.external.expect import expect, expect_blocked, expect_failure
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.lab import wait_until
@@ -110,7 +110,7 @@ def drop_first_leg(mirror, writes):
 def dead_first_leg_is_dropped_by_command(testbed, kind):
     mirror, node = start(testbed, kind), testbed.nodes[-1]
     writes = stop_on_first_leg(mirror, [node])
-    run_advice(node, reason_wait(mirror, node, "leg"), rf"mirrorlogctl fail-kept {mirror.name}")
+    testbed.start_ctl(node, "fail-kept", mirror.name).check(90)
     wait_until("a write ends", lambda: any(write.command.status() is not None for write in writes))
     drop_first_leg(mirror, writes)
 
