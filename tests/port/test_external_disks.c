@@ -291,6 +291,8 @@ TEST_WITH(legs_are_opened_for_writing_only_to_copy, setup, teardown)
 static struct fault {
 	ino_t inode;
 	off_t start, end;
+	off_t spared; /* a request at this offset succeeds */
+	bool spares_reads;
 	atomic_int errors_left;
 	atomic_uint requests, flushes;
 } faults[LEGS_WITH_FAULTS];
@@ -313,7 +315,7 @@ static bool request_fails(int fd, off_t offset, size_t size)
 		return false;
 	atomic_fetch_add(offset == DEVICE_BYTES ? &fault->flushes : &fault->requests, 1);
 	errno = EIO;
-	return offset < fault->end && offset + (off_t)size > fault->start &&
+	return offset != fault->spared && offset < fault->end && offset + (off_t)size > fault->start &&
 	       atomic_fetch_sub(&fault->errors_left, 1) > 0;
 }
 
@@ -321,6 +323,8 @@ static bool request_fails(int fd, off_t offset, size_t size)
 ssize_t preadv2(int fd, const struct iovec *vector, int count, off_t offset, int flags)
 {
 	(void)flags;
+	if (fault_of(fd) != NULL && fault_of(fd)->spares_reads)
+		return preadv(fd, vector, count, offset);
 	return request_fails(fd, offset, vector->iov_len) ? -1 : preadv(fd, vector, count, offset);
 }
 
@@ -351,6 +355,7 @@ static void set_fault(const struct port_test *test, unsigned leg, off_t sector, 
 	faults[leg] = (struct fault){.inode = status.st_ino,
 				     .start = start,
 				     .end = start + sectors * 512,
+				     .spared = -1,
 				     .errors_left = errors};
 }
 
@@ -445,7 +450,7 @@ TEST_WITH(first_fault_of_the_lowest_leg_is_reported, setup, teardown_faults)
 	close_table(test);
 }
 
-TEST_WITH(dead_leg_gets_two_more_requests, setup, teardown_faults)
+TEST_WITH(dead_leg_gets_few_more_requests, setup, teardown_faults)
 {
 	struct port_test *test = *state;
 	struct target_layout target = make_target(test, 2);
@@ -456,7 +461,23 @@ TEST_WITH(dead_leg_gets_two_more_requests, setup, teardown_faults)
 		set_fault(test, leg, 0, FIRST_SECTOR + SECTORS, INT_MAX);
 		copy(test, 1, FIRST_LEG, false, -EIO);
 		expect_fault(leg_mask_of(leg), FIRST_SECTOR, true);
-		assert_in_range(faults[leg].requests, 1 + 2, 3 + 2);
+		assert_in_range(faults[leg].requests, 1 + 2, 3 + 3);
+	}
+	close_table(test);
+}
+
+TEST_WITH(readable_target_is_dead_only_if_it_takes_no_write, setup, teardown_faults)
+{
+	struct port_test *test = *state;
+	struct target_layout target = make_target(test, 2);
+
+	open_table(test, &target);
+	for (off_t chunk = 0; chunk < 4; chunk++) {
+		set_fault(test, 0, 0, FIRST_SECTOR + SECTORS, INT_MAX);
+		faults[0].spares_reads = true;
+		faults[0].spared = chunk == 0 ? -1 : faults[0].start + FIRST_SECTOR * 512 + chunk * 65536;
+		copy(test, 1, FIRST_LEG, false, -EIO);
+		expect_fault(FIRST_LEG, FIRST_SECTOR, chunk == 0);
 	}
 	close_table(test);
 }
@@ -599,7 +620,7 @@ TEST_WITH(labels_differ_by_type_or_uuid_at_the_offset_of_each_leg, setup, teardo
 	page[1036]++;
 	device_put(test, 1, target.legs[1].offset_sectors * 512, page, sizeof(page));
 	assert_int_equal(mislabelled(test, 0), leg_mask_of(1));
-	set_fault(test, 1, target.legs[1].offset_sectors, 1, INT_MAX);
+	set_fault(test, 1, 0, 1, INT_MAX);
 	assert_int_equal(mislabelled(test, -EIO), 0);
 	assert_int_equal(last.result.failed_legs, leg_mask_of(1));
 	close_table(test);

@@ -8,6 +8,7 @@
 
 #include "daemon/port/system/block_device.h"
 
+#define THIN_CHUNK_BYTES     (UINT64_C(64) << 10) /* the smallest chunk of dm-thin */
 #define SAMPLE_BYTES	     ((size_t)4096)
 #define SAMPLE_HEAD_BLOCKS   64 /* superblocks and labels are here, even on a volume that is otherwise empty */
 #define SAMPLE_SPREAD_BLOCKS (SAMPLE_BLOCKS - SAMPLE_HEAD_BLOCKS)
@@ -67,6 +68,18 @@ static uint64_t bisect(const struct failed_copy *copy, uint64_t block_bytes)
 	return blocks == 1 && fails_again(copy, at, block_bytes) ? at : copy->request_bytes;
 }
 
+/* A full thin disk takes writes where it has space already. An unreadable target is spared these requests. */
+static bool takes_some_writes(const struct failed_copy *copy, uint64_t block_bytes)
+{
+	if (copy->target == NULL ||
+	    open_leg_read(*copy->target, copy->buffer, block_bytes, copy->start_bytes) != 0)
+		return false;
+	for (uint64_t at = copy->start_bytes + THIN_CHUNK_BYTES; at < copy->end_bytes; at += THIN_CHUNK_BYTES)
+		if (!fails_again(copy, at, block_bytes))
+			return true;
+	return false;
+}
+
 struct copy_fault leg_probe_fault(const struct failed_copy *copy)
 {
 	const uint32_t source_block = logical_block_bytes(&copy->source),
@@ -83,7 +96,8 @@ struct copy_fault leg_probe_fault(const struct failed_copy *copy)
 		fault.sector = bisect(copy, block_bytes) / 512;
 	if (copy->request_bytes != copy->start_bytes)
 		first_fails = fails_again(copy, copy->start_bytes, block_bytes);
-	fault.is_dead = first_fails && fails_again(copy, copy->end_bytes - block_bytes, block_bytes);
+	fault.is_dead = first_fails && fails_again(copy, copy->end_bytes - block_bytes, block_bytes) &&
+			!takes_some_writes(copy, block_bytes);
 	return fault;
 }
 

@@ -24,10 +24,11 @@ struct failed_copy {
 
 struct copy_fault {
 	uint64_t sector; /* the first that fails again; if none does, the start of the request */
-	bool is_dead;	 /* the first and the last block of the range both fail */
+	bool
+	    is_dead; /* the first and the last block of the range fail, and a target takes no write in between */
 };
 
-/* Repeat parts of a copy to find its fault. A target gets only the source's data. A dead leg gets three requests at most. */
+/* Repeat parts of a copy to find its fault. A target gets only the source's data. An unreadable leg gets four requests at most. */
 struct copy_fault leg_probe_fault(const struct failed_copy *copy);
 
 /* Read the first block of a leg. Returns 0 or a negative errno. */
