@@ -99,7 +99,7 @@ enum external_record_type {
 	XR_INCOMPLETE,
 	/*
 	 * A write has missed a leg, so the table does no I/O until the leader has copied region `value`
-	 * between the legs in `restore`. A record without target legs withdraws the request (rule 22 of
+	 * between the legs in `restore`. A record without target legs withdraws the request (rule F of
 	 * protocol/EXTERNAL).
 	 */
 	XR_RESTORE,
@@ -113,7 +113,7 @@ enum external_record_type {
 	/*
 	 * The sender has noted on its local disk that the legs of the log `debt_key` may differ and need a
 	 * full resync. `value` numbers the announcement, and 0 withdraws it. It is repeated in each
-	 * checkpoint (rule 19 of protocol/EXTERNAL).
+	 * checkpoint (rule J of protocol/EXTERNAL).
 	 */
 	XR_OWED,
 	/*

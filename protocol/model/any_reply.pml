@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Two faults that no reply prevents (rules 18 and 22 of protocol/EXTERNAL): the full count erases a flush error, and a lenient
+ * Two faults that no reply prevents (rules 18 and F of protocol/EXTERNAL): the full count erases a flush error, and a lenient
  * kernel (LENIENT=1) acknowledges a failed flush.
  *
  * The daemon has no rules here. It reads the letters and gives any reply at any time, so the search covers all its strategies.

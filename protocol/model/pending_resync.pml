@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The pending resync of another node (rule 19 of protocol/EXTERNAL): one region and two nodes. The log device fails for the table
+ * The pending resync of another node (rule J of protocol/EXTERNAL): one region and two nodes. The log device fails for the table
  * of the debtor, which writes the first leg alone under a clean bit, and is then suspended or removed. The other node starts
  * activations of its own, in which the log device works. Each node sends its records in order, and both apply them in one order.
  * A view change discards the records under way and what was announced.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The pending resyncs that the nodes have announced (rule 19 of protocol/EXTERNAL), as node 1 sees them. */
+/* The pending resyncs that the nodes have announced (rule J of protocol/EXTERNAL), as node 1 sees them. */
 #include "tests/unit/runner.h"
 
 #include "daemon/core/external/debtors.h"

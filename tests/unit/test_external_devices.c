@@ -110,7 +110,7 @@ TEST(the_refusal_for_an_outdated_first_leg_blames_no_other_table)
 
 /* --- leg errors --- */
 
-/* After the full count, the kernel would retry the read on the second leg whatever the reply is (rule 23). */
+/* After the full count, the kernel would retry the read on the second leg whatever the reply is (rule E). */
 TEST(a_failed_read_waits_if_the_kernel_would_retry_it_on_an_outdated_leg)
 {
 	for (int fails_over = 0; fails_over <= 1; fails_over++) {

@@ -68,7 +68,7 @@ static void suspend_and_resume(void)
 	assert_int_equal(ask(1, ULOG_RESUME), 0);
 }
 
-/* Rule 19: the dirty bits of a working log device show all that the second leg lacks. */
+/* Rule J: the dirty bits of a working log device show all that the second leg lacks. */
 TEST(a_resume_after_a_missed_write_causes_no_full_resync)
 {
 	lone_begin(NULL);
@@ -90,7 +90,7 @@ TEST(a_table_with_an_erased_error_may_resume_while_all_regions_are_in_sync)
 	assert_string_equal(table_status(1)->membership, "member");
 }
 
-/* --- restores (rule 22) --- */
+/* --- restores (rule F) --- */
 
 static void peer_asks_for_restore(region_t region, leg_mask_t source, leg_mask_t targets)
 {

@@ -424,7 +424,7 @@ TEST(a_busy_region_is_retried_after_a_pause_and_starves_only_an_acting_leader)
 	assert_false(node_status()->logs->is_starved);
 }
 
-/* --- rules 16 and 17 --- */
+/* --- rules D and 17 --- */
 
 TEST(pauses_double_from_25_to_800_ms)
 {

@@ -88,7 +88,7 @@ TEST(a_restated_kernel_copy_precedes_the_marks_of_other_members)
 	log_replica_free(replica);
 }
 
-/* Rule 22. Region 3 needs a resync because node 2 has left with a mark on it. */
+/* Rule F. Region 3 needs a resync because node 2 has left with a mark on it. */
 TEST(a_due_region_is_restored_from_the_second_leg_unless_that_leg_may_lack_writes)
 {
 	for (int is_outdated = 0; is_outdated <= 1; is_outdated++) {
