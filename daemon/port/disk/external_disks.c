@@ -658,7 +658,7 @@ static void start_comparison(struct table *table, const struct external_io_reque
 
 	comparison->legs = FIRST_LEG | request->targets;
 	comparison->length_bytes = request->size_bytes;
-	if (request->kind == EXTERNAL_IO_SAMPLE)
+	if (request->kind == EXTERNAL_IO_SAMPLE || request->finds_unrelated)
 		leg_probe_plan(request, &comparison->plan);
 	operation_start(table, request->kind, table->leg_count, run_comparison);
 }
