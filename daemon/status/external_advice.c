@@ -123,24 +123,25 @@ struct advice advice_drop_leg(const struct diagnosis *diagnosis, const struct le
 	const struct external_table_status *table = diagnosis->table;
 	const struct shell_word name = advice_name(diagnosis);
 	const struct leg_text disk = leg_path(namer, table->legs[kept].device);
+	const struct advice line = advice_of("%" PRIu64 " %" PRIu64 " linear %s %" PRIu64,
+					     table->start_sector, log->length_sectors, disk.text,
+					     table->legs[kept].offset_sectors);
+	const bool has_log_failed = log->device_failed || (table->failures & EXTERNAL_FAILED_LOG_DEVICE) != 0;
 
 	if (advice_is_for_lvm(diagnosis))
 		return drop_lvm_leg(diagnosis, dropped);
 	if (table->leg_count > 2)
-		return advice_of("on each node, load a table that has leg %u first and lacks leg %u: dmsetup "
-				 "load %s --table TABLE. " SWITCH_COMMANDS,
-				 kept, dropped, name.text, name.text, name.text);
+		return advice_of(
+		    "on each node, load a table that has leg %u first and lacks leg %u%s: dmsetup load %s "
+		    "--table TABLE. " SWITCH_COMMANDS,
+		    kept, dropped, has_log_failed ? ", with an erased log device" : "", name.text, name.text,
+		    name.text);
 	return advice_of(
-	    "on each node, with that node's name for the disk of leg %u: dmsetup load %s --table "
-	    "%s. " SWITCH_COMMANDS ". To add a spare disk or the failed one later, load the "
-	    "mirror in the same way, with %s as its first leg and with `sync`",
-	    kept, name.text,
-	    shell_word(advice_of("%" PRIu64 " %" PRIu64 " linear %s %" PRIu64, table->start_sector,
-				 log->length_sectors, disk.text, table->legs[kept].offset_sectors)
-			   .text,
-		       "TABLE")
-		.text,
-	    name.text, name.text, disk.text);
+	    "on each node, with that node's name for the disk of leg %u, and with any other lines that "
+	    "dmsetup table shows for the device: dmsetup load %s --table %s. " SWITCH_COMMANDS
+	    ". To add a spare disk or the failed one later, load the mirror in the same way, with %s "
+	    "as its first leg and with `sync`",
+	    kept, name.text, shell_word(line.text, "TABLE").text, name.text, name.text, disk.text);
 }
 
 struct advice advice_replace_log(const struct diagnosis *diagnosis)
@@ -154,7 +155,8 @@ struct advice advice_replace_log(const struct diagnosis *diagnosis)
 		    "core %s",
 		    name.text, name.text);
 	return advice_of(
-	    "on each node, load a table with an erased log device and without nosync: dmsetup load "
-	    "%s --table TABLE. " SWITCH_COMMANDS,
+	    "check that each leg can be read. If one has failed too, drop it instead. Otherwise, on each "
+	    "node, load a table with an erased log device and without nosync: dmsetup load %s --table "
+	    "TABLE. " SWITCH_COMMANDS,
 	    name.text, name.text, name.text);
 }

@@ -253,6 +253,28 @@ static void explain_refusal(struct diagnosis *diagnosis)
 
 /* --- all failures --- */
 
+/* An array can fail with the log device and a leg. Writes then wait for their marks, so only reads reach that leg. A
+ * new log would start a resync with the dead leg. */
+static void explain_failed_log(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+			       const struct external_log_status *log)
+{
+	const struct external_table_status *table = diagnosis->table;
+	const unsigned position = leg_find_error(table, LEG_ERROR_ANY);
+	const bool has_leg_error = position < table->leg_count;
+
+	set_text(diagnosis,
+		 "the log device failed%s%s. With handle_errors, writes wait until the table is replaced",
+		 has_leg_error ? ", and " : "",
+		 has_leg_error ? leg_error_text(&node->namer, &table->legs[position], position).text : "");
+	if (has_leg_error && (position != 0 || (find_complete_leg(table) != 0 && log->unsynced_regions == 0)))
+		advise_dropping_leg(diagnosis, node, log, position);
+	else if (has_leg_error)
+		set_help(diagnosis, "%s. Make sure that it works, and replace the log device" MANUAL,
+			 do_not_drop_first_leg(diagnosis));
+	else
+		set_help(diagnosis, "%s" MANUAL, advice_replace_log(diagnosis).text);
+}
+
 static void explain_lost_state(struct diagnosis *diagnosis)
 {
 	if (diagnosis->table->keep_log) {
@@ -276,11 +298,7 @@ void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *n
 		failure = EXTERNAL_FAILED_LEG;
 	switch (failure) {
 	case EXTERNAL_FAILED_LEG: explain_lost_leg(diagnosis, node, log); break;
-	case EXTERNAL_FAILED_LOG_DEVICE:
-		set_text(diagnosis, "the log device failed. With handle_errors, writes wait until "
-				    "the table is replaced");
-		set_help(diagnosis, "%s" MANUAL, advice_replace_log(diagnosis).text);
-		break;
+	case EXTERNAL_FAILED_LOG_DEVICE: explain_failed_log(diagnosis, node, log); break;
 	case EXTERNAL_FAILED_BY_COMMAND:
 		set_text(diagnosis, "fail-kept has failed this table, and the kernel holds its writes");
 		set_help(diagnosis,

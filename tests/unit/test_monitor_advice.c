@@ -47,7 +47,8 @@ TEST(mirror_of_two_legs_becomes_linear_and_comes_back_with_sync)
 	    "dmsetup resume m.");
 	assert_contains(advice(node), "with /dev/sdb as its first leg and with `sync`");
 	node->tables[0].start_sector = 4096;
-	assert_contains(advice(node), "'4096 2097152 linear");
+	assert_contains(advice(node), "with any other lines that dmsetup table shows for the device: dmsetup "
+				      "load m --table '4096 2097152 linear");
 }
 
 TEST(longest_name_does_not_cut_the_way_back)
@@ -69,6 +70,22 @@ TEST(mirror_of_three_legs_keeps_a_complete_leg_first)
 	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
 	assert_contains(advice(node), "has leg 2 first and lacks leg 0: dmsetup load m");
 	assert_lacks(advice(node), "linear");
+}
+
+TEST(leg_that_fails_with_the_log_device_is_dropped)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = &node->tables[0];
+
+	table->failures = EXTERNAL_FAILED_LOG_DEVICE;
+	assert_contains(advice(node), "check that each leg can be read");
+	table->legs[0].errors = LEG_ERROR_READ;
+	assert_contains(node_text(node), "the log device failed, and a read from leg 0 (/dev/sda) failed");
+	assert_contains(advice(node), "linear /dev/sdb 0'");
+	table->leg_count = 3;
+	assert_contains(advice(node), "has leg 1 first and lacks leg 0, with an erased log device");
+	node->log.unsynced_regions = 1;
+	assert_contains(advice(node), "do NOT drop leg 0");
 }
 
 TEST(device_that_lvm_has_not_named_is_not_a_volume)

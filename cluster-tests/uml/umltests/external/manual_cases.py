@@ -141,16 +141,33 @@ def leg_is_missing_for_a_while(testbed, variant):
     return_from_linear(reader, write)
 
 
-@MANUAL.case(0, 1)
-def advice_for_a_failed_leg_is_followed_literally(testbed, position):
-    reader = Reader(testbed).create()
-    write, said = reader.lose_leg(position)
+def follow_advice(reader, write, said):
     commands = re.findall(r"dmsetup load m --table '.*?'|dmsetup [-a-z ]+ m(?=\.)", said)
     expect_equal("advised commands", [command.split()[1] for command in commands], ["load", "suspend", "resume"])
     for command in commands:
         reader.run(command)
     expect(f"with {reader.a.device} as its first leg and with `sync`" in said, f"the advice has the way back: {said}")
     return_from_linear(reader, write)
+
+
+@MANUAL.case(0, 1)
+def advice_for_a_failed_leg_is_followed_literally(testbed, position):
+    reader = Reader(testbed).create()
+    follow_advice(reader, *reader.lose_leg(position))
+
+
+@MANUAL.case()
+def advice_for_a_dead_array_is_followed_literally(testbed):
+    """The write waits for its mark, so only a read meets the dead first leg."""
+    reader, node = Reader(testbed).create(), testbed.nodes[-1]
+    testbed.allow("Read failure on mirror device")
+    for volume in (reader.a, reader.log):
+        volume.fail(testbed.nodes)
+    reader.content.check_device(reader.sectors * SECTOR_BYTES)
+    write = reader.start_write()
+    said = reader.check_wait(node, 2, "the log device failed, and a read from leg 0")
+    reader.exchange_legs()
+    follow_advice(reader, write, said)
 
 
 @MANUAL.case()
