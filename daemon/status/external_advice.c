@@ -151,12 +151,11 @@ struct advice advice_replace_log(const struct diagnosis *diagnosis)
 	/* LVM does not read the health of a clustered log, so --repair notices only a missing disk. */
 	if (advice_is_for_lvm(diagnosis))
 		return advice_of(
-		    "lvconvert --repair %s. If that finds nothing to repair: lvconvert --mirrorlog "
+		    "run lvconvert --repair %s. If that finds nothing to repair: lvconvert --mirrorlog "
 		    "core %s",
 		    name.text, name.text);
-	return advice_of(
-	    "check that each leg can be read. If one has failed too, drop it instead. Otherwise, on each "
-	    "node, load a table with an erased log device and without nosync: dmsetup load %s --table "
-	    "TABLE. " SWITCH_COMMANDS,
-	    name.text, name.text, name.text);
+	return advice_of("on each node, load a table with an erased log device and without nosync: dmsetup "
+			 "load %s --table "
+			 "TABLE. " SWITCH_COMMANDS,
+			 name.text, name.text, name.text);
 }

@@ -269,10 +269,13 @@ static void explain_failed_log(struct diagnosis *diagnosis, const struct diagnos
 	if (has_leg_error && (position != 0 || (find_complete_leg(table) != 0 && log->unsynced_regions == 0)))
 		advise_dropping_leg(diagnosis, node, log, position);
 	else if (has_leg_error)
-		set_help(diagnosis, "%s. Make sure that it works, and replace the log device" MANUAL,
-			 do_not_drop_first_leg(diagnosis));
+		set_help(diagnosis, "%s. Make sure that it works. Then, %s" MANUAL,
+			 do_not_drop_first_leg(diagnosis), advice_replace_log(diagnosis).text);
 	else
-		set_help(diagnosis, "%s" MANUAL, advice_replace_log(diagnosis).text);
+		set_help(diagnosis,
+			 "check that each leg can be read. If one has failed too, drop it instead. "
+			 "Otherwise, %s" MANUAL,
+			 advice_replace_log(diagnosis).text);
 }
 
 static void explain_lost_state(struct diagnosis *diagnosis)

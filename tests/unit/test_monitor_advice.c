@@ -86,6 +86,7 @@ TEST(leg_that_fails_with_the_log_device_is_dropped)
 	assert_contains(advice(node), "has leg 1 first and lacks leg 0, with an erased log device");
 	node->log.unsynced_regions = 1;
 	assert_contains(advice(node), "do NOT drop leg 0");
+	assert_contains(advice(node), "with an erased log device and without nosync: dmsetup load m");
 }
 
 TEST(device_that_lvm_has_not_named_is_not_a_volume)
