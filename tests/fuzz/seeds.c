@@ -104,7 +104,7 @@ static void write_source_move(void)
 
 static void write_log_legs(void)
 {
-	const struct log_legs record = {0, 1000, 8, 3, 1, {9, 6, 13}, {4, 0}, {5}, true};
+	const struct log_legs record = {0, 1000, 8, 3, 1, {9, 6, 13}, {4, 0, 0}, {5}, true};
 	uint8_t sector[LOG_LEGS_SECTOR_BYTES] = {0};
 
 	log_legs_encode(&record, sector);
