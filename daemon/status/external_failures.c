@@ -190,6 +190,9 @@ static const char *correction(enum table_refusal refusal)
 	case REFUSAL_FIRST_LEG_FAILED:
 		return "a complete leg first. Only if the present first leg has the data that you want, add "
 		       "`sync` instead, which overwrites the other legs";
+	case REFUSAL_LOG_UNREADABLE:
+		return "its log device restored. Only if the first leg has the data that you want, give it a "
+		       "new log device instead, which overwrites the other legs";
 	case REFUSAL_STALE_KERNEL: return "the table that the other nodes have, or else the same one";
 	case REFUSAL_KEEP_LOG: return "the features `1 handle_errors`";
 	case REFUSAL_NONE:

@@ -90,6 +90,12 @@ bool log_legs_decode(const uint8_t sector[LOG_LEGS_SECTOR_BYTES], uint64_t regio
 	return true;
 }
 
+bool noted_legs_equal(const struct noted_legs *a, const struct noted_legs *b)
+{
+	return incomplete_legs_equal(a->incomplete, b->incomplete) &&
+	       memcmp(a->legs, b->legs, sizeof(a->legs)) == 0;
+}
+
 void noted_legs_write(struct bytes_writer *writer, const struct noted_legs *noted)
 {
 	bytes_write_u16(writer, noted->incomplete.uncopied);

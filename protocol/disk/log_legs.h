@@ -44,6 +44,7 @@ struct noted_legs {
 
 #define NOTED_LEGS_BYTES (7 + 8 * TARGET_LEGS_MAX)
 
+bool noted_legs_equal(const struct noted_legs *a, const struct noted_legs *b);
 void noted_legs_write(struct bytes_writer *writer, const struct noted_legs *noted);
 
 /* Yields no legs if the reader is at its end, as in the formats of release 0.8, or if they are malformed. */

@@ -17,6 +17,8 @@ const char *table_refusal_text(enum table_refusal refusal)
 		"its first leg is new, and is not known to have the data of its other legs",
 	    [REFUSAL_FIRST_LEG_FAILED] =
 		"its first leg has failed earlier, and is not known to have the latest data",
+	    [REFUSAL_LOG_UNREADABLE] =
+		"its log device cannot be read, so its first leg is not known to have the latest data",
 	    [REFUSAL_STALE_KERNEL] =
 		"it was resumed without a reload, and its kernel would use a leg that lacks data",
 	    [REFUSAL_KEEP_LOG] = "it has keep_log, which can lose acknowledged writes",

@@ -36,6 +36,8 @@ enum table_refusal {
 	REFUSAL_KEEP_LOG,
 	/* The first leg has failed earlier, and the volume may have been written without it, or its data differs. */
 	REFUSAL_FIRST_LEG_FAILED,
+	/* The start is broken, and the log device, which would show a failed first leg, cannot be read. */
+	REFUSAL_LOG_UNREADABLE,
 	REFUSALS_END
 };
 

@@ -39,6 +39,7 @@
  * rule DISTRUSTS    ... and is refused as the first leg
  * rule EVEN_ALL     ... even if all legs have failed
  * rule SUSPECTS     ... and so is an unknown first leg, which may be the failed one
+ * rule UNREAD       ... and any first leg while the log device cannot be read
  */
 #ifndef FORGOTTEN
 #define FORGOTTEN 0
@@ -119,6 +120,12 @@ inline load(f, set, migrated)
 #define load_plain(f, set)    load(f, set, 0)
 #define load_migrated(f, set) load(f, set, 1)
 
+/* Without the record, all regions are copied from the first leg. */
+inline load_unread(f, set)
+{
+	d_step { may_load(f, set) && is_broken -> assert(UNREAD || data[f] == ALL || !(trusted & set)) }
+}
+
 /* The foreign writer gets a right table, with `sync` if needed. It completes the resync, and writes both regions. */
 inline run_foreign(f, set)
 {
@@ -173,6 +180,7 @@ init
 	do
 	EACH_ORDER(load_plain)
 	EACH_ORDER(load_migrated)
+	EACH_ORDER(load_unread)
 	EACH_ORDER(run_foreign)
 	:: d_step { to_dirty -> dirty = ALL; to_dirty = 0 }
 	:: d_step { /* the header with the record */

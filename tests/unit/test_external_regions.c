@@ -189,16 +189,30 @@ TEST(nosync_applies_to_a_blank_device_but_not_to_an_unknown_version)
 		}
 		activate(1, ON_DISK " nosync");
 		assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), is_blank ? REGIONS : 0);
-		assert_int_equal(lone.errors, !is_blank);
+		assert_int_equal(table_status(1)->refusal, is_blank ? REFUSAL_NONE : REFUSAL_LOG_UNREADABLE);
 	}
 }
 
-TEST(a_log_that_cannot_be_read_is_entirely_dirty)
+TEST(a_log_that_cannot_be_read_at_a_resume_is_entirely_dirty)
 {
 	lone_begin(NULL);
-	lone.failing = IO(READ_LOG);
 	activate(1, ON_DISK " nosync");
+	assert_int_equal(ask(1, ULOG_POSTSUSPEND), 0);
+	lone.failing = IO(READ_LOG);
+	assert_int_equal(ask(1, ULOG_RESUME), 0);
+	assert_int_equal(table_status(1)->refusal, REFUSAL_NONE);
 	assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), 0);
+}
+
+TEST(a_checkpoint_reports_no_legs_if_all_are_complete)
+{
+	unsigned before;
+
+	lone_begin(NULL);
+	activate(1, ON_DISK " nosync");
+	before = lone.sent[XR_INCOMPLETE];
+	view_is_restated(1);
+	assert_int_equal(lone.sent[XR_INCOMPLETE], before);
 }
 
 TEST(a_failed_table_forgets_nosync_and_its_last_activation)

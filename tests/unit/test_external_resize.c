@@ -65,7 +65,7 @@ TEST(dirty_bits_also_count_at_the_region_size_that_the_header_implies)
 	}
 }
 
-TEST(a_longer_log_whose_rest_is_unreadable_is_entirely_dirty)
+TEST(a_longer_log_whose_rest_is_unreadable_is_refused)
 {
 	begin_with_log(80000, (struct range){0, 0});
 	load(1, "640000" DISK "16");
@@ -73,7 +73,7 @@ TEST(a_longer_log_whose_rest_is_unreadable_is_entirely_dirty)
 	assert_int_equal(ask(1, ULOG_RESUME), WAITS);
 	lone.failing = IO(READ_LOG);
 	hold(0);
-	expect_due(&(struct range){0, 40000}, 1);
+	assert_int_equal(table_status(1)->refusal, REFUSAL_LOG_UNREADABLE);
 }
 
 static void reload(const char *old, struct range dirty, const char *constructor)

@@ -144,6 +144,17 @@ TEST(two_legs_differ_without_a_majority)
 	assert_int_equal(lone.io[EXTERNAL_IO_COPY] + lone.sent[XR_CLAIM], 0);
 }
 
+TEST(the_lowest_offset_is_reported_although_it_is_confirmed_last)
+{
+	begin(LARGE, 2);
+	mark(0);
+	faults[0] = block(2, BLOCK_BYTES, 3);
+	faults[1] = block(2, 17 * MIB, 3);
+	start();
+	pass_ms(LONG_WAIT_MS);
+	expect_complete("4096: 0 17");
+}
+
 TEST(a_majority_outvotes_legs_and_a_tie_does_not)
 {
 	begin(SYNCED, 9);
@@ -279,6 +290,17 @@ TEST(a_run_waits_for_the_resync_of_a_due_region)
 }
 
 /* --- the table --- */
+
+TEST(a_run_reads_nothing_once_a_suspend_has_begun)
+{
+	begin(LARGE, 2);
+	hold(IO(HASH));
+	start();
+	assert_int_equal(ask(1, ULOG_PRESUSPEND), 0);
+	hold(0);
+	pass_ms(SHORT_WAIT_MS);
+	assert_int_equal(lone.io[EXTERNAL_IO_HASH], 1);
+}
 
 TEST(a_run_is_refused_while_it_would_mislead)
 {

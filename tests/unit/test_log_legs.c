@@ -229,6 +229,19 @@ TEST(noted_legs_have_fixed_bytes_and_may_be_missing)
 	assert_int_equal(noted_legs_read(reader).leg_count, 0);
 }
 
+TEST(noted_legs_differ_by_a_mask_or_an_identity)
+{
+	const struct noted_legs noted = {.leg_count = 2, .legs = {5, 6}, .incomplete.failed = 2};
+	struct noted_legs other = noted;
+
+	assert_true(noted_legs_equal(&noted, &other));
+	other.legs[1] = 7;
+	assert_false(noted_legs_equal(&noted, &other));
+	other = noted;
+	other.incomplete.failed = 3;
+	assert_false(noted_legs_equal(&noted, &other));
+}
+
 TEST(the_record_of_another_mirror_vouches_for_no_leg)
 {
 	struct log_legs record = legs_of("??", "C"), table = legs_of("??", "");

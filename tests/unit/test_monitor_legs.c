@@ -297,6 +297,8 @@ TEST(each_refusal_has_its_cause_and_way_out)
 		assert_int_equal(strstr(node->printed, "dmsetup load") == NULL,
 				 table_refusal_holds_reads(refusal));
 		assert_int_equal(strstr(node->printed, "`sync`") != NULL, has_override);
+		assert_int_equal(strstr(node->printed, "a new log device") != NULL,
+				 refusal == REFUSAL_LOG_UNREADABLE);
 	}
 }
 
