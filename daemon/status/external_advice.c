@@ -102,8 +102,8 @@ struct advice advice_keep_first_leg(const struct diagnosis *diagnosis)
 	return advice_of("on each node, %s", advice_reload(diagnosis).text);
 }
 
-/* lvconvert --repair removes a leg only if its disk is missing, or if the kernel of this node shows an error on it.
- * The kernel does not see the errors of the daemon's copies. */
+/* lvconvert --repair removes the legs whose disks are missing, and those on which the kernel of this node shows any
+ * error, even a failed read. The kernel does not see the errors of the daemon's copies. */
 static struct advice drop_lvm_leg(const struct diagnosis *diagnosis, unsigned dropped)
 {
 	const struct shell_word name = advice_name(diagnosis);
@@ -112,6 +112,11 @@ static struct advice drop_lvm_leg(const struct diagnosis *diagnosis, unsigned dr
 		return advice_of("on this node: lvconvert --repair %s. Do NOT run lvchange --resync, which "
 				 "would overwrite the other legs from leg 0",
 				 name.text);
+	if (diagnosis->table->legs[0].errors != 0)
+		return advice_of("run lvconvert --mirrors -1 %s PV, with the disk that lvs -a -o +devices "
+				 "shows for leg %u. Do "
+				 "NOT use --repair, which would drop leg 0 for its error",
+				 name.text, dropped);
 	return advice_of("on this node: lvconvert --repair %s. If that finds nothing to repair: lvconvert "
 			 "--mirrors -1 %s PV, with the disk that lvs -a -o +devices shows for leg %u",
 			 name.text, name.text, dropped);
@@ -148,6 +153,8 @@ struct advice advice_replace_log(const struct diagnosis *diagnosis)
 {
 	const struct shell_word name = advice_name(diagnosis);
 
+	if (advice_is_for_lvm(diagnosis) && diagnosis->table->legs[0].errors != 0)
+		return advice_of("run lvconvert --mirrorlog core %s", name.text);
 	/* LVM does not read the health of a clustered log, so --repair notices only a missing disk. */
 	if (advice_is_for_lvm(diagnosis))
 		return advice_of(

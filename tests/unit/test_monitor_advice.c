@@ -152,6 +152,22 @@ TEST(only_complete_leg_of_a_volume_is_not_repaired_away)
 	assert_contains(advice(node), "lvconvert --mirrors 0 vg/lv");
 }
 
+TEST(failed_read_of_the_only_complete_leg_rules_out_the_repair_of_lvm)
+{
+	struct monitored_node *node = *state;
+	struct external_table_status *table = give_to_lvm(node, "vg-lv");
+
+	table->legs[1].is_incomplete = true;
+	table->legs[0].errors = LEG_ERROR_READ;
+	table->failures = EXTERNAL_FAILED_LOG_DEVICE;
+	assert_contains(advice(node), "run lvconvert --mirrorlog core vg/lv");
+	assert_lacks(advice(node), "--repair vg/lv");
+	table->failures = 0;
+	fail_leg(table, 1, LEG_ERROR_COPY);
+	assert_contains(advice(node), "run lvconvert --mirrors -1 vg/lv PV");
+	assert_lacks(advice(node), "--repair vg/lv");
+}
+
 TEST(refused_first_leg_of_a_volume_is_detached_and_never_resynced)
 {
 	static const enum table_refusal refusals[] = {REFUSAL_FIRST_LEG_OUTDATED, REFUSAL_FIRST_LEG_FOREIGN,
