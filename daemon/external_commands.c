@@ -52,26 +52,29 @@ int admin_resolve_log(const struct external_status *status, const char *word, ch
 	return error;
 }
 
-static bool has_wait(const struct external_status *status, const char *uuid, enum external_wait wait)
+static const char *describe_effect(const struct external_table_status *table)
 {
-	for (size_t i = 0; uuid != NULL && i < status->log_count; i++) {
-		const struct external_log_status *log = &status->logs[i];
-
-		for (size_t j = 0; j < log->table_count && strcmp(log->uuid, uuid) == 0; j++)
-			if (log->tables[j].wait == wait)
-				return true;
-	}
-	return false;
+	if (table->refusal != REFUSAL_NONE)
+		return "The I/O of the refused table is released: reads may return old data, and without "
+		       "handle_errors writes reach its legs. Next: remove or reload the table";
+	if (table->wait == EXTERNAL_WAIT_LEG)
+		return "The leg is declared lost, and the table must be replaced without it. Next: "
+		       "mirrorlogctl status";
+	if (table->wait == EXTERNAL_WAIT_ACTIVATION)
+		return "The waiting table is refused, and its resume returns. Next: mirrorlogctl status";
+	return NULL;
 }
 
 /* `status` was taken before the command. */
 static const char *after_fail_kept(const struct external_status *status, const char *uuid)
 {
-	if (has_wait(status, uuid, EXTERNAL_WAIT_LEG))
-		return "The leg is declared lost, and the table must be replaced without it. Next: "
-		       "mirrorlogctl status";
-	if (has_wait(status, uuid, EXTERNAL_WAIT_ACTIVATION))
-		return "The waiting table is refused, and its resume returns. Next: mirrorlogctl status";
+	for (size_t i = 0; uuid != NULL && i < status->log_count; i++) {
+		const struct external_log_status *log = &status->logs[i];
+
+		for (size_t j = 0; j < log->table_count && strcmp(log->uuid, uuid) == 0; j++)
+			if (describe_effect(&log->tables[j]) != NULL)
+				return describe_effect(&log->tables[j]);
+	}
 	return "Next: dmsetup suspend --nolockfs NAME ends the waiting writes with an error; then remove or "
 	       "reload the table";
 }
@@ -85,8 +88,8 @@ static int fail_kept(struct external *external, const struct external_status *st
 	if (error == -EBUSY)
 		(void)
 		    snprintf(ret_text, CONTROL_TEXT_BYTES,
-			     "fail-kept is refused while this node has quorum, unless it names a table that "
-			     "waits with the reason mismatch or leg. Next: mirrorlogctl status");
+			     "fail-kept is refused while this node has quorum, unless it names a table whose "
+			     "I/O waits with the reason mismatch, leg or refused. Next: mirrorlogctl status");
 	if (error != 0)
 		return error;
 	if (tables == 0) {

@@ -235,17 +235,24 @@ static void start(struct verifier *verifier, const struct external_log_status *l
 		  uint64_t token)
 {
 	const char *why = age_s != 0 ? reason_to_skip(verifier, log, age_s) : NULL;
+	const bool is_first = json_object_object_get(verifier->runs, key_of(log->uuid).text) == NULL;
 	char text[CONTROL_TEXT_BYTES];
 
-	if (why == NULL)
-		why = external_verify_start(verifier->config.core, clock_ns(CLOCK_BOOTTIME), log->uuid);
-	if (why == NULL) {
+	/* Record the run first, because it can end within the call that starts it. */
+	if (is_first) {
 		struct json_object *run = json_object_new_object();
 
 		json_object_object_add(run, "uuid", json_object_new_string(log->uuid));
 		number_add(run, "token", token);
 		json_object_object_add(verifier->runs, key_of(log->uuid).text, run);
-	} else if (age_s != 0) {
+	}
+	if (why == NULL)
+		why = external_verify_start(verifier->config.core, clock_ns(CLOCK_BOOTTIME), log->uuid);
+	if (why == NULL)
+		return;
+	if (is_first)
+		json_object_object_del(verifier->runs, key_of(log->uuid).text);
+	if (age_s != 0) {
 		(void)snprintf(text, sizeof(text), "skipped: %s", why);
 		answer(verifier, token, 0, text, RESULT(RESULT_SKIPPED));
 	} else {

@@ -29,7 +29,8 @@ def keep_log_is_refused(testbed: Testbed, release: str) -> None:
     for other in others:
         mirror.content.write(3, other, 0)
     if release == "fail-kept":
-        testbed.start_ctl(node, "fail-kept", mirror.name).check(90)
+        said = testbed.start_ctl(node, "fail-kept", mirror.name).check(90)
+        expect("refused table is released" in said, f"fail-kept says what it has done: {said}")
         expect_rejected(mirror, write)
         write = mirror.content.start_write(4, node)
         expect_rejected(mirror, write)
