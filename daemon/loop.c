@@ -289,6 +289,14 @@ static int on_external_command(void *context, const struct control_request *requ
 	return error;
 }
 
+/* Only the group for external tables admits every node ID. */
+static bool lacks_daemon(void *context, node_id_t node)
+{
+	const struct loop *loop = context;
+
+	return loop->external.cluster != NULL && cluster_lacks_daemon_of(loop->external.cluster, node);
+}
+
 static void on_verify_command(struct loop *loop, const struct event *event)
 {
 	struct external_status *status = on_external_status(loop);
@@ -891,6 +899,7 @@ int loop_open(const struct options *options, const struct core_config *config, s
 	const struct control_source source = {.status_new = on_status,
 					      .status_json = on_status_json,
 					      .external_command = on_external_command,
+					      .lacks_daemon = lacks_daemon,
 					      .set_trace = set_trace};
 	struct loop *loop = port_alloc(sizeof(*loop));
 	int error;

@@ -16,7 +16,7 @@ from schedule import BACKGROUND, BUILD, FOREGROUND, Group
 from step import Step, Test
 
 # The cluster tests of the default run. The longest come first, so that both clusters end at about the same time.
-NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".split()
+NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go node_without_daemon_is_not_confirmed_dead".split()
 QEMU_TESTS = ["path_and_leg_fail"]
 UML_TESTS = """external_sync external_legs_short site_lost three_legs one_writer metadata_sectors trace disks_that_do_not_fit
     lone_node findings_and_restart external_old_kernel_short setup_of_external_tables conversion stored_mirrors_short

@@ -17,6 +17,7 @@
 
 #define PATIENCE_NS  UINT64_C(30000000000)
 #define ANSWER_BYTES 65536
+#define NODE_WITHOUT_DAEMON 5
 
 /* The daemon's loop with a core that a test speaks for, and one client. */
 struct fixture {
@@ -107,11 +108,16 @@ static int on_external_command(void *context, const struct control_request *requ
 	return fixture->external_error;
 }
 
+static bool lacks_daemon(void *, node_id_t node)
+{
+	return node == NODE_WITHOUT_DAEMON;
+}
+
 static int set_up(void **state)
 {
 	const struct control_source source = {.status_new = on_status,
 					      .status_json = on_status_json,
-					      .external_command = on_external_command};
+					      .external_command = on_external_command, .lacks_daemon = lacks_daemon};
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
 	struct port_config config;
 
@@ -354,6 +360,16 @@ static void a_node_that_writes_is_not_confirmed_for_external_tables(void **state
 	fixture->core_error = 0;
 	(void)ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":2}\n");
 	assert_int_equal(fixture->external_request.node, 2);
+}
+
+static void a_node_in_the_ring_is_not_confirmed_even_by_force(void **state)
+{
+	struct fixture *fixture = *state;
+
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":5}\n"), "node 5 is alive"));
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":5}\n"), "node 5 is alive"));
+	assert_int_equal(fixture->commands, 0);
+	assert_int_equal(fixture->external_request.node, NODE_NONE);
 }
 
 /* The core takes its time: the client waits, and others are served meanwhile. */
@@ -679,6 +695,7 @@ int main(void)
 	    WITH_SOCKET(error_without_text_has_that_of_its_number),
 	    WITH_SOCKET(client_leaves_before_the_answer),
 	    WITH_SOCKET(client_leaves_before_its_command_is_read),
+	    WITH_SOCKET(a_node_in_the_ring_is_not_confirmed_even_by_force),
 	    WITH_SOCKET(start_is_explained),
 	    WITH_SOCKET(long_line_is_answered_then_closed),
 	    WITH_SOCKET(idle_clients_make_room),

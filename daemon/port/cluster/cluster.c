@@ -291,6 +291,16 @@ const struct listed_nodes *cluster_listed_nodes(const struct cluster *cluster)
 	return &cluster->listed;
 }
 
+bool cluster_lacks_daemon_of(const struct cluster *cluster, node_id_t node)
+{
+#ifdef HAVE_COROSYNC
+	return cluster->cpg != NULL && cpg_port_lacks_daemon_of(cluster->cpg, node);
+#else
+	(void)cluster, (void)node;
+	return false;
+#endif
+}
+
 struct departures cluster_departures(const struct cluster *cluster)
 {
 #ifdef HAVE_COROSYNC

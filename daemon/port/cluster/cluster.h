@@ -61,6 +61,9 @@ node_id_t cluster_new_node_id(const struct cluster *cluster);
 /* What fencing waits for, a sentence that is valid until the next event; NULL: nothing. */
 const char *cluster_fencing_trouble(const struct cluster *cluster);
 
+/* True if corosync runs on that node, and its daemon is not in the group. */
+bool cluster_lacks_daemon_of(const struct cluster *cluster, node_id_t node);
+
 /* How each node has last left the group: with its corosync, or because only its daemon ended. It may be back. */
 struct departures {
 	node_set_t down, ended;

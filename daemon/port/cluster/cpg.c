@@ -463,6 +463,11 @@ bool cpg_port_is_without(const struct cpg_port *cpg, node_id_t node)
 	return cpg->ring.seq != 0 && !nodes_has(&cpg->ring_members, node);
 }
 
+bool cpg_port_lacks_daemon_of(const struct cpg_port *cpg, node_id_t node)
+{
+	return nodes_has(&cpg->ring_members, node) && !nodes_has(&cpg->told, node);
+}
+
 struct departures cpg_port_departures(const struct cpg_port *cpg)
 {
 	return cpg->departures;

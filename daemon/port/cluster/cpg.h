@@ -50,6 +50,9 @@ void cpg_port_flush(struct cpg_port *cpg);
 /* True when corosync runs here, and its ring does not have that node. */
 bool cpg_port_is_without(const struct cpg_port *cpg, node_id_t node);
 
+/* True if the node is in corosync's ring, but not in the group. */
+bool cpg_port_lacks_daemon_of(const struct cpg_port *cpg, node_id_t node);
+
 struct departures cpg_port_departures(const struct cpg_port *cpg);
 
 /* See cluster_new_node_id(). */

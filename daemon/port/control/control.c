@@ -125,6 +125,19 @@ static int ask_external(struct client *client, const struct control_request *req
 	return control->source.external_command(control->config.sink.context, request, client->external_text);
 }
 
+/* Neither core can tell that such a node is alive, because it writes no heartbeats. But its routed writes continue. */
+static struct json_object *answer_running_node(node_id_t node)
+{
+	char text[CONTROL_TEXT_BYTES];
+
+	(void)snprintf(
+	    text, sizeof(text),
+	    "node %u is alive, because corosync lists it, and it can write without its daemon. Next, there: "
+	    "systemctl start mirrorlogd. Or power it off first",
+	    node);
+	return answer_error(text, RESULT(RESULT_NONE));
+}
+
 /* Returns NULL when the core has the request: its answer may be there already. */
 static struct json_object *request_answer(struct client *client, const struct control_request *request,
 					  const struct core_status *status)
@@ -154,6 +167,9 @@ static struct json_object *request_answer(struct client *client, const struct co
 				    request->type == CONTROL_CONFIRM_DEAD_FORCED
 				? request->node
 				: NODE_NONE;
+	if (client->confirmed != NODE_NONE &&
+	    control->source.lacks_daemon(control->config.sink.context, request->node))
+		return answer_running_node(request->node);
 	command_post(client, request);
 	return NULL;
 }

@@ -32,7 +32,8 @@ struct control_source {
 	 * if the result holds already, or another negative errno; and a text for the user, which may be empty. */
 	int (*external_command)(void *context, const struct control_request *request,
 				char ret_text[CONTROL_TEXT_BYTES]);
-	bool (*set_trace)(void *context, bool is_on); /* returns true if that is a change */
+	bool (*lacks_daemon)(void *context, node_id_t node); /* as cluster_lacks_daemon_of() */
+	bool (*set_trace)(void *context, bool is_on);	     /* returns true if that is a change */
 };
 
 struct control;
