@@ -49,41 +49,76 @@ static const struct {
 		    "and locks open, or not run at all"},
 };
 
-/*
- * Commit 62dc37a819a5 has removed bio_next_page() from dm-io and kept list_next_page(). Both are called through pointers, so no
- * compiler inlines them. False if the symbols of dm-io are not visible.
- */
-static bool has_backported_dm_io(void)
+/* All of these are exported or called through pointers, so no compiler inlines them. */
+struct symbols {
+	bool list_next_page;  /* dm-io is loaded, and its symbols are visible */
+	bool bio_next_page;   /* commit 62dc37a819a5 has removed it from dm-io */
+	bool bio_split_io_at; /* came with the series that lets misaligned buffers reach device-mapper */
+	bool cn_bind;	      /* commit bfdfdc2f3b70, which opens the connector's groups */
+};
+
+static bool is_symbol(const char *line, const char *name)
 {
-	FILE *symbols = fopen("/proc/kallsyms", "re");
-	bool has_kept = false, has_removed = false;
+	const char *found = strstr(line, name);
+
+	return found != NULL && found > line && found[-1] == ' ' &&
+	       strchr("\t\n.", found[strlen(name)]) != NULL;
+}
+
+/* All false if the list cannot be read. */
+static struct symbols read_symbols(void)
+{
+	FILE *list = fopen("/proc/kallsyms", "re");
+	struct symbols symbols = {};
 	char line[1024];
 
-	if (symbols == NULL)
-		return false;
-	while (!has_removed && fgets(line, sizeof(line), symbols) != NULL) {
-		has_kept = has_kept || strstr(line, " list_next_page") != NULL;
-		has_removed = strstr(line, " bio_next_page") != NULL;
+	if (list == NULL)
+		return symbols;
+	while (fgets(line, sizeof(line), list) != NULL) {
+		symbols.list_next_page |= is_symbol(line, "list_next_page");
+		symbols.bio_next_page |= is_symbol(line, "bio_next_page");
+		symbols.bio_split_io_at |= is_symbol(line, "bio_split_io_at");
+		symbols.cn_bind |= is_symbol(line, "cn_bind");
 	}
-	has_kept = has_kept && !ferror(symbols);
-	(void)fclose(symbols);
-	return has_kept && !has_removed;
+	if (ferror(list))
+		symbols = (struct symbols){};
+	(void)fclose(list);
+	return symbols;
+}
+
+static bool version_has(enum kernel_defect defect, const char *release)
+{
+	unsigned major, minor, patch = 0, version;
+
+	if (sscanf(release, "%3u.%3u.%3u", &major, &minor, &patch) < 2)
+		return false;
+	version = VERSION(major, minor) + patch;
+	return version >= defects[defect].first && version < defects[defect].fixed &&
+	       (version < defects[defect].gap_first || version >= defects[defect].gap_end);
+}
+
+/* Vendors backport both defects and fixes, so the symbols overrule the version where they tell. */
+static bool running_kernel_has(enum kernel_defect defect)
+{
+	struct utsname host;
+	const bool by_version = uname(&host) == 0 && version_has(defect, host.release);
+	struct symbols symbols;
+
+	if (defect == DEFECT_OPEN_GROUP)
+		return by_version || read_symbols().cn_bind;
+	if (defect != DEFECT_MISALIGNED_IO && defect != DEFECT_IGNORED_ERRORS)
+		return by_version;
+	symbols = read_symbols();
+	if (!symbols.list_next_page)
+		return by_version;
+	if (defect == DEFECT_IGNORED_ERRORS)
+		return by_version || !symbols.bio_next_page;
+	return symbols.bio_next_page && (by_version || symbols.bio_split_io_at);
 }
 
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release)
 {
-	struct utsname host;
-	unsigned major, minor, patch = 0, version;
-
-	if (release == NULL && uname(&host) != 0)
-		return NULL;
-	if (sscanf(release != NULL ? release : host.release, "%3u.%3u.%3u", &major, &minor, &patch) < 2)
-		return NULL;
-	version = VERSION(major, minor) + patch;
-	if (version < defects[defect].first || version >= defects[defect].fixed ||
-	    (version >= defects[defect].gap_first && version < defects[defect].gap_end))
-		return NULL;
-	if (defect == DEFECT_MISALIGNED_IO && release == NULL && has_backported_dm_io())
-		return NULL;
-	return defects[defect].warning;
+	return (release != NULL ? version_has(defect, release) : running_kernel_has(defect))
+		   ? defects[defect].warning
+		   : NULL;
 }

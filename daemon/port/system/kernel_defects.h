@@ -15,7 +15,7 @@ enum kernel_defect {
 
 /*
  * A warning if a kernel of this release (`uname -r`; NULL: the running one) may have the defect, otherwise NULL. The
- * version number decides. A backported fix is detected only for DEFECT_MISALIGNED_IO in the running kernel, by reading all its symbols.
+ * version number decides. For the first three defects, all symbols of the running kernel are read too, to detect backports.
  */
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release);
 
