@@ -82,6 +82,7 @@ meson install -C build --no-rebuild --destdir=%{buildroot}
 install -D -m 644 contrib/debian/mirrorlogd.default %{buildroot}%{_sysconfdir}/default/%{name}
 install -D -m 644 contrib/sos/mirrorlogd %{buildroot}%{_sysconfdir}/sos/extras.d/%{name}
 install -D -m 755 contrib/debian/mirrorlogd.prerm %{buildroot}%{_libexecdir}/%{name}/prerm
+install -d %{buildroot}%{_sysconfdir}/%{name}/fence
 # If the removal is refused, rpm still erases the other packages of the transaction, and dnf adds the daemon's libraries
 # to those. So dnf must not try it. Remove the package with rpm -e.
 install -d %{buildroot}%{_sysconfdir}/dnf/protected.d
@@ -137,6 +138,8 @@ fi
 %doc protocol/LIMITS protocol/README protocol/RECORDS protocol/WRITER
 %config(noreplace) %{_sysconfdir}/default/%{name}
 %config(noreplace) %{_sysconfdir}/dnf/protected.d/%{name}.conf
+%dir %{_sysconfdir}/%{name}
+%dir %attr(0700,root,root) %{_sysconfdir}/%{name}/fence
 %dir %{_sysconfdir}/sos
 %dir %{_sysconfdir}/sos/extras.d
 %config(noreplace) %{_sysconfdir}/sos/extras.d/%{name}
