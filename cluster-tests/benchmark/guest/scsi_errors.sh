@@ -19,7 +19,7 @@ scsi_mirror_create() {
 
 scsi_mirror_destroy() {
 	mirrorlogctl deactivate scsi
-	mirrorlogctl destroy scsi
+	mirrorlogctl destroy scsi --force
 }
 
 # scsi_mount TYPE DEVICE

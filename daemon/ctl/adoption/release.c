@@ -181,8 +181,6 @@ static bool move_data(struct guard *guard, const struct found_disks *found, stru
 static void advise_on_the_rest(const struct arguments *arguments, const struct found_mirror *mirror,
 			       const struct labelled_disk *leg, bool is_lacking)
 {
-	bool is_adopted;
-
 	if (leg != NULL && inventory_has_left(mirror, leg)) {
 		printf("%s is unchanged. The contents of both have the same UUIDs, so do not select them by "
 		       "UUID or label\n",
@@ -195,12 +193,10 @@ static void advise_on_the_rest(const struct arguments *arguments, const struct f
 		       mirror->word);
 		return;
 	}
-	is_adopted = stranding_threatens(mirror, leg);
-	if (is_adopted)
-		stranding_note_release(arguments, mirror, leg);
+	stranding_note_release(arguments, mirror, leg);
 	printf("Its other disks are unchanged. When none of them is needed any more: mirrorlogctl destroy "
 	       "%s%s\n",
-	       mirror->word, is_adopted ? " --force" : "");
+	       mirror->word, stranding_threatens(mirror, leg) ? " --force" : "");
 }
 
 static bool release_leg(const struct arguments *arguments, const struct found_disks *found)

@@ -11,6 +11,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/adoption/md_member.h"
 #include "daemon/ctl/disks/copies.h"
+#include "daemon/ctl/disks/disk.h"
 #include "daemon/ctl/disks/disk_faults.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -100,12 +101,33 @@ static bool was_released(const struct arguments *arguments, const struct found_m
 	       mirror->newest->label.generation <= strtoull(text, NULL, 10);
 }
 
+static bool is_empty(const struct found_mirror *mirror)
+{
+	FOR_DISKS (disk, mirror->disks) {
+		char content[DISK_TEXT_BYTES];
+
+		if (!copy_is_whole(mirror, disk))
+			continue;
+		if (!disk_describe_mirror(disk->path, &disk->label, CONTENT_ANY, content))
+			return false;
+		if (content[0] == '\0')
+			continue;
+		(void)complain("%s holds %s, which would be lost, so nothing was changed. If that is not "
+			       "needed, add --force",
+			       mirror->word, content);
+		return false;
+	}
+	return true;
+}
+
 bool stranding_is_excluded(const struct arguments *arguments, const struct found_mirror *mirror)
 {
 	const struct labelled_disk *best;
 
-	if (!stranding_threatens(mirror, NULL) || was_released(arguments, mirror))
+	if (was_released(arguments, mirror))
 		return true;
+	if (!stranding_threatens(mirror, NULL))
+		return is_empty(mirror);
 	best = copies_best(mirror);
 	if (best == NULL)
 		best = newest_whole(mirror, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only the metadata tells where the contents of an adopted disk are, so `destroy` must not erase it before a release. */
+/* Only the metadata tells where a mirror's contents are, so `destroy` must not erase it before a release. */
 #ifndef DAEMON_CTL_STRANDING_H
 #define DAEMON_CTL_STRANDING_H
 
@@ -15,7 +15,7 @@ bool stranding_threatens(const struct found_mirror *mirror, const struct labelle
 void stranding_note_release(const struct arguments *arguments, const struct found_mirror *mirror,
 			    const struct labelled_disk *released);
 
-/* False, with a complaint that names the disk to release, if erasing the metadata would strand the data. */
+/* False, with a complaint, if the mirror was adopted or has contents that libblkid knows, and no disk has just been released. */
 bool stranding_is_excluded(const struct arguments *arguments, const struct found_mirror *mirror);
 
 #endif

@@ -148,7 +148,7 @@ static blkid_probe probe_open(const struct disk *disk, struct disk_range range, 
 				   (blkid_loff_t)range.size_bytes) != 0 ||
 	    blkid_probe_enable_superblocks(probe, 1) != 0 ||
 	    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_LABEL |
-							 BLKID_SUBLKS_MAGIC) != 0 ||
+							 BLKID_SUBLKS_USAGE | BLKID_SUBLKS_MAGIC) != 0 ||
 	    blkid_probe_enable_partitions(probe, 1) != 0 ||
 	    blkid_probe_set_partitions_flags(probe, BLKID_PARTS_MAGIC | BLKID_PARTS_FORCE_GPT) != 0) {
 		(void)complain("%s: cannot probe its contents: %s", disk->path, strerror(errno));
@@ -188,7 +188,16 @@ static bool content_of_signatures(struct disk *disk, const uint8_t *start, bool 
 	return true;
 }
 
-bool disk_describe_range(const struct disk *disk, struct disk_range range, char ret_content[DISK_TEXT_BYTES])
+static bool is_local_file_system(blkid_probe probe)
+{
+	const char *type = probe_value(probe, "TYPE");
+
+	return strcmp(probe_value(probe, "USAGE"), "filesystem") == 0 && strcmp(type, "gfs2") != 0 &&
+	       strcmp(type, "ocfs2") != 0;
+}
+
+static bool describe(const struct disk *disk, struct disk_range range, enum content_kind kind,
+		     char ret_content[DISK_TEXT_BYTES])
 {
 	int fd;
 	blkid_probe probe = probe_open(disk, range, O_RDONLY, &fd);
@@ -197,9 +206,26 @@ bool disk_describe_range(const struct disk *disk, struct disk_range range, char 
 	if (probe == NULL)
 		return false;
 	while (blkid_do_probe(probe) == 0)
-		content_of_signature(ret_content, probe);
+		if (kind == CONTENT_ANY || is_local_file_system(probe))
+			content_of_signature(ret_content, probe);
 	probe_close(probe, fd);
 	return true;
+}
+
+bool disk_describe_range(const struct disk *disk, struct disk_range range, char ret_content[DISK_TEXT_BYTES])
+{
+	return describe(disk, range, CONTENT_ANY, ret_content);
+}
+
+/* An adopted disk has the start of the data elsewhere than the rest. Only that start is probed then. */
+bool disk_describe_mirror(const char *path, const struct superblock *label, enum content_kind kind,
+			  char ret_content[DISK_TEXT_BYTES])
+{
+	const struct segment start = superblock_segments(label).items[0];
+
+	return describe(&(struct disk){.path = path},
+			(struct disk_range){label->data_offset_bytes + start.inner_bytes, start.size_bytes},
+			kind, ret_content);
 }
 
 bool disk_bytes_are_zero(const uint8_t *bytes, size_t size)

@@ -69,6 +69,15 @@ bool disk_wipe_range(struct disk *disk, struct disk_range range);
 /* Describe what a device on that part of the disk would hold; empty: nothing that libblkid knows. */
 bool disk_describe_range(const struct disk *disk, struct disk_range range, char ret_content[DISK_TEXT_BYTES]);
 
+enum content_kind {
+	CONTENT_ANY,
+	CONTENT_LOCAL_FILE_SYSTEM, /* one that a second mount would destroy */
+};
+
+/* The same for the mirror's device, as the leg at `path` has it. */
+bool disk_describe_mirror(const char *path, const struct superblock *label, enum content_kind kind,
+			  char ret_content[DISK_TEXT_BYTES]);
+
 /* Zeroes, aligned as disk_read() and disk_write() need it. Freed with free(3). Memory that is short ends the program. */
 void *disk_buffer(size_t size);
 

@@ -62,6 +62,11 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 		return complain(
 		    "leg %u of %s has the only complete data, so it stays. Next: mirrorlogctl status %s",
 		    number, name, name);
+	/* The following legs would be renumbered, so a repeated command would remove another one. */
+	if (is_leg_number(arguments->words[1]) && legs.count > LEGS_MIN && number + 1 < legs.count)
+		return complain("another leg of %s would become leg %u, so name the disk instead. Next: "
+				"mirrorlogctl remove %s %s",
+				name, number, name, leg->word.text);
 	if (!last_copy_lets_go(arguments, found, &legs, leg))
 		return STATUS_FAILED;
 	removal = leg_failure(leg);

@@ -8,6 +8,7 @@
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/setting_text.h"
+#include "daemon/ctl/online/legs.h"
 #include "daemon/ctl/outcome.h"
 #include "daemon/port/control/json_add.h"
 
@@ -88,6 +89,35 @@ static enum exit_status check_sites(struct json_object *mirror, const struct set
 	return STATUS_GOOD;
 }
 
+static enum exit_status check_contents(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[0];
+	const struct labelled_disk *source;
+	char content[DISK_TEXT_BYTES];
+	struct json_object *mirror;
+	struct legs legs;
+	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
+
+	json_object_put(mirror);
+	if (status != STATUS_GOOD)
+		return status;
+	source = leg_source_for(name, &legs, NO_LEG);
+	if (source == NULL ||
+	    !disk_describe_mirror(source->path, &source->label, CONTENT_LOCAL_FILE_SYSTEM, content))
+		return STATUS_FAILED;
+	if (content[0] == '\0')
+		return STATUS_GOOD;
+	return complain("%s holds %s, which a second mount would destroy, so it keeps one writer. Only if "
+			"you are about to replace that file system, add --force",
+			name, content);
+}
+
+static bool begins_sharing(struct json_object *mirror, const struct settings_change *change)
+{
+	return change->given[SETTING_ONE_WRITER] && change->values[SETTING_ONE_WRITER] == 0 &&
+	       !member_flag(mirror, "shared");
+}
+
 /* The start needs the records of all nodes. That the mirror is degraded now is no obstacle to the setting. */
 static void warn_of_start(struct json_object *mirror)
 {
@@ -134,6 +164,8 @@ static enum exit_status change_and_print(const struct arguments *arguments, cons
 		status = check_legs(mirror, &arguments->settings);
 	if (status == STATUS_GOOD)
 		status = check_sites(mirror, &arguments->settings);
+	if (status == STATUS_GOOD && !arguments->force && begins_sharing(mirror, &arguments->settings))
+		status = legs_with_disks(arguments, check_contents);
 	if (status == STATUS_GOOD && changes) {
 		json_object_put(mirror);
 		mirror = NULL;
