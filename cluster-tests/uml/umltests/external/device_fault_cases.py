@@ -2,7 +2,7 @@
 """A leg or the log device fails, and the owner loads a new table."""
 
 from umlcluster.alerts import expect_alerts, expect_no_alerts
-from umlcluster.external.diagnosis import reason_wait
+from umlcluster.external.diagnosis import reason_wait, remove_refused
 from umlcluster.external.expect import expect, expect_blocked, expect_equal
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.external.testbed import Testbed
@@ -52,17 +52,14 @@ def log_device_fails_without_handle_errors(testbed):
 
 @FAULTS.case()
 def log_device_unreadable_at_activation(testbed):
-    """The table is refused, or no region is taken for clean."""
+    """Nothing shows that the first leg has the data, so the table is refused until that device is back."""
     mirror = ExternalMirror(testbed, "disk nosync").start_synced()
     mirror.remove()
-    testbed.allow(LOG_FAILED + "|failed to create log")
+    testbed.allow(LOG_FAILED)
     mirror.log.fail(testbed.nodes)
-    if mirror.start_dmsetup(testbed.node, "create", table=mirror.table.line()).wait(90) != 0:
-        mirror.expect_copied([])
-        return
-    wait_until("the log device shows as D", lambda: mirror.status().log.endswith(" D"))
-    expect(not mirror.status().complete or not mirror.differing_regions(), "differing legs are not reported as in sync")
-    mirror.reload("core")
+    remove_refused(mirror.create([testbed.node]), testbed.node, "its log device cannot be read", holds_reads=True)
+    mirror.log.restore(testbed.nodes)
+    mirror.create().sync_wait()
     mirror.finish()
 
 
