@@ -362,14 +362,15 @@ static void a_node_that_writes_is_not_confirmed_for_external_tables(void **state
 	assert_int_equal(fixture->external_request.node, 2);
 }
 
-static void a_node_in_the_ring_is_not_confirmed_even_by_force(void **state)
+static void a_node_in_the_ring_is_confirmed_only_by_force(void **state)
 {
 	struct fixture *fixture = *state;
 
 	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":5}\n"), "node 5 is alive"));
-	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":5}\n"), "node 5 is alive"));
 	assert_int_equal(fixture->commands, 0);
 	assert_int_equal(fixture->external_request.node, NODE_NONE);
+	(void)ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":5}\n");
+	assert_int_equal(fixture->external_request.node, NODE_WITHOUT_DAEMON);
 }
 
 /* The core takes its time: the client waits, and others are served meanwhile. */
@@ -695,7 +696,7 @@ int main(void)
 	    WITH_SOCKET(error_without_text_has_that_of_its_number),
 	    WITH_SOCKET(client_leaves_before_the_answer),
 	    WITH_SOCKET(client_leaves_before_its_command_is_read),
-	    WITH_SOCKET(a_node_in_the_ring_is_not_confirmed_even_by_force),
+	    WITH_SOCKET(a_node_in_the_ring_is_confirmed_only_by_force),
 	    WITH_SOCKET(start_is_explained),
 	    WITH_SOCKET(long_line_is_answered_then_closed),
 	    WITH_SOCKET(idle_clients_make_room),

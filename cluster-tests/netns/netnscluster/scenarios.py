@@ -149,9 +149,8 @@ def node_without_daemon_is_not_confirmed_dead(context):
     lab.state_wait("good")
     lab.daemon_kill_all(3)
     poll(lambda: lab.status(1)["members"] == [1, 2], SECONDS, "the daemon of n3 has left")
-    for options in (), ("--force",):
-        said = lab.ctl_try(1, "confirm-dead", 3, *options).stderr
-        check("node 3 is alive, because corosync lists it" in said, f"confirm-dead says: {said}")
+    said = lab.ctl_try(1, "confirm-dead", 3).stderr
+    check("node 3 is alive, because corosync lists it" in said, f"confirm-dead says: {said}")
     lab.node_kill(3)
     lab.confirm_dead(1, 3)
     lab.end_check()

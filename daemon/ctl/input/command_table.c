@@ -158,7 +158,7 @@ const struct command command_table[] = {
      .summary = "confirm that a node is off",
      .details = "Its regions are then resynced. DATA IS LOST if it is still running.\n"
 		"NODE is its ID, or its name in corosync.conf.",
-     .options = {{"--force", "although it is seen writing to the disks"}}, .example = "2"},
+     .options = {{"--force", "although corosync lists it, or it is seen writing"}}, .example = "2"},
     {"accept-block", command_accept_block, NAME_ACTIVE, GROUP_RESCUE,
      .words = {WORD("NAME", TEXT), WORD("BLOCK", TEXT)}, .summary = "let a rebuild pass an unreadable block",
      .details = "Run it on the node whose status names the block.", .example = "data 5000"},

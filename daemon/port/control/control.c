@@ -133,7 +133,8 @@ static struct json_object *answer_running_node(node_id_t node)
 	(void)snprintf(
 	    text, sizeof(text),
 	    "node %u is alive, because corosync lists it, and it can write without its daemon. Next, there: "
-	    "systemctl start mirrorlogd. Or power it off first",
+	    "systemctl start mirrorlogd. Or power it off first. Only if it has no mirror of either kind, add "
+	    "--force",
 	    node);
 	return answer_error(text, RESULT(RESULT_NONE));
 }
@@ -167,7 +168,7 @@ static struct json_object *request_answer(struct client *client, const struct co
 				    request->type == CONTROL_CONFIRM_DEAD_FORCED
 				? request->node
 				: NODE_NONE;
-	if (client->confirmed != NODE_NONE &&
+	if (request->type == CONTROL_CONFIRM_DEAD &&
 	    control->source.lacks_daemon(control->config.sink.context, request->node))
 		return answer_running_node(request->node);
 	command_post(client, request);
