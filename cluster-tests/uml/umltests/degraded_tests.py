@@ -104,7 +104,7 @@ def degraded_interrupted(lab: Lab) -> None:
         command.signal(number)
         expect("the exit status", command.wait(PROGRESS_SECONDS), -number)
         # This removes the obstacle without adding evidence, so only the signal can have ended the consent.
-        mirror.tell(second, "confirm-dead", str(first.number))
+        mirror.tell(second, "confirm-dead", str(first.number), "--force")
         wait_until("another command is needed", needs_command)
         return_first_node()
 
