@@ -53,7 +53,7 @@ def log_device_fails_without_handle_errors(testbed):
 @FAULTS.case()
 def log_device_unreadable_at_activation(testbed):
     """Nothing shows that the first leg has the data, so the table is refused until that device is back."""
-    mirror = ExternalMirror(testbed, "disk nosync").start_synced()
+    mirror = ExternalMirror(testbed).start_synced()
     mirror.remove()
     testbed.allow(LOG_FAILED)
     mirror.log.fail(testbed.nodes)
