@@ -15,8 +15,8 @@
 #include "daemon/status/managed_json.h"
 #include "protocol/local/control.h"
 
-#define PATIENCE_NS  UINT64_C(30000000000)
-#define ANSWER_BYTES 65536
+#define PATIENCE_NS	    UINT64_C(30000000000)
+#define ANSWER_BYTES	    65536
 #define NODE_WITHOUT_DAEMON 5
 
 /* The daemon's loop with a core that a test speaks for, and one client. */
@@ -117,7 +117,8 @@ static int set_up(void **state)
 {
 	const struct control_source source = {.status_new = on_status,
 					      .status_json = on_status_json,
-					      .external_command = on_external_command, .lacks_daemon = lacks_daemon};
+					      .external_command = on_external_command,
+					      .lacks_daemon = lacks_daemon};
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
 	struct port_config config;
 
@@ -366,7 +367,8 @@ static void a_node_in_the_ring_is_confirmed_only_by_force(void **state)
 {
 	struct fixture *fixture = *state;
 
-	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":5}\n"), "node 5 is alive"));
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":5}\n"),
+			       "node 5 is alive"));
 	assert_int_equal(fixture->commands, 0);
 	assert_int_equal(fixture->external_request.node, NODE_NONE);
 	(void)ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":5}\n");
