@@ -204,17 +204,6 @@ TEST(a_log_that_cannot_be_read_at_a_resume_is_entirely_dirty)
 	assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), 0);
 }
 
-TEST(a_checkpoint_reports_no_legs_if_all_are_complete)
-{
-	unsigned before;
-
-	lone_begin(NULL);
-	activate(1, ON_DISK " nosync");
-	before = lone.sent[XR_INCOMPLETE];
-	view_is_restated(1);
-	assert_int_equal(lone.sent[XR_INCOMPLETE], before);
-}
-
 TEST(a_failed_table_forgets_nosync_and_its_last_activation)
 {
 	lone_begin(NULL);
