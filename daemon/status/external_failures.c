@@ -204,7 +204,7 @@ static const char *correction(enum table_refusal refusal)
 static bool blames_first_leg(enum table_refusal refusal)
 {
 	return table_refusal_holds_reads(refusal) && refusal != REFUSAL_STALE_KERNEL &&
-	       refusal != REFUSAL_KEEP_LOG;
+	       refusal != REFUSAL_KEEP_LOG && refusal != REFUSAL_LOG_UNREADABLE;
 }
 
 /* LVM removes the first leg of a mirror that is not in sync only if that leg's disk is missing. */

@@ -181,6 +181,8 @@ TEST(refused_first_leg_of_a_volume_is_detached_and_never_resynced)
 		assert_contains(advice(node), "do NOT run lvchange --resync");
 		assert_contains(advice(node), "from all nodes. Then: lvconvert --repair vg/lv");
 	}
+	table->refusal = REFUSAL_LOG_UNREADABLE;
+	assert_lacks(advice(node), "Detach");
 }
 
 TEST(failed_log_of_a_volume_has_a_way_out_if_lvm_still_sees_its_disk)
