@@ -174,7 +174,8 @@ def grow(busy: Busy, writer: Node, standby: Node) -> None:
 
 def change_mode(busy: Busy, writer: Node, standby: Node) -> None:
     """The two nodes end with each other's roles."""
-    expect_in(busy.mirror.tell(standby, "set", "data", "--shared", "on"), "shared: on\n")
+    expect_refusal(standby, "set data --shared on", "holds ext4")
+    expect_in(busy.mirror.tell(standby, "set", "data", "--shared", "on", "--force"), "shared: on\n")
     expect_writers(busy, *busy.nodes)
     busy.write(standby)
     busy.load.progress_wait([writer, standby])
