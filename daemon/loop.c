@@ -363,10 +363,11 @@ static void log_kernel_defects(void)
 	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO, DEFECT_IGNORED_ERRORS,
 						     DEFECT_OPEN_GROUP, DEFECT_HUNG_TASK,
 						     DEFECT_SPLIT_STATISTICS};
-	const char *too_old = kernel_defect_warning(DEFECT_TOO_OLD, NULL);
+	const struct kernel_defects found = kernel_defects_find();
+	const char *too_old = found.warnings[DEFECT_TOO_OLD];
 
 	for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
-		const char *warning = kernel_defect_warning(defects[i], NULL);
+		const char *warning = found.warnings[defects[i]];
 
 		if (warning != NULL)
 			log_write(LOG_INFO, "%s", warning);

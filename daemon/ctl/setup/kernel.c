@@ -55,10 +55,8 @@ static void check_module(enum kernel_module module)
 	}
 }
 
-static void check_defect(enum kernel_defect defect, const char *keyword, const char *consequence)
+static void check_defect(const char *warning, const char *keyword, const char *consequence)
 {
-	const char *warning = kernel_defect_warning(defect, NULL);
-
 	if (warning == NULL)
 		return;
 	report_add(
@@ -69,10 +67,8 @@ static void check_defect(enum kernel_defect defect, const char *keyword, const c
 }
 
 /* For a defect that may not matter here, or that no kernel has fixed, so that a finding could never be cleared. */
-static void mention_defect(enum kernel_defect defect)
+static void mention_defect(const char *warning)
 {
-	const char *warning = kernel_defect_warning(defect, NULL);
-
 	if (warning != NULL)
 		report_unchecked("kernel-defect", "%s", warning);
 }
@@ -97,21 +93,24 @@ static bool spreads_reads(const struct setup *setup)
 
 void check_kernel(struct setup *setup)
 {
+	const struct kernel_defects defects = kernel_defects_find();
+
 	for (unsigned module = 0; module < KERNEL_MODULES; module++)
 		if (module != MODULE_SWITCH || spreads_reads(setup))
 			check_module((enum kernel_module)module);
 	if (setup->has_options && !setup->is_alone && setup->fencing == FENCING_DLM &&
 	    access("/sys/kernel/dlm", F_OK) != 0)
 		check_loadable("dlm");
-	check_defect(DEFECT_TOO_OLD, "too-old", "mirrors may not start or stop");
-	check_defect(DEFECT_MISALIGNED_IO, "misaligned-io",
+	check_defect(defects.warnings[DEFECT_TOO_OLD], "too-old", "mirrors may not start or stop");
+	check_defect(defects.warnings[DEFECT_MISALIGNED_IO], "misaligned-io",
 		     "applications get the read errors of a failing disk. A misaligned write, or QEMU on an "
 		     "external table, hangs that mirror until the node reboots");
 	if (sysfs_any_reads("/proc/sys/kernel/hung_task_panic", "1"))
-		check_defect(DEFECT_HUNG_TASK, "hung-task", "a node with an active mirror panics");
+		check_defect(defects.warnings[DEFECT_HUNG_TASK], "hung-task",
+			     "a node with an active mirror panics");
 	if (has_large_sectors(&setup->found))
-		check_defect(DEFECT_LARGE_SECTORS, "large-sectors",
+		check_defect(defects.warnings[DEFECT_LARGE_SECTORS], "large-sectors",
 			     "an application gets errors, or a healthy leg is failed");
-	mention_defect(DEFECT_IGNORED_ERRORS);
-	mention_defect(DEFECT_OPEN_GROUP);
+	mention_defect(defects.warnings[DEFECT_IGNORED_ERRORS]);
+	mention_defect(defects.warnings[DEFECT_OPEN_GROUP]);
 }

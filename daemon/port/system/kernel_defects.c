@@ -98,27 +98,36 @@ static bool version_has(enum kernel_defect defect, const char *release)
 }
 
 /* Vendors backport both defects and fixes, so the symbols overrule the version where they tell. */
-static bool running_kernel_has(enum kernel_defect defect)
+static bool running_kernel_has(enum kernel_defect defect, struct symbols symbols)
 {
 	struct utsname host;
 	const bool by_version = uname(&host) == 0 && version_has(defect, host.release);
-	struct symbols symbols;
 
 	if (defect == DEFECT_OPEN_GROUP)
-		return by_version || read_symbols().cn_bind;
-	if (defect != DEFECT_MISALIGNED_IO && defect != DEFECT_IGNORED_ERRORS)
-		return by_version;
-	symbols = read_symbols();
-	if (!symbols.list_next_page)
-		return by_version;
-	if (defect == DEFECT_IGNORED_ERRORS)
+		return by_version || symbols.cn_bind;
+	if (defect == DEFECT_IGNORED_ERRORS && symbols.list_next_page)
 		return by_version || !symbols.bio_next_page;
-	return symbols.bio_next_page && (by_version || symbols.bio_split_io_at);
+	if (defect == DEFECT_MISALIGNED_IO && symbols.list_next_page)
+		return symbols.bio_next_page && (by_version || symbols.bio_split_io_at);
+	return by_version;
 }
 
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release)
 {
-	return (release != NULL ? version_has(defect, release) : running_kernel_has(defect))
+	if (release != NULL)
+		return version_has(defect, release) ? defects[defect].warning : NULL;
+	return running_kernel_has(defect, defect <= DEFECT_OPEN_GROUP ? read_symbols() : (struct symbols){})
 		   ? defects[defect].warning
 		   : NULL;
+}
+
+struct kernel_defects kernel_defects_find(void)
+{
+	const struct symbols symbols = read_symbols();
+	struct kernel_defects found = {};
+
+	for (enum kernel_defect defect = 0; defect < KERNEL_DEFECTS; defect++)
+		if (running_kernel_has(defect, symbols))
+			found.warnings[defect] = defects[defect].warning;
+	return found;
 }

@@ -11,6 +11,7 @@ enum kernel_defect {
 	DEFECT_LARGE_SECTORS,	 /* matters only with sectors of more than 512 bytes */
 	DEFECT_SPLIT_STATISTICS, /* avoided at a cost */
 	DEFECT_TOO_OLD,
+	KERNEL_DEFECTS
 };
 
 /*
@@ -18,5 +19,12 @@ enum kernel_defect {
  * version number decides. For the first three defects, all symbols of the running kernel are read too, to detect backports.
  */
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release);
+
+struct kernel_defects {
+	const char *warnings[KERNEL_DEFECTS];
+};
+
+/* The result of kernel_defect_warning() for every defect of the running kernel, from one reading of its symbols. */
+struct kernel_defects kernel_defects_find(void);
 
 #endif
