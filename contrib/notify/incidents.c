@@ -33,6 +33,12 @@ static bool is_external(struct json_object *incident)
 	return *member_text(incident, "uuid") != '\0';
 }
 
+/* The refused activation of a mirror that this node has never used, perhaps because of a typing error. */
+static bool may_expire(struct json_object *incident)
+{
+	return member_number(incident, "expires_s") != 0;
+}
+
 static enum progress progress_of(struct json_object *incident)
 {
 	return member_number(incident, "ended_s") != 0 ? TOLD_END : TOLD_BEGINNING;
@@ -167,6 +173,8 @@ static void add_open(struct message *message, struct json_object *incident, stru
 	char line[TEXT_BYTES];
 	const char *now = "";
 
+	if (may_expire(incident))
+		least = health = HEALTH_WARNING;
 	if (member(subject, "state") != NULL) {
 		health = check_mirror_health(subject);
 		now = survey_line(check_mirror_print, subject, line);
@@ -188,6 +196,9 @@ static void add_incident(struct message *message, struct json_object *status, st
 
 	if (has_kind(incident, "outage"))
 		began = "had an outage", ended = "serves I/O again";
+	else if (may_expire(incident) &&
+		 member_number(incident, "ended_s") >= member_number(incident, "expires_s"))
+		began = "could not be activated", ended = "is no longer being activated";
 	else if (has_kind(incident, "refusal"))
 		began = "could not be activated", ended = "is active";
 	else if (has_kind(incident, "loss"))

@@ -8,6 +8,9 @@
 #include "daemon/status/external_entries.h"
 #include "protocol/local/usable.h"
 
+/* Pacemaker can take a quarter of an hour to repeat a start, and its attempts are to stay one incident. */
+#define UNKNOWN_MIRROR_S 3600
+
 static void begin(struct incidents *incidents, enum incident_kind kind, struct incident_subject subject,
 		  const char *text, uint64_t wall_s)
 {
@@ -78,11 +81,24 @@ static void follow_mirror(struct incidents *incidents, const struct core_status 
 		incidents_end(incidents, INCIDENT_REFUSAL, managed_subject(uuid), wall_s);
 }
 
+/* An unknown name may be mistyped, so that no activation will ever end the incident. */
+static void follow_refusal(struct incidents *incidents, const struct status_refusal *refusal, uint64_t wall_s)
+{
+	const struct incident_report report = {
+	    .kind = INCIDENT_REFUSAL,
+	    .subject = managed_subject(refusal->name),
+	    .text = refusal->text,
+	    .expires_s = refusal->is_unknown ? wall_s + UNKNOWN_MIRROR_S : 0,
+	};
+
+	incidents_begin(incidents, &report, wall_s);
+}
+
 void incidents_follow_managed(struct incidents *incidents, const struct core_status *status, uint64_t wall_s)
 {
 	for (size_t i = 0; i < status->refusal_count; i++)
-		begin(incidents, INCIDENT_REFUSAL, managed_subject(status->refusals[i].name),
-		      status->refusals[i].text, wall_s);
+		follow_refusal(incidents, &status->refusals[i], wall_s);
+	incidents_expire(incidents, wall_s);
 	for (size_t i = 0; i < status->mirror_count; i++)
 		follow_mirror(incidents, status, &status->mirrors[i], wall_s);
 }

@@ -22,6 +22,7 @@ struct incident {
 	enum incident_kind kind;
 	unsigned leg;
 	uint64_t began_s, ended_s; /* ended_s is 0 while the incident is open */
+	uint64_t expires_s;	   /* 0: never */
 	char *name, *uuid, *text;  /* printable */
 };
 
@@ -121,6 +122,7 @@ static struct incident *append(struct incidents *incidents, const struct inciden
 				      .kind = report->kind,
 				      .leg = report->leg,
 				      .began_s = report->since_s,
+				      .expires_s = report->expires_s,
 				      .name = printable_copy(key.name),
 				      .uuid = printable_copy(key.uuid),
 				      .text = printable_copy(report->text)};
@@ -138,8 +140,13 @@ void incidents_begin(struct incidents *incidents, const struct incident_report *
 	key_of(report->subject, &key);
 	TAILQ_FOREACH (incident, &incidents->list, entry)
 		if (is_open(incident, report->kind, &key) && incident->leg == report->leg &&
-		    (report->since_s == 0 || report->since_s == incident->began_s))
+		    (report->since_s == 0 || report->since_s == incident->began_s)) {
+			if (incident->expires_s != 0) {
+				incident->expires_s = report->expires_s;
+				incidents->has_changed |= report->expires_s == 0;
+			}
 			return;
+		}
 	append(incidents, report, id)->began_s = report->since_s != 0 ? report->since_s : wall_s;
 	incidents->has_changed = true;
 }
@@ -157,6 +164,17 @@ void incidents_end(struct incidents *incidents, enum incident_kind kind, struct 
 		incident->ended_s = wall_s;
 		incidents->has_changed = true;
 	}
+}
+
+void incidents_expire(struct incidents *incidents, uint64_t wall_s)
+{
+	struct incident *incident;
+
+	TAILQ_FOREACH (incident, &incidents->list, entry)
+		if (incident->ended_s == 0 && incident->expires_s != 0 && wall_s >= incident->expires_s) {
+			incident->ended_s = wall_s;
+			incidents->has_changed = true;
+		}
 }
 
 bool incidents_are_open(const struct incidents *incidents, enum incident_kind kind,
@@ -197,6 +215,8 @@ struct json_object *incidents_json(const struct incidents *incidents)
 		number_add(item, "leg", incident->leg);
 		number_add(item, "began_s", incident->began_s);
 		number_add(item, "ended_s", incident->ended_s);
+		if (incident->expires_s != 0)
+			number_add(item, "expires_s", incident->expires_s);
 		text_add(item, "text", incident->text);
 		json_object_array_add(record, item);
 	}
@@ -241,6 +261,7 @@ static void restore_incident(struct incidents *incidents, struct json_object *ob
 						     .uuid = stored_text(object, "uuid")},
 					 .leg = (unsigned)stored_number(object, "leg"),
 					 .since_s = stored_number(object, "began_s"),
+					 .expires_s = stored_number(object, "expires_s"),
 					 .text = stored_text(object, "text")};
 	uint64_t id = stored_number(object, "id");
 

@@ -35,6 +35,8 @@ struct incident_report {
 	unsigned leg;	  /* the errors of each leg are separate incidents */
 	uint64_t since_s; /* if it is not 0, an open incident that began at another time is a separate one */
 	const char *text;
+	uint64_t
+	    expires_s; /* if it is not 0, the incident ends by itself then, unless it is reported again */
 };
 
 struct incidents;
@@ -49,6 +51,9 @@ void incidents_begin(struct incidents *incidents, const struct incident_report *
 /* Ends all open incidents of this kind and subject. */
 void incidents_end(struct incidents *incidents, enum incident_kind kind, struct incident_subject subject,
 		   uint64_t wall_s);
+
+/* Ends the incidents that have expired. */
+void incidents_expire(struct incidents *incidents, uint64_t wall_s);
 
 bool incidents_are_open(const struct incidents *incidents, enum incident_kind kind,
 			struct incident_subject subject);

@@ -243,6 +243,40 @@ TEST(a_refusal_by_uuid_ends_when_that_mirror_is_active)
 	assert_record(node, "refusal.");
 }
 
+TEST(the_refusal_of_an_unknown_name_ends_an_hour_after_the_last_attempt)
+{
+	struct monitored_node *node = *state;
+	struct status_refusal typo = {.name = "dtaa", .is_unknown = true, .text = "no disk was found"};
+
+	node->managed.refusals = &typo;
+	for (unsigned attempt = 0; attempt < 3; attempt++) {
+		node->managed.refusal_count = 1;
+		assert_record(node, "refusal");
+		node->managed.refusal_count = 0;
+		node->seconds += 3500;
+		assert_record(node, "refusal");
+	}
+	restart_daemon(node);
+	node->seconds += 100;
+	assert_record(node, "refusal.");
+}
+
+TEST(a_refusal_stays_once_a_disk_of_its_mirror_was_found)
+{
+	struct monitored_node *node = *state;
+	struct status_refusal attempt = {.name = "new", .is_unknown = true, .text = "refused"};
+
+	node->managed.refusals = &attempt;
+	node->managed.refusal_count = 1;
+	for (unsigned i = 0; i < 3; i++) {
+		attempt.is_unknown = i != 1;
+		assert_record(node, "refusal");
+	}
+	node->managed.refusal_count = 0;
+	node->seconds += 86400;
+	assert_record(node, "refusal");
+}
+
 /* --- external tables --- */
 
 static void fail_external_leg(struct monitored_node *node, unsigned errors)

@@ -188,6 +188,7 @@ struct status_refusal {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;
 	uint64_t at_s;
+	bool is_unknown;	  /* no disk was found, and this node has never used that name or UUID */
 	const char *visible_data; /* "current", "outdated" or "unknown". These words never change */
 	char text[STATUS_TEXT_BYTES];
 };

@@ -113,6 +113,7 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 	if (known != NULL ? !uuid_equal(&known->mirror, &status.mirror)
 			  : records_of(host, host->config.node, &status.mirror) == NULL)
 		status.mirror = (struct uuid){0};
+	status.is_unknown = uuid_is_zero(mirror) && uuid_is_zero(&status.mirror);
 	refusals_note(host, &status, 0);
 }
 
