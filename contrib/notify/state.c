@@ -15,6 +15,7 @@
 
 #define RUN_DIR	    "/run/mirrorlog-notify"
 #define DURABLE_DIR "/var/lib/mirrorlog-notify"
+#define SPARE_DIR   "/dev/shm/mirrorlog-notify"
 #define PATH_BYTES  64
 
 bool state_lock(void)
@@ -43,10 +44,21 @@ static struct json_object *load(const char *directory, const char *topic)
 	return NULL;
 }
 
+/* Any user can create files in /dev/shm. */
+static bool has_spare_dir(void)
+{
+	struct stat status;
+
+	return lstat(SPARE_DIR, &status) == 0 && status.st_mode == (S_IFDIR | 0700) &&
+	       status.st_uid == geteuid();
+}
+
 struct json_object *state_load(const char *topic)
 {
 	struct json_object *state = load(RUN_DIR, topic);
 
+	if (state == NULL && has_spare_dir())
+		state = load(SPARE_DIR, topic);
 	if (state == NULL)
 		state = load(DURABLE_DIR, topic);
 	return state != NULL ? state : json_tokener_parse("{\"told\": {}}");
@@ -62,12 +74,20 @@ static bool save(const char *directory, const char *topic, struct json_object *s
 	return error == 0;
 }
 
+static bool save_spare(const char *topic, struct json_object *state)
+{
+	(void)mkdir(SPARE_DIR, 0700);
+	return has_spare_dir() && save(SPARE_DIR, topic, state);
+}
+
+/* An older copy must not stay in a directory that state_load() reads earlier. */
 void state_save(const char *topic, struct json_object *state, bool is_durable)
 {
-	bool is_saved = save(RUN_DIR, topic, state);
-	char path[PATH_BYTES];
+	const bool is_in_run = save(RUN_DIR, topic, state);
+	const bool is_on_disk = (is_durable || !is_in_run) && save(DURABLE_DIR, topic, state);
 
-	(void)snprintf(path, sizeof(path), RUN_DIR "/%s", topic);
-	if ((is_durable || !is_saved) && save(DURABLE_DIR, topic, state) && !is_saved)
-		(void)unlink(path);
+	if ((is_in_run || is_on_disk) && has_spare_dir())
+		(void)state_file_erase(SPARE_DIR, topic);
+	if (!is_in_run && (is_on_disk || save_spare(topic, state)))
+		(void)state_file_erase(RUN_DIR, topic);
 }

@@ -12,7 +12,7 @@ bool state_lock(void);
 struct json_object *state_load(const char *topic);
 
 /* The state is kept in /run, so that a full disk does not repeat messages. A durable one also survives a reboot, and so does
- * one that finds no room there. */
+ * one that finds no room there. If neither place has room, it goes to /dev/shm. */
 void state_save(const char *topic, struct json_object *state, bool is_durable);
 
 #endif
