@@ -196,13 +196,13 @@ static void watch_listeners(struct loop *loop)
 	int fd = open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	int error = fd < 0 ? -errno
 			   : qb_loop_poll_add(loop->qb, QB_LOOP_HIGH, fd, POLLIN, loop, on_kernel_log);
-	const struct listener_watch_config config = {.kernel_log_fd = error == 0 ? fd : -1,
-						     .proc = "/proc",
-						     .run_dir = loop->options->run_dir,
-						     .boot = loop->core_config.boot,
-						     .own_inode = netlink_inode(loop->netlink),
-						     .group_is_open = kernel_defect_warning(DEFECT_OPEN_GROUP,
-											    NULL) != NULL};
+	const struct listener_watch_config config =
+	    {.kernel_log_fd = error == 0 ? fd : -1,
+	     .proc = "/proc",
+	     .run_dir = loop->options->run_dir,
+	     .boot = loop->core_config.boot,
+	     .own_inode = netlink_inode(loop->netlink),
+	     .group_is_open = kernel_defect_warning(DEFECT_OPEN_GROUP) != NULL};
 
 	if (error != 0)
 		log_write(LOG_WARNING,
@@ -360,9 +360,9 @@ static void look(void *context)
 /* Nothing has happened, so the defects are no warnings. `mirrorlogctl check-setup` judges them. */
 static void log_kernel_defects(void)
 {
-	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO, DEFECT_IGNORED_ERRORS,
-						     DEFECT_OPEN_GROUP, DEFECT_HUNG_TASK,
-						     DEFECT_SPLIT_STATISTICS};
+	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO,    DEFECT_IGNORED_ERRORS,
+						     DEFECT_OPEN_GROUP,	      DEFECT_HUNG_TASK,
+						     DEFECT_SPLIT_STATISTICS, DEFECT_DROPPED_FLUSH_ERROR};
 	const struct kernel_defects found = kernel_defects_find();
 	const char *too_old = found.warnings[DEFECT_TOO_OLD];
 
@@ -719,6 +719,9 @@ static void recall_state(struct loop *loop)
 			log_write(LOG_WARNING,
 				  "%s/%s is ignored: the node ID or machine ID has changed, or it is damaged",
 				  loop->options->state_dir, state->records[i].name);
+	if (state->omitted_count > 0)
+		log_write(LOG_WARNING, "%s has records of too many mirrors, so the oldest %zu are ignored",
+			  loop->options->state_dir, state->omitted_count);
 	for (size_t i = 0; i < state->node_count; i++)
 		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
 	incidents_restore(collector_incidents(loop->collector), state->incidents);

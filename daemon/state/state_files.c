@@ -111,23 +111,32 @@ struct load {
 	atomic_bool is_released; /* by the thread or its caller; the other one then owns all this */
 };
 
-/* NULL if all places have newer records. */
-static struct stored_record *place_for(struct stored_state *state, time_t written_s)
+static bool matters_less(const struct stored_record *a, const struct stored_record *b)
 {
-	struct stored_record *oldest = state->records;
+	return a->is_live != b->is_live ? b->is_live : a->written_s < b->written_s;
+}
 
-	if (state->record_count < NODE_RECORDS_MAX)
-		return &state->records[state->record_count++];
+static void keep_record(struct stored_state *state, const struct stored_record *record)
+{
+	struct stored_record *least = state->records;
+
+	if (state->record_count < NODE_RECORDS_MAX) {
+		state->records[state->record_count++] = *record;
+		return;
+	}
 	for (size_t i = 1; i < NODE_RECORDS_MAX; i++)
-		if (state->records[i].written_s < oldest->written_s)
-			oldest = &state->records[i];
-	return oldest->written_s < written_s ? oldest : NULL;
+		if (matters_less(&state->records[i], least))
+			least = &state->records[i];
+	state->omitted_count += least->is_live && record->is_live;
+	if (matters_less(least, record))
+		*least = *record;
 }
 
 static void load_record(int dir_fd, const char *name, struct stored_state *state)
 {
 	int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-	struct stored_record record = {.written_s = 0}, *place;
+	struct stored_record record = {.written_s = 0};
+	struct node_record content;
 	struct stat status;
 
 	(void)snprintf(record.name, sizeof(record.name), "%.36s", name);
@@ -137,9 +146,9 @@ static void load_record(int dir_fd, const char *name, struct stored_state *state
 		record.names = (struct last_names){0};
 	if (fd >= 0)
 		close(fd);
-	place = place_for(state, record.written_s);
-	if (place != NULL)
-		*place = record;
+	record.is_live = node_record_decode_any(record.sector, &content) &&
+			 !horizon_is_ended(&content.horizon);
+	keep_record(state, &record);
 }
 
 /* The name alone makes a debt, because a crash or a full file system can leave the file empty. */

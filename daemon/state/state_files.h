@@ -24,10 +24,13 @@ struct stored_state {
 	struct stored_record {
 		char name[UUID_TEXT_BYTES];
 		time_t written_s;
+		bool is_live; /* it is readable, and its mirror was not destroyed or released */
 		uint8_t sector[SECTOR_BYTES]; /* zeroes where the file could not be read */
 		struct last_names names;
-	} records[NODE_RECORDS_MAX]; /* those that were written last */
+	} records
+	    [NODE_RECORDS_MAX]; /* the live ones take precedence, and then those that were written last */
 	size_t record_count;
+	size_t omitted_count; /* live records that found no place */
 	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 	size_t node_count;
 	struct stored_debt *debts; /* the caller frees it */

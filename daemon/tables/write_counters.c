@@ -20,7 +20,7 @@ void write_counters_create(const char *name, const struct table_plan *plan)
 	uint64_t area_regions = (regions + ROUTE_AREAS_MAX - 1) / ROUTE_AREAS_MAX;
 	char message[64];
 
-	if (kernel_defect_warning(DEFECT_SPLIT_STATISTICS, NULL) != NULL)
+	if (kernel_defect_warning(DEFECT_SPLIT_STATISTICS) != NULL)
 		return;
 	(void)snprintf(message, sizeof(message), "@stats_create - %" PRIu64 " mirrorlogd",
 		       area_regions * (plan->region_bytes / SECTOR_BYTES));
@@ -51,6 +51,6 @@ void write_counters_take(const char *name, const struct table_plan *plan, struct
 
 void write_counters_delete(const char *name)
 {
-	if (kernel_defect_warning(DEFECT_SPLIT_STATISTICS, NULL) == NULL)
+	if (kernel_defect_warning(DEFECT_SPLIT_STATISTICS) == NULL)
 		(void)device_message(name, "@stats_delete 0", NULL);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* udev, multipath, cache flags and kernel versions. A mount namespace provides fake udev state and a fake sysfs. */
+/* udev, multipath and cache flags. A mount namespace provides fake udev state and a fake sysfs. */
 #include "daemon/port/system/multipath_map.h"
 #include "tests/port/port_test.h"
 
@@ -16,7 +16,6 @@
 
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/disk/provisioning.h"
-#include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/status/managed_disk_warnings.h"
 #include "protocol/disk/superblock_v1.h"
@@ -357,49 +356,6 @@ TEST_WITH(only_lbprz_shows_that_a_lun_keeps_zeroes, sysfs_setup, sysfs_teardown)
 	assert_false(provisioning_keeps_zeroes(makedev(9, 0)));
 	set_attribute("8:16", "device/vpd_pgb2", "\1\xb2");
 	assert_false(provisioning_keeps_zeroes(makedev(8, 16)));
-}
-
-/* --- kernel defects --- */
-
-TEST(defects_depend_on_the_release)
-{
-	static const struct {
-		const char *release;
-		bool misaligned, ignored, open_group, sectors;
-	} kernels[] = {
-	    {"6.1.0-59-amd64", false, false, false, true},
-	    {"6.12.122+deb12-amd64", false, false, true, false},
-	    {"6.17.13", false, false, true, false},
-	    {"6.18.15+deb13-amd64", true, false, true, false},
-	    {"6.18.49", true, false, true, false},
-	    {"6.18.50", false, true, true, false},
-	    {"6.19.0", true, false, true, false},
-	    {"7.1.13", true, false, true, false},
-	    {"7.2.3", true, false, true, false},
-	    {"7.2.4", false, true, true, false},
-	    {"7.3.4", false, true, true, false},
-	    {"unknown", false, false, false, false},
-	};
-
-	for (size_t i = 0; i < sizeof(kernels) / sizeof(kernels[0]); i++) {
-		const char *release = kernels[i].release;
-
-		assert_int_equal(kernel_defect_warning(DEFECT_MISALIGNED_IO, release) != NULL,
-				 kernels[i].misaligned);
-		assert_int_equal(kernel_defect_warning(DEFECT_IGNORED_ERRORS, release) != NULL,
-				 kernels[i].ignored);
-		assert_int_equal(kernel_defect_warning(DEFECT_OPEN_GROUP, release) != NULL,
-				 kernels[i].open_group);
-		assert_int_equal(kernel_defect_warning(DEFECT_LARGE_SECTORS, release) != NULL,
-				 kernels[i].sectors);
-		assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, release));
-	}
-	assert_non_null(kernel_defect_warning(DEFECT_TOO_OLD, "5.9.16"));
-	assert_null(kernel_defect_warning(DEFECT_TOO_OLD, "5.10.0-32-amd64"));
-	assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.6.150"));
-	assert_non_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.7-rc1"));
-	assert_non_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.9.2-amd64"));
-	assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.9.3-amd64"));
 }
 
 TEST_WITH(path_is_gone_once_it_leads_to_another_disk, disk_setup, disk_teardown)

@@ -338,3 +338,46 @@ TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, 
 	assert_int_equal(test->events[1].event.type, EVENT_DEBT);
 	close_patiently(files);
 }
+
+/* Writes the file of mirror `number`, which is the newer the higher its number is. */
+static void write_record(const struct port_test *test, unsigned number, bool is_ended)
+{
+	const struct uuid mirror = {{1, (uint8_t)number, (uint8_t)(number >> 8)}};
+	const struct timespec times[2] = {{.tv_sec = 1 + number}, {.tv_sec = 1 + number}};
+	uint8_t sector[SECTOR_BYTES];
+	char name[UUID_TEXT_BYTES];
+
+	node_record_encode(&(struct node_record){.mirror = mirror, .stamp = 5}, 2, 77, sector);
+	if (is_ended)
+		node_record_end(sector, &mirror);
+	uuid_format(&mirror, name);
+	port_test_write(test, name, sector, sizeof(sector));
+	assert_int_equal(utimensat(AT_FDCWD, port_test_path(test, name), times, 0), 0);
+}
+
+static void assert_loaded(struct port_test *test, time_t oldest_s, size_t omitted_count)
+{
+	struct state_files *files = NULL;
+	struct stored_state *stored;
+	time_t found_s = INT_MAX;
+
+	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
+	stored = state_files_load(files, false);
+	assert_int_equal(stored->record_count, NODE_RECORDS_MAX);
+	for (size_t i = 0; i < stored->record_count; i++)
+		found_s = stored->records[i].written_s < found_s ? stored->records[i].written_s : found_s;
+	assert_int_equal(found_s, oldest_s);
+	assert_int_equal(stored->omitted_count, omitted_count);
+	free(stored);
+	close_patiently(files);
+}
+
+TEST_WITH(records_of_destroyed_mirrors_do_not_displace_a_live_one, port_test_setup, port_test_teardown)
+{
+	for (unsigned number = 0; number < NODE_RECORDS_MAX + 9; number++)
+		write_record(*state, number, number > 0);
+	assert_loaded(*state, 1, 0);
+	for (unsigned number = 1; number < NODE_RECORDS_MAX + 2; number++)
+		write_record(*state, number, false);
+	assert_loaded(*state, 3, 2);
+}

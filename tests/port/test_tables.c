@@ -454,7 +454,7 @@ static void test_helper_reads_the_plan(void **state)
 	struct port_test *test = *state;
 	struct table_plan read;
 
-	plan.no_retries = kernel_defect_warning(DEFECT_MISALIGNED_IO, NULL) != NULL;
+	plan.no_retries = kernel_defect_warning(DEFECT_MISALIGNED_IO) != NULL;
 	assert_made(test, "cat >plan; echo ok", 0, "");
 	port_test_read(test, "plan", &read, sizeof(read));
 	assert_memory_equal(&read, &plan, sizeof(plan));
@@ -474,6 +474,24 @@ static void test_helper_has_four_descriptors(void **state)
 	    "grep -v helper more || echo ok", /* the shell has its script open */
 	    0, "");
 	close(inherited);
+}
+
+static void test_lock_file_goes_with_the_devices(void **state)
+{
+	struct port_test *test = *state;
+	struct table_plan plan = plan_of("data");
+	struct tables *tables;
+
+	helper_is(test, "[ -e go ] && echo ok || echo error 16 data is in use");
+	tables = tables_new(&test->config);
+	for (unsigned step = 0; step < 3; step++) {
+		plan.remove = step != 1; /* refused, no removal, removed */
+		tables_perform(tables, &(struct effect){.type = EFFECT_TABLES, .token = 1, .tables = &plan});
+		port_test_run(test, step + 1);
+		assert_int_equal(access(port_test_path(test, "tables-data"), F_OK), step < 2 ? 0 : -1);
+		port_test_write(test, "go", "", 0);
+	}
+	tables_free(tables);
 }
 
 static void test_slow_mirror_delays_no_other(void **state)
@@ -567,6 +585,7 @@ int main(void)
 	    PORT_TEST(test_no_descriptor_is_left),
 	    PORT_TEST(test_helper_reads_the_plan),
 	    PORT_TEST(test_helper_has_four_descriptors),
+	    PORT_TEST(test_lock_file_goes_with_the_devices),
 	    PORT_TEST(test_slow_mirror_delays_no_other),
 	    PORT_TEST(test_helper_survives_the_daemon),
 	    PORT_TEST(test_route_is_locked_before_its_helper_starts),

@@ -97,6 +97,8 @@ if build_daemon
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), trace_sources,
       dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   endforeach
+  test('kernel_defects', executable('test_kernel_defects', 'test_kernel_defects.c', '../../daemon/port/system/kernel_defects.c',
+    include_directories: root_include, dependencies: cmocka_dep, link_args: '-Wl,--wrap=fopen64'), suite: 'unit', protocol: 'exitcode')
   test('setup_host', executable('test_setup_host', 'test_setup_host.c', '../../daemon/ctl/setup/kernel.c',
     '../../daemon/ctl/client/members.c', '../../daemon/ctl/setup/lvm.c', '../../daemon/ctl/setup/cib.c', '../../daemon/ctl/setup/xml.c',
     '../../daemon/ctl/setup/lvm_settings.c',

@@ -368,7 +368,7 @@ static void made_print(const struct superblock *label)
 
 static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
 {
-	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
+	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS);
 	const struct disk *larger = disks, *smaller = disks;
 
 	for (const struct disk *disk = disks; disk < disks + count; disk++) {

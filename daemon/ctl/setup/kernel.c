@@ -113,4 +113,5 @@ void check_kernel(struct setup *setup)
 			     "an application gets errors, or a healthy leg is failed");
 	mention_defect(defects.warnings[DEFECT_IGNORED_ERRORS]);
 	mention_defect(defects.warnings[DEFECT_OPEN_GROUP]);
+	mention_defect(defects.warnings[DEFECT_DROPPED_FLUSH_ERROR]);
 }

@@ -245,7 +245,7 @@ static void search_answer(struct search *search)
 
 static void log_large_sectors(struct disks *disks, const struct labelled_disk *disk)
 {
-	const char *warning = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
+	const char *warning = kernel_defect_warning(DEFECT_LARGE_SECTORS);
 
 	if (warning == NULL || disks->large_sectors_told)
 		return;

@@ -30,6 +30,7 @@ struct table_job {
 	struct helper *helper;
 	char name[MIRROR_NAME_BYTES];
 	uint64_t since_ns;
+	bool removes;
 };
 
 struct tables *tables_new(const struct port_config *config)
@@ -45,6 +46,25 @@ static void job_free(struct table_job *job)
 {
 	LIST_REMOVE(job, entry);
 	free(job);
+}
+
+/* The helper locks this file as long as it works, also when its daemon has ended. */
+static const char *lock_path(const struct table_job *job, char ret_path[PATH_MAX])
+{
+	(void)snprintf(ret_path, PATH_MAX, "%s/tables-%s", job->tables->config.run_dir, job->name);
+	return ret_path;
+}
+
+/* Another mirror can have the same name, and its helper may have the file open. */
+static void remove_lock_file(const struct table_job *job)
+{
+	const struct table_job *other;
+	char path[PATH_MAX];
+
+	LIST_FOREACH (other, &job->tables->jobs, entry)
+		if (other != job && strcmp(other->name, job->name) == 0)
+			return;
+	(void)unlink(lock_path(job, path));
 }
 
 static void job_answered(void *context, const char *answer)
@@ -68,36 +88,43 @@ static void job_answered(void *context, const char *answer)
 	log_write(LOG_DEBUG, "%s: the devices in /dev/mapper were changed in %ld ms%s%s", job->name,
 		  (long)((clock_ns(CLOCK_MONOTONIC) - job->since_ns) / NS_PER_MS), *line == '\0' ? "" : ": ",
 		  line);
+	if (job->removes && event.tables.error == 0)
+		remove_lock_file(job);
 	job_free(job);
 	event_sink_post(&sink, &event);
 }
 
-/* The helper locks it as long as it works, also when its daemon has ended. */
-static int lock_file_open(const struct tables *tables, const char *name)
+static struct table_job *job_new(struct tables *tables, const struct table_plan *plan, uint64_t token)
 {
-	char path[PATH_MAX];
+	struct table_job *job = port_alloc(sizeof(*job));
 
-	snprintf(path, sizeof(path), "%s/tables-%s", tables->config.run_dir, name);
-	return open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	*job = (struct table_job){.tables = tables,
+				  .token = token,
+				  .since_ns = clock_ns(CLOCK_MONOTONIC),
+				  .removes = plan->remove};
+	(void)snprintf(job->name, sizeof(job->name), "%s", plan->name);
+	LIST_INSERT_HEAD(&tables->jobs, job, entry);
+	return job;
 }
 
 /* The answer can take all of the kernel's symbols, so it is kept. By the first plan, device-mapper's are among them. */
 static bool retries_crash(struct tables *tables)
 {
 	if (!tables->has_judged_kernel)
-		tables->retries_crash = kernel_defect_warning(DEFECT_MISALIGNED_IO, NULL) != NULL;
+		tables->retries_crash = kernel_defect_warning(DEFECT_MISALIGNED_IO) != NULL;
 	tables->has_judged_kernel = true;
 	return tables->retries_crash;
 }
 
 void tables_perform(struct tables *tables, const struct effect *effect)
 {
-	struct table_job *job = port_alloc(sizeof(*job));
 	const struct table_plan *devices = effect->type == EFFECT_ROUTE ? &effect->route->tables
 									: effect->tables;
+	struct table_job *job = job_new(tables, devices, effect->token);
 	struct table_plan plan = *devices;
+	char path[PATH_MAX];
 	struct helper_request request = {
-	    .lock_fd = lock_file_open(tables, devices->name),
+	    .lock_fd = open(lock_path(job, path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600),
 	    .answered_fn = job_answered,
 	    .context = job,
 	};
@@ -114,11 +141,6 @@ void tables_perform(struct tables *tables, const struct effect *effect)
 		request.input_bytes = sizeof(*effect->route);
 	}
 	request.arguments[0] = effect->type == EFFECT_ROUTE ? "route" : NULL;
-	job->tables = tables;
-	job->token = effect->token;
-	(void)snprintf(job->name, sizeof(job->name), "%s", devices->name);
-	job->since_ns = clock_ns(CLOCK_MONOTONIC);
-	LIST_INSERT_HEAD(&tables->jobs, job, entry);
 	/* Without a lock file the helper changes nothing and says so. */
 	job->helper = helper_run(&tables->config, &request);
 	if (request.lock_fd >= 0)

@@ -17,8 +17,6 @@
 #ifndef DM_IMA_MEASUREMENT_FLAG
 #define DM_IMA_MEASUREMENT_FLAG (1 << 19)
 #endif
-/* An earlier version of the interface may ignore that flag, and return the status. */
-#define MEASUREMENT_VERSION_MINOR 46
 
 static int call_mapper(unsigned long command, struct dm_ioctl *request)
 {
@@ -32,12 +30,22 @@ static int call_mapper(unsigned long command, struct dm_ioctl *request)
 	return error;
 }
 
-static int check_measurement(void)
+int dm_interface_version(void)
 {
 	struct dm_ioctl mapper = {.data_size = sizeof(mapper)};
 	int error = call_mapper(DM_VERSION, &mapper);
 
-	return error == 0 && mapper.version[1] < MEASUREMENT_VERSION_MINOR ? -EOPNOTSUPP : error;
+	return error != 0 ? error : (int)mapper.version[1];
+}
+
+/* An earlier interface may ignore the flag for a measurement, and return the status. */
+static int check_measurement(void)
+{
+	int version = dm_interface_version();
+
+	if (version < 0)
+		return version;
+	return version < DM_INTERFACE_OF_5_18 ? -EOPNOTSUPP : 0;
 }
 
 /* One line for each target. The caller frees the answer. Returns NULL after an error, and sets errno. */

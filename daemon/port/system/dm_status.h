@@ -7,6 +7,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+/* The minor version of the interface, or a negative errno. Unlike the kernel's release, it follows a vendor's backports. */
+int dm_interface_version(void);
+
+#define DM_INTERFACE_OF_5_18 46
+
 /* What `dmsetup status`, `table`, `measure` and `table --inactive` print. Of these, only the status of a mirror waits for its log. */
 enum dm_line { DM_LINE_STATUS, DM_LINE_TABLE, DM_LINE_MEASUREMENT, DM_LINE_INACTIVE_TABLE };
 

@@ -6,47 +6,51 @@
 #include <string.h>
 #include <sys/utsname.h>
 
-#define VERSION(major, minor) (((major)*1000U + (minor)) * 1000U)
-#define SEE_MANUAL	      ". See KNOWN LIMITS in mirrorlogd(8)"
+#include "daemon/port/system/dm_status.h"
+
+#define VERSION(major, minor, patch) (((major)*1000U + (minor)) * 1000U + (patch))
+#define SEE_MANUAL		     ". See KNOWN LIMITS in mirrorlogd(8)"
+#define RANGES_MAX		     5
 
 /* Linux 6.18.50, 7.2.4 and 7.3 changed dm-io by the commits 62dc37a819a5 and 47a5e62f3987, which end one defect and begin another. */
-#define DM_IO_6_18 (VERSION(6, 18) + 50)
-#define DM_IO_7_2  (VERSION(7, 2) + 4)
+#define DM_IO_6_18 VERSION(6, 18, 50)
+#define DM_IO_7_2  VERSION(7, 2, 4)
 
 static const struct {
-	unsigned first, fixed;
+	struct {
+		unsigned first, fixed;
+	} ranges[RANGES_MAX]; /* of the versions of kernel.org that have the defect */
 	const char *warning;
-	unsigned gap_first, gap_end; /* versions in between that lack the defect */
 } defects[] = {
-    [DEFECT_MISALIGNED_IO] =
-	{VERSION(6, 18), DM_IO_7_2,
-	 .warning = "on this kernel, dm-mirror can crash on direct I/O from a misaligned buffer, "
-		    "and QEMU makes such a read whenever it opens a disk with cache=none. Managed "
-		    "mirrors avoid that by not retrying failed reads on another leg" SEE_MANUAL,
-	 .gap_first = DM_IO_6_18, .gap_end = VERSION(6, 19)},
-    [DEFECT_IGNORED_ERRORS] =
-	{DM_IO_6_18, UINT_MAX,
-	 .warning = "on this kernel, a leg that rejects I/O as invalid or unsupported may stay in "
-		    "the mirror, and the legs may then differ" SEE_MANUAL,
-	 .gap_first = VERSION(6, 19), .gap_end = DM_IO_7_2},
-    [DEFECT_OPEN_GROUP] =
-	{VERSION(6, 6), UINT_MAX,
-	 .warning = "on this kernel, any local user may be able to subscribe to dm-mirror's log "
-		    "requests and make them fail, which forces a full resync" SEE_MANUAL},
-    [DEFECT_HUNG_TASK] = {VERSION(6, 7), VERSION(6, 9) + 3,
-			  .warning = "on this kernel, dm-delay may be reported as a hung task, so do not set "
-				     "kernel.hung_task_panic" SEE_MANUAL},
-    [DEFECT_LARGE_SECTORS] =
-	{0, VERSION(6, 12),
-	 .warning = "on this kernel, direct I/O from a buffer that is not page-aligned may fail on "
-		    "a leg with sectors of more than 512 bytes" SEE_MANUAL},
+    [DEFECT_MISALIGNED_IO] = {{{VERSION(6, 18, 0), DM_IO_6_18}, {VERSION(6, 19, 0), DM_IO_7_2}},
+			      "on this kernel, dm-mirror can crash on direct I/O from a misaligned buffer, "
+			      "and QEMU makes such a read whenever it opens a disk with cache=none. Managed "
+			      "mirrors avoid that by not retrying failed reads on another leg" SEE_MANUAL},
+    [DEFECT_IGNORED_ERRORS] = {{{DM_IO_6_18, VERSION(6, 19, 0)}, {DM_IO_7_2, UINT_MAX}},
+			       "on this kernel, a leg that rejects I/O as invalid or unsupported may stay in "
+			       "the mirror, and the legs may then differ" SEE_MANUAL},
+    [DEFECT_OPEN_GROUP] = {{{VERSION(6, 6, 0), UINT_MAX}},
+			   "on this kernel, any local user may be able to subscribe to dm-mirror's log "
+			   "requests and make them fail, which forces a full resync" SEE_MANUAL},
     [DEFECT_SPLIT_STATISTICS] =
-	{0, VERSION(5, 18),
-	 .warning = "on this kernel, routes for busy regions are rebuilt about once a minute" SEE_MANUAL},
-    [DEFECT_TOO_OLD] =
-	{0, VERSION(5, 10),
-	 .warning = "mirrorlogd needs Linux 5.10 or later. On this kernel, its helpers may keep disks "
-		    "and locks open, or not run at all"},
+	{{{0, VERSION(5, 18, 0)}},
+	 "on this kernel, routes for busy regions are rebuilt about once a minute" SEE_MANUAL},
+    [DEFECT_DROPPED_FLUSH_ERROR] =
+	{{{0, VERSION(6, 1, 194)},
+	  {VERSION(6, 2, 0), VERSION(6, 6, 164)},
+	  {VERSION(6, 7, 0), VERSION(6, 12, 121)},
+	  {VERSION(6, 13, 0), VERSION(6, 18, 66)},
+	  {VERSION(6, 19, 0), VERSION(7, 3, 7)}},
+	 "on this kernel, fsync may succeed although the flush of its journal commit has failed" SEE_MANUAL},
+    [DEFECT_HUNG_TASK] = {{{VERSION(6, 7, 0), VERSION(6, 9, 3)}},
+			  "on this kernel, dm-delay may be reported as a hung task, so do not set "
+			  "kernel.hung_task_panic" SEE_MANUAL},
+    [DEFECT_LARGE_SECTORS] = {{{0, VERSION(6, 12, 0)}},
+			      "on this kernel, direct I/O from a buffer that is not page-aligned may fail on "
+			      "a leg with sectors of more than 512 bytes" SEE_MANUAL},
+    [DEFECT_TOO_OLD] = {{{0, VERSION(5, 10, 0)}},
+			"mirrorlogd needs Linux 5.10 or later. On this kernel, its helpers may keep disks "
+			"and locks open, or not run at all"},
 };
 
 /* All of these are exported or called through pointers, so no compiler inlines them. */
@@ -86,22 +90,38 @@ static struct symbols read_symbols(void)
 	return symbols;
 }
 
-static bool version_has(enum kernel_defect defect, const char *release)
+static bool version_has(enum kernel_defect defect)
 {
-	unsigned major, minor, patch = 0, version;
+	unsigned major, minor, patch = 0;
+	struct utsname host;
 
-	if (sscanf(release, "%3u.%3u.%3u", &major, &minor, &patch) < 2)
+	if (uname(&host) != 0 || sscanf(host.release, "%3u.%3u.%3u", &major, &minor, &patch) < 2)
 		return false;
-	version = VERSION(major, minor) + patch;
-	return version >= defects[defect].first && version < defects[defect].fixed &&
-	       (version < defects[defect].gap_first || version >= defects[defect].gap_end);
+	for (unsigned i = 0; i < RANGES_MAX; i++)
+		if (VERSION(major, minor, patch) >= defects[defect].ranges[i].first &&
+		    VERSION(major, minor, patch) < defects[defect].ranges[i].fixed)
+			return true;
+	return false;
 }
 
-/* Vendors backport both defects and fixes, so the symbols overrule the version where they tell. */
-static bool running_kernel_has(enum kernel_defect defect, struct symbols symbols)
+struct evidence {
+	int mapper_version; /* negative: unknown */
+	struct symbols symbols;
+};
+
+/* Device-mapper is asked first, because that loads its module, whose symbols are needed. */
+static struct evidence gather(bool needs_symbols)
 {
-	struct utsname host;
-	const bool by_version = uname(&host) == 0 && version_has(defect, host.release);
+	const int mapper_version = dm_interface_version();
+
+	return (struct evidence){mapper_version, needs_symbols ? read_symbols() : (struct symbols){}};
+}
+
+/* Vendors backport both defects and fixes, so the version decides only where the evidence does not. */
+static bool has_defect(enum kernel_defect defect, struct evidence evidence)
+{
+	const struct symbols symbols = evidence.symbols;
+	const bool by_version = version_has(defect);
 
 	if (defect == DEFECT_OPEN_GROUP)
 		return by_version || symbols.cn_bind;
@@ -109,25 +129,23 @@ static bool running_kernel_has(enum kernel_defect defect, struct symbols symbols
 		return by_version || !symbols.bio_next_page;
 	if (defect == DEFECT_MISALIGNED_IO && symbols.list_next_page)
 		return symbols.bio_next_page && (by_version || symbols.bio_split_io_at);
+	if (defect == DEFECT_SPLIT_STATISTICS && evidence.mapper_version >= 0)
+		return evidence.mapper_version < DM_INTERFACE_OF_5_18;
 	return by_version;
 }
 
-const char *kernel_defect_warning(enum kernel_defect defect, const char *release)
+const char *kernel_defect_warning(enum kernel_defect defect)
 {
-	if (release != NULL)
-		return version_has(defect, release) ? defects[defect].warning : NULL;
-	return running_kernel_has(defect, defect <= DEFECT_OPEN_GROUP ? read_symbols() : (struct symbols){})
-		   ? defects[defect].warning
-		   : NULL;
+	return has_defect(defect, gather(defect <= DEFECT_OPEN_GROUP)) ? defects[defect].warning : NULL;
 }
 
 struct kernel_defects kernel_defects_find(void)
 {
-	const struct symbols symbols = read_symbols();
+	const struct evidence evidence = gather(true);
 	struct kernel_defects found = {};
 
 	for (enum kernel_defect defect = 0; defect < KERNEL_DEFECTS; defect++)
-		if (running_kernel_has(defect, symbols))
+		if (has_defect(defect, evidence))
 			found.warnings[defect] = defects[defect].warning;
 	return found;
 }
