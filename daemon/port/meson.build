@@ -67,6 +67,7 @@ port_sources = files(
   'system/process.c',
   'system/process_state.c',
   'system/service_manager.c',
+  'system/shutdown_watch.c',
   'system/supervisor.c',
   'system/syslog_socket.c',
   'system/table_files.c',

@@ -18,6 +18,7 @@ foreach name : [
     'netlink',
     'process',
     'salvaged_reads',
+    'shutdown_watch',
     'table_files',
     'targets',
     'worker',
