@@ -4,16 +4,22 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "common/printable.h"
-
 #define LINE_BYTES 4096
 
 static const char *command_name = "";
-static char shown[PRINTABLE_BYTES(LINE_BYTES)];
+static char complaint[PRINTABLE_BYTES(LINE_BYTES)];
+
+struct shown_path shown_path(const char *path)
+{
+	struct shown_path result;
+
+	(void)printable(path, result.text, sizeof(result.text));
+	return result;
+}
 
 const char *last_complaint(void)
 {
-	return shown;
+	return complaint;
 }
 
 /* Messages quote paths, arguments and text from disks, which must not control the terminal. */
@@ -23,7 +29,7 @@ static void line_write(const char *format, va_list arguments)
 
 	(void)vsnprintf(line, sizeof(line), format, arguments);
 	(void)fflush(stdout); /* in the order in which it was written, also in a file */
-	fprintf(stderr, "mirrorlogctl: %s\n", printable(line, shown, sizeof(shown)));
+	fprintf(stderr, "mirrorlogctl: %s\n", printable(line, complaint, sizeof(complaint)));
 }
 
 enum exit_status complain(const char *format, ...)

@@ -3,6 +3,7 @@
 #ifndef DAEMON_CTL_SAY_H
 #define DAEMON_CTL_SAY_H
 
+#include "common/printable.h"
 #include "common/size_text.h"
 
 enum exit_status {
@@ -13,6 +14,13 @@ enum exit_status {
 	STATUS_MISMATCH = 4,  /* verify --fail-on-mismatch */
 	STATUS_TIMEOUT = 5,   /* wait --timeout */
 };
+
+struct shown_path {
+	char text[PRINTABLE_BYTES(256)];
+};
+
+/* A path as printf(3) may print it. The functions below, unchanged() and tables escape their text themselves. */
+struct shown_path shown_path(const char *path);
 
 /* The last message that was written, without the program's name; empty if there was none. */
 const char *last_complaint(void);

@@ -140,8 +140,8 @@ static bool finish(const struct restoration *restoration, bool *ret_is_lacking)
 	records_note_end(restoration->arguments, &restoration->transit.mirror);
 	if (!restoration_finish(restoration, ret_is_lacking))
 		return false;
-	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,
-	       restoration->arguments->words[0]);
+	printf("%s no longer belongs to %s. Rescan it on the other nodes\n",
+	       shown_path(restoration->disk->path).text, restoration->arguments->words[0]);
 	return true;
 }
 

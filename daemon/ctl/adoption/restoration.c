@@ -43,7 +43,8 @@ static void pass_init(struct pass *pass, const struct restoration *restoration, 
 static void pass_fini(struct pass *pass)
 {
 	if (pass->mover.has_used_donor)
-		printf("Unreadable sectors of %s were read from another leg\n", pass->disk->path);
+		printf("Unreadable sectors of %s were read from another leg\n",
+		       shown_path(pass->disk->path).text);
 	donors_fini(&pass->donors);
 	mover_fini(&pass->mover);
 	free(pass->start);
@@ -174,7 +175,7 @@ static void announce(const struct pass *pass)
 	printf("%s %s %s %s. If this is interrupted, repeat the command\n",
 	       pass->mover.is_rehearsal ? "Checking" : "Moving",
 	       size_text(pass->transit.end_bytes - pass->transit.next_bytes, size),
-	       pass->mover.is_rehearsal ? "on" : "to the beginning of", pass->disk->path);
+	       pass->mover.is_rehearsal ? "on" : "to the beginning of", shown_path(pass->disk->path).text);
 	(void)fflush(stdout);
 }
 

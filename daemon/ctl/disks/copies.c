@@ -111,7 +111,7 @@ static bool review_missing(const struct found_mirror *mirror, const struct label
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(missing, leg))
 			printf("The disk of leg %u is missing, and may have writes that %s lacks.\n",
-			       superblock_number_of(current, leg), disk->path);
+			       superblock_number_of(current, leg), shown_path(disk->path).text);
 	return missing != 0;
 }
 
@@ -125,21 +125,22 @@ static bool review_writes(const struct found_mirror *mirror, const struct labell
 			return false;
 		printf("%s has regions left to resync, in which programs have read leg %u. An activation "
 		       "resyncs them.\n",
-		       disk->path, superblock_number_of(own, own->source));
+		       shown_path(disk->path).text, superblock_number_of(own, own->source));
 		return true;
 	}
 	if (!leg_is_whole(own, disk->label.self)) {
 		printf("%s was in sync until its rebuild began. It may lack writes that reached only the "
 		       "source shortly before, although it has later ones. Check the file system before it "
 		       "is mounted.\n",
-		       disk->path);
+		       shown_path(disk->path).text);
 		if (!inventory_has_left(mirror, disk))
 			return true;
 	}
 	printf("%s is not a leg in sync of %s. It lacks all writes since it %s. If it was in use then, its "
 	       "contents are as "
 	       "after a power cut.\n",
-	       disk->path, mirror->word, inventory_role(mirror, disk) == ROLE_FORMER ? "left" : "failed");
+	       shown_path(disk->path).text, mirror->word,
+	       inventory_role(mirror, disk) == ROLE_FORMER ? "left" : "failed");
 	if (own->size_bytes < mirror->current->label.size_bytes)
 		printf("It has only the first %s, because the mirror has grown since.\n",
 		       size_text(own->size_bytes, size));
@@ -161,14 +162,16 @@ static bool review_flaws(const struct found_mirror *mirror, const struct labelle
 		uint64_t bytes = flaws_bytes(&own->flaws, disk->label.self, kind);
 
 		if (bytes > 0)
-			printf("Up to %s of %s %s.\n", size_text(bytes, size), disk->path, WHAT[kind]);
+			printf("Up to %s of %s %s.\n", size_text(bytes, size), shown_path(disk->path).text,
+			       WHAT[kind]);
 		is_flawed |= bytes > 0;
 	}
 	if (!is_flawed)
 		return false;
 	FOR_DISKS (other, mirror->disks)
 		if (other != disk && !is_in_sync(mirror, other) && copy_is_whole(mirror, other)) {
-			printf("%s is outdated, but may have those blocks intact.\n", other->path);
+			printf("%s is outdated, but may have those blocks intact.\n",
+			       shown_path(other->path).text);
 			return true;
 		}
 	return ranking_are_needed(own, own->listed & ~leg_bit(disk->label.self));
@@ -177,7 +180,8 @@ static bool review_flaws(const struct found_mirror *mirror, const struct labelle
 static bool review_fault(const struct labelled_disk *disk, enum disk_fault_kind kind)
 {
 	if (kind != DISK_INTACT)
-		printf("%s: %s. See SNAPSHOTS in mirrorlog-rescue(7).\n", disk->path, disk_fault_text(kind));
+		printf("%s: %s. See SNAPSHOTS in mirrorlog-rescue(7).\n", shown_path(disk->path).text,
+		       disk_fault_text(kind));
 	if (kind == DISK_OVERWRITTEN)
 		printf("Its data may be damaged, too. Check the file system before it is mounted.\n");
 	return kind != DISK_INTACT;
@@ -195,7 +199,7 @@ static bool is_better(const struct found_mirror *mirror, const struct labelled_d
 		return is_behind || ranking_has_worse_data(current, disk->label.self, best->label.self);
 	if (!leg_set_has(flaws_legs(&current->flaws, ALL_BYTES), best->label.self))
 		return true;
-	printf("%s is current, but has bad blocks.\n", best->path);
+	printf("%s is current, but has bad blocks.\n", shown_path(best->path).text);
 	return false;
 }
 
@@ -211,14 +215,14 @@ bool copy_review(const struct found_mirror *mirror, const struct labelled_disk *
 	if (rival != NULL)
 		printf("split brain: %s and %s were modified independently, and each lacks the other's "
 		       "writes.\n",
-		       disk->path, rival->path);
+		       shown_path(disk->path).text, shown_path(rival->path).text);
 	is_behind = rival == NULL && review_writes(mirror, disk);
 	is_behind |= review_fault(disk, verdict.fault.kind);
 	*ret_review = (struct copy_review){.is_lacking = is_behind || rival != NULL};
 	ret_review->is_lacking |= review_flaws(mirror, disk);
 	ret_review->is_lacking |= review_missing(mirror, disk);
 	if (best != NULL && is_better(mirror, best, disk, is_behind)) {
-		printf("%s has the better copy.\n", best->path);
+		printf("%s has the better copy.\n", shown_path(best->path).text);
 		*ret_review = (struct copy_review){.is_lacking = true, .better = best};
 	}
 	(void)fflush(stdout);

@@ -63,7 +63,7 @@ static bool erase(const struct arguments *arguments, const struct found_mirror *
 	if (!good)
 		return false;
 	history_note_found(arguments, HISTORY_ERASED, disk, arguments->words[1]);
-	printf("%s no longer belongs to %s\n", disk->path, mirror->word);
+	printf("%s no longer belongs to %s\n", shown_path(disk->path).text, mirror->word);
 	return true;
 }
 

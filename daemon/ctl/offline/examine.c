@@ -85,7 +85,7 @@ static void label_print(const struct disk *disk, const struct superblock *label)
 	char uuid[UUID_TEXT_BYTES], size[SIZE_TEXT_BYTES], region[SIZE_TEXT_BYTES];
 
 	uuid_format(&label->mirror, uuid);
-	printf("%s: leg %u of the mirror %s, generation %" PRIu64 "\n", disk->path,
+	printf("%s: leg %u of the mirror %s, generation %" PRIu64 "\n", shown_path(disk->path).text,
 	       superblock_number_of(label, label->self), label->name, label->generation);
 	printf("mirror: %s\n", uuid);
 	printf("format: %u", generation_version(label->generation));
@@ -261,7 +261,8 @@ static void print_heartbeats(const struct disk *disk, const struct examination *
 static void print_text(const struct disk *disk, const struct examination *examination)
 {
 	if (examination == NULL || examination->label.upkeep.is_spare) {
-		printf("%s: %s\n", disk->path, disk->content[0] == '\0' ? "blank" : disk->content);
+		printf("%s: %s\n", shown_path(disk->path).text,
+		       disk->content[0] == '\0' ? "blank" : disk->content);
 		return;
 	}
 	label_print(disk, &examination->label);

@@ -53,13 +53,13 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 	const struct found_mirror *mirror = inventory_mirror_of(found, kept);
 
 	printf("%s will have the data of %s (leg %u). Every write that this disk lacks will be lost.\n",
-	       kept->label.name, kept->path, leg_number(kept));
+	       kept->label.name, shown_path(kept->path).text, leg_number(kept));
 	if (!copy_review(mirror, kept, ret_review))
 		return false;
 	FOR_DISKS (disk, mirror->disks)
 		if (disk != kept && !is_spare(disk))
-			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
-			       leg_number(disk));
+			printf("%s (leg %u) will no longer belong to the mirror.\n",
+			       shown_path(disk->path).text, leg_number(disk));
 	return true;
 }
 
@@ -193,7 +193,8 @@ static bool keep(const struct arguments *arguments, const struct found_disks *fo
 	if (good && review.better != NULL)
 		printf("%s is unchanged. Do not wipe it while its data may be needed. To return to it: "
 		       "mirrorlogctl keep %s %s --force\n",
-		       review.better->path, mirror->word, shell_word(review.better->path, "DISK").text);
+		       shown_path(review.better->path).text, mirror->word,
+		       shell_word(review.better->path, "DISK").text);
 	if (good)
 		print_next(mirror->word, kept);
 	return good;

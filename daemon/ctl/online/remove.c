@@ -24,8 +24,8 @@ static void print_disk(const char *name, const struct found_disks *found, const 
 	printf("%s still holds %s, and a superblock of %s. To add it again, with a full rebuild: "
 	       "mirrorlogctl add %s %s --wipe\n"
 	       "Before any other use: mirrorlogctl erase %s %s\n",
-	       disk != NULL ? disk->path : "Its disk", CONTENTS[leg->state], name, name, word.text, name,
-	       word.text);
+	       shown_path(disk != NULL ? disk->path : "Its disk").text, CONTENTS[leg->state], name, name,
+	       word.text, name, word.text);
 }
 
 static bool is_removed(const struct arguments *arguments, const struct leg_view *view)

@@ -78,7 +78,7 @@ static void print_consequences(const char *name, const struct legs *legs, const 
 	const struct superblock before = legs_superblock(legs);
 
 	if (has_moved)
-		printf("leg %u (%s) is the source of %s\n", leg->number, leg->device, name);
+		printf("leg %u (%s) is the source of %s\n", leg->number, shown_path(leg->device).text, name);
 	else
 		(void)unchanged("leg %u (%s) is the source of %s", leg->number, leg->device, name);
 	if (legs->count == LEGS_MIN && ranking_source_is_irreplaceable(&before))

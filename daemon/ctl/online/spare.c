@@ -71,8 +71,8 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	}
 	if (status != STATUS_GOOD)
 		return status;
-	printf("%s replaces a leg of %s that has been out for %s after an error\n", path, name,
-	       duration_exact_text(after_s, text));
+	printf("%s replaces a leg of %s that has been out for %s after an error\n", shown_path(path).text,
+	       name, duration_exact_text(after_s, text));
 	if (has_leg_out(mirror))
 		printf("A leg is out. To replace it now: mirrorlogctl spare use %s\n", name);
 	return STATUS_GOOD;

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 ssize_t file_read(const char *path, void *ret_bytes, size_t size)
@@ -24,8 +23,9 @@ bool file_read_line(const char *path, char *ret_text, size_t size)
 {
 	ssize_t count = file_read(path, ret_text, size - 1);
 
+	if (count > 0 && ret_text[count - 1] == '\n')
+		count--;
 	ret_text[count < 0 ? 0 : count] = '\0';
-	ret_text[strcspn(ret_text, "\n")] = '\0';
 	return ret_text[0] != '\0';
 }
 

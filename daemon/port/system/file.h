@@ -11,7 +11,10 @@
 /* Read the beginning of the file. Returns the number of bytes, or a negative errno. */
 ssize_t file_read(const char *path, void *ret_bytes, size_t size);
 
-/* Read the first line, without its newline. Returns false if the text is empty, as it is after an error. */
+/*
+ * Read a file with one value, without the final newline. Others stay, because the name of a device may have
+ * them. Returns false if the text is empty, as it is after an error.
+ */
 bool file_read_line(const char *path, char *ret_text, size_t size);
 
 /* Write at the beginning of the file. `flags` may have O_CREAT and O_TRUNC. Returns 0 or a negative errno. */
