@@ -85,7 +85,7 @@ TEST(the_role_moves_after_a_demotion)
 
 	writes(cluster, 1, 5);
 	assert_int_equal(status_on(cluster, 3).writers[0], 1);
-	assert_fails(cluster, 2, PROMOTE, "node 1 is the writer of data. Next, on node 1: unmount it");
+	assert_fails(cluster, 2, PROMOTE, "Only without Pacemaker, on node 1: unmount it");
 	assert_true(header_on_disk(cluster, 0, 2).is_standby);
 	succeeds(cluster, 1, DEMOTE);
 	succeeds(cluster, 2, PROMOTE);

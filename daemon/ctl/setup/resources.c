@@ -107,9 +107,7 @@ static void check_promotion(struct setup *setup, xmlNode *resource, const struct
 			   report_format("the mirror %s has one writer, but %s is not in a promotable clone",
 					 mirror->word, id),
 			   "its next start fails, and no node takes over",
-			   report_format("see \"XFS that fails over\" in mirrorlog(7). For GFS2 or shared "
-					 "LVM: mirrorlogctl set %s --shared on",
-					 mirror->word));
+			   "see \"XFS that fails over\" or \"GFS2 on all nodes\" in mirrorlog(7)");
 	if (cib_is_promotable(resource) && xml_select(resource, PROMOTED_MONITOR) == NULL &&
 	    xml_select(cib_template(setup->cib, resource), PROMOTED_MONITOR) == NULL)
 		report_add("promoted-monitor", HEALTH_WARNING, id,

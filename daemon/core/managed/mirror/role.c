@@ -269,9 +269,10 @@ static const char *rival_text(const struct context *context, node_id_t node)
 				   "mirrorlogctl status",
 				   node, context->name);
 	return effect_text(effects,
-			   "node %u is the writer of %s. Next, on node %u: unmount it, and run mirrorlogctl "
-			   "demote %s. Or, only for a cluster file system: mirrorlogctl set %s --shared on",
-			   node, context->name, node, context->name, context->name);
+			   "node %u is the writer of %s. Under Pacemaker, see \"Moving the writer\" in "
+			   "mirrorlog(7). Only without Pacemaker, on node %u: unmount it, and run "
+			   "mirrorlogctl demote %s",
+			   node, context->name, node, context->name);
 }
 
 static uint64_t promotion_timeout_ns(const struct context *context)
