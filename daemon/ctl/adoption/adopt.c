@@ -137,6 +137,8 @@ static bool check_for_leftover(struct adoption *adoption)
 	    (md->objection == NULL && md->data_offset_bytes + md->size_bytes <= disk->traits.size_bytes &&
 	     !disk_describe_range(disk, (struct disk_range){md->data_offset_bytes, md->size_bytes}, inside)))
 		return false;
+	if (strcmp(inside, DISK_UNREADABLE) == 0)
+		inside[0] = '\0';
 	if (inside[0] != '\0')
 		printf("Its md array holds %s\n", inside);
 	if (rival[0] != '\0' || (!is_blank && inside[0] == '\0'))
@@ -367,7 +369,8 @@ static bool describe(const struct disk *disk)
 
 	if (!disk_describe_range(disk, (struct disk_range){0, 0}, content))
 		return false;
-	printf("%s has %s and holds %s\n", disk->path, size_text(disk->traits.size_bytes, size),
+	printf("%s has %s and holds %s\n", shown_path(disk->path).text,
+	       size_text(disk->traits.size_bytes, size),
 	       content[0] == '\0' ? "nothing that is known" : content);
 	return true;
 }
@@ -399,7 +402,8 @@ static bool adopt(struct adoption *adoption)
 	if (!relocation_read(disk, &recorded, &is_recorded))
 		return false;
 	if (is_recorded) {
-		printf("%s has an unfinished adoption or release of %s\n", disk->path, recorded.name);
+		printf("%s has an unfinished adoption or release of %s\n", shown_path(disk->path).text,
+		       recorded.name);
 		adoption->head_offset = recorded.copy_bytes;
 		return resume(adoption, &recorded);
 	}

@@ -13,6 +13,7 @@
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/disk.h"
 #include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/disks/probe.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -101,23 +102,33 @@ static bool was_released(const struct arguments *arguments, const struct found_m
 	       mirror->newest->label.generation <= strtoull(text, NULL, 10);
 }
 
+/* Even a disk that is outdated or partly rebuilt may be all that is left of the data. */
 static bool is_empty(const struct found_mirror *mirror)
 {
+	const struct labelled_disk *unreadable = NULL;
+	bool is_known = false;
+
 	FOR_DISKS (disk, mirror->disks) {
 		char content[DISK_TEXT_BYTES];
 
-		if (!copy_is_whole(mirror, disk))
+		if (is_spare(disk))
 			continue;
-		if (!disk_describe_mirror(disk->path, &disk->label, CONTENT_ANY, content))
+		if (probe_contents(disk, CONTENT_ANY, content) != 0) {
+			unreadable = disk;
+		} else if (content[0] != '\0') {
+			(void)complain("%s holds %s, which would be lost, so nothing was changed. If that is "
+				       "not needed, add --force",
+				       mirror->word, content);
 			return false;
-		if (content[0] == '\0')
-			continue;
-		(void)complain("%s holds %s, which would be lost, so nothing was changed. If that is not "
-			       "needed, add --force",
-			       mirror->word, content);
-		return false;
+		} else {
+			is_known |= copy_is_current(mirror, disk);
+		}
 	}
-	return true;
+	if (unreadable != NULL && !is_known)
+		(void)complain("%s is partly unreadable, so %s may hold data that would be lost, and nothing "
+			       "was changed. If that is not needed, add --force",
+			       unreadable->path, mirror->word);
+	return unreadable == NULL || is_known;
 }
 
 bool stranding_is_excluded(const struct arguments *arguments, const struct found_mirror *mirror)

@@ -151,13 +151,21 @@ static blkid_probe probe_open(const struct disk *disk, struct disk_range range, 
 							 BLKID_SUBLKS_USAGE | BLKID_SUBLKS_MAGIC) != 0 ||
 	    blkid_probe_enable_partitions(probe, 1) != 0 ||
 	    blkid_probe_set_partitions_flags(probe, BLKID_PARTS_MAGIC | BLKID_PARTS_FORCE_GPT) != 0) {
-		(void)complain("%s: cannot probe its contents: %s", disk->path, strerror(errno));
+		int error = errno;
+
 		if (*ret_fd >= 0)
 			close(*ret_fd);
 		blkid_free_probe(probe);
+		errno = error;
 		return NULL;
 	}
 	return probe;
+}
+
+static bool complain_of_probe(const struct disk *disk, int error)
+{
+	(void)complain("%s: cannot probe its contents: %s", disk->path, strerror(-error));
+	return false;
 }
 
 static void probe_close(blkid_probe probe, int fd)
@@ -171,12 +179,12 @@ static bool content_of_signatures(struct disk *disk, const uint8_t *start, bool 
 {
 	bool is_sealed = has_label && sector_open(&(struct bytes_reader){0}, start, SUPERBLOCK_TITLE);
 	blkid_probe probe;
-	int fd;
+	int fd, result;
 
 	probe = probe_open(disk, WHOLE_DISK, O_RDONLY, &fd);
 	if (probe == NULL)
-		return false;
-	while (blkid_do_probe(probe) == 0) {
+		return complain_of_probe(disk, -errno);
+	while ((result = blkid_do_probe(probe)) == 0) {
 		if ((has_label && probe_offset(probe) >= SUPERBLOCK_AREA_BYTES) ||
 		    (is_sealed && probe_offset(probe) == SECTOR_BYTES - 2) ||
 		    (disk->has_signature && probe_offset(probe) == SIGNATURE_OFFSET))
@@ -184,6 +192,8 @@ static bool content_of_signatures(struct disk *disk, const uint8_t *start, bool 
 		disk->reused = has_label;
 		content_of_signature(disk->content, probe);
 	}
+	if (result < 0 && disk->content[0] == '\0')
+		content_add(disk->content, DISK_UNREADABLE);
 	probe_close(probe, fd);
 	return true;
 }
@@ -196,30 +206,35 @@ static bool is_local_file_system(blkid_probe probe)
 	       strcmp(type, "ocfs2") != 0;
 }
 
-static bool describe(const struct disk *disk, struct disk_range range, enum content_kind kind,
-		     char ret_content[DISK_TEXT_BYTES])
+/* Returns 0, -EIO if it has found nothing but could not read everything, or another negative errno. */
+static int describe(const struct disk *disk, struct disk_range range, enum content_kind kind,
+		    char ret_content[DISK_TEXT_BYTES])
 {
-	int fd;
+	int fd, result;
 	blkid_probe probe = probe_open(disk, range, O_RDONLY, &fd);
 
 	ret_content[0] = '\0';
 	if (probe == NULL)
-		return false;
-	while (blkid_do_probe(probe) == 0)
+		return errno != 0 ? -errno : -EINVAL;
+	while ((result = blkid_do_probe(probe)) == 0)
 		if (kind == CONTENT_ANY || is_local_file_system(probe))
 			content_of_signature(ret_content, probe);
 	probe_close(probe, fd);
-	return true;
+	return result < 0 && ret_content[0] == '\0' ? -EIO : 0;
 }
 
 bool disk_describe_range(const struct disk *disk, struct disk_range range, char ret_content[DISK_TEXT_BYTES])
 {
-	return describe(disk, range, CONTENT_ANY, ret_content);
+	int error = describe(disk, range, CONTENT_ANY, ret_content);
+
+	if (error == -EIO)
+		content_add(ret_content, DISK_UNREADABLE);
+	return error == 0 || error == -EIO || complain_of_probe(disk, error);
 }
 
 /* An adopted disk has the start of the data elsewhere than the rest. Only that start is probed then. */
-bool disk_describe_mirror(const char *path, const struct superblock *label, enum content_kind kind,
-			  char ret_content[DISK_TEXT_BYTES])
+int disk_describe_mirror(const char *path, const struct superblock *label, enum content_kind kind,
+			 char ret_content[DISK_TEXT_BYTES])
 {
 	const struct segment start = superblock_segments(label).items[0];
 
@@ -354,7 +369,7 @@ bool disk_wipe_range(struct disk *disk, struct disk_range range)
 	/* libblkid may ignore a failure of its own fsync(2), and a second call would not report it again. */
 	probe = probe_open(disk, range, O_RDWR | O_DSYNC, &fd);
 	if (probe == NULL)
-		return false;
+		return complain_of_probe(disk, -errno);
 	while (good && blkid_do_probe(probe) == 0) {
 		region_set_add(&disk->wiped, (region_t)((range.offset_bytes + probe_offset(probe)) / MIB));
 		good = blkid_do_wipe(probe, 0) == 0;

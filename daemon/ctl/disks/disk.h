@@ -12,6 +12,9 @@
 
 #define DISK_TEXT_BYTES 512
 
+/* The contents of a disk on which libblkid has found nothing, but could not read everything. */
+#define DISK_UNREADABLE "unreadable sectors, which may hide a signature"
+
 struct disk {
 	const char *path; /* as the administrator wrote it; borrowed */
 	dev_t number;	  /* 0 for a file */
@@ -74,9 +77,9 @@ enum content_kind {
 	CONTENT_LOCAL_FILE_SYSTEM, /* one that a second mount would destroy */
 };
 
-/* The same for the mirror's device, as the leg at `path` has it. */
-bool disk_describe_mirror(const char *path, const struct superblock *label, enum content_kind kind,
-			  char ret_content[DISK_TEXT_BYTES]);
+/* The same for the mirror's device, as the leg at `path` has it. It does not complain, but returns 0 or a negative errno. */
+int disk_describe_mirror(const char *path, const struct superblock *label, enum content_kind kind,
+			 char ret_content[DISK_TEXT_BYTES]);
 
 /* Zeroes, aligned as disk_read() and disk_write() need it. Freed with free(3). Memory that is short ends the program. */
 void *disk_buffer(size_t size);

@@ -212,3 +212,30 @@ int probe_read(const struct labelled_disk *disk, uint8_t *ret_bytes, size_t size
 	free(bytes);
 	return error;
 }
+
+struct contents_request {
+	const struct labelled_disk *disk;
+	enum content_kind kind;
+};
+
+static int describe(const void *context, void **ret_bytes, size_t *ret_size)
+{
+	static char content[DISK_TEXT_BYTES];
+	const struct contents_request *request = context;
+
+	*ret_bytes = content;
+	*ret_size = sizeof(content);
+	return disk_describe_mirror(request->disk->path, &request->disk->label, request->kind, content);
+}
+
+int probe_contents(const struct labelled_disk *disk, enum content_kind kind,
+		   char ret_content[DISK_TEXT_BYTES])
+{
+	void *bytes = NULL;
+	int error = run_in_helper(describe, &(struct contents_request){disk, kind}, FIND_WAIT_S, &bytes,
+				  &(size_t){0});
+
+	(void)snprintf(ret_content, DISK_TEXT_BYTES, "%s", error == 0 && bytes != NULL ? (char *)bytes : "");
+	free(bytes);
+	return error;
+}

@@ -9,6 +9,7 @@
 #define DAEMON_CTL_PROBE_H
 
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/disk.h"
 #include "daemon/port/disk/find.h"
 
 /* As find_labels(), without a wanted mirror. All commands together leave at most FIND_READERS_MAX reads pending on a disk. */
@@ -16,5 +17,9 @@ int probe_labels(const struct arguments *arguments, struct labelled_disk **ret_d
 
 /* Read the start of a disk that has answered that search. Returns 0, -ETIMEDOUT after FIND_WAIT_S, or another negative errno. */
 int probe_read(const struct labelled_disk *disk, uint8_t *ret_bytes, size_t size);
+
+/* disk_describe_mirror() for such a disk, with the same results. */
+int probe_contents(const struct labelled_disk *disk, enum content_kind kind,
+		   char ret_content[DISK_TEXT_BYTES]);
 
 #endif

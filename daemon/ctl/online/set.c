@@ -8,6 +8,7 @@
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/setting_text.h"
+#include "daemon/ctl/disks/probe.h"
 #include "daemon/ctl/online/legs.h"
 #include "daemon/ctl/outcome.h"
 #include "daemon/port/control/json_add.h"
@@ -89,27 +90,35 @@ static enum exit_status check_sites(struct json_object *mirror, const struct set
 	return STATUS_GOOD;
 }
 
+/* Legs in sync can differ until a resync has ended, so all are examined. */
 static enum exit_status check_contents(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0];
-	const struct labelled_disk *source;
 	char content[DISK_TEXT_BYTES];
 	struct json_object *mirror;
+	bool is_known = false;
 	struct legs legs;
 	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
 
 	json_object_put(mirror);
 	if (status != STATUS_GOOD)
 		return status;
-	source = leg_source_for(name, &legs, NO_LEG);
-	if (source == NULL ||
-	    !disk_describe_mirror(source->path, &source->label, CONTENT_LOCAL_FILE_SYSTEM, content))
-		return STATUS_FAILED;
-	if (content[0] == '\0')
-		return STATUS_GOOD;
-	return complain("%s holds %s, which a second mount would destroy, so it keeps one writer. Only if "
-			"you are about to replace that file system, add --force",
-			name, content);
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++) {
+		if (leg->state != LEG_GOOD || leg->in_use == NULL ||
+		    probe_contents(leg->in_use, CONTENT_LOCAL_FILE_SYSTEM, content) != 0)
+			continue;
+		if (content[0] != '\0')
+			return complain(
+			    "%s holds %s, which a second mount would destroy, so it keeps one "
+			    "writer. Only if you are about to replace that file system, add --force",
+			    name, content);
+		is_known = true;
+	}
+	return is_known
+		   ? STATUS_GOOD
+		   : complain("this node cannot read what %s holds, so it keeps one writer. A second mount "
+			      "would destroy XFS or ext4. Only if it has no such file system, add --force",
+			      name);
 }
 
 static bool begins_sharing(struct json_object *mirror, const struct settings_change *change)
