@@ -7,13 +7,10 @@
 
 #include "daemon/core/io_wait.h"
 #include "daemon/core/timers.h"
-#include "daemon/status/external_advice.h"
 #include "daemon/status/external_doubts.h"
 #include "daemon/status/external_entries.h"
 #include "daemon/status/external_failures.h"
 #include "daemon/status/external_sentences.h"
-
-#define HANG_HELP "look for a device that hangs or is suspended: dmsetup info -c; dmesg"
 
 const char *diagnosis_wait_name(enum external_wait wait)
 {
@@ -68,24 +65,12 @@ static void explain_fencing(struct diagnosis *diagnosis, const struct diagnosis_
 {
 	node_id_t node = diagnosis->node;
 
-	set_text(diagnosis, "node %u is absent and may still write. %s", node, effect);
+	add_text(diagnosis, "node %u is absent and may still write. %s", node, effect);
 	switch (proof_for(own, node)) {
-	case FENCING_DLM:
-		set_help(diagnosis,
-			 "if node %u runs, there: systemctl start mirrorlogd. Otherwise it must be fenced: "
-			 "dlm_tool status",
-			 node);
-		break;
+	case FENCING_DLM: advise(diagnosis, NEXT_START_OR_FENCE); break;
 	case FENCING_PROGRAM:
-	case FENCING_NONE:
-		set_help(diagnosis,
-			 "if node %u runs, start or upgrade mirrorlogd there. If it is off, or has no mirror "
-			 "of any kind: mirrorlogctl confirm-dead %u",
-			 node, node);
-		break;
-	case FENCING_ASSUME:
-		set_help(diagnosis, "on node %u: systemctl start mirrorlogd, or power that node off", node);
-		break;
+	case FENCING_NONE: advise_on(diagnosis, NEXT_START_OR_CONFIRM, node); break;
+	case FENCING_ASSUME: advise(diagnosis, NEXT_START_OR_POWER_OFF); break;
 	}
 }
 
@@ -96,90 +81,77 @@ static void explain_wait_for_node(struct diagnosis *diagnosis, enum external_wai
 
 	if (diagnosis->node != NODE_NONE)
 		(void)snprintf(node, sizeof(node), "node %u", diagnosis->node);
-	set_help(diagnosis, "on %s, look for a disk that hangs or is suspended: dmsetup info -c; dmesg",
-		 node);
+	advise(diagnosis, wait == EXTERNAL_WAIT_CHECKPOINT ? NEXT_STATUS_IF_LASTING : NEXT_FIND_HANG_THERE);
 	if (wait == EXTERNAL_WAIT_EARLIER_IO) {
-		set_text(diagnosis,
+		add_text(diagnosis,
 			 "writes wait for I/O that a daemon on %s began before the last membership change",
 			 node);
 	} else if (wait == EXTERNAL_WAIT_LEADER) {
-		set_text(diagnosis, "writes wait until the leader, %s, has recorded their marks", node);
+		add_text(diagnosis, "writes wait until the leader, %s, has recorded their marks", node);
 	} else if (wait == EXTERNAL_WAIT_COPY) {
-		set_text(diagnosis, "a write waits for a region that %s is copying", node);
+		add_text(diagnosis, "a write waits for a region that %s is copying", node);
 	} else {
-		set_text(diagnosis,
+		add_text(diagnosis,
 			 "%s has not reported its tables since the last membership change. Writes to "
 			 "unmarked regions wait",
 			 node);
-		set_help(diagnosis, "if this lasts, on %s: mirrorlogctl status", node);
 	}
 }
 
 static void explain_mismatch(struct diagnosis *diagnosis, const struct external_table_status *table)
 {
-	const struct shell_word name = device_word(table->name[0] != '\0' ? table->name : diagnosis->name);
 	const struct external_rival *rival = &table->rival;
-	bool is_local = rival->name[0] != '\0';
 	char other[DIAGNOSIS_NAME_BYTES + 32] = "the running tables", shown[DIAGNOSIS_NAME_BYTES];
 
-	if (is_local)
+	diagnosis->table = table;
+	if (rival->name[0] != '\0')
 		(void)snprintf(other, sizeof(other), "%s on this node",
 			       printable(rival->name, shown, sizeof(shown)));
 	else if (rival->node != NODE_NONE)
 		(void)snprintf(other, sizeof(other), "the table on node %u", rival->node);
-	set_text(diagnosis,
+	add_text(diagnosis,
 		 "a resume waits until all nodes have suspended the mirror, because its legs, size or log "
 		 "differ from those of %s. This table then takes effect",
 		 other);
 	if (table->is_pvmove || advice_is_for_lvm(diagnosis))
-		set_help(diagnosis, "if this lasts: mirrorlogctl fail-kept %s. Then: %s", name.text,
-			 advice_reload(diagnosis).text);
+		advise(diagnosis, NEXT_END_LVM_MISMATCH);
 	else
-		set_help(
-		    diagnosis,
-		    "if this table is wrong: mirrorlogctl fail-kept %s. If it is right, %s: dmsetup "
-		    "suspend --noflush --nolockfs %s. Then load it there, and resume. If it has a new leg, "
-		    "and a disk has no WWID or LVM UUID, read mirrorlog-external(7) first",
-		    name.text, is_local ? "here and on every other node" : "on every other node",
-		    is_local ? device_word(rival->name).text : name.text);
+		advise(diagnosis, NEXT_END_MISMATCH);
 }
 
 static void explain_wait(struct diagnosis *diagnosis, const struct external_table_status *table,
-			 const struct diagnosis_node *node, const struct external_log_status *log)
+			 const struct diagnosis_node *node)
 {
 	diagnosis->reason = diagnosis_wait_name(table->wait);
 	diagnosis->node = table->wait_node;
 	switch (table->wait) {
 	case EXTERNAL_WAIT_INSPECTION:
-		set_text(diagnosis, "a table load waits for a read of the log device");
-		set_help(diagnosis, "check the paths to the log device: dmsetup info -c; dmesg");
+		add_text(diagnosis, "a table load waits for a read of the log device");
+		advise(diagnosis, NEXT_CHECK_LOG_PATHS);
 		break;
 	case EXTERNAL_WAIT_TARGET:
-		set_text(diagnosis,
+		add_text(diagnosis,
 			 "the daemon has not found this table in device-mapper yet, and its requests wait");
-		set_help(diagnosis,
-			 "check that one mirror target has this UUID: dmsetup table --target mirror");
+		advise(diagnosis, NEXT_FIND_TARGET);
 		break;
 	case EXTERNAL_WAIT_COROSYNC:
-		set_text(
+		add_text(
 		    diagnosis,
 		    "this node is not connected to corosync. Resumes and writes to unmarked regions wait");
-		set_help(diagnosis, "systemctl status corosync");
+		advise(diagnosis, NEXT_CHECK_COROSYNC);
 		break;
 	case EXTERNAL_WAIT_QUORUM:
-		set_text(diagnosis,
+		add_text(diagnosis,
 			 "this node has no quorum. Resumes, resync and writes to unmarked regions wait");
-		set_help(diagnosis,
-			 "corosync-quorumtool -s. To shut down without quorum: mirrorlogctl fail-kept");
+		advise(diagnosis, NEXT_QUORUM_OR_SHUT_DOWN);
 		break;
 	case EXTERNAL_WAIT_LOCK:
-		set_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
-		set_help(diagnosis, node->fencing == FENCING_DLM ? "dlm_tool status; dlm_tool ls"
-								 : "corosync-cmapctl nodelist");
+		add_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
+		advise(diagnosis, node->fencing == FENCING_DLM ? NEXT_CHECK_DLM : NEXT_CHECK_NODE_LIST);
 		break;
 	case EXTERNAL_WAIT_ACTIVATION:
 		explain_mismatch(diagnosis, table);
-		explain_names(diagnosis, table);
+		explain_names(diagnosis);
 		break;
 	case EXTERNAL_WAIT_FENCING:
 		explain_fencing(
@@ -191,17 +163,17 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 	case EXTERNAL_WAIT_LEADER:
 	case EXTERNAL_WAIT_COPY: explain_wait_for_node(diagnosis, table->wait); break;
 	case EXTERNAL_WAIT_DEVICES:
-		set_text(diagnosis, "a suspend waits for this daemon's I/O on a leg or on the log device");
-		set_help(diagnosis, "look for a disk that hangs or is suspended: dmsetup info -c; dmesg");
+		add_text(diagnosis, "a suspend waits for this daemon's I/O on a leg or on the log device");
+		advise(diagnosis, NEXT_FIND_HANG);
 		break;
 	case EXTERNAL_WAIT_RESYNC:
-		set_text(diagnosis, "I/O waits until the leader has resynced its region");
-		set_help(diagnosis, "if the resync makes no progress, on the leader: mirrorlogctl status");
+		add_text(diagnosis, "I/O waits until the leader has resynced its region");
+		advise(diagnosis, NEXT_STATUS_ON_LEADER);
 		break;
 	case EXTERNAL_WAIT_LEG:
 		diagnosis->table = table;
 		diagnosis->is_failure = true;
-		explain_leg_wait(diagnosis, node, log);
+		explain_leg_wait(diagnosis);
 		break;
 	case EXTERNAL_WAIT_NONE:
 	case EXTERNAL_WAITS_END: break;
@@ -227,20 +199,19 @@ static void explain_kernel_wait(struct diagnosis *diagnosis, const struct diagno
 
 	if (leg != NULL) {
 		diagnosis->reason = "disk";
-		set_text(diagnosis, "%s has not answered for %" PRIu64 " s",
+		add_text(diagnosis, "%s has not answered for %" PRIu64 " s",
 			 leg_title(&node->namer, leg, (unsigned)(leg - table->legs)).text,
 			 leg->wait_ns / CORE_NS_PER_S);
 	} else {
 		diagnosis->reason = "stalled";
-		set_text(diagnosis, "%s",
+		add_text(diagnosis, "%s",
 			 table->io_blocked ? "the device is suspended while it is open"
 					   : "I/O in the kernel does not complete");
 	}
 	if (leg != NULL || table->io_blocked)
-		set_help(diagnosis, HANG_HELP);
+		advise(diagnosis, NEXT_FIND_HANG);
 	else /* only a new table ends the wait of a flush whose error the kernel has erased (hazard K3) */
-		set_help(diagnosis, HANG_HELP ". If there is none: %s",
-			 advice_keep_first_leg(diagnosis).text);
+		advise(diagnosis, NEXT_FIND_HANG_OR_RELOAD);
 }
 
 /* Some waits always mean that something is wrong. The others are part of every write or resume. */
@@ -371,7 +342,7 @@ static void report_failure(struct diagnosis *diagnosis, const struct diagnosis_n
 		diagnosis->table = table;
 	diagnosis->reason = diagnosis_failure_name(failure);
 	diagnosis->is_failure = true;
-	explain_failure(diagnosis, node, log, failure);
+	explain_failure(diagnosis, node->node, failure);
 }
 
 static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_node *node,
@@ -379,25 +350,22 @@ static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_n
 {
 	if (log->unsynced_regions == 0 && node->repair_paused && log->leader == node->node) {
 		diagnosis->reason = "paused";
-		set_text(diagnosis, "repair is paused on this node, with %" PRIu64 " regions left to copy",
+		add_text(diagnosis, "repair is paused on this node, with %" PRIu64 " regions left to copy",
 			 log->repair_regions);
-		set_help(diagnosis, "mirrorlogctl repair resume");
+		advise(diagnosis, NEXT_RESUME_REPAIR);
 		return;
 	}
 	diagnosis->reason = "copying";
 	/* Advice would make a warning of a routine pvmove. */
 	if (diagnosis->table->is_pvmove && !log->is_starved) {
-		set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be moved",
+		add_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be moved",
 			 log->regions - log->synced_regions, log->regions);
 		return;
 	}
-	set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be resynced",
+	add_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be resynced",
 		 log->regions - log->synced_regions, log->regions);
 	if (log->is_starved)
-		set_help(diagnosis,
-			 "the writes to a region do not end. On each node that writes: dmsetup suspend "
-			 "--nolockfs %s, and 10 seconds later dmsetup resume",
-			 shell_word(diagnosis->name, "NAME").text);
+		advise(diagnosis, NEXT_PAUSE_WRITERS);
 }
 
 /* A reload cannot complete while these last, so they are reported before a failure. */
@@ -433,7 +401,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 	struct diagnosis *diagnosis = ret_diagnosis;
 	struct summary summary;
 
-	*diagnosis = (struct diagnosis){.reason = "none", .has_lvm_uuid = log_uuid_is_of_lvm(log->uuid)};
+	*diagnosis = (struct diagnosis){.reason = "none", .log = log, .namer = &node->namer};
 	summary = summarize(node, log, diagnosis);
 	diagnosis->state = state_name(&summary, log, diagnosis->wait_ns);
 	if (failure_comes_first(&summary)) {
@@ -443,16 +411,16 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 		   (summary.stalled == NULL || find_hung_leg(diagnosis->table) != NULL)) {
 		explain_kernel_wait(diagnosis, node);
 	} else if (summary.stalled != NULL) {
-		explain_wait(diagnosis, summary.stalled, node, log);
+		explain_wait(diagnosis, summary.stalled, node);
 	} else if (summary.member && find_failed_member(log) != NODE_NONE) {
 		diagnosis->reason = "peer-failed";
 		diagnosis->is_failure = true;
 		diagnosis->node = find_failed_member(log);
-		set_text(diagnosis,
+		add_text(diagnosis,
 			 "the table on node %u has failed. The regions that it marks are not resynced%s",
 			 diagnosis->node,
 			 log->leader == diagnosis->node ? ", nor any others while it is the leader" : "");
-		set_help(diagnosis, "on node %u: mirrorlogctl status", diagnosis->node);
+		advise(diagnosis, NEXT_STATUS_THERE);
 	} else if (summary.member && log->absent_node != NODE_NONE) {
 		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_FENCING);
 		diagnosis->node = log->absent_node;
@@ -464,10 +432,10 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 	} else if (find_table_with_error(log) != NULL) {
 		diagnosis->reason = "leg-error";
 		diagnosis->table = find_table_with_error(log);
-		explain_leg_error(diagnosis, node);
+		explain_leg_error(diagnosis);
 	} else if (summary.member && log->synced_regions < log->regions) {
 		explain_resync(diagnosis, node, log);
 	} else if (summary.member) {
-		explain_doubted_legs(diagnosis, node);
+		explain_doubted_legs(diagnosis);
 	}
 }

@@ -5,6 +5,7 @@
 
 #include "common/printable.h"
 #include "daemon/core/external/status.h"
+#include "daemon/status/external_advice.h"
 #include "daemon/status/external_legs.h"
 #include "protocol/fencing.h"
 
@@ -35,7 +36,9 @@ struct diagnosis {
 	uint64_t wait_ns;			   /* of the oldest waiting request or I/O */
 	const struct external_table_status *table; /* whose legs are reported; borrowed from the log */
 	bool is_failure;			   /* the reason is a failed table, on any node */
-	bool has_lvm_uuid;			   /* see advice_is_for_lvm() */
+	bool has_advice[NEXT_END];		   /* the rows of which the help consists */
+	const struct external_log_status *log;	   /* borrowed */
+	const struct leg_namer *namer;		   /* borrowed */
 	/* Filled in by history_update_external(). */
 	uint64_t since_s, copy_bytes_per_s;
 };

@@ -7,9 +7,9 @@
 
 /* If the table's refusal or wait rests only on names, add that to the text, with the names that this node sees. If the table's
  * owner can overrule them, add that to the help. */
-void explain_names(struct diagnosis *diagnosis, const struct external_table_status *table);
+void explain_names(struct diagnosis *diagnosis);
 
 /* Set the reason, the text and the help, if a label or a mere sample leaves a leg of a sound table in doubt. */
-void explain_doubted_legs(struct diagnosis *diagnosis, const struct diagnosis_node *node);
+void explain_doubted_legs(struct diagnosis *diagnosis);
 
 #endif

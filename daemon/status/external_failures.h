@@ -6,11 +6,8 @@
 #include "daemon/status/external_diagnosis.h"
 
 /* Each of these sets the text and the help of `diagnosis` for its `table`. */
-void explain_failure(struct diagnosis *diagnosis, const struct diagnosis_node *node,
-		     const struct external_log_status *log, enum external_failure failure);
-void explain_leg_wait(struct diagnosis *diagnosis, const struct diagnosis_node *node,
-		      const struct external_log_status *log);
-void explain_leg_error(struct diagnosis *diagnosis,
-		       const struct diagnosis_node *node); /* without a failure */
+void explain_failure(struct diagnosis *diagnosis, node_id_t own, enum external_failure failure);
+void explain_leg_wait(struct diagnosis *diagnosis);
+void explain_leg_error(struct diagnosis *diagnosis); /* without a failure */
 
 #endif

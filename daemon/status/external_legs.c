@@ -61,3 +61,12 @@ unsigned leg_find_error(const struct external_table_status *table, unsigned erro
 		position++;
 	return position;
 }
+
+unsigned leg_find_complete(const struct external_table_status *table)
+{
+	for (unsigned position = 1; position < table->leg_count; position++)
+		if (!table->legs[position].is_incomplete &&
+		    (table->legs[position].errors & LEG_ERROR_LOST) == 0)
+			return position;
+	return 0;
+}

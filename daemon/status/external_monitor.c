@@ -87,7 +87,7 @@ void monitor_correct_node(struct core_status *status, const struct external_stat
 		*trouble = (struct status_trouble){.reason = REASON_NONE};
 		if (!external->quorate) {
 			status_explain(trouble, REASON_QUORUM, "too few nodes see each other");
-			status_help(trouble, "corosync-quorumtool -s");
+			advise_node(trouble, NEXT_CHECK_QUORUM, 0);
 		}
 	}
 	if (has_tables(external) && (trouble->reason == REASON_QUORUM || trouble->reason == REASON_COROSYNC))

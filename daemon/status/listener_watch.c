@@ -14,6 +14,7 @@
 #include "daemon/port/port.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
+#include "daemon/status/external_advice.h"
 
 /* A failure stays in the status for long enough that a monitoring system sees it, however short the resync is. */
 #define REPORT_NS (600 * CORE_NS_PER_S)
@@ -192,12 +193,11 @@ void listener_watch_acknowledge(struct listener_watch *watch)
 static void advise_on_holder(pid_t pid, struct status_trouble *trouble)
 {
 	if (pid == 0)
-		status_help(trouble, "ss -ap -f netlink, to find the program that uses the connector");
-	else if (pid == SERVICE_MANAGER_PID)
-		status_help(trouble, "systemctl show '*' -p Id,Listen,NFileDescriptorStore, to find the unit "
-				     "that owns the socket");
+		advise_node(trouble, NEXT_FIND_LISTENER, 0);
 	else
-		status_help(trouble, "ps -fp %d, and end that process", pid);
+		advise_node(trouble,
+			    pid == SERVICE_MANAGER_PID ? NEXT_FIND_LISTENING_UNIT : NEXT_END_LISTENER,
+			    (unsigned)pid);
 }
 
 void listener_watch_explain(const struct listener_watch *watch, uint64_t now_ns,
@@ -220,12 +220,12 @@ void listener_watch_explain(const struct listener_watch *watch, uint64_t now_ns,
 		status_explain(trouble, REASON_LISTENER,
 			       "%s. Mirrors that may have written to one leg need a full resync",
 			       watch->evidence);
-		status_help(trouble, "journalctl -k -g dm-log-userspace");
+		advise_node(trouble, NEXT_READ_FAILED_REQUESTS, 0);
 	} else if (now_ns < watch->gap_until_ns) {
 		status_explain(trouble, REASON_LISTENER,
 			       "kernel messages were lost, which could hide failed log requests. Mirrors "
 			       "that were being written are resynced as a precaution");
-		status_help(trouble, "dmesg. If this recurs, boot with a larger log_buf_len");
+		advise_node(trouble, NEXT_ENLARGE_KERNEL_LOG, 0);
 	}
 }
 
