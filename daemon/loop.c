@@ -458,13 +458,10 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 			      cluster == loop->cluster ? FENCE_LOCK_MANAGED : FENCE_LOCK_EXTERNAL);
 		cluster_perform(cluster, effect);
 		break;
-	case EFFECT_REMEMBER_FENCING:
-		fencing_remember_node(loop->config.run_dir, effect->fence.node, effect->fence.modes);
-		state_files_perform(loop->state_files, effect);
-		break;
 	case EFFECT_REMEMBER_OWNER:
 		kept_identity_note_owner(loop->options->run_dir, effect->id.node, effect->id.owner);
 		break;
+	case EFFECT_REMEMBER_FENCING:
 	case EFFECT_DEBT:
 	case EFFECT_STORE: state_files_perform(loop->state_files, effect); break;
 	case EFFECT_FIND:
@@ -656,10 +653,12 @@ static void on_refused(void *context)
 static struct external *external_create(struct loop *loop)
 {
 	const struct options *options = loop->options;
+	enum fencing pinned;
 	const struct external_config config = {
 	    .node = loop->core_config.node,
 	    .seed = ~loop->core_config.seed,
 	    .fencing = options->cluster == CLUSTER_NONE ? FENCING_ASSUME : loop->core_config.fencing,
+	    .is_pinned = fencing_is_pinned(options->run_dir, FENCE_LOCK_EXTERNAL, &pinned),
 	    .linger_ns = options->linger_ns,
 	    .linger_regions = options->linger_regions,
 	    .repair_rate_bytes = options->repair_rate_bytes,
@@ -712,7 +711,6 @@ static void recall_state(struct loop *loop)
 {
 	struct stored_state *state = state_files_load(loop->state_files,
 						      open_mirrors_exist(loop->config.run_dir));
-	struct node_fencing *nodes = loop->external.nodes;
 
 	for (size_t i = 0; i < state->record_count; i++)
 		if (!core_recall_record(loop->core, state->records[i].sector, &state->records[i].names))
@@ -722,8 +720,10 @@ static void recall_state(struct loop *loop)
 	if (state->omitted_count > 0)
 		log_write(LOG_WARNING, "%s has records of too many mirrors, so the oldest %zu are ignored",
 			  loop->options->state_dir, state->omitted_count);
-	for (size_t i = 0; i < state->node_count; i++)
-		fencing_restore_node(loop->config.run_dir, state->nodes[i]);
+	for (size_t i = 0; i < state->node_count; i++) {
+		loop->external.nodes[loop->external.node_count++] = state->nodes[i];
+		core_recall_modes(loop->core, state->nodes[i].node, state->nodes[i].modes);
+	}
 	incidents_restore(collector_incidents(loop->collector), state->incidents);
 	json_object_put(state->incidents);
 	loop->external
@@ -737,9 +737,6 @@ static void recall_state(struct loop *loop)
 	loop->external.debts = state->debts;
 	loop->external.debt_count = state->debt_count;
 	free(state);
-	loop->external.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
-	for (size_t i = 0; i < loop->external.node_count; i++)
-		core_recall_modes(loop->core, nodes[i].node, nodes[i].modes);
 }
 
 static int serve(struct loop *loop)

@@ -14,16 +14,7 @@ const char *fencing_set_name(fencing_set_t modes)
 	return "unknown";
 }
 
-/*
- * An empty `offered` comes from an older release that records no fencing mode. Such releases require the same
- * mode on all nodes, and do not support a fence program.
- */
-enum fencing fencing_proof(enum fencing own, fencing_set_t offered)
+enum fencing fencing_idle_proof(enum fencing own, fencing_set_t modes)
 {
-	return offered == fencing_bit(own) || (offered == 0 && own != FENCING_PROGRAM) ? own : FENCING_NONE;
-}
-
-enum fencing fencing_idle_proof(enum fencing own, fencing_set_t offered)
-{
-	return own == FENCING_PROGRAM ? FENCING_NONE : fencing_proof(own, offered);
+	return own == FENCING_PROGRAM || fencing_others(own, modes) != 0 ? FENCING_NONE : own;
 }

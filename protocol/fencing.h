@@ -25,6 +25,13 @@ static inline fencing_set_t fencing_bit(enum fencing mode)
 	return (fencing_set_t)(1u << mode);
 }
 
+static inline fencing_set_t fencing_others(enum fencing own, fencing_set_t modes)
+{
+	return modes & (fencing_set_t)~fencing_bit(own);
+}
+
+#define FENCING_MODE_HELP "give all nodes the same --fencing, as under \"Changing the mode\" in mirrorlogd(8)"
+
 /* The values of --fencing. */
 extern const char *const FENCING_NAMES[FENCING_MODES];
 
@@ -32,15 +39,9 @@ extern const char *const FENCING_NAMES[FENCING_MODES];
 const char *fencing_set_name(fencing_set_t modes);
 
 /*
- * Returns how a node in mode `own` can learn that a node with the modes `offered` is dead. If the modes
- * differ, only an administrator can confirm that.
+ * Returns how a node in mode `own` can learn that a node with `modes` is idle. That node may merely have no
+ * mirror, so the fence program must not kill it. If the modes differ, only an administrator can tell.
  */
-enum fencing fencing_proof(enum fencing own, fencing_set_t offered);
-
-/*
- * Works like fencing_proof() for a node that may merely not be using the mirror, and so must not be killed by
- * the fence program.
- */
-enum fencing fencing_idle_proof(enum fencing own, fencing_set_t offered);
+enum fencing fencing_idle_proof(enum fencing own, fencing_set_t modes);
 
 #endif

@@ -317,7 +317,7 @@ struct effect {
 			/* Ask whether the node is idle in whatever boot. `boot` is then a serial number, and
 			 * EFFECT_FENCE_UNWATCH follows the answer as well. */
 			bool probe;
-			/* The node offers none that this one can obtain. It is not expelled, and only the node list answers a probe. */
+			/* Only the node list answers this probe. */
 			bool lacks_proof;
 			unsigned rank;	     /* so many other nodes run the fence program first */
 			fencing_set_t modes; /* EFFECT_REMEMBER_FENCING */

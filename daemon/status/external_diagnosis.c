@@ -22,7 +22,7 @@ const char *diagnosis_wait_name(enum external_wait wait)
 	    [EXTERNAL_WAIT_FENCING] = "fencing", [EXTERNAL_WAIT_EARLIER_IO] = "earlier-io",
 	    [EXTERNAL_WAIT_LEADER] = "leader",	 [EXTERNAL_WAIT_COPY] = "claim",
 	    [EXTERNAL_WAIT_DEVICES] = "disk",	 [EXTERNAL_WAIT_RESYNC] = "resync",
-	    [EXTERNAL_WAIT_LEG] = "leg",
+	    [EXTERNAL_WAIT_LEG] = "leg",	 [EXTERNAL_WAIT_MODE] = "fencing",
 	};
 
 	return names[wait];
@@ -145,6 +145,13 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 			 "this node has no quorum. Resumes, resync and writes to unmarked regions wait");
 		advise(diagnosis, NEXT_QUORUM_OR_SHUT_DOWN);
 		break;
+	case EXTERNAL_WAIT_MODE:
+		set_text(diagnosis, "node %u has another fencing mode than this node. Resumes wait",
+			 diagnosis->node);
+		set_help(diagnosis,
+			 FENCING_MODE_HELP ". Only if node %u is off: mirrorlogctl confirm-dead %u",
+			 diagnosis->node, diagnosis->node);
+		break;
 	case EXTERNAL_WAIT_LOCK:
 		add_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
 		advise(diagnosis, node->fencing == FENCING_DLM ? NEXT_CHECK_DLM : NEXT_CHECK_NODE_LIST);
@@ -223,6 +230,7 @@ static bool is_stalled(const struct diagnosis_node *node, const struct external_
 		return !node->connected || table->wait_ns >= DIAGNOSIS_STALL_NS;
 	case EXTERNAL_WAIT_QUORUM:
 	case EXTERNAL_WAIT_CHECKPOINT:
+	case EXTERNAL_WAIT_MODE:
 	case EXTERNAL_WAIT_ACTIVATION:
 	case EXTERNAL_WAIT_LEG:
 	case EXTERNAL_WAIT_FENCING: return true;

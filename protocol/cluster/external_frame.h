@@ -88,7 +88,7 @@ enum external_record_type {
 	 * change; the other dirty regions need none.
 	 */
 	XR_RECALLED,
-	/* In a checkpoint: the fencing modes that node `value`, which is not in the group, may have. */
+	/* Release 0.8 sends the fencing modes of an absent node. The record is ignored. */
 	XR_OFFERED,
 	/*
 	 * The identities and the state of the table's legs. It follows XR_MEMBER or XR_JOIN, and replaces the
@@ -189,7 +189,7 @@ struct external_record {
 	uint64_t established_at;
 	/* XR_STANDING: a value that makes the hashes for `established_at` unique to this CPG membership. */
 	uint64_t nonce;
-	/* The fencing modes of node `value` in XR_OFFERED, and of the sender in XR_STATED. */
+	/* The fencing mode of the sender, in XR_STATED. */
 	fencing_set_t modes;
 	struct leg_report report;	   /* only in XR_LEGS */
 	struct incomplete_legs incomplete; /* only in XR_INCOMPLETE */

@@ -6,10 +6,9 @@
  * Fencing may report success falsely. The model lets that happen only to a node whose heartbeats then keep reaching the judge;
  * protocol/FENCING has that limit. The judge has witnessed no announcement, and one read stands for the time of silence.
  *
+ * rule ONE_MODE    no node activates the mirror while a node with another mode may use it
  * rule OWN_PROOF   a verdict counts only if the node's heartbeats show the judge's mode
- * rule MODE_FIRST  a node writes a heartbeat before it takes its slot
  * rule PINNED      the mode changes only while no mirror is active
- * rule READS_AGAIN the mode is that of a read after the verdict
  * rule BOOT_FIRST  the program begins after the boot was read
  * rule VETO        heartbeats that advance overrule the verdict
  * rule VETO_ALL    they also overrule a new boot, a DEAD record and `confirm-dead`
@@ -19,9 +18,9 @@
  */
 mtype = { DLM, NONE, PROGRAM };
 
-mtype mode = DLM, recorded = DLM, own, seen = DLM;
+mtype mode = DLM, recorded = DLM, own;
 byte boot = 1, slot, watched;
-bool member, locked, writes, unfenced, succeeded, verdict, claimed, replaced;
+bool member, locked, writes, unfenced, succeeded, verdict, claimed, replaced, serves;
 
 inline crash() {
 	boot++; member = false; locked = false; writes = false; unfenced = false
@@ -35,8 +34,8 @@ end:	do
 	:: member = false
 	/* Another machine reports with its ID, and may leave again. This one may write without heartbeats. */
 	:: d_step { !member -> replaced = true }
-	:: recorded = mode
-	:: d_step { member && (recorded == mode || !MODE_FIRST) -> locked = (mode == DLM); slot = boot; writes = true }
+	/* Its heartbeats reach the disks before it writes data. */
+	:: d_step { member && (mode == own || !serves || !ONE_MODE) -> recorded = mode; locked = (mode == DLM); slot = boot; writes = true }
 	:: d_step { writes -> writes = false; slot = 0; locked = false }
 	:: atomic { !writes || !PINNED ->
 		if
@@ -51,7 +50,8 @@ end:	do
 proctype judge()
 {
 end:	do
-	:: seen = recorded
+	:: d_step { slot == 0 || recorded == own || !ONE_MODE -> serves = true }
+	:: d_step { serves && writes -> assert(mode == own) }
 	:: d_step { !member && slot != 0 && watched == 0 -> watched = slot }
 	:: d_step { own == DLM && watched != 0 && (replaced -> !OWNER_LOCK : !locked) -> verdict = true }
 	:: d_step { own == PROGRAM && !member && boot < 3 && (watched != 0 || !BOOT_FIRST) && !(replaced && OWNER_POWER) ->
@@ -62,7 +62,7 @@ end:	do
 	/* A copy of the machine boots, or another node or an administrator errs. */
 	:: d_step { watched != 0 && writes -> unfenced = true; claimed = true }
 	:: d_step { claimed && !(VETO_ALL && unfenced && writes) -> assert(!writes || boot != watched) }
-	:: d_step { verdict && (!OWN_PROOF || (READS_AGAIN -> recorded : seen) == own) && !(VETO && unfenced && writes) ->
+	:: d_step { verdict && (!OWN_PROOF || recorded == own) && !(VETO && unfenced && writes) ->
 		assert(!writes || boot != watched) }
 	od
 }

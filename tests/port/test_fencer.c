@@ -267,17 +267,12 @@ TEST(only_inherited_mirrors_need_no_check)
 TEST(modes_outlive_the_daemon)
 {
 	const char *dir = ((struct port_test *)*state)->dir;
-	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 	enum fencing mode = FENCING_DLM;
 
 	fencing_pin(dir, FENCE_LOCK_MANAGED, FENCING_PROGRAM);
-	fencing_remember_node(dir, 4000000000, fencing_bit(FENCING_NONE));
 	assert_false(fencing_is_pinned(dir, FENCE_LOCK_EXTERNAL, &mode));
 	assert_true(fencing_is_pinned(dir, FENCE_LOCK_MANAGED, &mode));
 	assert_int_equal(mode, FENCING_PROGRAM);
-	assert_int_equal(fencing_recall_nodes(dir, nodes), 1);
-	assert_int_equal(nodes[0].node, 4000000000);
-	assert_int_equal(nodes[0].modes, fencing_bit(FENCING_NONE));
 	fencing_unpin(dir, FENCE_LOCK_MANAGED);
 	assert_false(fencing_is_pinned(dir, FENCE_LOCK_MANAGED, &mode));
 }

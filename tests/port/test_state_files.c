@@ -112,9 +112,6 @@ TEST_WITH(the_next_boot_finds_what_was_stored, port_test_setup, port_test_teardo
 	assert_int_equal(node_record_disk(&record, &(struct uuid){{1}})->rejection.node, SLOTS_MAX);
 	assert_null(node_record_disk(&record, &(struct uuid){{2}}));
 	assert_int_equal(stored->node_count, 1);
-	fencing_restore_node(test->dir, stored->nodes[0]);
-	fencing_restore_node(test->dir, (struct node_fencing){.node = 3, .modes = 1});
-	assert_int_equal(fencing_recall_nodes(test->dir, stored->nodes), 1);
 	assert_int_equal(stored->nodes[0].modes, 2);
 	free(stored);
 	close_patiently(files);
@@ -144,11 +141,11 @@ TEST_WITH(closing_carries_out_the_queued_writes, port_test_setup, port_test_tear
 	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 
 	state_files_perform(files, &(struct effect){.type = EFFECT_REMEMBER_FENCING,
-						    .fence = {.node = 3, .modes = 2}});
+						    .fence = {.node = 4000000000, .modes = 2}});
 	close_patiently(files);
 	assert_int_equal(fencing_recall_nodes(test->dir, nodes), 1);
 	assert_int_equal(nodes[0].modes, 2);
-	assert_int_equal(nodes[0].node, 3);
+	assert_int_equal(nodes[0].node, 4000000000);
 }
 
 TEST_WITH(a_directory_that_cannot_be_flushed_fails_the_write_with_the_cause, port_test_setup,

@@ -5,14 +5,19 @@
 #include "tests/scenarios/small_cluster.h"
 #include "tests/unit/runner.h"
 
+static void all_change_to(struct small_cluster *cluster, enum fencing mode)
+{
+	for (node_id_t node = 1; node <= 3; node++)
+		node_changes_fencing(cluster, node, mode);
+	members_are(cluster, 7);
+}
+
 /* Nodes 1 and 3 use the mirror. */
-static struct small_cluster *begin(enum fencing of_judge, enum fencing of_writer)
+static struct small_cluster *begin(enum fencing mode)
 {
 	struct small_cluster *cluster = cluster_new(true);
 
-	node_changes_fencing(cluster, 1, of_judge);
-	node_changes_fencing(cluster, 3, of_writer);
-	members_are(cluster, 7);
+	all_change_to(cluster, mode);
 	activate(cluster, 1);
 	activate(cluster, 3);
 	pass_ms(cluster, 10000);
@@ -67,7 +72,7 @@ static void assert_needs_confirmation(struct small_cluster *cluster)
 
 TEST(the_status_has_the_options_that_members_have_sent)
 {
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 	struct core_status *status;
 
 	node_sends(cluster, 3,
@@ -80,74 +85,122 @@ TEST(the_status_has_the_options_that_members_have_sent)
 	core_status_free(status);
 }
 
-TEST(only_a_node_of_the_same_mode_is_judged)
+static void assert_is_refused(struct small_cluster *cluster, node_id_t node, const char *words)
+{
+	const struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+	const char *text;
+
+	assert_int_not_equal(command(cluster, node, &request, &text), 0);
+	assert_non_null(strstr(text, words));
+	assert_non_null(strstr(text, "Next: give all nodes the same --fencing"));
+	assert_int_not_equal(header_on_disk(cluster, 0, node).state, SLOT_IN_USE);
+}
+
+TEST(a_daemon_with_another_mode_activates_nothing_and_does_no_harm)
 {
 	for (enum fencing own = 0; own < FENCING_MODES; own++)
 		for (enum fencing other = 0; other < FENCING_MODES; other++) {
-			struct small_cluster *cluster = begin(own, other);
-			struct core_status *status = status_of(cluster, 1);
+			struct small_cluster *cluster = begin(own);
+			struct core_status *status;
 
-			assert_int_equal(status->other_fencing[2], own == other ? 0 : fencing_bit(other));
+			node_changes_fencing(cluster, 2, other);
+			members_are(cluster, 7);
+			status = status_of(cluster, 1);
+			assert_int_equal(status->other_fencing[1], own == other ? 0 : fencing_bit(other));
 			core_status_free(status);
+			if (own != other)
+				assert_is_refused(cluster, 2, "node 1 has --fencing=");
+			node_changes_fencing(cluster, 1, own);
+			members_are(cluster, 7);
+			pass_ms(cluster, 1000);
+			writes(cluster, 1, 9);
 			lose_writer(cluster);
 			node_is_fenced(cluster, 3);
 			pass_ms(cluster, 5000);
-			if (own != other || own == FENCING_NONE)
+			if (own == FENCING_NONE)
 				assert_needs_confirmation(cluster);
 			assert_true(is_recovered(cluster));
 			cluster_free(cluster);
 		}
 }
 
-TEST(a_new_daemon_reads_the_mode_from_the_disks)
+TEST(the_mode_changes_once_all_daemons_have_it)
 {
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_NONE);
+	struct small_cluster *cluster = begin(FENCING_DLM);
 
+	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
+	deactivate(cluster, 1);
+	deactivate(cluster, 3);
+	node_changes_fencing(cluster, 1, FENCING_PROGRAM);
+	node_changes_fencing(cluster, 2, FENCING_PROGRAM);
+	members_are(cluster, 7);
+	assert_is_refused(cluster, 1, "node 3 has --fencing=dlm, but this node has --fencing=program");
+	assert_is_refused(cluster, 3, "node 1 has --fencing=program, but this node has --fencing=dlm");
+	all_change_to(cluster, FENCING_PROGRAM);
+	activate(cluster, 1);
+	activate(cluster, 3);
+}
+
+/* Node 3 keeps the mirror without a daemon and without a DLM lock. The new daemons have never met it. */
+static struct small_cluster *change_beside_a_writer(void)
+{
+	struct small_cluster *cluster = begin(FENCING_NONE);
+	const struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+
+	deactivate(cluster, 1);
+	lose_writer(cluster);
+	node_changes_fencing(cluster, 1, FENCING_DLM);
+	node_changes_fencing(cluster, 2, FENCING_DLM);
+	members_are(cluster, 3);
+	command_begins(cluster, 1, &request);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 30000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).state, SLOT_IN_USE);
+	assert_status_says(cluster, "node 3 has another fencing mode");
+	return cluster;
+}
+
+TEST(heartbeats_with_another_mode_hold_up_an_activation_until_their_node_is_dead)
+{
+	struct small_cluster *cluster = change_beside_a_writer();
+	const char *text;
+
+	assert_status_says(cluster, "confirm-dead 3");
+	assert_int_equal(command(cluster, 1,
+				 &(struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = 3}, &text),
+			 0);
+	pass_ms(cluster, 10000);
+	assert_true(is_recovered(cluster));
+	writes(cluster, 1, 9);
+}
+
+TEST(a_node_that_has_crashed_with_the_former_mode_returns_with_the_new_one)
+{
+	struct small_cluster *cluster = change_beside_a_writer();
+
+	node_changes_fencing(cluster, 3, FENCING_DLM);
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 3, true);
+	members_are(cluster, 7);
+	pass_ms(cluster, 10000);
+	assert_true(is_recovered(cluster));
+	activate(cluster, 3);
+}
+
+/* Release 0.8 allowed that. */
+TEST(a_mirror_that_is_active_with_two_modes_continues_without_verdicts)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM);
+
+	node_changes_fencing(cluster, 3, FENCING_NONE);
+	members_are(cluster, 7);
+	pass_ms(cluster, 5000);
+	writes(cluster, 3, 9);
 	lose_writer(cluster);
 	node_changes_fencing(cluster, 1, FENCING_DLM);
 	members_are(cluster, 3);
 	node_is_fenced(cluster, 3);
-	pass_ms(cluster, 1000);
-	assert_status_says(cluster, "another fencing mode");
 	assert_needs_confirmation(cluster);
-}
-
-TEST(the_mode_reaches_the_disks_before_the_slot)
-{
-	struct small_cluster *cluster = cluster_new(true);
-	struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
-
-	node_changes_fencing(cluster, 3, FENCING_NONE);
-	members_are(cluster, 7);
-	next_write_waits(cluster, 3, 0);
-	command_begins(cluster, 3, &request);
-	pass_ms(cluster, 500);
-	assert_int_not_equal(header_on_disk(cluster, 1, 3).state, SLOT_IN_USE);
-	writes_wait(cluster, false);
-	pass_ms(cluster, 500);
-	assert_int_equal(header_on_disk(cluster, 1, 3).state, SLOT_IN_USE);
-}
-
-TEST(the_mode_precedes_the_slot_after_a_daemon_restart)
-{
-	struct small_cluster *cluster = cluster_new(true);
-	struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
-
-	node_changes_fencing(cluster, 3, FENCING_NONE);
-	members_are(cluster, 7);
-	headers_wait(cluster, 3);
-	command_begins(cluster, 3, &request);
-	node_kill_daemon(cluster, 3);
-	headers_wait(cluster, NODE_NONE);
-	for (unsigned leg = 0; leg < 2; leg++)
-		next_write_waits(cluster, 3, leg);
-	node_start(cluster, 3, false);
-	members_are(cluster, 7);
-	pass_ms(cluster, 500);
-	assert_int_not_equal(header_on_disk(cluster, 0, 3).state, SLOT_IN_USE);
-	writes_wait(cluster, false);
-	pass_ms(cluster, 500);
-	writes(cluster, 3, 5);
 }
 
 TEST(a_free_lock_does_not_show_that_a_node_without_dlm_is_idle)
@@ -169,7 +222,7 @@ TEST(a_free_lock_does_not_show_that_a_node_without_dlm_is_idle)
 
 TEST(heartbeats_overrule_the_verdict_for_good)
 {
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+	struct small_cluster *cluster = begin(FENCING_DLM);
 
 	members_are(cluster, 3);
 	node_is_fenced(cluster, 3);
@@ -182,7 +235,7 @@ TEST(heartbeats_overrule_the_verdict_for_good)
 
 TEST(a_node_that_was_not_fenced_returns_unharmed)
 {
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+	struct small_cluster *cluster = begin(FENCING_DLM);
 
 	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
 	leg_fails(cluster, 1, NODE_NONE, true);
@@ -203,7 +256,7 @@ TEST(a_node_that_was_not_fenced_returns_unharmed)
 TEST(a_real_death_is_handled_within_five_seconds_of_the_verdict)
 {
 	for (uint64_t cut_off_ms = 0; cut_off_ms < 4000; cut_off_ms += 300) {
-		struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+		struct small_cluster *cluster = begin(FENCING_DLM);
 
 		members_are(cluster, 3);
 		pass_ms(cluster, cut_off_ms);
@@ -219,7 +272,7 @@ TEST(a_real_death_is_handled_within_five_seconds_of_the_verdict)
 
 TEST(silence_during_the_wait_for_fencing_counts)
 {
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+	struct small_cluster *cluster = begin(FENCING_DLM);
 
 	lose_writer(cluster);
 	pass_ms(cluster, 7000);
@@ -232,7 +285,7 @@ TEST(silence_during_the_wait_for_fencing_counts)
 
 TEST(the_program_is_not_asked_after_a_deactivation)
 {
-	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 
 	headers_wait(cluster, 1);
 	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
@@ -243,7 +296,7 @@ TEST(the_program_is_not_asked_after_a_deactivation)
 
 TEST(the_request_ends_when_a_lost_node_releases_its_slot)
 {
-	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 
 	members_are(cluster, 3);
 	assert_true(fencing_is_asked(cluster, 1, 3));
@@ -255,7 +308,7 @@ TEST(the_request_ends_when_a_lost_node_releases_its_slot)
 
 TEST(a_damaged_header_does_not_keep_the_program_from_a_crashed_node)
 {
-	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 
 	node_hangs(cluster, 3);
 	for (node_id_t node = 2; node <= 3; node++)
@@ -272,7 +325,7 @@ TEST(a_damaged_header_does_not_keep_the_program_from_a_crashed_node)
 
 TEST(a_failed_disk_does_not_get_a_node_fenced)
 {
-	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 
 	activate(cluster, 2);
 	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
@@ -289,7 +342,7 @@ TEST(a_failed_disk_does_not_get_a_node_fenced)
 
 TEST(a_request_stands_until_the_node_reads_the_release)
 {
-	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 
 	activate(cluster, 2);
 	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
@@ -309,7 +362,7 @@ TEST(a_request_stands_until_the_node_reads_the_release)
 
 TEST(survivors_take_turns_before_their_reports_arrive)
 {
-	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+	struct small_cluster *cluster = begin(FENCING_PROGRAM);
 
 	node_changes_fencing(cluster, 2, FENCING_PROGRAM);
 	members_are(cluster, 7);
@@ -321,22 +374,10 @@ TEST(survivors_take_turns_before_their_reports_arrive)
 	assert_int_equal(fencing_rank_of(cluster, 2), 1);
 }
 
-TEST(an_idle_judge_tells_a_node_of_another_mode_at_once)
-{
-	struct small_cluster *cluster = begin(FENCING_NONE, FENCING_DLM);
-
-	activate(cluster, 2);
-	pass_ms(cluster, 10000);
-	lose_writer(cluster);
-	node_is_fenced(cluster, 3);
-	pass_ms(cluster, 7000);
-	assert_true(is_recovered(cluster));
-}
-
 /* The outage counts as silence ("Limits" in FENCING), so only rule 7 is left. */
 TEST(a_false_verdict_during_a_disk_outage_raises_the_alarm)
 {
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+	struct small_cluster *cluster = begin(FENCING_DLM);
 
 	members_are(cluster, 3);
 	for (unsigned leg = 0; leg < 2; leg++)
@@ -352,7 +393,7 @@ TEST(a_false_verdict_during_a_disk_outage_raises_the_alarm)
 static void refute_a_false_verdict(node_id_t slow_node)
 {
 	for (unsigned offset_ms = 0; offset_ms < 18000; offset_ms += 1500) {
-		struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+		struct small_cluster *cluster = begin(FENCING_DLM);
 
 		for (unsigned leg = 0; leg < 2; leg++)
 			leg_takes_ms(cluster, leg, slow_node, 4000);
@@ -378,7 +419,7 @@ TEST(a_false_verdict_is_refuted_on_very_slow_disks)
 TEST(heartbeats_after_a_departure_do_not_refute_a_later_death)
 {
 	const struct control_request activation = command_for(CONTROL_ACTIVATE, MIRROR);
-	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+	struct small_cluster *cluster = begin(FENCING_DLM);
 	uint8_t *header = metadata_on_disk(cluster, 0) + superblock_header_offset(2), in_use[BLOCK_BYTES];
 	struct record dead = {.type = RECORD_DEAD, .dead.node = 2};
 

@@ -14,8 +14,8 @@ static struct small_cluster *with_lost_writer(enum fencing mode)
 {
 	struct small_cluster *cluster = cluster_new(true);
 
-	node_changes_fencing(cluster, 1, mode);
-	node_changes_fencing(cluster, 3, mode);
+	for (node_id_t node = 1; node <= 3; node++)
+		node_changes_fencing(cluster, node, mode);
 	members_are(cluster, 7);
 	activate(cluster, 1);
 	activate(cluster, 3);

@@ -406,6 +406,33 @@ static void confirm_former_owners(struct sim *sim, unsigned number, const struct
 	}
 }
 
+static void check_one_mode(struct sim *sim, const struct sim_node *node)
+{
+	for (const struct sim_node *other = &sim->nodes[1]; other < node; other++)
+		for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+			if (other->up && other->fencing != node->fencing && other->cluster == node->cluster &&
+			    sim_has_devices(&node->devices[mirror]) &&
+			    sim_has_devices(&other->devices[mirror]) && !excuse_mistake(sim))
+				sim_fail(sim, 19, "nodes %u and %u use a mirror with different fencing modes",
+					 other->id, node->id);
+}
+
+/* A daemon keeps its mode while it has mirrors, so such a node is rebooted. */
+static bool corrects_mode(struct sim *sim, struct sim_node *node)
+{
+	check_one_mode(sim, node);
+	if (node->fencing == sim->mode || !sim_chance(sim, 50))
+		return false;
+	if (node->lock_boot != node->boot) {
+		host_daemon_kill(sim, node->id);
+		host_daemon_start(sim, node->id);
+	} else {
+		host_die(sim, node->id);
+		sim_plan(sim, SIM_NODE_BOOT, node->id, sim_between(sim, SECOND, 10 * SECOND));
+	}
+	return true;
+}
+
 static bool advises_degraded(const struct status_mirror *status)
 {
 	return strstr(status->trouble.text, "--degraded") || strstr(status->trouble.help, "--degraded");
@@ -421,6 +448,8 @@ void admin_event(struct sim *sim, unsigned number)
 	sim_plan(sim, SIM_ADMIN, number, sim_latency(sim, SECOND));
 	if (!node->core || node->paused_until_ns > sim->now_ns || node->cluster == CLUSTER_CUT_OFF ||
 	    (sim->lasting.stage == LASTING_NOW && !lasting_needs_admin(sim)))
+		return;
+	if (sim->mixes_fencing && corrects_mode(sim, node))
 		return;
 	status = core_status_new(node->core, sim->now_ns);
 	if (!status)

@@ -503,8 +503,8 @@ void group_stop(struct sim *sim, unsigned node)
 
 void group_use_program(struct sim *sim)
 {
-	sim->fencing = false;
-	sim->mixes_fencing = sim->uses_program = true;
+	sim->fencing = sim->mixes_fencing = false;
+	sim->mode = FENCING_PROGRAM;
 }
 
 /* `a` node, `b` its boot, `c` who asks for it. */

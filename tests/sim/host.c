@@ -173,7 +173,7 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 	}
 	if (!admin_note_input(sim, planned->node, &input->event))
 		return;
-	if (input->event.type == EVENT_DELIVER && sim->mixes_fencing)
+	if (input->event.type == EVENT_DELIVER && (sim->mixes_fencing || sim->mode == FENCING_PROGRAM))
 		group_note_mode(node, &input->event);
 	/* EFFECT_FENCE_RELEASE has taken the wish back (daemon/port/cluster/dlm.h). */
 	if (input->event.type == EVENT_FENCE_HELD && node->lock_boot != node->boot)
@@ -437,7 +437,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
 	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect); break;
 	case EFFECT_EXPEL:
-		if (!effect->fence.lacks_proof)
+		if (node->fencing != FENCING_NONE)
 			group_expel(sim, node->id, machines_owner(sim, node->id, effect->fence.node));
 		break;
 	case EFFECT_HEAL: healer_start(sim, node->id, effect); break;
@@ -474,15 +474,18 @@ static void perform_all(struct sim *sim, unsigned number, const struct effects *
 	}
 }
 
+enum fencing host_any_fencing(struct sim *sim)
+{
+	return sim_chance(sim, 20) ? FENCING_NONE : sim_chance(sim, 50) ? FENCING_DLM : FENCING_PROGRAM;
+}
+
 static enum fencing choose_fencing(struct sim *sim, const struct sim_node *node)
 {
-	if (sim->uses_program)
-		return FENCING_PROGRAM;
 	if (!sim->mixes_fencing)
-		return sim->fencing ? FENCING_DLM : FENCING_NONE;
+		return sim->mode;
 	if (node->lock_boot == node->boot)
 		return node->fencing;
-	return sim_chance(sim, 20) ? FENCING_NONE : sim_chance(sim, 50) ? FENCING_DLM : FENCING_PROGRAM;
+	return !sim->settling && sim_chance(sim, 40) ? host_any_fencing(sim) : sim->mode;
 }
 
 /* As daemon/identity/kept_identity.c. */

@@ -348,6 +348,7 @@ void script_setup(struct sim *sim)
 	machines_setup(sim, sim->options.script->spares);
 	sim->two_node = sim->alone = false;
 	sim->fencing = sim->socket_kept = true;
+	sim->mode = FENCING_DLM;
 	sim->fence_delay_ns = SECOND;
 	sim->limits = (struct core_config){.route_runs = KERNEL_RUNS_MAX};
 	for (unsigned i = 0; i < sim->options.script->count; i++)

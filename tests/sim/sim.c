@@ -454,6 +454,7 @@ static void setup(struct sim *sim)
 	sim->mixes_fencing = !sim->options.lasting && !sim->options.script && sim->node_count > 1 &&
 			     sim_chance(sim, 25);
 	sim->fencing &= !sim->mixes_fencing;
+	sim->mode = sim->fencing ? FENCING_DLM : sim->mixes_fencing ? host_any_fencing(sim) : FENCING_NONE;
 	sim->token_ns = sim_chance(sim, 30) ? sim_below(sim, 8 * SECOND) : 0;
 	sim->opens_fail = sim_chance(sim, 30);
 	sim->restless = sim_chance(sim, 20);

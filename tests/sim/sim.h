@@ -838,8 +838,8 @@ struct sim {
 	uint64_t ring_seq, next_number;
 	bool reform_planned, two_node, socket_kept, alone;
 	bool fencing;	    /* all nodes use DLM */
-	bool mixes_fencing; /* each daemon chooses a mode */
-	bool uses_program;  /* and all choose the fence program */
+	bool mixes_fencing; /* a daemon may start with another mode than the cluster's */
+	enum fencing mode;  /* the cluster's */
 	uint64_t fence_delay_ns;
 	uint64_t token_ns;	 /* corosync takes this much longer than 2 s to notice a loss */
 	unsigned aim_percent;	 /* of the writes of a leg change that a fault is aimed at */
@@ -939,6 +939,7 @@ void group_free(struct sim *sim);
 void host_boot(struct sim *sim, unsigned node);
 void host_die(struct sim *sim, unsigned node);
 void host_free(struct sim *sim, unsigned node);
+enum fencing host_any_fencing(struct sim *sim);
 void host_daemon_start(struct sim *sim, unsigned node);
 void host_daemon_kill(struct sim *sim, unsigned node);
 struct input *host_input(enum event_type type, uint64_t token, size_t more_bytes);

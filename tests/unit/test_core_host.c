@@ -109,7 +109,7 @@ TEST(the_oldest_watch_makes_room)
 				 boot == 1 ? WATCH_SUSPECTED : WATCH_ASKED);
 }
 
-TEST(a_probe_ends_with_its_own_answer_and_holds_until_the_mode_changes)
+TEST(a_probe_ends_with_its_own_answer)
 {
 	const struct probe_state *probe = &host->probes[ABSENT - 1];
 
@@ -122,8 +122,6 @@ TEST(a_probe_ends_with_its_own_answer_and_holds_until_the_mode_changes)
 	assert_true(probe->idle);
 	probes_start(host, ABSENT);
 	assert_int_equal(take_effects(EFFECT_FENCE_WATCH), 1);
-	probes_add_modes(host, ABSENT, (struct known_modes){.recent = fencing_bit(FENCING_NONE)});
-	assert_false(probe->idle);
 }
 
 TEST(nodes_without_a_slot_leave_no_trace)
@@ -134,7 +132,6 @@ TEST(nodes_without_a_slot_leave_no_trace)
 	memcpy(&before, host, sizeof(before));
 	for (size_t i = 0; i < sizeof(nodes) / sizeof(nodes[0]); i++) {
 		core_recall_modes(core, nodes[i], fencing_bit(FENCING_NONE));
-		probes_set_modes(host, nodes[i], fencing_bit(FENCING_NONE));
 		probes_confirm(host, nodes[i]);
 		assert_false(probes_is_pending(host, nodes[i]));
 	}
@@ -144,9 +141,9 @@ TEST(nodes_without_a_slot_leave_no_trace)
 TEST(options_and_recalled_modes_take_effect)
 {
 	assert_string_equal(core_options(core).values.fence_program, "/sbin/fence");
-	assert_int_equal(host_proof_for(host, ABSENT), FENCING_DLM);
+	assert_int_equal(host_with_other_mode(host, ALL_NODES), 0);
 	core_recall_modes(core, ABSENT, fencing_bit(FENCING_NONE));
-	assert_int_equal(host_proof_for(host, ABSENT), FENCING_NONE);
+	assert_int_equal(host_with_other_mode(host, ALL_NODES), node_bit(ABSENT));
 	for (enum fencing mode = 0; mode < FENCING_MODES; mode++) {
 		struct core *lone = core_new(&(struct core_config){.node = SELF,
 								   .alone = true,

@@ -165,7 +165,6 @@ TEST(only_a_node_that_was_seen_is_restated_and_awaited_with_assume)
 	view_is_restated(2);
 	assert_int_equal(node_status()->awaited_count, 1);
 	assert_int_equal(lone.sent[XR_SUSPECTED], 1);
-	assert_int_equal(lone.sent[XR_OFFERED], 1);
 }
 
 TEST(the_status_has_one_entry_for_the_members_of_a_node)

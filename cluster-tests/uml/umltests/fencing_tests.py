@@ -10,6 +10,7 @@ from umlcluster.busy import DISK_BROKEN, Busy
 from umlcluster.cluster import on_each
 from umlcluster.external.dlm import AGENT
 from umlcluster.fencing import PowerSwitch
+from umlcluster.guest import BUILD
 from umlcluster.lab import test, wait_until
 from umlcluster.mixed import Mixed
 from umlcluster.pacemaker import CHANGE_SECONDS
@@ -49,12 +50,6 @@ def restart_with(busy, node, mode):
     busy.daemons_start([node])
 
 
-def change_mode(busy, node, mode):
-    busy.deactivate(node)
-    restart_with(busy, node, mode)
-    busy.activate(node)
-
-
 def lose_node_and_disk(busy, victim):
     """Returns the time. A node that was only cut off would still vote through the disks."""
     busy.allowed = DISK_BROKEN + "|dlm: "
@@ -76,19 +71,19 @@ def survivors_serve(busy, victim, since):
 
 @test
 def mixed_fencing(lab):
-    """The daemon of a node without DLM is stopped. That node still reads, so no leg may be failed until it is back."""
+    """A node with another mode activates nothing. A daemon that restarts with another mode under a mirror keeps the former one."""
     sites = Sites(lab)
     odd, first, _ = sites.nodes
-    change_mode(sites, odd, "none")
-    sites.daemons[odd].stop()
-    on_each(lambda node: sites.mirror.disk_break(node, "leg0"), sites.near)
-    expect_lasting("leg 0 stays", lambda: "leg0" in sites.mirror.legs())
+    restart_with(sites, odd, "none")
+    status_wait(sites, odd, "--fencing=none is not in effect")
+    sites.deactivate(odd)
+    restart_with(sites, odd, "none")
     status_wait(sites, first, "fencing modes differ: dlm here, none on node 1")
-    sites.daemons[odd].add_option("--fencing=dlm")
-    sites.daemons_start([odd])
-    status_wait(sites, odd, "--fencing=dlm is not in effect")
-    leg_state_wait(sites, 0, "out")
-    disk_returns(sites, sites.near, "leg0")
+    said = odd.shell(f"! {BUILD}/mirrorlogctl activate {sites.mirror.name} 2>&1")
+    checks.expect(f"the reason in {said!r}", "node 2 has --fencing=dlm, but this node has --fencing=none" in said, True)
+    sites.load.progress_wait(sites.others(odd))
+    restart_with(sites, odd, "dlm")
+    sites.activate(odd)
     sites.end()
 
 
@@ -150,15 +145,19 @@ def fence_dlm(lab):
 
 @test
 def upgrade_and_change_fencing(lab):
-    """Under load, a cluster is upgraded and then leaves DLM, both node by node. Then it loses a node and a disk."""
+    """A cluster is upgraded under load, and then stops its mirror to leave DLM. Then it loses a node and a disk."""
     busy = Mixed(lab)
     for node in busy.nodes:
         busy.upgrade_by_reload(node)
     for node in busy.nodes:
+        busy.deactivate(node)
+    for node in busy.nodes:
         program_install(busy, node)
         busy.daemons[node].add_option(f"--fence-program={PROGRAM}")
-        change_mode(busy, node, "program")
-        busy.load.progress_wait(busy.nodes)
+        restart_with(busy, node, "program")
+    for node in busy.nodes:
+        busy.activate(node)
+    busy.load.progress_wait(busy.nodes)
     for node in busy.nodes:
         wait_until("the lockspace is left", lambda node=node: not node.run("ls", "/sys/kernel/dlm").strip())
     on_each(lambda node: node.shell("kill $(pidof dlm_controld); while pidof dlm_controld; do sleep 0.2; done"), busy.nodes)

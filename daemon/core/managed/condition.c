@@ -77,6 +77,9 @@ static const struct {
 			     "a host outside this cluster's membership writes to the disks as node {node}",
 			     "if it belongs to this cluster, reconnect or fence it. Otherwise power it off, "
 			     "or there: mirrorlogctl deactivate {mirror}"},
+    [WAIT_OTHER_MODE] = {MIRROR_FAILED, REASON_FENCING,
+			 "node {node} has another fencing mode than this node, and may still use the mirror",
+			 FENCING_MODE_HELP ". Only if node {node} is off: mirrorlogctl confirm-dead {node}"},
     [WAIT_UNREAD_HEARTBEATS] = {MIRROR_FAILED, REASON_DISK,
 				"no disk can be read to check that node {node} has stopped writing",
 				RESTORE_PATHS},
@@ -248,8 +251,6 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_FORCE_DEACTIVATION] =
 	"bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate {mirror} --force",
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
-    [ADVICE_OTHER_FENCING] = "if node {node} runs, there: systemctl start mirrorlogd. It has another fencing "
-			     "mode, so if it is off: mirrorlogctl confirm-dead {node}",
     [ADVICE_FORMER_MACHINE] =
 	"another machine has that node ID now, or its machine ID has changed, so the former one cannot be "
 	"fenced. Once that is off or has rebooted: mirrorlogctl confirm-dead {node}",

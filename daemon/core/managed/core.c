@@ -78,8 +78,7 @@ void core_free(struct core *core)
 
 void core_recall_modes(struct core *core, node_id_t node, fencing_set_t modes)
 {
-	if (node_bit(node) != 0)
-		probes_add_modes(&core->host, node, (struct known_modes){.former = modes});
+	host_set_mode(&core->host, node, modes);
 }
 
 bool core_recall_record(struct core *core, const uint8_t sector[SECTOR_BYTES], const struct last_names *names)
@@ -338,8 +337,8 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 			   "changes wait. Next: upgrade mirrorlogd on this node",
 			   node, record->unsupported);
 	if (record->type == RECORD_FEATURES)
-		probes_set_modes(&core->host, node,
-				 (fencing_set_t)(record->features.compatible >> FEATURE_FENCING_SHIFT));
+		host_set_mode(&core->host, node,
+			      (fencing_set_t)(record->features.compatible >> FEATURE_FENCING_SHIFT));
 	if (record->type == RECORD_REMEMBERED) {
 		bool is_renewal = records_is_renewal(&core->host, node, &record->remembered.record);
 

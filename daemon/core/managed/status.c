@@ -316,8 +316,7 @@ static void fill_nodes(const struct core *core, struct core_status *status)
 
 		MIRROR_FOREACH (mirror, &core->mirrors)
 			silent |= is_awaited(mirror_context(mirror), node);
-		if (host_modes_of(&core->host, node) != fencing_bit(status->fencing))
-			status->other_fencing[node - 1] = host_modes_of(&core->host, node);
+		status->other_fencing[node - 1] = core->host.other_modes[node - 1];
 		if (silent)
 			status->silent[status->silent_count++] = node;
 	}
@@ -340,9 +339,9 @@ static void fill_options(const struct core *core, struct core_status *status)
 		const struct node_report *report = &host->replica.nodes[node - 1];
 
 		if (node != host->config.node && report->has_options)
-			status->options[status->options_count++] =
-			    (struct status_options){node, host_modes_of(host, node), report->options,
-						    report->machine == host->config.machine};
+			status->options[status->options_count++] = (struct status_options){
+			    node, (fencing_set_t)(report->features.compatible >> FEATURE_FENCING_SHIFT),
+			    report->options, report->machine == host->config.machine};
 	}
 }
 

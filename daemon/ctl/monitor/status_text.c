@@ -18,6 +18,7 @@
 #include "daemon/ctl/say.h"
 #include "daemon/ctl/table.h"
 #include "protocol/disk/superblock.h"
+#include "protocol/fencing.h"
 #include "protocol/fields.h"
 
 #define CELL_BYTES   NODES_TEXT_BYTES
@@ -120,7 +121,6 @@ static void fencing_print(FILE *out, struct json_object *status, const struct no
 		    out,
 		    "--fencing=%s is not in effect: mirrors were active with %s when the daemon started\n",
 		    member_text(status, "pending_fencing"), member_text(status, "fencing"));
-		next_print(out, "deactivate all mirrors on this node, then: systemctl restart mirrorlogd");
 	}
 	for (size_t i = 0; i < array_count(others); i++) {
 		struct json_object *other = json_object_array_get_idx(others, i);
@@ -128,6 +128,8 @@ static void fencing_print(FILE *out, struct json_object *status, const struct no
 		fprintf(out, "fencing modes differ: %s here, %s on node %s\n", member_text(status, "fencing"),
 			member_text(other, "fencing"), member_node(names, other, "node").text);
 	}
+	if (member(status, "pending_fencing") != NULL || array_count(others) > 0)
+		next_print(out, FENCING_MODE_HELP);
 }
 
 void status_refusals_print(FILE *out, struct json_object *status, const char *name, time_t now)

@@ -115,8 +115,7 @@ static const struct shared_option {
 	enum health severity;
 	bool needs_program;
 } shared_options[] = {
-    {"fencing", "--fencing", "", "neither node declares the other dead, so resync waits for an administrator",
-     HEALTH_CRITICAL, false},
+    {"fencing", "--fencing", "", "no mirror can be activated on either node", HEALTH_CRITICAL, false},
     {"fence_program", "--fence-program", "", "whether fencing works depends on which node survives",
      HEALTH_WARNING, true},
     {"fence_delay_ms", "--fence-delay", " ms",

@@ -246,8 +246,8 @@ static void expel(const struct cluster *cluster, const struct effect *effect)
 {
 	const char *trouble = cluster_fencing_trouble(cluster);
 
-	if (cluster->none != NULL || cluster->fencing == FENCING_ASSUME || effect->fence.lacks_proof)
-		trouble = "that needs --fencing=dlm or --fencing=program, the same on both nodes";
+	if (cluster->none != NULL || (cluster->fencing != FENCING_DLM && cluster->fencing != FENCING_PROGRAM))
+		trouble = "that needs --fencing=dlm or --fencing=program";
 	if (trouble != NULL)
 		log_write(LOG_ERR, "node %u is not removed from the cluster: %s", effect->fence.node,
 			  trouble);

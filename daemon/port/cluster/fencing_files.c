@@ -29,12 +29,12 @@ static void store(const char *run_dir, const char *name, fencing_set_t modes)
 		log_write(LOG_WARNING, "%s: %s", path, strerror(-error));
 }
 
-static fencing_set_t load(const char *run_dir, const char *name)
+static fencing_set_t load(const char *dir, const char *name)
 {
 	char path[PATH_MAX];
 	fencing_set_t modes;
 
-	(void)snprintf(path, sizeof(path), "%s/%s", run_dir, name);
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
 	return file_read(path, &modes, sizeof(modes)) == sizeof(modes) ? modes : 0;
 }
 
@@ -60,17 +60,9 @@ bool fencing_is_pinned(const char *run_dir, enum fence_lock lock, enum fencing *
 	return false;
 }
 
-void fencing_remember_node(const char *run_dir, node_id_t node, fencing_set_t modes)
+size_t fencing_recall_nodes(const char *state_dir, struct node_fencing ret_nodes[EXTERNAL_NODES_MAX])
 {
-	char name[32];
-
-	(void)snprintf(name, sizeof(name), FENCING_NODE_FILE, node);
-	store(run_dir, name, modes);
-}
-
-size_t fencing_recall_nodes(const char *run_dir, struct node_fencing ret_nodes[EXTERNAL_NODES_MAX])
-{
-	DIR *directory = opendir(run_dir);
+	DIR *directory = opendir(state_dir);
 	const struct dirent *entry;
 	size_t count = 0;
 	node_id_t node;
@@ -80,16 +72,7 @@ size_t fencing_recall_nodes(const char *run_dir, struct node_fencing ret_nodes[E
 	while (count < EXTERNAL_NODES_MAX && (entry = readdir(directory)) != NULL)
 		if (sscanf(entry->d_name, FENCING_NODE_FILE, &node) == 1 && node != NODE_NONE)
 			ret_nodes[count++] = (struct node_fencing){.node = node,
-								   .modes = load(run_dir, entry->d_name)};
+								   .modes = load(state_dir, entry->d_name)};
 	(void)closedir(directory);
 	return count;
-}
-
-void fencing_restore_node(const char *run_dir, struct node_fencing stored)
-{
-	char name[32];
-
-	(void)snprintf(name, sizeof(name), FENCING_NODE_FILE, stored.node);
-	if (load(run_dir, name) == 0)
-		store(run_dir, name, stored.modes);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fencing modes in the run directory, for the next daemon of this boot. Each file has one byte, a fencing_set_t. */
+/* Fencing modes for the next daemon. Each file has one byte, a fencing_set_t. */
 #ifndef DAEMON_PORT_CLUSTER_FENCING_FILES_H
 #define DAEMON_PORT_CLUSTER_FENCING_FILES_H
 
@@ -15,11 +15,7 @@ void fencing_unpin(const char *run_dir, enum fence_lock lock);
 /* Returns false, and leaves `ret_mode` alone, if none is pinned. */
 bool fencing_is_pinned(const char *run_dir, enum fence_lock lock, enum fencing *ret_mode);
 
-/* The modes of other nodes, which the log device of an external table cannot record. The second returns their number. */
-void fencing_remember_node(const char *run_dir, node_id_t node, fencing_set_t modes);
-size_t fencing_recall_nodes(const char *run_dir, struct node_fencing ret_nodes[EXTERNAL_NODES_MAX]);
-
-/* Adds a mode of an earlier boot, unless a later one is known. */
-void fencing_restore_node(const char *run_dir, struct node_fencing stored);
+/* Reads the modes that other nodes have last broadcast, and returns their number. */
+size_t fencing_recall_nodes(const char *state_dir, struct node_fencing ret_nodes[EXTERNAL_NODES_MAX]);
 
 #endif

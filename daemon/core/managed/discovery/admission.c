@@ -7,6 +7,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/standing.h"
 #include "daemon/core/timers.h"
 
 enum admission_state { NOT_BEGUN, CHALLENGING, VERIFYING, WATCHING, ADMITTED };
@@ -331,6 +332,16 @@ static bool is_stranger(const struct context *context, node_id_t node)
 	       !node_set_has(context->host->configured & ~nodes_members(context), node);
 }
 
+/* A node with another fencing mode that may still use the mirror, or NODE_NONE (rule 2 of protocol/FENCING). */
+static node_id_t user_with_other_mode(const struct context *context)
+{
+	NODE_FOREACH (node, host_with_other_mode(context->host,
+						 peers_in_use(context->peers) & nodes_others(context)))
+		if (!context->host->config.alone && !standing_has_proof(context, node))
+			return node;
+	return NODE_NONE;
+}
+
 enum admission_result admission_check_outsiders(const struct context *context, struct condition *ret_wait)
 {
 	node_id_t node;
@@ -344,6 +355,11 @@ enum admission_result admission_check_outsiders(const struct context *context, s
 	case LIVENESS_UNDECIDED: *ret_wait = CONDITION(WAIT_SILENCE, .node = node); break;
 	case LIVENESS_UNREADABLE: *ret_wait = CONDITION(WAIT_UNREAD_HEARTBEATS, .node = node); break;
 	case LIVENESS_SILENT:
+		node = user_with_other_mode(context);
+		if (node != NODE_NONE) {
+			*ret_wait = CONDITION(WAIT_OTHER_MODE, .node = node);
+			break;
+		}
 		/*
 		 * No heartbeats from outside the CPG group were seen. But a slot under a member's node ID may
 		 * still belong to a host outside the group. So wait for the checkpoint of each member whose

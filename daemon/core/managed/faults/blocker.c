@@ -224,7 +224,6 @@ static void expel(struct blocker *blocker, const char *what)
 {
 	const struct context *context = blocker->context;
 	struct host *host = context->host;
-	struct effect *effect;
 
 	INVARIANT(host->now_ns - blocker->since_ns >= host->config.fence_timeout_ns &&
 		  host->now_ns >= host->expel_ns);
@@ -233,9 +232,7 @@ static void expel(struct blocker *blocker, const char *what)
 	log_mirror(context, LOG_ERR, "writes have waited for node %u for %llu s, because it %s",
 		   blocker->node, (unsigned long long)((host->now_ns - blocker->since_ns) / CORE_NS_PER_S),
 		   what);
-	effect = effect_add(&host->effects, EFFECT_EXPEL, 0);
-	effect->fence.node = blocker->node;
-	effect->fence.lacks_proof = host_proof_for(host, blocker->node) == FENCING_NONE;
+	effect_add(&host->effects, EFFECT_EXPEL, 0)->fence.node = blocker->node;
 	host->expel_ns = host->now_ns + FENCED_NS;
 	restart(blocker, blocker->node);
 }

@@ -101,11 +101,9 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
  */
 static node_set_t possibly_activating(const struct context *context)
 {
-	node_set_t nodes = nodes_unaccounted(context);
+	node_set_t nodes = context->host->config.fencing == FENCING_DLM ? nodes_unaccounted(context) : 0;
 
-	NODE_FOREACH (node, nodes)
-		node_set_put(&nodes, node, host_proof_for(context->host, node) == FENCING_DLM);
-	return nodes;
+	return nodes & ~host_with_other_mode(context->host, nodes);
 }
 
 /* Returns what mirrorlogctl must still wait for, as a message; NULL if it may write to the disk now. */

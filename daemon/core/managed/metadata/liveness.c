@@ -8,7 +8,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/service.h"
-#include "daemon/core/managed/node/probes.h"
 #include "daemon/core/timers.h"
 
 static struct fence_watch *watch_of(const struct context *context, node_id_t node)
@@ -73,6 +72,12 @@ static bool needs_fencing(const struct context *context, node_id_t node)
 	return !liveness_is_replaced(context, node) && !standing_has_proof(context, node);
 }
 
+/* A node with another mode holds no DLM lock, so its free lock would prove nothing. */
+static bool can_fence(const struct host *host, node_id_t node)
+{
+	return host->config.fencing != FENCING_NONE && host->other_modes[node - 1] == 0;
+}
+
 /*
  * True if fencing of the node may be requested now. The fence program must spare a node that has released its
  * slot in a clean shutdown, so it runs only after a new read of the slot header. If that header is
@@ -95,16 +100,12 @@ static bool may_ask(const struct context *context, node_id_t node)
 
 /*
  * This node's place in the order in which the surviving nodes run the fence program: the number of members
- * with a lower ID that would also run it. They are counted by their slot headers, because their broadcasts
+ * with a lower ID that use the mirror. They are counted by their slot headers, because their broadcasts
  * after the change of membership may not have arrived.
  */
 static unsigned rank(const struct context *context)
 {
-	unsigned count = 0;
-
-	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_members(context) & nodes_lower(context))
-		count += host_proof_for(context->host, node) == FENCING_PROGRAM;
-	return count;
+	return node_set_count(peers_in_use(context->peers) & nodes_members(context) & nodes_lower(context));
 }
 
 /* --- judging --- */
@@ -175,7 +176,7 @@ static bool vet_verdict(const struct context *context, const struct fence_watch 
 
 /*
  * Assert that fencing's report of a death may count: the fenced node uses the same fencing mode as this node,
- * and a read of a leg in sync that began after the report shows that its heartbeats have stopped (rules 1 and
+ * and a read of a leg in sync that began after the report shows that its heartbeats have stopped (rules 3 and
  * 6 of protocol/FENCING).
  */
 static void check_verdict(const struct context *context, const struct fence_watch *watch)
@@ -192,8 +193,7 @@ static void check_verdict(const struct context *context, const struct fence_watc
 	}
 	assert(watch->state == WATCH_ANSWERED && (witnesses & superblock_in_sync(&context->superblock)) != 0);
 	INVARIANT((witnesses & disks_present(context)) != 0);
-	INVARIANT((host_modes_of(context->host, watch->node) & ~fencing_bit(context->host->config.fencing)) ==
-		  0);
+	INVARIANT(context->host->other_modes[watch->node - 1] == 0);
 	INVARIANT(watch->node != context->node &&
 		  peers_header(context->peers, watch->node)->boot == watch->boot);
 }
@@ -202,11 +202,13 @@ static void judge_by_fencing(const struct context *context, node_id_t node)
 {
 	struct fence_watch *watch = watch_of(context, node);
 
-	probes_add_modes(context->host, node, (struct known_modes){.recent = modes_of_writer(context, node)});
+	if (!replica_has_reported(&context->host->replica, node))
+		context->host->other_modes[node - 1] |= fencing_others(context->host->config.fencing,
+								       modes_of_writer(context, node));
 	watch->alive_ns = MAX(watch->alive_ns, liveness_sighting(context, node)->seen_ns);
 	if (watch->state == WATCH_ANSWERED && is_contradicted(context, node, watch->verdict_ns))
 		refute(context, node);
-	if (host_proof_for(context->host, node) == FENCING_NONE ||
+	if (!can_fence(context->host, node) ||
 	    (watch->state != WATCH_ANSWERED && !needs_fencing(context, node))) {
 		host_unwatch(context->host, watch);
 		return;
@@ -453,21 +455,6 @@ bool liveness_awaits(const struct context *context, const struct fence_watch *wa
 	       peers_header(context->peers, watch->node)->boot == watch->boot;
 }
 
-bool liveness_awaits_own_mode(const struct context *context)
-{
-	const struct core_config *config = &context->host->config;
-
-	/*
-	 * A new daemon writes its slot header only after heartbeats that name its fencing mode. But a
-	 * restarted daemon need not wait: its predecessor has written the fencing mode to the disks, and I/O
-	 * may be waiting for this slot.
-	 */
-	if (context->inherited && (context_devices_exist(context) ||
-				   peers_header(context->peers, context->node)->state != SLOT_EMPTY))
-		return false;
-	return config->fencing != FENCING_DLM && !config->alone && !heartbeat_is_settled(context);
-}
-
 node_id_t liveness_successor(const struct context *context, node_id_t node)
 {
 	uint64_t machine = peers_header(context->peers, node)->machine;
@@ -512,8 +499,6 @@ struct condition liveness_explain(const struct context *context, struct conditio
 	else if ((state == WATCH_ANSWERED || standing_has_proof(context, wait.node)) &&
 		 wait.code == WAIT_UNREACHABLE_NODE)
 		wait.code = WAIT_SILENCE;
-	else if (wait.advice == ADVICE_DEFAULT && host_proof_for(host, wait.node) != host->config.fencing)
-		wait.advice = ADVICE_OTHER_FENCING;
 	if (!disks_can_serve(context))
 		wait.advice = ADVICE_UNREAD_HEARTBEATS;
 	return wait;
@@ -533,12 +518,11 @@ void liveness_check_waits(const struct context *context)
 	NODE_FOREACH (node, liveness->unreachable) {
 		uint64_t boot = peers_header(context->peers, node)->boot;
 		enum watch_state state = host_watch_state(host, node, boot);
-		enum fencing proof = host_proof_for(host, node);
 
 		INVARIANT(IMPLIES(state == WATCH_SUSPECTED && needs_fencing(context, node),
-				  proof == FENCING_NONE || proof == FENCING_PROGRAM));
+				  !can_fence(host, node) || host->config.fencing == FENCING_PROGRAM));
 		INVARIANT(IMPLIES(state == WATCH_ASKED || state == WATCH_ANSWERED,
-				  proof != FENCING_NONE && liveness_is_polling(context)));
+				  can_fence(host, node) && liveness_is_polling(context)));
 		INVARIANT(IMPLIES(state == WATCH_DEAD && standing_is_proven_dead(context, node),
 				  context_awaits(context, host->now_ns + 1)));
 	}

@@ -154,13 +154,6 @@ void liveness_advance(const struct context *context);
 bool liveness_awaits(const struct context *context, const struct fence_watch *watch);
 
 /*
- * True while this node, which does not use DLM for fencing, must not write its slot header yet. Other nodes
- * take a free DLM lock as proof of a node's death, unless its heartbeats name another fencing mode. This node
- * never holds that lock, so its heartbeats must reach the disks before its slot header.
- */
-bool liveness_awaits_own_mode(const struct context *context);
-
-/*
  * Add detail for the status to `wait`, which says that the mirror waits for a node that has left the group.
  * The result shows whether fencing has reported the node dead, whether its heartbeats have refuted that, or
  * whether fencing cannot work.

@@ -4,7 +4,6 @@
 #include <sys/param.h>
 
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/node/probes.h"
 #include "daemon/core/timers.h"
 
 const struct heartbeats *liveness_disk(const struct context *context, unsigned leg)
@@ -30,14 +29,9 @@ static void note_heartbeat(const struct context *context, const struct observed_
 {
 	struct sighting *sighting = &context->sightings->nodes[node - 1];
 	uint8_t *longest_s = &context->sightings->longest_pace_s;
-	bool is_new = seen->reading.number != 0;
 
 	*longest_s = context_is_active(context) ? 0 : MAX(*longest_s, heartbeat->pace_s);
-	if (node != context->node && context->host->replica.nodes[node - 1].boot == 0)
-		probes_add_modes(context->host, node,
-				 (struct known_modes){.recent = is_new ? heartbeat->fencing : 0,
-						      .former = heartbeat->fencing});
-	if (!is_new)
+	if (seen->reading.number == 0)
 		return;
 	/*
 	 * A disk that returns may show the last heartbeat from before a reboot of the node. So what is known

@@ -128,6 +128,24 @@ static bool judge_missing_disk(struct mirror *mirror)
 	return true;
 }
 
+/* Returns true if it has refused the activation (rule 1 of protocol/FENCING). */
+static bool refuse_other_mode(struct mirror *mirror)
+{
+	struct host *host = mirror->context.host;
+
+	NODE_FOREACH (node, host_with_other_mode(host, host->replica.members))
+		if (replica_has_reported(&host->replica, node)) {
+			lifecycle_refuse(mirror,
+					 effect_text(&host->effects,
+						     "node %u has --fencing=%s, but this node has "
+						     "--fencing=%s. Next: " FENCING_MODE_HELP,
+						     node, fencing_set_name(host->other_modes[node - 1]),
+						     FENCING_NAMES[host->config.fencing]));
+			return true;
+		}
+	return false;
+}
+
 /*
  * A new activation searches for its disks only once the cluster is ready. A disk that was read earlier could
  * change, or be given to another use, while the activation waits.
@@ -139,6 +157,8 @@ bool finding_advance(struct mirror *mirror)
 	if (safe_start_is_judging(&mirror->safe_start))
 		return judge_missing_disk(mirror);
 	if (!context->inherited) {
+		if (refuse_other_mode(mirror))
+			return true;
 		if (!lifecycle_require_cluster(mirror))
 			return false;
 		/*

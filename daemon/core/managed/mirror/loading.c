@@ -252,8 +252,6 @@ bool loading_advance(struct mirror *mirror)
 		return context_phase(context) != PHASE_LOADING;
 	if (unreadable_awaits_heartbeats(context))
 		return false;
-	if (liveness_awaits_own_mode(context))
-		return false;
 	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) ||
 	    !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);

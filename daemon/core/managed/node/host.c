@@ -161,7 +161,7 @@ void host_watch(struct host *host, struct fence_watch *watch, unsigned rank)
 {
 	if (watch->state != WATCH_SUSPECTED)
 		return;
-	INVARIANT(watch->node != host->config.node && host_proof_for(host, watch->node) != FENCING_NONE);
+	INVARIANT(watch->node != host->config.node && host->config.fencing != FENCING_NONE);
 	INVARIANT(!host_has_member(host, watch->node, watch->boot) &&
 		  !replica_says_dead(&host->replica, watch->node, watch->boot));
 	watch->state = WATCH_ASKED;
@@ -193,16 +193,17 @@ enum watch_state host_watch_state(const struct host *host, node_id_t node, uint6
 	return watch != NULL ? watch->state : WATCH_SUSPECTED;
 }
 
-fencing_set_t host_modes_of(const struct host *host, node_id_t node)
+void host_set_mode(struct host *host, node_id_t node, fencing_set_t mode)
 {
-	const struct known_modes *modes = &host->modes[node - 1];
-
-	return modes->recent != 0 ? modes->recent : modes->former;
+	if (node_bit(node) != 0)
+		host->other_modes[node - 1] = fencing_others(host->config.fencing, mode);
 }
 
-enum fencing host_proof_for(const struct host *host, node_id_t node)
+node_set_t host_with_other_mode(const struct host *host, node_set_t nodes)
 {
-	return fencing_proof(host->config.fencing, host_modes_of(host, node));
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, host->other_modes[node - 1] != 0);
+	return nodes;
 }
 
 static void set_owner(struct host *host, node_id_t node, struct id_owner owner)

@@ -39,12 +39,6 @@ struct probe_state {
 	bool idle;
 };
 
-/* The fencing mode of another node. */
-struct known_modes {
-	fencing_set_t recent; /* it has announced these, or may be writing with them */
-	fencing_set_t former; /* from heartbeats of any age; they count if nothing else is known */
-};
-
 /* A `confirm-dead` that waits for the check of life. */
 struct confirmation {
 	uint64_t token, since_ns;
@@ -81,7 +75,7 @@ struct host {
 	uint64_t deaths_version;	      /* grows when a watch becomes dead, or is refuted or removed */
 	bool has_new_death;		      /* since the last frame was built */
 	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
-	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */
+	fencing_set_t other_modes[SLOTS_MAX]; /* likewise. Empty unless the node's mode is known to differ */
 	struct id_owner owners[SLOTS_MAX];
 	node_set_t confirming; /* Owner: confirmation.c */
 	struct confirmation confirmations[SLOTS_MAX];
@@ -124,9 +118,11 @@ void host_unwatch(struct host *host, struct fence_watch *watch);
 void host_take_verdict(struct host *host, node_id_t node, uint64_t boot);
 enum watch_state host_watch_state(const struct host *host, node_id_t node, uint64_t boot);
 
-/* The modes that the node may have, and how this one learns of its death. */
-fencing_set_t host_modes_of(const struct host *host, node_id_t node);
-enum fencing host_proof_for(const struct host *host, node_id_t node);
+/* The node has broadcast its fencing mode, to this daemon or an earlier one. */
+void host_set_mode(struct host *host, node_id_t node, fencing_set_t mode);
+
+/* Those of `nodes` whose fencing mode is known to differ from this node's. */
+node_set_t host_with_other_mode(const struct host *host, node_set_t nodes);
 
 /* Some boot of the node is outside the group, and not known to be dead. */
 bool host_suspects_node(const struct host *host, node_id_t node);

@@ -3,11 +3,6 @@
 
 #include "common/invariant.h"
 
-static bool lacks_proof(const struct host *host, node_id_t node)
-{
-	return fencing_idle_proof(host->config.fencing, host_modes_of(host, node)) == FENCING_NONE;
-}
-
 static void add_effect(struct host *host, enum effect_type type, node_id_t node)
 {
 	struct effect *effect = effect_add(&host->effects, type, 0);
@@ -15,7 +10,8 @@ static void add_effect(struct host *host, enum effect_type type, node_id_t node)
 	effect->fence.node = node;
 	effect->fence.boot = host->probes[node - 1].serial;
 	effect->fence.probe = true;
-	effect->fence.lacks_proof = lacks_proof(host, node);
+	effect->fence.lacks_proof = fencing_idle_proof(host->config.fencing, host->other_modes[node - 1]) ==
+				    FENCING_NONE;
 }
 
 static bool has_slot(node_id_t node)
@@ -66,22 +62,6 @@ void probes_invalidate(struct host *host)
 		if (replica_is_member(&host->replica, node) || !host->quorate)
 			finish(host, node, false);
 	}
-}
-
-void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced)
-{
-	if (has_slot(node))
-		host->modes[node - 1] = (struct known_modes){.recent = announced};
-}
-
-void probes_add_modes(struct host *host, node_id_t node, struct known_modes found)
-{
-	bool lacked_proof = lacks_proof(host, node);
-
-	host->modes[node - 1].recent |= found.recent;
-	host->modes[node - 1].former |= found.former;
-	if (lacks_proof(host, node) != lacked_proof)
-		finish(host, node, false);
 }
 
 void probes_check_invariants(const struct host *host)

@@ -37,17 +37,6 @@ void probes_confirm(struct host *host, node_id_t node);
  */
 void probes_invalidate(struct host *host);
 
-/*
- * These two functions record how `node` is fenced, such as by DLM or by a fence program. probes_set_modes()
- * replaces the known methods with what the node has broadcast. probes_add_modes() adds methods that were
- * found elsewhere, such as in the node's heartbeats.
- *
- * The methods decide whether fencing can prove that the node is dead or has no managed mirror. If
- * probes_add_modes() changes that, it discards any such proof, and any pending request for one.
- */
-void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced);
-void probes_add_modes(struct host *host, node_id_t node, struct known_modes found);
-
 bool probes_is_pending(const struct host *host, node_id_t node);
 
 void probes_check_invariants(const struct host *host);
