@@ -150,7 +150,7 @@ static const struct {
 	unsigned members;
 } commands[CONTROL_REQUEST_END] = {
     [CONTROL_STATUS] = {"status", 0},
-    [CONTROL_ACTIVATE] = {"activate", NAME | DEGRADED},
+    [CONTROL_ACTIVATE] = {"activate", NAME | DEGRADED | FORCE},
     [CONTROL_DEACTIVATE] = {"deactivate", NAME},
     [CONTROL_CHANGE_LEG] = {"change-leg", NAME | LEG | STATE | DISK | REMOVES | REPLACES | FORCE},
     [CONTROL_VERIFY] = {"verify", NAME | REPAIR},

@@ -3,7 +3,7 @@
  * Requests of mirrorlogctl to mirrorlogd: one JSON object a line (RFC 8259, UTF-8), CONTROL_LINE_MAX bytes at most.
  *
  *   {"command": WORD, ...}       and for
- *   activate                     "name": TEXT, "degraded": true or false (default)
+ *   activate                     "name": TEXT, "degraded" and "force": true or false (default)
  *   deactivate, grow             "name"
  *   promote, demote              "name": this node becomes a writer, or a standby
  *   deactivate-forced            "name"

@@ -10,6 +10,10 @@ const struct control_request ACTIVATION = {.type = CONTROL_ACTIVATE, .name = MIR
 const struct control_request DEGRADED_ACTIVATION = {.type = CONTROL_ACTIVATE,
 						    .name = MIRROR,
 						    .degraded = true};
+const struct control_request FORCED_ACTIVATION = {.type = CONTROL_ACTIVATE,
+						  .name = MIRROR,
+						  .degraded = true,
+						  .force = true};
 
 struct small_cluster *cluster_active_on(node_id_t nodes)
 {

@@ -8,7 +8,7 @@
 
 #define INTERVAL_MS (UINT64_C(1000) * HEARTBEAT_INTERVAL_S)
 
-extern const struct control_request ACTIVATION, DEGRADED_ACTIVATION;
+extern const struct control_request ACTIVATION, DEGRADED_ACTIVATION, FORCED_ACTIVATION;
 
 /* A mirror in sync, active on nodes 1 to `nodes`. Its last superblock was written several heartbeats ago. */
 struct small_cluster *cluster_active_on(node_id_t nodes);

@@ -96,8 +96,9 @@ TEST(a_refusal_names_the_disk_and_the_next_command)
 	(void)snprintf(
 	    expected, sizeof(expected),
 	    "leg 1 of data is missing (disk %s). It is unknown whether leg 0 has all writes: there is "
-	    "no current record on nodes 1,2,3. Next, on each node: mirrorlogctl scan. If it is lost: "
-	    "mirrorlogctl activate data --degraded, which discards any writes that only the missing disk has",
+	    "no current record on nodes 1,2,3. Next, on each node: mirrorlogctl scan. If it is lost, to "
+	    "accept "
+	    "the loss of any writes that the remaining legs lack: mirrorlogctl activate data --degraded",
 	    id);
 	assert_string_equal(refusal(cluster, 1), expected);
 	leg_fails(cluster, 1, 1, false);
@@ -153,7 +154,8 @@ TEST(waiting_for_a_node_is_advised_before_giving_up_a_disk)
 	    text,
 	    "leg 1 of data is missing (last seen as /dev/sdb). It is unknown whether leg 0 has all writes: "
 	    "there is no answer from node 3. Next: wait for node 3, or start mirrorlogd there. Otherwise "
-	    "restore the disk. As a last resort, which discards any writes that only it has: mirrorlogctl "
+	    "restore the disk. As a last resort, to accept the loss of any writes that the remaining legs "
+	    "lack: mirrorlogctl "
 	    "activate data --degraded");
 }
 

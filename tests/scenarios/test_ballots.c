@@ -12,7 +12,10 @@
 #define GHOST_VALUE 4242 /* of a setting */
 
 static const struct control_request BEGIN = {.type = CONTROL_ACTIVATE, .name = MIRROR};
-static const struct control_request DEGRADED = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+static const struct control_request DEGRADED = {.type = CONTROL_ACTIVATE,
+						.name = MIRROR,
+						.degraded = true,
+						.force = true};
 
 static struct small_cluster *cluster_of(node_id_t active)
 {

@@ -7,7 +7,10 @@
 #include "tests/scenarios/small_cluster.h"
 #include "tests/unit/runner.h"
 
-static const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+static const struct control_request degraded = {.type = CONTROL_ACTIVATE,
+						.name = MIRROR,
+						.degraded = true,
+						.force = true};
 
 /* Node 1 sees only leg 0, and the other nodes see only leg 1. */
 static struct small_cluster *divided_cluster(void)

@@ -57,7 +57,22 @@ TEST(an_interrupted_command_does_not_serve_old_data)
 	assert_int_equal(*data_read_by(cluster, 2, 5), 'n');
 }
 
-TEST(worse_evidence_needs_a_second_command)
+/* The refusal writes nothing, and the command that it names succeeds. */
+static void assert_needs_force(struct small_cluster *cluster)
+{
+	uint64_t writes_before = work_of(cluster).effects[EFFECT_WRITE];
+
+	assert_int_not_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_contains(last_answer_of(cluster, 2), "is OUTDATED");
+	assert_contains(
+	    last_answer_of(cluster, 2),
+	    "to accept the loss of the newer writes: mirrorlogctl activate data --degraded --force");
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], writes_before);
+	assert_int_equal(table_of(cluster, 2), 0);
+	assert_int_equal(command(cluster, 2, &FORCED_ACTIVATION, NULL), 0);
+}
+
+TEST(worse_evidence_needs_force)
 {
 	struct small_cluster *cluster = waiting_with_outdated_disk();
 
@@ -65,7 +80,7 @@ TEST(worse_evidence_needs_a_second_command)
 	assert_outdated_disk_stays_unused(cluster);
 	assert_int_not_equal(command_ends(cluster, 2, NULL), 0);
 	assert_contains(last_answer_of(cluster, 2), "Leg 1 is OUTDATED");
-	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_needs_force(cluster);
 	assert_contains(last_answer_of(cluster, 2), "without leg 0. Leg 1 is OUTDATED");
 	assert_contains(warnings_of(cluster, 2), "without leg 0. Leg 1 is OUTDATED");
 	writes(cluster, 2, 6);
@@ -108,7 +123,7 @@ static void assert_late_record_stops(const struct control_request *request)
 	assert_int_equal(table_of(cluster, 2), 0);
 	assert_int_not_equal(command_ends(cluster, 2, NULL), 0);
 	assert_contains(last_answer_of(cluster, 2), "is OUTDATED");
-	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_needs_force(cluster);
 	assert_contains(last_answer_of(cluster, 2), "on former disks");
 	cluster_free(cluster);
 }
@@ -426,7 +441,7 @@ static void assert_warns_of_newer_data(struct small_cluster *cluster)
 {
 	struct core_status *status = status_of(cluster, 2);
 
-	assert_contains(status->mirrors[0].trouble.help, "discards the newer data");
+	assert_contains(status->mirrors[0].trouble.help, "to accept the loss of");
 	core_status_free(status);
 }
 
@@ -445,7 +460,7 @@ TEST(a_cancelled_command_discards_no_epoch)
 	node_kill_daemon(cluster, 3);
 	pass_ms(cluster, SETTLE_MS);
 	assert_warns_of_newer_data(cluster);
-	command_is_sent(cluster, 2, &DEGRADED_ACTIVATION);
+	command_is_sent(cluster, 2, &FORCED_ACTIVATION);
 	assert_true(command_takes_step(cluster, 2));
 	mirror_is_open(cluster, 2, true);
 	assert_int_not_equal(command(cluster, 2, &deactivation, NULL), 0);

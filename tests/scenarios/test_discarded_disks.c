@@ -98,7 +98,7 @@ TEST(split_brain_is_still_reported_after_a_replacement)
 
 	leg_fails(cluster, 1, NODE_NONE, false);
 	leg_fails(cluster, 0, NODE_NONE, true);
-	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 1, &FORCED_ACTIVATION, NULL), 0);
 	leg_fails(cluster, 0, NODE_NONE, false);
 	replace_leg(cluster, 0);
 	deactivate(cluster, 1);
@@ -114,7 +114,7 @@ static void give_up_and_remove(struct small_cluster *cluster, unsigned leg)
 
 	removal.change.removes = true;
 	leg_fails(cluster, leg, NODE_NONE, true);
-	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 1, &FORCED_ACTIVATION, NULL), 0);
 	assert_int_equal(command(cluster, 1, &removal, NULL), 0);
 	deactivate(cluster, 1);
 	leg_fails(cluster, leg, NODE_NONE, false);
@@ -198,7 +198,7 @@ static struct small_cluster *cluster_beside_discarded_disk(int64_t clock_s)
 {
 	struct small_cluster *cluster = cluster_with_leg_0_lost(clock_s);
 
-	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 2, &FORCED_ACTIVATION, NULL), 0);
 	writes(cluster, 2, 6);
 	leg_fails(cluster, 0, NODE_NONE, false);
 	return cluster;
@@ -235,7 +235,7 @@ TEST(degraded_activation_does_not_wait_for_a_node_that_has_left)
 {
 	struct small_cluster *cluster = cluster_with_leg_0_lost(0);
 
-	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 2, &FORCED_ACTIVATION, NULL), 0);
 	writes(cluster, 2, 6);
 	pass_ms(cluster, 10000);
 	assert_int_equal(header_on_disk(cluster, 1, 2).adopted[0], header_on_disk(cluster, 1, 1).life);

@@ -11,7 +11,10 @@
 static void one_disk_is_given_up_and_found_again(node_id_t writer, node_id_t lone)
 {
 	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
-	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE,
+						 .name = MIRROR,
+						 .degraded = true,
+						 .force = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	activate(cluster, writer);
@@ -43,7 +46,10 @@ TEST(nobody_begins_with_a_disk_that_others_have_given_up)
 /* The power fails everywhere. Node 1 and leg 0 never return. */
 TEST(a_mirror_goes_on_after_a_node_and_a_disk_are_lost_together)
 {
-	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE,
+						 .name = MIRROR,
+						 .degraded = true,
+						 .force = true};
 	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 1};
 	struct small_cluster *cluster = cluster_new(true);
 
@@ -66,7 +72,10 @@ TEST(a_mirror_goes_on_after_a_node_and_a_disk_are_lost_together)
  * is restarted. In that moment an administrator tells node 2 that leg 0 is lost. */
 TEST(a_disk_is_not_given_up_while_a_daemon_that_uses_it_restarts)
 {
-	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE,
+						 .name = MIRROR,
+						 .degraded = true,
+						 .force = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	activate(cluster, 1);
@@ -89,7 +98,10 @@ TEST(a_disk_is_not_given_up_while_a_daemon_that_uses_it_restarts)
  * administrator calls that lost. */
 TEST(a_disk_that_others_use_is_not_lost)
 {
-	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE,
+						 .name = MIRROR,
+						 .degraded = true,
+						 .force = true};
 	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
 				     go_on = {.type = CONTROL_COPY_RESUME};
 	struct small_cluster *cluster = cluster_new(true);
@@ -177,7 +189,7 @@ TEST(a_mirror_goes_on_when_one_room_is_lost)
 TEST(a_mirror_that_stood_goes_on_with_one_disk_and_no_other_node_with_the_other)
 {
 	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
-	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	activate(cluster, 1);
@@ -193,6 +205,9 @@ TEST(a_mirror_that_stood_goes_on_with_one_disk_and_no_other_node_with_the_other)
 	leg_fails(cluster, 1, 1, true);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 1000);
+	assert_int_not_equal(command(cluster, 1, &degraded, NULL), 0);
+	assert_non_null(strstr(last_answer_of(cluster, 1), "--degraded --force"));
+	degraded.force = true;
 	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
 	pass_ms(cluster, 1000);
 	writes(cluster, 1, 5);

@@ -170,7 +170,7 @@ TEST(disks_that_were_used_apart_are_a_split_brain)
 	succeeds(cluster, 1, DEGRADED_ACTIVATION);
 	deactivate(cluster, 1);
 	only_these_disks_work(cluster, 0x4);
-	succeeds(cluster, 1, DEGRADED_ACTIVATION);
+	succeeds(cluster, 1, FORCED_ACTIVATION);
 	deactivate(cluster, 1);
 	only_these_disks_work(cluster, 0x7);
 	assert_activation_refused(cluster, 2, "split brain");

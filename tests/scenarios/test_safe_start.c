@@ -105,7 +105,7 @@ TEST(an_outdated_disk_is_named_and_needs_the_command)
 	power_fails(cluster, leg_bit(0));
 	assert_waits_for_person(cluster, 1, OUTDATED);
 	assert_waits_for_person(cluster, 3, "UTC, as recorded by nodes 1,2");
-	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 1, &FORCED_ACTIVATION, NULL), 0);
 	assert_contains(last_answer_of(cluster, 1), OUTDATED);
 }
 
@@ -475,10 +475,10 @@ TEST(a_discarded_disk_does_not_start_by_itself)
 
 	first_disk_dies(cluster);
 	power_fails(cluster, leg_bit(0));
-	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 1, &FORCED_ACTIVATION, NULL), 0);
 	power_fails(cluster, leg_bit(1));
 	assert_waits_for_person(cluster, 2, "Leg 1 is OUTDATED");
-	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 2, &FORCED_ACTIVATION, NULL), 0);
 }
 
 TEST(the_status_withdraws_a_verdict_that_is_overtaken)

@@ -66,7 +66,7 @@ TEST(a_start_that_no_other_node_has_stored_outlives_the_starter)
 static void newcomer_is_lost_after_its_decision(struct small_cluster *cluster)
 {
 	only_these_disks_work(cluster, leg_bit(1));
-	command_is_sent(cluster, 3, &DEGRADED_ACTIVATION);
+	command_is_sent(cluster, 3, &FORCED_ACTIVATION);
 	while (label_on_disk(cluster, 1).legs[0].state != LEG_OUT)
 		assert_true(command_takes_step(cluster, 3));
 	last_node_is_removed(cluster);

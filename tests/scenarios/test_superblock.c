@@ -20,7 +20,8 @@ TEST(labels_that_call_each_other_out_are_refused)
 	assert_string_equal(
 	    refusal(cluster, 1),
 	    "split brain: /dev/sda and /dev/sdb were modified independently, and each lacks the other's "
-	    "writes. Next, for the disk whose data you want to keep: mirrorlogctl keep data DISK");
+	    "writes. Next, to continue with DISK, and to accept the loss of the writes that only the other "
+	    "has: mirrorlogctl keep data DISK");
 }
 
 static enum leg_state state_as_known_to(struct small_cluster *cluster, node_id_t node, unsigned leg)
@@ -111,7 +112,10 @@ TEST(activation_waits_until_the_labels_are_read_again)
 TEST(the_disk_that_was_used_last_counts)
 {
 	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
-	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE,
+						 .name = MIRROR,
+						 .degraded = true,
+						 .force = true};
 	struct small_cluster *cluster = cluster_new(true);
 	const char *text;
 	luid_t former;

@@ -71,7 +71,7 @@ TEST(superblock_of_a_rolled_back_leg_does_not_fail_the_intact_one)
 	re_add_leg(cluster, 1);
 	deactivate(cluster, 1);
 	snapshot_restore(cluster, 0);
-	assert_activation_refused(cluster, 1, "to continue without it");
+	assert_activation_refused(cluster, 1, "if you continue without it");
 }
 
 /* The receipts on the other leg tell the two apart, so they are not refused as duplicates. */
@@ -99,7 +99,7 @@ TEST(receipts_of_a_failed_leg_do_not_reject_the_leg_in_use)
 	deactivate(cluster, 1);
 	snapshot_restore(cluster, 0);
 	leg_fails(cluster, 1, NODE_NONE, true);
-	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(command(cluster, 1, &FORCED_ACTIVATION, NULL), 0);
 	deactivate(cluster, 1);
 	leg_fails(cluster, 1, NODE_NONE, false);
 	activate(cluster, 1);

@@ -169,7 +169,7 @@ static const char *refusal_of_overwritten(unsigned facts, unsigned found, unsign
 
 TEST(rejected_disk_is_offered_only_if_no_member_is_better_or_missing)
 {
-	const char *keep = "accept this one: mirrorlogctl keep data /dev/sda",
+	const char *keep = "that this one lacks: mirrorlogctl keep data /dev/sda",
 		   *deactivate = "deactivate data, and then";
 
 	assert_true(says(refusal_of_overwritten(0, FIRST_LEGS, FIRST_LEGS), keep));
@@ -202,11 +202,13 @@ TEST(demoted_disk_is_offered_only_if_keep_would_work)
 	assert_true(says(refusal_beside_demoted_disk(PEER_FOLLOWS), "has the only complete data"));
 }
 
-TEST(only_the_command_returns_to_former_disks)
+TEST(only_force_returns_to_former_disks)
 {
 	heartbeat_inherit(given(PHASE_FINDING, INHERITED), &(struct standing_mirror){.generation = epoch(6)});
 	assert_true(says(refusal_with(FIRST_LEGS), "only former disks"));
 	degraded_allow(here, CONSENT_COMMAND);
+	assert_true(says(refusal_with(FIRST_LEGS), "--degraded --force"));
+	degraded_allow(here, CONSENT_FORCE);
 	assert_null(refusal_with(FIRST_LEGS));
 }
 

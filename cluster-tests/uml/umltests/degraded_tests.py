@@ -15,8 +15,8 @@ from umlcluster.mirror import Mirror
 from umlcluster.node import Command
 
 
-def start_degraded(node, mirror):
-    return node.start(f"{BUILD}/mirrorlogctl", "activate", mirror.name, "--degraded")
+def start_degraded(node, mirror, *options):
+    return node.start(f"{BUILD}/mirrorlogctl", "activate", mirror.name, "--degraded", *options)
 
 
 def write(node, mirror):
@@ -113,8 +113,12 @@ def degraded_interrupted(lab: Lab) -> None:
     expect("the exit status", command.wait(PROGRESS_SECONDS), 1)
     expect(f"{command.stderr()!r} names the loss", "Leg 1 is OUTDATED" in command.stderr(), True)
 
+    command = start_degraded(second, mirror)
+    expect("the exit status", command.wait(PROGRESS_SECONDS), 1)
+    expect(f"{command.stderr()!r} names --force", "--force" in command.stderr(), True)
+
     loss = "without leg 0. Leg 1 is OUTDATED"
-    answer = start_degraded(second, mirror).check(PROGRESS_SECONDS)
+    answer = start_degraded(second, mirror, "--force").check(PROGRESS_SECONDS)
     expect(f"{answer!r} names the loss", loss in answer, True)
     wait_until("the loss is logged", lambda: loss in daemons[second].log())
     write(second, mirror)
@@ -136,7 +140,7 @@ def reload_beside_discarded_disk(lab):
 
     # The daemon of the first node still runs, and its slot on leg 1 is still in use.
     mirror.disk_break(second, "leg0")
-    start_degraded(second, mirror).check(PROGRESS_SECONDS)
+    start_degraded(second, mirror, "--force").check(PROGRESS_SECONDS)
     write(second, mirror)
 
     mirror.disk_mend(second, "leg0")

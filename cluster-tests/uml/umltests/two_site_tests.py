@@ -184,10 +184,10 @@ def site_is_given_up(sites):
     sites.kill(one)
     sites.crm_mon_wait(f"{one.name}: OFFLINE")
     sites.crm_mon_wait("waiting for a disk that has newer data")
-    sites.mirror.status_wait(sites.daemons[two], "--degraded is advised", lambda status: "--degraded" in status["help"])
+    status = sites.mirror.status_wait(sites.daemons[two], "--degraded is advised", lambda status: "--degraded" in status["help"])
     sites.step("the mirror needs an administrator")
     sites.load.discard(one, cut)
-    sites.mirror.tell(two, "activate", "data", "--degraded")
+    sites.mirror.tell(two, *status["help"].rpartition("mirrorlogctl ")[2].split())
     sites.load.progress_wait([two])
     sites.crm_mon_wait("leg-out")
 

@@ -85,8 +85,8 @@ static const struct {
 				RESTORE_PATHS},
     [WAIT_POSSIBLE_USER] = {MIRROR_FAILED, REASON_DISK,
 			    "waiting for node {node}, which may be using the missing disk",
-			    "on node {node}: systemctl start mirrorlogd. Only if that node is off or has no "
-			    "active mirror, here: mirrorlogctl confirm-dead {node}"},
+			    "on node {node}: systemctl start mirrorlogd. Only if it is off, "
+			    "here: mirrorlogctl confirm-dead {node}"},
     [WAIT_TAKEOVER] = {MIRROR_FAILED, REASON_DISK,
 		       "waiting until the daemon of node {node} has taken over its mirrors", STATUS_THERE},
     [WAIT_RIVAL] = {MIRROR_FAILED, REASON_DISK,
@@ -187,8 +187,8 @@ static const struct {
 			      RESTORE_PATHS},
     [CONDITION_REJECTED_DATA] =
 	{MIRROR_GOOD, REASON_DISK, "{leg} is rejected: {detail}. No usable leg is left, so I/O has stopped",
-	 "on every node: mirrorlogctl deactivate {mirror}. Then bring back the right disk, or to accept the "
-	 "data of this one: mirrorlogctl keep {mirror} {remedy}"},
+	 "on every node: mirrorlogctl deactivate {mirror}. Then bring back the right disk, or, to accept the "
+	 "loss of the writes that this one lacks: mirrorlogctl keep {mirror} {remedy}"},
     [CONDITION_REJECTED_LEG] = {MIRROR_GOOD, REASON_DISK,
 				"{leg} is rejected: {detail}. I/O waits until the leg is out",
 				"that needs quorum: corosync-quorumtool -s"},
@@ -202,7 +202,7 @@ static const struct {
 	 "this node cannot reach {leg}. {detail} was in sync until its rebuild began, and lacks at most the "
 	 "writes that reached only the source",
 	 "check the source's cables and paths. If it is lost, on every node: mirrorlogctl deactivate "
-	 "{mirror} --force. Then: mirrorlogctl keep {mirror} {remedy}"},
+	 "{mirror} --force. Then, to accept the loss of those writes: mirrorlogctl keep {mirror} {remedy}"},
     [CONDITION_MISSING_DISK] = {MIRROR_GOOD, REASON_DISK, "this node cannot reach {leg}", CHECK_PATHS},
     [CONDITION_IO_ERRORS] =
 	{MIRROR_FAILED, REASON_DISK, "I/O fails on {leg}, and no other leg can take over",
@@ -212,8 +212,9 @@ static const struct {
 	 "{leg} cannot read block {count} of the mirror ({block_bytes} bytes each), and no other leg in sync "
 	 "has it. Resync continues with the other blocks",
 	 "a disk that was in sync earlier may still have it; see \"No leg can read a block\" in "
-	 "mirrorlog-rescue(7). Otherwise restore the file that is there, or write zeroes: dd if=/dev/zero "
-	 "of=/dev/mapper/{mirror} bs={block_bytes} count=1 seek={count} oflag=direct"},
+	 "mirrorlog-rescue(7). Otherwise restore the file that is there. Or, to accept the loss of the "
+	 "block, on a writer: dd if=/dev/zero "
+	 "of=/dev/mapper/{mirror} bs={block_bytes} count=1 seek={count} oflag=direct conv=nocreat"},
 
     [CONDITION_LEG_OUT] = {MIRROR_DEGRADED, REASON_LEG_OUT, "{leg} is out{detail}",
 			   RE_ADD_IF_READABLE "mirrorlogctl replace {mirror} {word} NEWDISK"},
@@ -245,9 +246,7 @@ static const struct {
 };
 
 static const char *const ADVICE[ADVICE_END] = {
-    [ADVICE_DEGRADED] = CHECK_PATHS ". If it is lost: mirrorlogctl activate {mirror} --degraded",
-    [ADVICE_DEGRADED_DISCARDS] = CHECK_PATHS
-    ". If it is lost: mirrorlogctl activate {mirror} --degraded, which discards the newer data",
+    [ADVICE_DEGRADED] = CHECK_PATHS ". If it is lost", /* add_evidence() appends the command */
     [ADVICE_FORCE_DEACTIVATION] =
 	"bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate {mirror} --force",
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
@@ -270,12 +269,6 @@ static const char *const ADVICE[ADVICE_END] = {
 	"wait until an active node has recovered the slot, then: mirrorlogctl status",
     [ADVICE_HEADER_OF_MEMBER] =
 	"if node {node} has no /dev/mapper/{mirror}: mirrorlogctl confirm-dead {node}",
-    [ADVICE_REVERSE_FAILURE] = "check its paths, and the status on the other nodes. If it is lost: "
-			       "mirrorlogctl activate {mirror} --degraded, which continues with the leg that "
-			       "was being failed and discards any writes that it lacks",
-    [ADVICE_SCAN_OR_DEGRADED] = CHECK_PATHS
-    ". If it is lost: mirrorlogctl activate {mirror} "
-    "--degraded, which discards any writes that only the missing disk has",
     [ADVICE_STOP_QUEUEING] =
 	"dmesg. If this is a multipath map whose disk is gone: multipathd disablequeueing map {remedy}, and "
 	"once the leg is out: multipathd restorequeueing map {remedy}. If it is suspended: dmsetup resume "
@@ -291,13 +284,15 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_ADD] = "mirrorlogctl add {mirror} NEWDISK",
     [ADVICE_AWAIT_REMOVAL] =
 	"it has a replacement, and is about to be removed. If this lasts, on each node: mirrorlogctl status",
-    [ADVICE_RESCUE] = "save what only that disk has (RESCUE in mirrorlog-rescue(7)). Then, to discard it: "
-		      "mirrorlogctl replace {mirror} {word} {remedy} --wipe",
+    [ADVICE_RESCUE] =
+	"save what only that disk has (RESCUE in mirrorlog-rescue(7)). Then, to accept the loss of the rest: "
+	"mirrorlogctl replace {mirror} {word} {remedy} --wipe",
     [ADVICE_REPLACE] =
 	"mirrorlogctl replace {mirror} {word} NEWDISK. Its own disk needs that full rebuild too, with --wipe",
     [ADVICE_RE_ADD_LAST_COPY] =
 	"its disk may have blocks that are bad on the other legs. If it works again: mirrorlogctl re-add "
-	"{mirror} {word}. If it is lost: mirrorlogctl replace {mirror} {word} NEWDISK --force",
+	"{mirror} {word}. If it is lost, to accept the loss of those blocks: mirrorlogctl replace {mirror} "
+	"{word} NEWDISK --force",
     [ADVICE_RE_ADD_OR_REMOVE] = RE_ADD_IF_READABLE "mirrorlogctl remove {mirror} {word}",
 };
 
@@ -396,12 +391,6 @@ bool condition_has_advice(struct condition condition)
 	return advice == NULL || *advice != '\0';
 }
 
-static bool gives_up_disk(enum advice advice)
-{
-	return advice == ADVICE_DEGRADED || advice == ADVICE_DEGRADED_DISCARDS ||
-	       advice == ADVICE_REVERSE_FAILURE || advice == ADVICE_SCAN_OR_DEGRADED;
-}
-
 static void add_evidence(const struct context *context, struct status_trouble *trouble)
 {
 	const struct evidence evidence = evidence_judge(context, evidence_legs(context), true);
@@ -410,7 +399,8 @@ static void add_evidence(const struct context *context, struct status_trouble *t
 
 	(void)snprintf(trouble->text + used, STATUS_TEXT_BYTES - used, ". %s", evidence_text(evidence).text);
 	memcpy(help, trouble->help, sizeof(help));
-	status_help(trouble, "%s%s", evidence_first_step(evidence).text, help);
+	status_help(trouble, "%s%s%s", evidence_first_step(evidence).text, help,
+		    evidence_last_step(context, evidence).text);
 }
 
 void condition_describe(const struct context *context, struct condition condition,
@@ -422,7 +412,7 @@ void condition_describe(const struct context *context, struct condition conditio
 	trouble->node = condition.node;
 	expand(context, &condition, CONDITIONS[condition.code].sentence, trouble->text);
 	expand(context, &condition, advice != NULL ? advice : "", trouble->help);
-	if (gives_up_disk(condition.advice))
+	if (condition.advice == ADVICE_DEGRADED)
 		add_evidence(context, trouble);
 }
 

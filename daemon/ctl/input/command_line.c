@@ -254,6 +254,8 @@ static enum exit_status take_arguments(const struct command *command, struct lin
 		unescape_name(line->words[0]);
 	if (take_words(command, line->words, count, arguments) != STATUS_GOOD)
 		return STATUS_USAGE;
+	if (command->run_fn == command_activate && arguments->force && !arguments->degraded)
+		return complain_usage("--force is only for --degraded");
 	return command->run_fn == command_create ? check_create(arguments) : STATUS_GOOD;
 }
 

@@ -93,7 +93,9 @@ const struct command command_table[] = {
      .summary = "start to use a mirror on this node",
      .details = "A shared mirror, and any on a single host, gets /dev/mapper/NAME at once.\n"
 		"Otherwise this node is a standby until `promote'.",
-     .options = {{"--degraded", "go on without missing disks, which may lose writes"}}, .example = "data"},
+     .options = {{"--degraded", "go on without missing disks, which may lose writes"},
+		 {"--force", "with --degraded: although the others are outdated"}},
+     .example = "data"},
     {"deactivate", command_deactivate, NAME_ACTIVE, GROUP_LIFE, .words = {WORD("NAME", TEXT)},
      .summary = "stop using it here, and remove /dev/mapper/NAME",
      .options = {{"--all", "each mirror that is active on this node"},

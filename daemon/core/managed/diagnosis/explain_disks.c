@@ -35,7 +35,7 @@ bool explain_isolation(const struct mirror *mirror, struct status_mirror *status
 		return false;
 	return explain(mirror, status,
 		       CONDITION(CONDITION_ISOLATED, .leg = leg_set_first(missing),
-				 .advice = can_reverse ? ADVICE_REVERSE_FAILURE : ADVICE_DEFAULT));
+				 .advice = can_reverse ? ADVICE_DEGRADED : ADVICE_DEFAULT));
 }
 
 bool explain_doubt(const struct mirror *mirror, struct status_mirror *status)
@@ -47,8 +47,7 @@ bool explain_doubt(const struct mirror *mirror, struct status_mirror *status)
 		return false;
 	return explain(mirror, status,
 		       CONDITION(CONDITION_POSSIBLY_NEWER_DISK, .leg = leg_set_first(missing),
-				 .advice = degraded_is_possible(context) ? ADVICE_SCAN_OR_DEGRADED
-									 : ADVICE_DEFAULT));
+				 .advice = degraded_is_possible(context) ? ADVICE_DEGRADED : ADVICE_DEFAULT));
 }
 
 /*
@@ -250,11 +249,10 @@ bool explain_unreadable(const struct mirror *mirror, struct status_mirror *statu
 	(void)explain(mirror, status,
 		      CONDITION(CONDITION_LOST_BLOCK, .leg = context->superblock.source, .count = block));
 	if (superblock_rebuilding(&context->superblock) != 0)
-		explain_append(
-		    status->trouble.text,
-		    ". If it stays unreadable after a write, `mirrorlogctl accept-block %s %llu` ends the "
-		    "wait",
-		    context->name, block);
+		explain_append(status->trouble.text,
+			       ". If it stays unreadable after a write, to accept the loss of it: "
+			       "mirrorlogctl accept-block %s %llu",
+			       context->name, block);
 	return true;
 }
 

@@ -57,6 +57,36 @@ static void check_proof(const struct context *context)
 	INVARIANT(!disks_all_work(context) && !disks_any_has_rejection(context));
 }
 
+enum consent degraded_consent_of(const struct control_request *command)
+{
+	if (!command->degraded)
+		return CONSENT_NONE;
+	return command->force ? CONSENT_FORCE : CONSENT_COMMAND;
+}
+
+static bool is_command(enum consent consent)
+{
+	return consent == CONSENT_COMMAND || consent == CONSENT_FORCE;
+}
+
+/* Beside a node that serves the mirror, this one can only join, which loses nothing. */
+const char *degraded_refusal(const struct context *context, enum consent consent)
+{
+	struct evidence evidence;
+
+	if (consent != CONSENT_COMMAND || !context_has_superblock(context) ||
+	    nodes_others_can_serve(context) || !evidence_shows_loss(context))
+		return NULL;
+	evidence = evidence_against(context);
+	return effect_text(&context->host->effects,
+			   "%s would return to older data. %s. Next, on each node: mirrorlogctl scan. If the "
+			   "newer disks are lost%s",
+			   context->name,
+			   evidence_is_outdated(evidence.kind) ? evidence_text(evidence).text
+							       : "Only former disks were found",
+			   evidence_last_step(context, evidence).text);
+}
+
 void degraded_allow(const struct context *context, enum consent consent)
 {
 	if (consent == CONSENT_PROOF)
@@ -66,7 +96,7 @@ void degraded_allow(const struct context *context, enum consent consent)
 	 * repeated `activate --degraded` continues the earlier attempt instead of starting again, because the
 	 * ballot of that attempt may be running or over.
 	 */
-	if (consent == CONSENT_COMMAND && context->degraded->is_granted && degraded_lapse(context) == NULL) {
+	if (is_command(consent) && context->degraded->is_granted && degraded_lapse(context) == NULL) {
 		context->degraded->consent = consent;
 		return;
 	}
@@ -90,7 +120,7 @@ bool degraded_is_allowed(const struct context *context)
 
 bool degraded_is_commanded(const struct context *context)
 {
-	return context->degraded->consent == CONSENT_COMMAND;
+	return is_command(context->degraded->consent);
 }
 
 void degraded_note_disks(const struct context *context)
@@ -256,6 +286,9 @@ static void watch_records(const struct context *context)
 	const struct degraded *degraded = context->degraded;
 	struct evidence now = evidence_against(context);
 
+	if (degraded_refusal(context, degraded->consent) != NULL)
+		lapse(context, effect_text(&context->host->effects, "it now needs --force. %s",
+					   evidence_text(now).text));
 	if (now.kind == EVIDENCE_LEAVING && follow_own_proposal(context, now.nodes))
 		return;
 	if (now.kind != EVIDENCE_CURRENT && now.kind != degraded->against &&

@@ -19,7 +19,7 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/metadata/evidence.h"
 
-enum consent { CONSENT_NONE, CONSENT_COMMAND, CONSENT_PROOF };
+enum consent { CONSENT_NONE, CONSENT_COMMAND, CONSENT_FORCE, CONSENT_PROOF };
 
 struct degraded {
 	/*
@@ -113,10 +113,17 @@ bool degraded_is_possible(const struct context *context);
  */
 bool degraded_is_needed(const struct context *context);
 
+/* The consent that an `activate` command gives. */
+enum consent degraded_consent_of(const struct control_request *command);
+
+/* Returns why `consent` does not suffice for legs that are known to lack writes, or NULL. */
+const char *degraded_refusal(const struct context *context, enum consent consent);
+
 /*
  * Records the consent to give up a missing disk, which begins the activation without that disk. The consent
- * is either the administrator's `activate --degraded` (CONSENT_COMMAND), or with --start-after the daemon's
- * own proof that nothing is lost (CONSENT_PROOF). CONSENT_NONE ends the attempt.
+ * is either the administrator's `activate --degraded` (CONSENT_COMMAND, or with --force CONSENT_FORCE), or
+ * with --start-after the daemon's own proof that nothing is lost (CONSENT_PROOF). CONSENT_NONE ends the
+ * attempt.
  */
 void degraded_allow(const struct context *context, enum consent consent);
 bool degraded_is_allowed(const struct context *context);

@@ -5,6 +5,7 @@
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/discovery/selection.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/evidence.h"
 
 struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits)
@@ -123,9 +124,9 @@ static const char *next_step(const struct context *context, unsigned leg)
 	 */
 	if (!has_other || !degraded_is_possible(context))
 		return effect_text(effects, "Next: %s, and repeat the command", remedy);
-	return effect_text(
-	    effects, "To keep it, %s. Next, to continue without it: mirrorlogctl activate %s --degraded",
-	    remedy, context->name);
+	return effect_text(effects, "To keep it, %s. Next, if you continue without it%s", remedy,
+			   evidence_last_step(context, evidence_judge(context, evidence_legs(context), false))
+			       .text);
 }
 
 const char *fitting_refusal(const struct context *context)

@@ -8,6 +8,7 @@
 #include "common/shell_word.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/evidence.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/rejections.h"
 
@@ -291,16 +292,20 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 		next = "Next, here and on an active node, compare: lsblk -o NAME,WWN";
 	else if (other_leg_suffices)
 		next = degraded_is_possible(context)
-			   ? effect_text(effects,
-					 "Next, to continue without it: mirrorlogctl activate %s --degraded",
-					 context->name)
+			   ? effect_text(effects, "Next, if you continue without it%s",
+					 evidence_last_step(context,
+							    evidence_judge(context, evidence_legs(context),
+									   false))
+					     .text)
 			   : "The mirror can run without it once there is quorum. Next: "
 			     "corosync-quorumtool -s";
 	else if (context->inherited && !disks_data_is_rejected(context))
 		next = "No other disk is complete. Next: bring back the right disk, or reboot this node";
 	else
 		next = effect_text(
-		    effects, "No other disk is complete. Next, to accept this one%s: mirrorlogctl keep %s %s",
+		    effects,
+		    "No other disk is complete. Next, to accept the loss of the writes that this one "
+		    "lacks%s: mirrorlogctl keep %s %s",
 		    context_is_in_use(context) || context->inherited
 			? effect_text(effects, ": mirrorlogctl deactivate %s, and then", context->name)
 			: "",

@@ -281,23 +281,22 @@ const char *search_conclude(const struct context *context, struct evidence evide
 		else
 			refusal = selection_check_missing(context, leg, leg_set_has(found, leg), evidence);
 	}
-	if (refusal == NULL && heartbeat_knows_later_epoch(context) && !degraded_is_allowed(context))
-		return effect_text(
-		    &context->host->effects,
-		    "only former disks of %s were found. Next: mirrorlogctl scan. If its present disks are "
-		    "lost: mirrorlogctl activate %s --degraded, which returns to the older data",
-		    context->name, context->name);
+	if (refusal == NULL)
+		refusal = degraded_refusal(context, context->degraded->consent);
 	if (refusal == NULL && starts_by_itself(context) && evidence_is_leftover(context))
 		return effect_text(
 		    &context->host->effects,
-		    "%s was destroyed or released, and only some of its disks remain. Next, to use "
-		    "them anyway: mirrorlogctl activate %s --degraded",
-		    context->name, context->name);
-	if (refusal == NULL && starts_by_itself(context) && evidence_is_discarded(context))
+		    "%s was destroyed or released, and only some of its disks remain. Next, if "
+		    "you need them anyway%s",
+		    context->name, evidence_last_step(context, evidence).text);
+	if (refusal == NULL && !degraded_is_allowed(context) &&
+	    (heartbeat_knows_later_epoch(context) || search_is_refuted(context)))
 		return effect_text(&context->host->effects,
-				   "only former disks of %s were found. %s. Next: mirrorlogctl scan. To "
-				   "return to that older data: mirrorlogctl keep %s DISK",
-				   context->name, evidence_text(evidence).text, context->name);
+				   "only former disks of %s were found%s%s. Next: mirrorlogctl scan. If its "
+				   "present disks are lost%s",
+				   context->name, evidence_is_outdated(evidence.kind) ? ". " : "",
+				   evidence_is_outdated(evidence.kind) ? evidence_text(evidence).text : "",
+				   evidence_last_step(context, evidence).text);
 	/*
 	 * Replace the name or UUID that the command gave by the name in the superblock, but only on success.
 	 * A refusal must repeat the UUID, because the name may be ambiguous. If a previous daemon has left

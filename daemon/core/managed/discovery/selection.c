@@ -58,7 +58,8 @@ static const char *split_brain_advice(const struct context *context, const struc
 	if (context->inherited || context_is_in_use(context))
 		return "Next: hide the disk whose data is not needed from this node";
 	return effect_text(effects,
-			   "Next, for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
+			   "Next, to continue with DISK, and to accept the loss of the writes that only the "
+			   "other has: mirrorlogctl keep %s DISK",
 			   context->name);
 }
 
@@ -226,8 +227,10 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	if (demoted != NULL && !context->inherited && !nodes_others_are_running(context))
 		return effect_text(
 		    &context->host->effects,
-		    "%s. Next, on each node: mirrorlogctl scan. If it is "
-		    "lost, accept a disk that was in sync until its rebuild began: mirrorlogctl keep %s %s",
+		    "%s. Another disk was in sync until its rebuild began. Next, on each node: mirrorlogctl "
+		    "scan. If it is lost, to accept the loss of the writes that the other lacks: "
+		    "mirrorlogctl "
+		    "keep %s %s",
 		    missing, context->name, shell_word(demoted->path, "DISK").text);
 	if (!other_suffices)
 		return effect_text(&context->host->effects,
@@ -241,16 +244,11 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 				   missing,
 				   nodes_others_are_running(context) ? ", and other nodes use it" : "");
 	if (evidence.kind == EVIDENCE_NO_ANSWER)
-		return effect_text(
-		    &context->host->effects,
-		    "%s. %s. Next: %srestore the disk. As a last resort, which discards any writes "
-		    "that only it has: mirrorlogctl activate %s --degraded",
-		    missing, evidence_text(evidence).text, evidence_first_step(evidence).text, context->name);
-	return effect_text(
-	    &context->host->effects,
-	    "%s. %s. Next, on each node: mirrorlogctl scan. If it is lost: mirrorlogctl activate "
-	    "%s --degraded%s",
-	    missing, evidence_text(evidence).text, context->name,
-	    evidence.kind == EVIDENCE_CURRENT ? ""
-					      : ", which discards any writes that only the missing disk has");
+		return effect_text(&context->host->effects,
+				   "%s. %s. Next: %srestore the disk. As a last resort%s", missing,
+				   evidence_text(evidence).text, evidence_first_step(evidence).text,
+				   evidence_last_step(context, evidence).text);
+	return effect_text(&context->host->effects,
+			   "%s. %s. Next, on each node: mirrorlogctl scan. If it is lost%s", missing,
+			   evidence_text(evidence).text, evidence_last_step(context, evidence).text);
 }

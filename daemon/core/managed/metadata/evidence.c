@@ -112,6 +112,11 @@ bool evidence_is_discarded(const struct context *context)
 	return false;
 }
 
+bool evidence_shows_loss(const struct context *context)
+{
+	return evidence_is_outdated(evidence_against(context).kind) || heartbeat_knows_later_epoch(context);
+}
+
 static node_set_t witnesses_of_end(const struct context *context)
 {
 	node_set_t nodes = 0;
@@ -367,6 +372,20 @@ struct evidence_text evidence_first_step(struct evidence evidence)
 		(void)snprintf(step.text, sizeof(step.text),
 			       "wait for %.96s, or start mirrorlogd there. Otherwise ",
 			       evidence_nodes_text(evidence.nodes).text);
+	return step;
+}
+
+struct evidence_text evidence_last_step(const struct context *context, struct evidence evidence)
+{
+	const char *warning = ", to accept the loss of any writes that the remaining legs lack";
+	struct evidence_text step;
+
+	if (evidence_shows_loss(context))
+		warning = ", to accept the loss of the newer writes";
+	else if (evidence.kind == EVIDENCE_CURRENT && !context_superblock_is_old(context))
+		warning = "";
+	(void)snprintf(step.text, sizeof(step.text), "%s: mirrorlogctl activate %s --degraded%s", warning,
+		       context->name, evidence_shows_loss(context) ? " --force" : "");
 	return step;
 }
 

@@ -68,6 +68,12 @@ struct evidence evidence_against(const struct context *context);
 bool evidence_is_discarded(const struct context *context);
 
 /*
+ * True if this node's disks are known to lack writes, by some node's record or by their own heartbeats. Only
+ * `activate --degraded --force` starts the mirror on them.
+ */
+bool evidence_shows_loss(const struct context *context);
+
+/*
  * True if the disks are left over from a mirror that no longer exists: some node has recorded on its local
  * disk that the mirror was destroyed or released, and the superblock has a failed leg. Disks without a failed
  * leg are a full set, which is assumed to have been restored on purpose.
@@ -88,6 +94,12 @@ const char *evidence_keyword(struct evidence evidence);
  * a disk. The text is empty unless the evidence is EVIDENCE_NO_ANSWER.
  */
 struct evidence_text evidence_first_step(struct evidence evidence);
+
+/*
+ * The command that continues without a disk, to follow words such as "If it is lost". What the command may
+ * lose comes before it.
+ */
+struct evidence_text evidence_last_step(const struct context *context, struct evidence evidence);
 
 /* The nodes as text, such as "node 1" or "nodes 1,2". */
 struct evidence_text evidence_nodes_text(node_set_t nodes);

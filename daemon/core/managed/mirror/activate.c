@@ -30,13 +30,19 @@
 
 /* --- commands --- */
 
-bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
+bool activate_again(struct mirror *mirror, enum consent consent, uint64_t command)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
+	const char *refusal = degraded_refusal(context, consent);
+	bool degraded = consent != CONSENT_NONE;
 
 	if (phase_has(context, TRAIT_DEACTIVATING))
 		return false;
+	if (refusal != NULL) {
+		effect_answer(&context->host->effects, &command, -EPERM, refusal);
+		return true;
+	}
 	if (lifecycle->command == 0)
 		lifecycle->loss[0] = '\0';
 	effect_answer(&context->host->effects, &lifecycle->command, -ECANCELED,
@@ -46,7 +52,7 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 	if (degraded && (mirror_is_isolated(mirror) || degraded_is_needed(context)))
 		(void)halt_now(mirror);
 	if (degraded && !context_is_active(context)) {
-		degraded_allow(context, CONSENT_COMMAND);
+		degraded_allow(context, consent);
 		search_hurry(context);
 	} else {
 		degraded_withdraw(&mirror->context);
@@ -74,9 +80,7 @@ static bool wait_if_degraded(struct mirror *mirror)
  */
 static enum advice missing_disk_advice(const struct context *context)
 {
-	if (!degraded_is_possible(context) || disks_lack_data(context))
-		return ADVICE_DEFAULT;
-	return context_superblock_is_old(context) ? ADVICE_DEGRADED_DISCARDS : ADVICE_DEGRADED;
+	return degraded_is_possible(context) && !disks_lack_data(context) ? ADVICE_DEGRADED : ADVICE_DEFAULT;
 }
 
 static bool wait_for_missing_disk(struct mirror *mirror)

@@ -7,6 +7,7 @@
 #ifndef DAEMON_CORE_MANAGED_MIRROR_ACTIVATE_H
 #define DAEMON_CORE_MANAGED_MIRROR_ACTIVATE_H
 
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/mirror/mirror.h"
 
 /* Takes the next step of the activation. Returns true if it has made progress. */
@@ -21,10 +22,10 @@ bool activate_refuse_if_lapsed(struct mirror *mirror);
 
 /*
  * Handles `activate` for a mirror that this node already has. `command` supersedes any earlier command that
- * waits for the activation. With `degraded`, the activation continues without a disk that is missing or
+ * waits for the activation. With a `consent`, the activation continues without a disk that is missing or
  * failing. Returns false if the mirror is being deactivated.
  */
-bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
+bool activate_again(struct mirror *mirror, enum consent consent, uint64_t command);
 
 /*
  * Call this when a disk has a superblock that needs a newer release of mirrorlogd. The function refuses the

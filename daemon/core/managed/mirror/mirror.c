@@ -156,7 +156,7 @@ void mirror_activate(struct mirror_list *list, struct host *host, uint32_t numbe
 
 	mirror->list = list;
 	context_identify(&mirror->context, &(struct uuid){0}); /* no UUID until the disks are found */
-	degraded_allow(&mirror->context, command->degraded ? CONSENT_COMMAND : CONSENT_NONE);
+	degraded_allow(&mirror->context, degraded_consent_of(command));
 	mirror->lifecycle.command = token;
 	(void)activate_advance(mirror);
 	LIST_INSERT_HEAD(list, mirror, entry);
@@ -680,7 +680,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 	}
 	switch (command->type) {
 	case CONTROL_ACTIVATE:
-		if (!activate_again(mirror, command->degraded, token))
+		if (!activate_again(mirror, degraded_consent_of(command), token))
 			effect_answer_result(&mirror->context.host->effects, &token, -EBUSY,
 					     "it is being deactivated", RESULT(RESULT_DEACTIVATING));
 		return NULL;
