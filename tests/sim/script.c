@@ -519,6 +519,8 @@ void script_event(struct sim *sim, const struct sim_event *event)
 	unsigned node = 0, argument = 0;
 	char verb[24] = "";
 
+	if (sim->is_trial)
+		return;
 	sscanf(words, "%23s %u %u", verb, &node, &argument);
 	if (!strcmp(verb, "end")) {
 		sim->finished = true;
