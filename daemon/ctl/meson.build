@@ -86,6 +86,7 @@ command_sources = files(
   'disks/guard.c',
   'disks/history.c',
   'disks/reuse.c',
+  'disks/turn.c',
   'input/command_line.c',
   'input/command_table.c',
   'input/disk_word.c',

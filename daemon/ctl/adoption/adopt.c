@@ -297,7 +297,7 @@ static bool is_adoptable(struct adoption *adoption)
 
 	return (adoption->is_md ? md_is_adoptable(adoption) : contents_are_adoptable(adoption)) &&
 	       disk_fits(disk->path, &disk->traits, &adoption->superblock, FIT_MEMBER, 0) &&
-	       create_is_allowed(adoption->arguments, &adoption->disks) && place_is_vacant(adoption);
+	       create_is_allowed(adoption->arguments, &adoption->disks, NULL) && place_is_vacant(adoption);
 }
 
 /* --- a disk that has metadata already --- */
@@ -433,7 +433,7 @@ enum exit_status command_adopt(const struct arguments *arguments)
 	enum exit_status status;
 	bool good;
 
-	if (existing_mirror_decides(arguments, &status))
+	if (existing_mirror_decides(arguments, NULL, &status))
 		return status;
 	/* A dry run names the enlargement while the disk is still in use. */
 	good = name_is_usable(arguments->words[0]) &&

@@ -13,12 +13,14 @@
 #include <unistd.h>
 
 #include "common/printable.h"
+#include "daemon/ctl/disks/turn.h"
 #include "daemon/ctl/say.h"
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/disk/signature.h"
 #include "protocol/disk/superblock.h"
+#include "protocol/fields.h"
 
 #define MIB ((size_t)1 << 20)
 
@@ -262,6 +264,10 @@ static bool content_look(struct disk *disk)
 	good = disk_read_metadata(disk, start, size, 0);
 	disk->has_signature = good && size >= SUPERBLOCK_AREA_BYTES &&
 			      signature_is_sector(start + SIGNATURE_OFFSET);
+	/* The tickets of an interrupted `create` are no data. */
+	for (uint8_t *sector = start; sector < start + size; sector += SECTOR_BYTES)
+		if (sector_has_title(sector, TURN_TITLE))
+			memset(sector, 0, SECTOR_BYTES);
 	good = good && content_of_signatures(disk, start, content_of_label(disk, start));
 	if (good && disk->content[0] == '\0' && !disk_bytes_are_zero(start, size))
 		content_add(disk->content, "data of an unknown kind");

@@ -82,13 +82,13 @@ bool reuse_is_free(const struct found_disks *found, const char *path)
 	return true;
 }
 
-bool reuse_is_no_leg(const struct found_disks *found, const char *path)
+bool reuse_is_no_leg(const struct found_disks *found, const char *path, const struct found_mirror *except)
 {
 	const struct labelled_disk *same = inventory_disk(found, path);
 
 	FOR_FOUND_MIRRORS (mirror, found)
 		FOR_DISKS (disk, mirror->disks) {
-			if ((disk != same && !shares_sectors(disk, path)) ||
+			if (mirror == except || (disk != same && !shares_sectors(disk, path)) ||
 			    inventory_role(mirror, disk) == ROLE_FORMER)
 				continue;
 			if (inventory_role(mirror, disk) == ROLE_MEMBER)

@@ -8,8 +8,8 @@
 /* The disk is no member of a mirror that a node uses. No lock of this host tells that. */
 bool reuse_is_free(const struct found_disks *found, const char *path);
 
-/* The disk is no leg of any mirror, whether that is active or not. */
-bool reuse_is_no_leg(const struct found_disks *found, const char *path);
+/* The disk is no leg of any mirror, whether that is active or not, other than `except`, which may be NULL. */
+bool reuse_is_no_leg(const struct found_disks *found, const char *path, const struct found_mirror *except);
 
 /* A daemon may take a spare at any moment. */
 bool reuse_is_no_spare(const struct found_disks *found, const char *path);

@@ -21,6 +21,7 @@
 #include "protocol/fields.h"
 
 #define NODES_DEFAULT 16
+#define ATTEMPTS_MAX  10
 #define MIB	      (UINT64_C(1) << 20)
 
 /* --- checks --- */
@@ -40,19 +41,19 @@ static bool name_is_free(const struct found_disks *found, const char *name)
 	return mirror == NULL;
 }
 
-bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks)
+bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks, struct turn *turn)
 {
 	struct found_disks found;
 	bool good;
 
 	if (!inventory_take(arguments, &found))
 		return false;
-	good = inventory_is_supported(&found, arguments->words[0]) &&
+	good = !turn_is_lost(turn) && inventory_is_supported(&found, arguments->words[0]) &&
 	       name_is_free(&found, arguments->words[0]);
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = good && reuse_is_no_spare(&found, disks->items[leg].path) &&
 		       reuse_is_free(&found, disks->items[leg].path) &&
-		       reuse_is_no_leg(&found, disks->items[leg].path);
+		       reuse_is_no_leg(&found, disks->items[leg].path, NULL);
 	inventory_free(&found);
 	return good;
 }
@@ -102,16 +103,14 @@ static bool disks_claim(const struct arguments *arguments, struct new_disks *dis
 	}
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = disk_claim(&disks->items[leg]) && good;
-	if (!good)
-		return false;
-	disks_print(disks);
-	return true;
+	return good;
 }
 
 static bool contents_may_go(const struct arguments *arguments, const struct new_disks *disks)
 {
 	bool good = true;
 
+	disks_print(disks);
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = disk_may_go(&disks->items[leg], arguments->wipe) && good;
 	return good;
@@ -284,7 +283,7 @@ static bool slots_write(const struct arguments *arguments, struct new_disks *dis
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = good && disk_wipe(&disks->items[leg]) &&
 		       (!arguments->wipe || disk_wipe_range(&disks->items[leg], data_range(label))) &&
-		       metadata_clear_label(&disks->items[leg]) &&
+		       (leg == 0 ? turn_clear_label : metadata_clear_label)(&disks->items[leg]) &&
 		       metadata_clear_slots(&disks->items[leg], label);
 	if (disks->count > 1 && !arguments->assume_clean)
 		region_set_add_range(&resync_bits, 0, superblock_regions(label));
@@ -297,9 +296,17 @@ static bool slots_write(const struct arguments *arguments, struct new_disks *dis
 	return good;
 }
 
+static bool complain_of_writer(const struct disk *disk)
+{
+	(void)complain("another command is writing to %s, probably a different `create` on another node. "
+		       "Next: mirrorlogctl scan",
+		       disk->path);
+	return false;
+}
+
 /*
  * The disk was cleared. A superblock of this mirror shows up on it if two paths lead to it that nothing else gave away. Any other
- * comes from another host, which an exclusive open does not keep out.
+ * comes from a command on another host that has another first disk, and so has not competed for the turn.
  */
 static bool is_still_blank(const struct new_disks *disks, unsigned leg, const struct uuid *mirror)
 {
@@ -313,11 +320,7 @@ static bool is_still_blank(const struct new_disks *disks, unsigned leg, const st
 		return true;
 	if (uuid_equal(&label.mirror, mirror) && label.self < disks->count)
 		return complain_of_one_disk(disks, leg, label.self);
-	(void)complain(
-	    "another command is writing to %s, probably `create` on another node, and its mirror "
-	    "may be damaged. Next, on one node only: destroy that mirror, and repeat the command with --wipe",
-	    disks->items[leg].path);
-	return false;
+	return complain_of_writer(&disks->items[leg]);
 }
 
 /* A disk that is being built is of no use alone, so the source comes last: a crash before that leaves nothing that could be
@@ -338,6 +341,23 @@ static bool labels_write(struct new_disks *disks, struct superblock *label)
 			return false;
 	}
 	return true;
+}
+
+static bool labels_have_stayed(const struct new_disks *disks, const struct uuid *mirror)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool good = true;
+
+	for (const struct disk *disk = disks->items; disk < disks->items + disks->count && good; disk++) {
+		struct superblock label;
+
+		good = disk_read(disk, bytes, SUPERBLOCK_AREA_BYTES, 0);
+		if (good && (superblock_decode(bytes, &label) != SUPERBLOCK_GOOD ||
+			     !uuid_equal(&label.mirror, mirror)))
+			good = complain_of_writer(disk);
+	}
+	free(bytes);
+	return good;
 }
 
 /* --- the command --- */
@@ -425,18 +445,33 @@ enum exit_status create_end(const struct arguments *arguments, struct new_disks 
 	return STATUS_GOOD;
 }
 
-enum exit_status command_create(const struct arguments *arguments)
+static enum exit_status attempt(const struct arguments *arguments, struct turn *turn)
 {
 	struct new_disks disks = {.count = 0};
-	unsigned missing = 0;
 	struct superblock label;
 	enum exit_status status;
 	bool good;
 
-	for (unsigned leg = 0; leg < arguments->leg_count; leg++) {
-		disks.items[leg].fd = -1;
+	turn_await(turn);
+	if (existing_mirror_decides(arguments, turn, &status))
+		return status;
+	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
+	       create_is_allowed(arguments, &disks, turn) && contents_may_go(arguments, &disks) &&
+	       label_make(arguments, &disks, &label) && label_limit(arguments, &disks, &label) &&
+	       disks_fit(&disks, &label) && former_contents_may_go(arguments, &disks, &label) &&
+	       turn_take(turn, &disks.items[0]) && slots_write(arguments, &disks, &label) &&
+	       !turn_is_lost(turn) && labels_write(&disks, &label) &&
+	       labels_have_stayed(&disks, &label.mirror);
+	return create_end(arguments, &disks, good ? &label : NULL);
+}
+
+enum exit_status command_create(const struct arguments *arguments)
+{
+	unsigned missing = 0;
+	struct turn turn;
+
+	for (unsigned leg = 0; leg < arguments->leg_count; leg++)
 		missing += is_missing(arguments->legs[leg]);
-	}
 	if (missing > 0 && arguments->leg_count > LEGS_MIN)
 		return complain_usage(
 		    "--leg missing is only for a mirror with one disk. Further legs can be added later");
@@ -444,12 +479,13 @@ enum exit_status command_create(const struct arguments *arguments)
 		return complain_usage("only one leg can be missing");
 	if (missing > 0 && arguments->assume_clean)
 		return complain_usage("--assume-clean needs two disks");
-	if (existing_mirror_decides(arguments, &status))
-		return status;
-	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
-	       create_is_allowed(arguments, &disks) && contents_may_go(arguments, &disks) &&
-	       label_make(arguments, &disks, &label) && label_limit(arguments, &disks, &label) &&
-	       disks_fit(&disks, &label) && former_contents_may_go(arguments, &disks, &label) &&
-	       slots_write(arguments, &disks, &label) && labels_write(&disks, &label);
-	return create_end(arguments, &disks, good ? &label : NULL);
+	if (!turn_init(&turn, arguments, arguments->legs[is_missing(arguments->legs[0])]))
+		return STATUS_FAILED;
+	for (unsigned attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+		enum exit_status status = attempt(arguments, &turn);
+
+		if (!turn.is_lost)
+			return status;
+	}
+	return complain("other commands keep writing to %s. Next: mirrorlogctl scan", turn.path);
 }

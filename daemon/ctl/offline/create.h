@@ -4,6 +4,7 @@
 #define DAEMON_CTL_CREATE_H
 
 #include "daemon/ctl/disks/metadata.h"
+#include "daemon/ctl/disks/turn.h"
 
 /* The disks that were given. A single one becomes leg 0. */
 struct new_disks {
@@ -11,8 +12,8 @@ struct new_disks {
 	unsigned count;
 };
 
-/* False, with a complaint, if another mirror has the name or uses one of the disks. */
-bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks);
+/* False, with a complaint, if another mirror has the name or uses one of the disks; without one if `turn` is lost. */
+bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks, struct turn *turn);
 
 /* A superblock that lacks only the layout. It has version 1 unless the mirror is adopted or has more than two legs. */
 void create_label_init(const struct arguments *arguments, const struct new_disks *disks,

@@ -158,7 +158,8 @@ static const struct found_mirror *find_existing(const struct arguments *argument
 	return inventory_called(found, name, NULL);
 }
 
-bool existing_mirror_decides(const struct arguments *arguments, enum exit_status *ret_status)
+bool existing_mirror_decides(const struct arguments *arguments, struct turn *turn,
+			     enum exit_status *ret_status)
 {
 	const struct found_mirror *mirror;
 	struct found_disks found;
@@ -166,6 +167,10 @@ bool existing_mirror_decides(const struct arguments *arguments, enum exit_status
 	*ret_status = STATUS_FAILED;
 	if (!inventory_take_quietly(arguments, &found))
 		return true;
+	if (turn_is_lost(turn)) {
+		inventory_free(&found);
+		return true;
+	}
 	mirror = find_existing(arguments, &found);
 	if (mirror != NULL)
 		*ret_status = compare(arguments, &found, mirror);

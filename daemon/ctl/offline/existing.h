@@ -3,9 +3,11 @@
 #ifndef DAEMON_CTL_OFFLINE_EXISTING_H
 #define DAEMON_CTL_OFFLINE_EXISTING_H
 
-#include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/turn.h"
 
-/* Returns true, with the command's exit status, unless the name is free or an interrupted adoption is to be continued. */
-bool existing_mirror_decides(const struct arguments *arguments, enum exit_status *ret_status);
+/* Returns true, with the command's exit status, unless the name is free or an interrupted adoption is to be continued. If `turn`
+ * is lost, that status is a failure without a complaint. */
+bool existing_mirror_decides(const struct arguments *arguments, struct turn *turn,
+			     enum exit_status *ret_status);
 
 #endif

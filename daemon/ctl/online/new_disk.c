@@ -78,6 +78,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 {
 	const struct labelled_disk *before = inventory_disk(found, path), *good = placement->good;
 	bool retry = new_disk_is_unused(before, &good->label), prepared;
+	const struct legs *legs = placement->legs;
 	const struct uuid uuid = random_uuid();
 	unsigned index = index_for(placement);
 	struct superblock label;
@@ -88,9 +89,14 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 			       arguments->words[0]);
 		return false;
 	}
-	if (placement->leg < placement->legs->count &&
-	    !last_copy_lets_go(arguments, found, placement->legs, &placement->legs->items[placement->leg]))
-		return false;
+	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++) {
+		bool becomes_spare = placement->leg == NO_LEG && leg->state == LEG_OUT &&
+				     leg_has_uuid(before, &leg->disk);
+
+		if ((leg->number == placement->leg || becomes_spare) &&
+		    !last_copy_lets_go(arguments, found, legs, leg))
+			return false;
+	}
 	label = superblock_for_new_disk(&good->label, index, &uuid, (uint64_t)time(NULL));
 	prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
 		   is_no_other_leg(arguments, found, placement, &disk) &&
@@ -98,6 +104,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 		   (!retry || metadata_is_unchanged(&disk, before)) &&
 		   disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
 		   reuse_is_free(found, disk.path) &&
+		   reuse_is_no_leg(found, disk.path, inventory_mirror_of(found, good)) &&
 		   disk_fits(disk.path, &disk.traits, &good->label, FIT_NEW, good->traits.sector_bytes) &&
 		   legs_fencing_covers(placement->legs, placement->leg, disk.path) && disk_wipe(&disk);
 	disk.has_signature = true;
