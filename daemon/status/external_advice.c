@@ -34,6 +34,7 @@ static const char *const ADVICE[NEXT_END] = {
 	"corosync-quorumtool -s. To shut down without quorum: mirrorlogctl fail-kept",
     [NEXT_CHECK_DLM] = "dlm_tool status; dlm_tool ls",
     [NEXT_CHECK_NODE_LIST] = "corosync-cmapctl nodelist",
+    [NEXT_SAME_MODE] = FENCING_MODE_HELP ". Only if {node} is off: mirrorlogctl confirm-dead {number}",
     [NEXT_START_OR_FENCE] =
 	"if {node} runs, there: systemctl start mirrorlogd. Otherwise it must be fenced: dlm_tool status",
     [NEXT_START_OR_CONFIRM] = "if {node} runs, start or upgrade mirrorlogd there. If it is off, or has no "

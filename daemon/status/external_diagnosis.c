@@ -146,11 +146,9 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		advise(diagnosis, NEXT_QUORUM_OR_SHUT_DOWN);
 		break;
 	case EXTERNAL_WAIT_MODE:
-		set_text(diagnosis, "node %u has another fencing mode than this node. Resumes wait",
+		add_text(diagnosis, "node %u has another fencing mode than this node. Resumes wait",
 			 diagnosis->node);
-		set_help(diagnosis,
-			 FENCING_MODE_HELP ". Only if node %u is off: mirrorlogctl confirm-dead %u",
-			 diagnosis->node, diagnosis->node);
+		advise(diagnosis, NEXT_SAME_MODE);
 		break;
 	case EXTERNAL_WAIT_LOCK:
 		add_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
