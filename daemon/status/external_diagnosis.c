@@ -148,7 +148,7 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 	case EXTERNAL_WAIT_MODE:
 		add_text(diagnosis, "node %u has another fencing mode than this node. Resumes wait",
 			 diagnosis->node);
-		advise(diagnosis, NEXT_SAME_MODE);
+		advise_on(diagnosis, NEXT_SAME_MODE, diagnosis->node);
 		break;
 	case EXTERNAL_WAIT_LOCK:
 		add_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
