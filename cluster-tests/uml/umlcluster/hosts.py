@@ -59,8 +59,8 @@ printf '[Service]\nExecStartPre=+/bin/sh /run/share/peer-wait\n' >/run/units/cor
 mount -n --bind /run/units /lib/systemd/system
 mount -n -t tmpfs none /lib/systemd/system-generators
 syslog.py /run/share/syslog &
-[ ! -e /run/share/boot ] || . /run/share/boot
 export container=test
+[ ! -e /run/share/boot ] || . /run/share/boot
 exec /lib/systemd/systemd --system --unit=multi-user.target --log-target=kmsg --log-level=warning --show-status=no
 """
 

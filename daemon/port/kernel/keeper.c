@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/reboot.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -16,8 +17,10 @@
 #include <unistd.h>
 
 #include "daemon/port/port.h"
+#include "daemon/port/system/file.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/service_manager.h"
+#include "daemon/port/system/shutdown_watch.h"
 
 /* The name of the descriptor in the store of the service manager. */
 #define STORED_NAME "kernel"
@@ -46,8 +49,22 @@ static void patience_set(int fd, time_t seconds)
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
 }
 
+/* Nothing is synced, because that would hang too. The kernel still flushes the caches of the disks. */
+static void end_stuck_shutdown(struct shutdown_watch *watch)
+{
+	static const char message[] =
+	    "<3>mirrorlogd: the shutdown is stuck on a device, and continues without it\n";
+	int command;
+
+	if (!shutdown_watch_poll(watch, &command))
+		return;
+	(void)file_write("/dev/kmsg", 0, message, sizeof(message) - 1);
+	(void)reboot(command);
+}
+
 int keeper_main(void)
 {
+	struct shutdown_watch watch = {.process = "/proc/1"};
 	const int kept = STDIN_FILENO, listener = STDOUT_FILENO;
 	bool asked_to_end = false;
 	sigset_t none;
@@ -56,16 +73,19 @@ int keeper_main(void)
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	if (chdir("/") != 0)
 		return EXIT_FAILURE;
-	(void)prctl(PR_SET_NAME, KEEPER_NAME);
+	(void)prctl(PR_SET_NAME, &KEEPER_NAME[1]);
 	(void)mlockall(MCL_CURRENT);
+	patience_set(listener, SHUTDOWN_POLL_S);
 	while (!asked_to_end) {
 		int client = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
 		char byte;
 
 		if (client < 0) {
-			if (errno == EINTR || errno == ECONNABORTED)
-				continue;
-			return EXIT_FAILURE;
+			if (errno == EAGAIN)
+				end_stuck_shutdown(&watch);
+			else if (errno != EINTR && errno != ECONNABORTED)
+				return EXIT_FAILURE;
+			continue;
 		}
 		patience_set(client, CLIENT_PATIENCE_S);
 		asked_to_end = kept_send(client, kept) && recv(client, &byte, 1, 0) == 1;

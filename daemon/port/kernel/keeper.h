@@ -8,12 +8,14 @@
  * systemd.service(5)). It gives the socket up when the service is stopped, and SELinux can silently keep it
  * from receiving one. So there is always a keeper too: a process that holds the socket and hands it to
  * whoever connects to keeper.sock in the run directory.
+ *
+ * The keeper exists as long as any mirror does, so it also ends a shutdown that is stuck on one (shutdown_watch.h).
  */
 #ifndef DAEMON_PORT_KEEPER_H
 #define DAEMON_PORT_KEEPER_H
 
-/* argv[0] of the keeper, which is this program again. Not found by `pkill mirrorlogd`. */
-#define KEEPER_NAME "mirrorlog-keeper"
+/* argv[0] of the keeper, which is this program again. `pkill mirrorlogd` does not find it, and the @ makes a shutdown spare it. */
+#define KEEPER_NAME "@mirrorlog-keeper"
 
 /* Take over the socket that a former daemon had. Returns a descriptor, or a negative errno when there is
  * none. */

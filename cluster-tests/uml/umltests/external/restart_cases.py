@@ -18,7 +18,7 @@ from .suites import ALONE, DLM, FAULTS, QUORUM
 REQUEST_REPEATED = r"Request timed out: .* retrying"
 RECONNECTING = r"Userspace log server not found"
 NO_RECEIVER = r"Unable to send log request \[\d+\] to userspace: -3"
-KEEPER = "mirrorlog-keeper"
+KEEPER = "@mirrorlog-keeper"
 
 
 def restart_daemons(mirror, *nodes):
