@@ -129,6 +129,9 @@ struct standing_mirror {
 	struct service_note service;		 /* likewise */
 };
 
+/* Whether a disk has a SCSI persistent reservation. A device that takes no SCSI commands has none. */
+enum scsi_reservation { SCSI_UNKNOWN, SCSI_UNRESERVED, SCSI_RESERVED };
+
 /* A disk with a superblock that fits. `disk` is its number for effects until EFFECT_CLOSE. */
 struct found_disk {
 	uint32_t disk; /* never 0 */
@@ -138,8 +141,9 @@ struct found_disk {
 	const char *wwid;     /* likewise; empty or NULL: it has none */
 	const uint8_t *label; /* its first SUPERBLOCK_AREA_BYTES; borrowed */
 	bool in_mirror;	      /* a leg device of this host maps it */
-	/* It has a SCSI reservation, and corosync has two_node. Only a search with `checks_fencing` sets this. */
-	bool has_unsafe_reservation;
+	/* Only a search with `checks_fencing` sets these. */
+	bool has_unsafe_reservation; /* it has one, and corosync has two_node */
+	enum scsi_reservation reservation;
 };
 
 /* Letters of `dmsetup status`; A: no error seen. */

@@ -243,6 +243,8 @@ static_assert(COMMAND_NS > (FIND_WAIT_S + UDEV_WAIT_S) * NS_PER_S + REACTION_NS,
 #define DISRUPTION_NS VOTE_NS
 /* The longest pause between searches for a disk while I/O or another node may be waiting for that disk. */
 #define SEARCH_URGENT_NS (8 * RETRY_LATER_NS)
+/* A fence agent has reserved all disks this long after the first. */
+#define UNFENCING_NS (5 * REACTION_NS)
 
 static_assert(SEARCH_URGENT_NS < HALT_NS, "an awaited node searches again before it halts");
 

@@ -173,6 +173,7 @@ struct disk_change {
 	uint64_t lost_bytes;
 	bool read_only, large_sectors, is_write_through;
 	bool refuses_writes; /* which searches do not see */
+	enum scsi_reservation reservation;
 };
 void disk_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, struct disk_change change);
 

@@ -218,6 +218,61 @@ TEST(a_free_lock_does_not_show_that_a_node_without_dlm_is_idle)
 	assert_status_says(cluster, "node 3, which may be using the missing disk");
 }
 
+/* --- SCSI reservations --- */
+
+static void reservations_are(struct small_cluster *cluster, enum scsi_reservation first,
+			     enum scsi_reservation second)
+{
+	disk_changes(cluster, 0, NODE_NONE, (struct disk_change){.reservation = first});
+	disk_changes(cluster, 1, NODE_NONE, (struct disk_change){.reservation = second});
+}
+
+TEST(an_activation_is_refused_if_only_some_legs_are_reserved)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM);
+	const struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+	const char *text;
+
+	reservations_are(cluster, SCSI_RESERVED, SCSI_UNRESERVED);
+	assert_int_not_equal(command(cluster, 2, &request, &text), 0);
+	assert_non_null(strstr(text, "/dev/sdb has no SCSI reservation, unlike /dev/sda"));
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
+
+	node_changes_fencing(cluster, 1, FENCING_DLM);
+	members_are(cluster, 7);
+	pass_ms(cluster, 1000);
+	writes(cluster, 1, 9);
+
+	reservations_are(cluster, SCSI_RESERVED, SCSI_UNKNOWN);
+	activate(cluster, 2);
+}
+
+TEST(an_activation_outlasts_an_unfencing)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+
+	reservations_are(cluster, SCSI_UNRESERVED, SCSI_RESERVED);
+	command_begins(cluster, 1, &request);
+	pass_ms(cluster, 4000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).state, SLOT_IN_USE);
+	reservations_are(cluster, SCSI_RESERVED, SCSI_RESERVED);
+	pass_ms(cluster, 5000);
+	writes(cluster, 1, 9);
+}
+
+TEST(a_failed_leg_needs_no_reservation)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM);
+
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	reservations_are(cluster, SCSI_RESERVED, SCSI_UNRESERVED);
+	activate(cluster, 2);
+}
+
 /* --- evidence of life --- */
 
 TEST(heartbeats_overrule_the_verdict_for_good)

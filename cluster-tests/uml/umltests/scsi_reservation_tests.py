@@ -120,7 +120,7 @@ def reservation_through_mirror(lab: Lab) -> None:
 @test
 @needs("sg3-utils")
 def reservation_with_two_node(lab: Lab) -> None:
-    """With two_node, a reserved disk prevents a new activation, but does not stop a mirror that a new daemon inherits."""
+    """A reservation with two_node, or on only one leg, prevents a new activation, but does not stop an inherited mirror."""
     cluster = lab.cluster(2)
     node = cluster.nodes[0]
     dlm_start(cluster, cluster.nodes)
@@ -152,8 +152,12 @@ def reservation_with_two_node(lab: Lab) -> None:
     expect("devices after the refusal", "data" in node.run("dmsetup", "ls"), False)
 
     set_two_node(0)
+    said = node.shell(f"! {CTL} activate data 2>&1")
+    expect(f"the reason in {said!r}", f"{DISKS[0]} has no SCSI reservation, unlike {DISKS[1]}" in said, True)
+    node.run("sg_persist", "--out", "--reserve", "-T", "5", "-K", "a", DISKS[0])
     start_and_write()
     node.run(CTL, "deactivate", "data")
     set_two_node(1)
-    node.run("sg_persist", "--out", "--clear", "-K", "a", DISKS[1])
+    for disk in DISKS:
+        node.run("sg_persist", "--out", "--clear", "-K", "a", disk)
     start_and_write()

@@ -87,8 +87,8 @@ static void open_run(struct job *job)
 	struct disk *disk = (struct disk *)job;
 
 	disk->error = open_locked(disk);
-	disk->is_reserved = disk->error == 0 && disk->reads_reservation &&
-			    scsi_reservation_exists(disk->read_fd);
+	if (disk->error == 0 && disk->reads_reservation)
+		disk->reservation = scsi_reservation_read(disk->read_fd);
 	disk->keeps_zeroes = provisioning_keeps_zeroes(makedev(disk->labelled.major, disk->labelled.minor));
 }
 

@@ -62,13 +62,14 @@ struct disk {
 	LIST_ENTRY(disk) entry;
 	struct disk_set *set;
 	struct labelled_disk labelled;
-	struct io_lock lock;   /* lock.number is the number that effects have */
-	unsigned users;	       /* the core until it closes the disk, and all requests under way */
-	int writes, flushes;   /* among those requests. A copy counts as both */
-	bool closed;	       /* by the core */
-	struct search *search; /* that opens it */
-	int error;	       /* of opening */
-	bool reads_reservation, is_reserved; /* while it is opened; see scsi_reservation.h */
+	struct io_lock lock;	/* lock.number is the number that effects have */
+	unsigned users;		/* the core until it closes the disk, and all requests under way */
+	int writes, flushes;	/* among those requests. A copy counts as both */
+	bool closed;		/* by the core */
+	struct search *search;	/* that opens it */
+	int error;		/* of opening */
+	bool reads_reservation; /* while it is opened */
+	enum scsi_reservation reservation;
 	bool keeps_zeroes;
 	struct idle_latency latency;
 	struct copy_depth copy_depth; /* of the copies that have it as the target */

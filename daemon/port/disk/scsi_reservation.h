@@ -3,7 +3,9 @@
 #ifndef DAEMON_PORT_DISK_SCSI_RESERVATION_H
 #define DAEMON_PORT_DISK_SCSI_RESERVATION_H
 
-/* False also if the device takes no SCSI commands, or does not reply. Blocks like a read. Any thread. */
-bool scsi_reservation_exists(int fd);
+#include "daemon/core/core.h"
+
+/* SCSI_UNKNOWN if the disk does not reply. Blocks like a read. Any thread. */
+enum scsi_reservation scsi_reservation_read(int fd);
 
 #endif

@@ -227,15 +227,17 @@ static void search_answer(struct search *search)
 	for (size_t i = 0; i < search->opened_count; i++) {
 		struct disk *disk = search->opened[i];
 
-		found[event.found.count++] = (struct found_disk){.disk = disk->lock.number,
-								 .major = disk->labelled.major,
-								 .minor = disk->labelled.minor,
-								 .traits = disk->labelled.traits,
-								 .path = disk->labelled.path,
-								 .wwid = disk->labelled.wwid,
-								 .label = disk->labelled.bytes,
-								 .in_mirror = disk->labelled.in_mirror,
-								 .has_unsafe_reservation = disk->is_reserved};
+		found[event.found.count++] = (struct found_disk){
+		    .disk = disk->lock.number,
+		    .major = disk->labelled.major,
+		    .minor = disk->labelled.minor,
+		    .traits = disk->labelled.traits,
+		    .path = disk->labelled.path,
+		    .wwid = disk->labelled.wwid,
+		    .label = disk->labelled.bytes,
+		    .in_mirror = disk->labelled.in_mirror,
+		    .has_unsafe_reservation = search->has_two_node && disk->reservation == SCSI_RESERVED,
+		    .reservation = disk->reservation};
 		disk->labelled.bytes = NULL; /* it goes with the search */
 	}
 	event_sink_post(&disks->config.sink, &event);
@@ -281,7 +283,7 @@ static void disks_open_all(struct search *search)
 
 		if (udev_state_objection(search->udev_states[i]) != NULL)
 			continue;
-		if (disk_open(search->disks, labelled, search, search->has_two_node, disk_opened) != NULL)
+		if (disk_open(search->disks, labelled, search, search->checks_fencing, disk_opened) != NULL)
 			search->opening++;
 		else
 			log_write(LOG_ERR, "cannot start a thread for %s", labelled->path);

@@ -11,6 +11,7 @@
 #include "daemon/core/managed/mirror/lifecycle.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/node/refusals.h"
+#include "daemon/core/timers.h"
 
 /*
  * Returns a refusal if the disks that were found belong to a mirror that this node already has; otherwise
@@ -73,6 +74,39 @@ static bool begin_loading(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_LOADING);
 }
 
+/* The path of a leg's disk that the search has found in that state, or NULL. Spares and failed legs get no writes. */
+static const char *find_leg_with(const struct context *context, const struct event *event,
+				 enum scsi_reservation reservation)
+{
+	for (const struct found_disk *disk = event->found.disks;
+	     disk < event->found.disks + event->found.count; disk++)
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (disks_get(context, leg)->handle == disk->disk && disk->reservation == reservation)
+				return disk->path;
+	return NULL;
+}
+
+/*
+ * Returns true if only some legs have a SCSI reservation, so that a fenced node could write to the others. A
+ * fence agent reserves one disk after the other, so the activation is refused only if further searches agree.
+ */
+static bool stop_if_partly_reserved(struct mirror *mirror, const struct event *event)
+{
+	const struct context *context = &mirror->context;
+	const char *reserved = find_leg_with(context, event, SCSI_RESERVED),
+		   *open = find_leg_with(context, event, SCSI_UNRESERVED);
+	bool is_partial = reserved != NULL && open != NULL;
+
+	if (context_has_lasted(context, &mirror->lifecycle.partly_reserved_ns, is_partial, UNFENCING_NS))
+		lifecycle_refuse(
+		    mirror, effect_text(&context->host->effects,
+					"%s has no SCSI reservation, unlike %s, so a fenced node could write "
+					"to it. Next: list all disks of the mirror in the fence device; see "
+					"\"Fencing with SCSI reservations\" in mirrorlog-sites(7)",
+					open, reserved));
+	return is_partial;
+}
+
 bool finding_search_ended(struct mirror *mirror, const struct event *event)
 {
 	const struct context *context = &mirror->context;
@@ -95,6 +129,8 @@ bool finding_search_ended(struct mirror *mirror, const struct event *event)
 		lifecycle_refuse(mirror, clash != NULL ? clash : refusal);
 		return true;
 	}
+	if (stop_if_partly_reserved(mirror, event))
+		return true;
 	failed_disk_found(&mirror->failed_disk, context, disks, count);
 	refusal = search_conclude(context, evidence_judge(context, evidence_legs(context), false));
 	if (refusal == NULL)

@@ -72,6 +72,7 @@ struct lifecycle {
 	bool handed_over;
 	/* Whether the disks must be checked again because the activation has waited; see refresh_disks(). */
 	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness;
+	uint64_t partly_reserved_ns; /* since when searches find a SCSI reservation on only some legs */
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
 	/*
