@@ -229,6 +229,7 @@ struct event {
 		struct {
 			const node_id_t *nodes;
 			size_t count;
+			bool has_short_timeouts; /* as in struct listed_nodes */
 		} node_list;
 		/* Of active and inactive tables, without those of managed mirrors. */
 		struct {

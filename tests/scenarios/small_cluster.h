@@ -80,6 +80,7 @@ struct record_file {
 	bool hangs;
 };
 struct record_file *record_file_of(struct small_cluster *cluster, node_id_t node);
+void timeouts_are_short(struct small_cluster *cluster, node_id_t node, bool are_short); /* of corosync */
 void last_node_is_unlisted(struct small_cluster *cluster,
 			   node_id_t node); /* in the corosync.conf of that one */
 

@@ -54,6 +54,20 @@ TEST(reads_are_spread_only_while_that_is_set)
 	}
 }
 
+TEST(reads_stay_on_the_source_while_the_timeouts_of_corosync_are_short)
+{
+	struct small_cluster *cluster = spread_over(2);
+
+	timeouts_are_short(cluster, 2, true);
+	pass_ms(cluster, 100);
+	assert_reads(cluster, L0, READ_TIMEOUTS);
+	pass_ms(cluster, 2 * CALM_MS);
+	assert_reads(cluster, L0, READ_TIMEOUTS);
+	timeouts_are_short(cluster, 2, false);
+	pass_ms(cluster, CALM_MS);
+	assert_reads(cluster, L0 | L1, READ_SPREAD);
+}
+
 TEST(reads_stay_on_the_source_until_a_dead_node_is_recovered)
 {
 	struct small_cluster *cluster = spread_over(2);

@@ -436,7 +436,7 @@ void activate(unsigned table, const char *constructor)
 
 void nodes_are_listed(size_t count)
 {
-	post((struct event){.type = EVENT_NODE_LIST, .node_list = {port.nodes, count}});
+	post((struct event){.type = EVENT_NODE_LIST, .node_list = {.nodes = port.nodes, .count = count}});
 }
 
 void view_begins(size_t count, bool quorate)

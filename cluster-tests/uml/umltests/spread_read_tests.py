@@ -266,3 +266,24 @@ def spread_device_is_removed(lab: Lab) -> None:
     busy.allowed = "[Uu]serspace log server"
     busy.end()
     busy.mirror.check_only_intact_disks(node)
+
+
+@test
+def spread_reads_need_long_timeouts(lab: Lab) -> None:
+    """Reads stay on the source while corosync's timeouts are below their defaults, which a reload can change."""
+    busy = Busy(lab, node_count=2, token_ms=3000, think_ms=200)
+    node = busy.nodes[0]
+
+    def set_token(token_ms: int) -> None:
+        for each in busy.nodes:
+            each.run("corosync-cmapctl", "-s", "totem.token", "u32", str(token_ms))
+
+    spread(busy)
+    set_token(2900)
+    busy.mirror.status_wait(busy.daemons[node], "reads return to the source",
+                            lambda status: (len(status["read_legs"]), status["read_reason"]) == (1, "timeouts"))  # fmt: skip
+    said = " ".join(busy.mirror.tell(node, "status").split())
+    expect_equal(f"the warning in {said!r}", "reads stay on the source while token and consensus" in said, True)
+    set_token(3000)
+    spread_wait(busy, node)
+    busy.end()

@@ -301,7 +301,7 @@ static void on_node_list(struct core *core, const struct event *event)
 	core->host.configured = event->node_list.count == 0 ? ALL_NODES : 0;
 	for (size_t i = 0; i < event->node_list.count; i++)
 		core->host.configured |= node_bit(event->node_list.nodes[i]);
-	reporter_restart(&core->reporter);
+	core->host.has_short_timeouts = event->node_list.has_short_timeouts;
 }
 
 static void on_view(struct core *core, const struct event *event)
@@ -402,7 +402,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_HEALED: on_healed(core, event); return false;
 	case EVENT_IDLE_CHECKED: on_idle_checked(core, event); return false;
 	case EVENT_STORED: on_stored(core, event); return false;
-	case EVENT_NODE_LIST: on_node_list(core, event); return false;
+	case EVENT_NODE_LIST: on_node_list(core, event); break;
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
 	case EVENT_DISTRUST: on_distrust(core, event->distrust); break;

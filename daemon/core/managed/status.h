@@ -81,6 +81,7 @@ enum read_reason {
 	READ_ERROR,
 	READ_RESYNC,
 	READ_DIFFERENCE,
+	READ_TIMEOUTS,
 };
 
 /* Of a node that reads from these legs instead of the source. */

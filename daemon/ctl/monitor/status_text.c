@@ -565,6 +565,9 @@ static void read_notes(struct table *table, struct json_object *mirror)
 	}
 	table_note(table, "this node reads leg%s %s (%s)", array_count(legs) == 1 ? "" : "s", list,
 		   member_text(mirror, "read_reason"));
+	if (strcmp(member_text(mirror, "read_reason"), "timeouts") == 0)
+		table_note(table, "warning: reads stay on the source while token and consensus in "
+				  "corosync.conf are below their defaults");
 	if (*member_text(mirror, "spread_failure") != '\0')
 		table_note(table, "warning: reads are not spread: %s", member_text(mirror, "spread_failure"));
 }

@@ -10,7 +10,6 @@
 #define LOSS_CONSEQUENCE "the loss of one node can leave the rest unable to fence or to fail a disk"
 
 #define SYNC_TIMEOUT_DEFAULT_MS 30000
-#define DEATH_NOTICE_MIN_MS	6600
 
 struct votes {
 	unsigned long expected, needed;
@@ -131,16 +130,6 @@ static void check_mirror(struct setup *setup, const struct found_mirror *mirror,
 	}
 	if (!has_sites && strstr(setup->corosync_keys, "check-site") != NULL)
 		report_sites(mirror, "has no sites, so the heuristic check-site ignores it");
-	if ((settings[SETTING_LOCAL_READS] != 0 || settings[SETTING_SPREAD_READS] != 0) &&
-	    (uint64_t)corosync_number(setup, "runtime.config.totem.token", DEATH_NOTICE_MIN_MS) +
-		    corosync_number(setup, "runtime.config.totem.consensus", 0) <
-		DEATH_NOTICE_MIN_MS)
-		report_add("timeouts", HEALTH_WARNING, "token",
-			   report_format("%s has local or spread reads, and corosync's token and consensus "
-					 "are below their defaults",
-					 mirror->word),
-			   "after a node has died, a block can read as new and later as old",
-			   "remove both from corosync.conf, then: corosync-cfgtool -R");
 }
 
 void check_quorum(struct setup *setup)

@@ -332,15 +332,16 @@ const char *cluster_fencing_trouble(const struct cluster *cluster)
 
 /* --- opening and closing --- */
 
-static void post_node_list(const struct cluster *cluster, const node_id_t *nodes, size_t count)
+static void post_node_list(const struct cluster *cluster, const struct listed_nodes *nodes)
 {
 	event_sink_post(&cluster->config.sink,
-			&(struct event){.type = EVENT_NODE_LIST, .node_list = {nodes, count}});
+			&(struct event){.type = EVENT_NODE_LIST,
+					.node_list = {nodes->ids, nodes->count, nodes->has_short_timeouts}});
 }
 
 static void post_single_node(void *data)
 {
-	post_node_list(data, &(node_id_t){CLUSTER_NONE_NODE}, 1);
+	post_node_list(data, &(struct listed_nodes){.ids = {CLUSTER_NONE_NODE}, .count = 1});
 }
 
 #ifdef HAVE_COROSYNC
@@ -353,8 +354,8 @@ static void on_node_list(void *data, const struct listed_nodes *nodes)
 	if (cluster->managed->fencer != NULL)
 		fencer_set_nodes(cluster->managed->fencer, nodes);
 	on_ring(cluster->managed);
-	post_node_list(cluster->managed, nodes->ids, nodes->count);
-	post_node_list(cluster, nodes->ids, nodes->count);
+	post_node_list(cluster->managed, nodes);
+	post_node_list(cluster, nodes);
 }
 
 static void on_quorum(void *data, bool quorate)

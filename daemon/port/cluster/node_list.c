@@ -11,6 +11,7 @@
 
 #include "daemon/port/cluster/connector.h"
 #include "daemon/port/cluster/corosync_handles.h"
+#include "daemon/port/cluster/totem.h"
 #include "daemon/port/system/log.h"
 
 #define NODE_PREFIX "nodelist.node."
@@ -128,9 +129,11 @@ static int track_and_read(struct node_list *list)
 	int error;
 
 	if (cmap_fd_get(list->handle, &list->fd) != CS_OK ||
-	    cmap_track_add(list->handle, NODE_PREFIX, events, ignore_change, NULL, &list->track) != CS_OK)
+	    cmap_track_add(list->handle, NODE_PREFIX, events, ignore_change, NULL, &list->track) != CS_OK ||
+	    cmap_track_add(list->handle, TOTEM_PREFIX, events, ignore_change, NULL, &list->track) != CS_OK)
 		return -ENOTCONN;
 	error = read_nodes(list);
+	list->nodes.has_short_timeouts = totem_timeouts_are_short(list->handle);
 	/* A list that was read during a reload of the configuration may lack nodes. */
 	changed.fd = list->fd;
 	return poll(&changed, 1, 0) != 0 ? -EAGAIN : error;

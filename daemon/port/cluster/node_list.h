@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The IDs and names of all nodes in corosync's configuration (libcmap), whether or not they are running. */
+/* The IDs and names of all nodes in corosync's configuration (libcmap), whether or not they are running, and its timeouts. */
 #ifndef DAEMON_PORT_NODE_LIST_H
 #define DAEMON_PORT_NODE_LIST_H
 
@@ -13,6 +13,7 @@ struct listed_nodes {
 	node_id_t ids[NODE_LIST_MAX];
 	char *names[NODE_LIST_MAX]; /* or the first address; NULL: it has neither */
 	size_t count;
+	bool has_short_timeouts; /* corosync detects a death too soon for local and spread reads */
 };
 
 /* The copy owns its names. Its previous contents are freed. */

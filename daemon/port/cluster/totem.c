@@ -8,7 +8,8 @@
 #include "common/duration.h"
 #include "daemon/port/cluster/corosync_handles.h"
 
-#define MINIMUM_MS 30000
+#define DEFAULT_DETECTION_MS 6600
+#define MINIMUM_MS	     30000
 /* For the join, commit and synchronization phases. */
 #define MARGIN_MS 15000
 /* The default of sync_timeout in corosync-qdevice(8). */
@@ -19,6 +20,17 @@ static uint64_t get_ms(cmap_handle_t handle, const char *key, uint32_t fallback)
 	uint32_t value;
 
 	return cmap_get_uint32(handle, key, &value) == CS_OK ? value : fallback;
+}
+
+/* How long corosync takes at least to drop a dead node. */
+static uint64_t detection_ms(cmap_handle_t handle)
+{
+	return get_ms(handle, TOTEM_PREFIX "token", 0) + get_ms(handle, TOTEM_PREFIX "consensus", 0);
+}
+
+bool totem_timeouts_are_short(cmap_handle_t handle)
+{
+	return detection_ms(handle) < DEFAULT_DETECTION_MS;
 }
 
 /* votequorum holds up the synchronization of a new ring until the quorum device has voted. */
@@ -39,9 +51,7 @@ uint64_t totem_delivery_timeout_ns(void)
 
 	corosync_handles_lock();
 	if (cmap_initialize(&handle) == CS_OK) {
-		/* The runtime values include token_coefficient, which grows with the number of nodes. */
-		ms = get_ms(handle, "runtime.config.totem.token", 0) +
-		     get_ms(handle, "runtime.config.totem.consensus", 0) + qdevice_ms(handle) + MARGIN_MS;
+		ms = detection_ms(handle) + qdevice_ms(handle) + MARGIN_MS;
 		(void)cmap_finalize(handle);
 	}
 	corosync_handles_unlock();

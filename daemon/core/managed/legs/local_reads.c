@@ -119,6 +119,8 @@ static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t legs)
 
 	if (!context_is_active(context) || context->host->is_stopping)
 		return READ_INACTIVE;
+	if (context->host->has_short_timeouts)
+		return READ_TIMEOUTS;
 	if (probe_for_silence(reads) || has_left || !context->host->quorate ||
 	    !replica_is_complete(&context->host->replica))
 		return READ_MEMBERSHIP;
@@ -303,6 +305,7 @@ const char *read_reason_name(enum read_reason reason)
 	    [READ_SOURCE] = "source",	      [READ_LOCAL] = "local",	  [READ_INACTIVE] = "inactive",
 	    [READ_MEMBERSHIP] = "membership", [READ_LEGS] = "leg-change", [READ_ERROR] = "read-error",
 	    [READ_RESYNC] = "resync",	      [READ_SPREAD] = "spread",	  [READ_DIFFERENCE] = "difference",
+	    [READ_TIMEOUTS] = "timeouts",
 	};
 
 	return NAMES[reason];

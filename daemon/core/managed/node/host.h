@@ -63,6 +63,7 @@ struct host {
 
 	struct replica replica;
 	bool quorate;
+	bool has_short_timeouts;       /* of corosync, so all reads go to the source */
 	node_set_t configured;	       /* corosync's node list; all while that is not known */
 	struct record_copying copying; /* limits that count: the newest that anybody has reported */
 
