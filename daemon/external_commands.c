@@ -56,7 +56,7 @@ static const char *describe_effect(const struct external_table_status *table)
 {
 	if (table->refusal != REFUSAL_NONE)
 		return "The I/O of the refused table is released: reads may return old data, and without "
-		       "handle_errors writes reach its legs. Next: remove or reload the table";
+		       "handle_errors writes reach its legs. Next: mirrorlogctl status";
 	if (table->wait == EXTERNAL_WAIT_LEG)
 		return "The leg is declared lost, and the table must be replaced without it. Next: "
 		       "mirrorlogctl status";
@@ -75,8 +75,7 @@ static const char *after_fail_kept(const struct external_status *status, const c
 			if (describe_effect(&log->tables[j]) != NULL)
 				return describe_effect(&log->tables[j]);
 	}
-	return "Next: dmsetup suspend --nolockfs NAME ends the waiting writes with an error; then remove or "
-	       "reload the table";
+	return "Next: mirrorlogctl status";
 }
 
 static int fail_kept(struct external *external, const struct external_status *status, uint64_t now_ns,

@@ -14,7 +14,7 @@
 
 #define DIAGNOSIS_NAME_BYTES PRINTABLE_BYTES(LOG_UUID_BYTES)
 #define DIAGNOSIS_TEXT_BYTES (DIAGNOSIS_NAME_BYTES + 400 + (TARGET_LEGS_MAX + 1) * EXTERNAL_DEVICE_NAME_BYTES)
-#define DIAGNOSIS_HELP_BYTES (3 * DIAGNOSIS_NAME_BYTES + 2 * LEG_PATH_BYTES + 640)
+#define DIAGNOSIS_HELP_BYTES (3 * DIAGNOSIS_NAME_BYTES + 2 * LEG_PATH_BYTES + 896)
 
 /* What the diagnosis needs to know about this node. */
 struct diagnosis_node {
@@ -46,6 +46,12 @@ struct diagnosis {
 /* The log must have a table on this node. A refused table hides the others, unless the log is an entry of external_entries.h. */
 void diagnose(const struct diagnosis_node *node, const struct external_log_status *log,
 	      struct diagnosis *ret_diagnosis);
+
+static inline bool table_refusal_blames_first_leg(enum table_refusal refusal)
+{
+	return refusal == REFUSAL_FIRST_LEG_OUTDATED || refusal == REFUSAL_FIRST_LEG_FOREIGN ||
+	       refusal == REFUSAL_FIRST_LEG_FAILED;
+}
 
 const char *diagnosis_wait_name(enum external_wait wait);
 const char *diagnosis_failure_name(enum external_failure failure); /* of a single bit */

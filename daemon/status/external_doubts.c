@@ -24,8 +24,7 @@ void explain_names(struct diagnosis *diagnosis)
 	/* A first leg that the log lists as removed is overruled with `sync`, which also gives the copy its direction. */
 	if (advice_is_for_lvm(diagnosis) || table->refusal == REFUSAL_FIRST_LEG_OUTDATED)
 		return;
-	advise(diagnosis,
-	       table->refusal == REFUSAL_NONE ? NEXT_END_WAIT_AND_IGNORE_NAMES : NEXT_IGNORE_NAMES);
+	advise(diagnosis, NEXT_IGNORE_NAMES);
 }
 
 void explain_doubted_legs(struct diagnosis *diagnosis)

@@ -37,7 +37,7 @@ static void advise_on_first_leg(struct diagnosis *diagnosis)
 {
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *first = &table->legs[0];
-	bool has_complete = !table->is_pvmove && leg_find_complete(table) != 0;
+	bool has_complete = !table->is_pvmove && leg_find_complete(diagnosis->log, table) != 0;
 
 	if (!first->is_incomplete && (first->errors & LEG_ERROR_WRITE) == 0 &&
 	    (!has_complete || diagnosis->log->unsynced_regions > 0))
@@ -100,20 +100,16 @@ static void explain_uncopied(struct diagnosis *diagnosis, node_id_t own)
 
 /* --- refused tables --- */
 
-static bool blames_first_leg(enum table_refusal refusal)
-{
-	return table_refusal_holds_reads(refusal) && refusal != REFUSAL_STALE_KERNEL &&
-	       refusal != REFUSAL_KEEP_LOG && refusal != REFUSAL_LOG_UNREADABLE;
-}
-
 /* LVM removes the first leg of a mirror that is not in sync only if that leg's disk is missing. */
 static void advise_on_refused_volume(struct diagnosis *diagnosis)
 {
 	const enum table_refusal refusal = diagnosis->table->refusal;
 
+	if (!table_refusal_blames_first_leg(refusal)) /* LVM cannot deactivate a volume that is open */
+		advise(diagnosis, NEXT_REBOOT_IF_BUSY);
 	if (diagnosis->table->is_pvmove || refusal == REFUSAL_STALE_KERNEL || refusal == REFUSAL_MISMATCH)
 		advise(diagnosis, advice_reload(diagnosis));
-	else if (blames_first_leg(refusal))
+	else if (table_refusal_blames_first_leg(refusal))
 		advise(diagnosis, NEXT_DETACH_LVM_FIRST_LEG);
 	else
 		advise(diagnosis, NEXT_CORRECT_VOLUME);
@@ -136,7 +132,7 @@ static void explain_refusal(struct diagnosis *diagnosis)
 		 table_refusal_text(table->refusal), rival, holds_reads ? "reads and writes" : "writes");
 	if (table->is_pvmove || advice_is_for_lvm(diagnosis))
 		advise_on_refused_volume(diagnosis);
-	else if (holds_reads)
+	else if (holds_reads || !table->handle_errors)
 		advise(diagnosis, NEXT_RECREATE);
 	else
 		advise(diagnosis, NEXT_REMOVE_OR_CORRECT);
@@ -157,8 +153,8 @@ static void explain_failed_log(struct diagnosis *diagnosis)
 		 has_leg_error ? ", and " : "",
 		 has_leg_error ? leg_error_text(diagnosis->namer, &table->legs[position], position).text
 			       : "");
-	if (has_leg_error &&
-	    (position != 0 || (leg_find_complete(table) != 0 && diagnosis->log->unsynced_regions == 0)))
+	if (has_leg_error && (position != 0 || (leg_find_complete(diagnosis->log, table) != 0 &&
+						diagnosis->log->unsynced_regions == 0)))
 		advise_on(diagnosis, NEXT_CHECK_AND_DROP, position);
 	else if (has_leg_error)
 		advise(diagnosis, NEXT_MEND_AND_REPLACE_LOG);
@@ -255,8 +251,8 @@ static void explain_missed_write(struct diagnosis *diagnosis)
 	if (table->is_pvmove)
 		advise(diagnosis, NEXT_GIVE_UP_SOURCE);
 	else
-		advise(diagnosis,
-		       leg_find_complete(table) != 0 ? NEXT_DETACH_AND_DROP : NEXT_GIVE_UP_FIRST_LEG);
+		advise(diagnosis, leg_find_complete(diagnosis->log, table) != 0 ? NEXT_DETACH_AND_DROP
+										: NEXT_GIVE_UP_FIRST_LEG);
 }
 
 void explain_leg_wait(struct diagnosis *diagnosis)
@@ -272,7 +268,7 @@ void explain_leg_wait(struct diagnosis *diagnosis)
 	} else if (waits_for_destination(table)) {
 		explain_wait_for_destination(diagnosis);
 	} else if (!first->is_incomplete && (first->errors & LEG_ERROR_WRITE) == 0 &&
-		   leg_find_complete(table) == 0) {
+		   leg_find_complete(diagnosis->log, table) == 0) {
 		explain_wait_for_first_leg(diagnosis);
 	} else {
 		explain_missed_write(diagnosis);
@@ -288,6 +284,9 @@ void explain_leg_error(struct diagnosis *diagnosis)
 		 leg_error_text(diagnosis->namer, &table->legs[position], position).text);
 	advise(diagnosis, NEXT_CHECK_DISK);
 	if (!table->is_pvmove)
-		advise(diagnosis, position == 0 && leg_find_complete(table) == 0 ? NEXT_KEEP_OR_RELOAD
-										 : NEXT_REPLACE_OR_RELOAD);
+		advise_on(diagnosis,
+			  position == 0 && leg_find_complete(diagnosis->log, table) == 0
+			      ? NEXT_KEEP_OR_RELOAD
+			      : NEXT_REPLACE_OR_RELOAD,
+			  position);
 }

@@ -62,8 +62,15 @@ unsigned leg_find_error(const struct external_table_status *table, unsigned erro
 	return position;
 }
 
-unsigned leg_find_complete(const struct external_table_status *table)
+/* A table that has lost its state does not know for which legs the regions are not in sync. */
+unsigned leg_find_complete(const struct external_log_status *log, const struct external_table_status *table)
 {
+	bool is_any_incomplete = false;
+
+	for (unsigned position = 0; position < table->leg_count; position++)
+		is_any_incomplete |= table->legs[position].is_incomplete;
+	if (log->unsynced_regions > 0 && !is_any_incomplete)
+		return 0;
 	for (unsigned position = 1; position < table->leg_count; position++)
 		if (!table->legs[position].is_incomplete &&
 		    (table->legs[position].errors & LEG_ERROR_LOST) == 0)

@@ -36,7 +36,7 @@ struct leg_text leg_error_text(const struct leg_namer *namer, const struct exter
 unsigned leg_find_error(const struct external_table_status *table, unsigned errors);
 
 /* A leg that could take the place of the first one; 0 if there is none. */
-unsigned leg_find_complete(const struct external_table_status *table);
+unsigned leg_find_complete(const struct external_log_status *log, const struct external_table_status *table);
 
 #define LEG_ERROR_LOST (LEG_ERROR_WRITE | LEG_ERROR_COPY)
 #define LEG_ERROR_ANY  (LEG_ERROR_READ | LEG_ERROR_LOST)

@@ -115,6 +115,7 @@ TEST(failed_request_is_reported_without_a_listener)
 	log_failure(3, 41, ULOG_IN_SYNC, -ENOBUFS);
 	assert_true(check_at(0));
 	assert_false(check_at(0));
+	assert_non_null(strstr(trouble_at(599).help, "journalctl"));
 	assert_int_equal(trouble_at(599).reason, REASON_LISTENER);
 	assert_int_equal(trouble_at(600).reason, REASON_NONE);
 	log_failure(3, 42, ULOG_FLUSH, -ENOMEM);
@@ -167,6 +168,7 @@ TEST(overwritten_log_counts_if_any_user_can_subscribe)
 		log_other(12);
 		assert_int_equal(check_at(0), group_is_open);
 	}
+	assert_non_null(strstr(trouble_at(0).help, "log_buf_len"));
 }
 
 TEST(gap_is_a_suspicion_unless_something_shows_failures)
@@ -252,6 +254,10 @@ TEST(sockets_of_daemons_are_not_listeners)
 TEST(service_manager_is_not_to_be_ended)
 {
 	sockets_are(*state, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
+	start(*state, BOOT, true, true);
+	poll_until(REASON_LISTENER);
+	assert_non_null(strstr(trouble_at(0).help, "ss -ap"));
+
 	add_holder(*state, "1", "systemd\n");
 	start(*state, BOOT, true, true);
 	poll_until(REASON_LISTENER);

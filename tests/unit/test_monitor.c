@@ -90,7 +90,7 @@ TEST(every_failure_is_critical_and_has_a_next_step)
 		assert_contains(node_text(node), "m         FAILED");
 		assert_contains(node->printed, diagnosis_failure_name(failure));
 		assert_contains(node->printed, failure == EXTERNAL_FAILED_BY_COMMAND
-						   ? "dmsetup suspend --nolockfs m "
+						   ? "dmsetup suspend --nolockfs m."
 						   : "dmsetup load m --table");
 		assert_contains(node_check(node, "m"), "CRITICAL: m failed: ");
 		assert_contains(node_metrics(node), "\nmirrorlogd_log_failed{uuid=\"m-log\"} 1\n");
@@ -266,7 +266,7 @@ TEST(longest_name_does_not_cut_the_advice)
 	node->tables[0].failures = EXTERNAL_FAILED_STATE_LOST;
 	for (const char *byte = "'\xff"; *byte != '\0'; byte++) {
 		memset(node->tables[0].name, *byte, sizeof(node->tables[0].name) - 1);
-		assert_contains(node_text(node), "lacks nosync\n");
+		assert_contains(node_text(node), "lacks sync and nosync\n");
 	}
 }
 
@@ -281,6 +281,7 @@ TEST(node_with_a_high_id_is_connected)
 	assert_contains(node_text(node), "node 1000, quorate; daemons run on nodes 1 2 1000\n\n");
 	node->external.quorate = false;
 	assert_contains(node_check(node, NULL), "WARNING: too few nodes");
+	assert_contains(node->printed, "Next: corosync-quorumtool -s");
 }
 
 TEST(high_id_is_explained_where_no_external_table_is_loaded)

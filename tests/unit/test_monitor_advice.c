@@ -39,7 +39,7 @@ TEST(mirror_of_two_legs_becomes_linear_and_comes_back_with_sync)
 
 	node->tables[0].legs[1].offset_sectors = 2048;
 	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
-	assert_contains(advice(node), "that leg 1 has failed on no node");
+	assert_contains(advice(node), "only if leg 1 is readable");
 	assert_contains(
 	    advice(node),
 	    "dmsetup load m --table '0 2097152 linear /dev/sdb 2048'. Then, on each node: dmsetup "
@@ -68,8 +68,18 @@ TEST(mirror_of_three_legs_keeps_a_complete_leg_first)
 	node->tables[0].leg_count = 3;
 	node->tables[0].legs[1].is_incomplete = true;
 	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
-	assert_contains(advice(node), "has leg 2 first and lacks leg 0: dmsetup load m");
+	assert_contains(advice(node), "has leg 2 first and lacks leg 0, without nosync: dmsetup load m");
 	assert_lacks(advice(node), "linear");
+}
+
+TEST(no_leg_counts_as_complete_if_the_table_cannot_tell_which_lacks_data)
+{
+	struct monitored_node *node = *state;
+
+	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
+	node->tables[0].failures |= EXTERNAL_FAILED_STATE_LOST;
+	node->log.unsynced_regions = 1;
+	assert_contains(advice(node), "do NOT drop leg 0");
 }
 
 TEST(leg_that_fails_with_the_log_device_is_dropped)
@@ -78,7 +88,7 @@ TEST(leg_that_fails_with_the_log_device_is_dropped)
 	struct external_table_status *table = &node->tables[0];
 
 	table->failures = EXTERNAL_FAILED_LOG_DEVICE;
-	assert_contains(advice(node), "check that each leg can be read");
+	assert_contains(advice(node), "if each leg can be read");
 	table->legs[0].errors = LEG_ERROR_READ;
 	assert_contains(node_text(node), "the log device failed, and a read from leg 0 (/dev/sda) failed");
 	assert_contains(advice(node), "linear /dev/sdb 0'");

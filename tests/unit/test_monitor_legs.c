@@ -123,8 +123,9 @@ TEST(wait_for_a_leg_is_critical_at_once)
 	table->io_wait_ns = table->legs[0].wait_ns = 20 * CORE_NS_PER_S;
 	assert_string_equal(node_member(node, "/logs/0/reason"), "\"leg\"");
 	(void)begin_resync(node);
-	assert_contains(node_check(node, NULL),
-			"override the wait: mirrorlogctl fail-kept m. Data can then be lost");
+	assert_contains(
+	    node_check(node, NULL),
+	    "that no other leg has: detach that disk from all nodes, and run mirrorlogctl fail-kept m");
 	assert_lacks(node->printed, "linear");
 }
 
@@ -219,7 +220,7 @@ TEST(suspend_of_a_pvmove_without_a_leg_error_advises_to_suspend_the_other_nodes)
 	table->failures = EXTERNAL_FAILED_STATE_LOST;
 	assert_contains(node_check(node, NULL), "A failed table on another node can block the copy");
 	assert_contains(node_check(node, NULL), "where the table still runs: dmsetup suspend --noflush");
-	assert_contains(node_check(node, NULL), "has missed are lost; see mirrorlog-external(7)");
+	assert_contains(node_check(node, NULL), "should LVM switch to it: mirrorlogctl fail-kept");
 }
 
 /* --- refused tables --- */
@@ -231,6 +232,7 @@ static struct external_table_status *add_clone(struct monitored_node *node, enum
 							 .state = "resumed",
 							 .membership = "idle",
 							 .leg_count = 2,
+							 .handle_errors = true,
 							 .legs = {{.device = {7, 0}}, {.device = {7, 1}}},
 							 .failures = EXTERNAL_FAILED_REFUSED,
 							 .refusal = refusal,
@@ -248,8 +250,8 @@ TEST(refused_table_is_reported_beside_the_running_mirror)
 	assert_contains(node->printed, "\nclone     FAILED  -      -  ");
 	assert_contains(node->printed, "  legs: 0 7:0, 1 7:1\n");
 	assert_contains(node_check(node, NULL), "CRITICAL: clone failed");
-	assert_contains(node->printed, "other legs has its UUID (m, on this node). Its writes wait. Next: "
-				       "dmsetup remove --force --retry clone");
+	assert_contains(node->printed, "other legs has its UUID (m, on this node). Its writes wait. Next: ");
+	assert_contains(node->printed, "dmsetup remove --force --retry clone");
 	assert_lacks(node->printed, "m failed");
 	assert_contains(node_metrics(node), "_log_failed{uuid=\"m-log\"} 0\n");
 	assert_contains(node->printed, "_log_failed{uuid=\"m-log\",refused=\"clone\"} 1\n");
@@ -324,7 +326,8 @@ TEST(longest_names_do_not_cut_a_refusal)
 	memset(clone->name, '\'', sizeof(clone->name) - 1);
 	memset(clone->rival.name, 0xfe, sizeof(clone->rival.name) - 1);
 	assert_contains(node_check(node, NULL), "Its writes wait. Next: ");
-	assert_contains(node->printed, "lacks nosync\n");
+	assert_contains(node->printed, "--force --retry '");
+	assert_contains(node->printed, "''\n");
 }
 
 /* --- events --- */
