@@ -41,5 +41,10 @@ foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush',
   test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
     dependencies: [external_world_dep, cmocka_dep]), suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
+advice_test = executable('test_external_advice', 'advice/commands.c', 'advice/explore.c', 'advice/phrases.c',
+  'advice/reader.c', 'advice/situations.c', 'scenarios/scenario.c', c_args: '-Wno-missing-field-initializers',
+  dependencies: [external_world_dep, cmocka_dep])
+test('external advice', advice_test, suite: 'sim', protocol: 'exitcode', timeout: 300)
+test('external advice, all pairs of faults', advice_test, env: ['ADVICE_ALL=1'], suite: 'sim-rest', protocol: 'exitcode', timeout: 900)
 
 benchmark('external join cost', executable('join-cost', 'join_cost.c', dependencies: core_dep))
