@@ -41,7 +41,8 @@ static int suspend(struct layer *layer)
 	int error = 0;
 
 	if (is_running(layer)) {
-		error = device_switch(DEVICE_SUSPEND, layer->spec.name, false, layer->spec.internal);
+		error = device_switch(DEVICE_SUSPEND, layer->spec.name, layer->spec.flush,
+				      layer->spec.internal);
 		layer->device.suspended = error == 0;
 	}
 	return error;
@@ -82,6 +83,16 @@ static int suspend_direct_and_reader(const struct table_plan *plan, struct layer
 	reader_error = suspend(reader);
 	error = shortcut_suspend_end(&shortcut);
 	return error != 0 ? error : reader_error;
+}
+
+/* Flushes fail last, so that the write which may follow one can only reach the new tables (hazard K31). */
+static int suspend_with_errors(const struct table_plan *plan, struct stack *stack)
+{
+	int error = suspend_direct_and_reader(plan, &stack->reader);
+
+	if (error == 0 && stack->logged.device.loaded)
+		error = suspend(&stack->logged);
+	return error != 0 ? error : suspend(&stack->flush);
 }
 
 /*
@@ -224,7 +235,8 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	reader->spec.replace = true;
 	error = spec_load(&reader->spec, &reader->device);
 	if (error == 0)
-		error = suspend_beside_logged(plan, stack);
+		error = plan->fail_held ? suspend_with_errors(plan, stack)
+					: suspend_beside_logged(plan, stack);
 	if (error != 0)
 		return error;
 	error = spec_resume(&logged->spec, &logged->device);

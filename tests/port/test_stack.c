@@ -30,7 +30,7 @@ static struct fake {
 static const struct device_number LEG_NUMBERS[LEGS] = {{MAJOR, 0}, {MAJOR, 1}};
 static struct table_plan plan;
 static bool has_loop_devices, anchor_allows_discards;
-static unsigned exposures;
+static unsigned exposures, flushed_suspends; /* the latter has a bit for each device */
 static char steps[1024];
 
 static unsigned index_of(const char *name)
@@ -118,7 +118,9 @@ int device_switch(enum device_action action, const char *name, bool flush, bool 
 {
 	struct fake *fake = &fakes[index_of(name)];
 
-	(void)flush, (void)internal;
+	(void)internal;
+	if (action == DEVICE_SUSPEND && flush)
+		flushed_suspends |= 1U << index_of(name);
 	note(action == DEVICE_SUSPEND ? "suspend" : "resume", name);
 	if (action == DEVICE_RESUME && fake->device.loaded && fake->refuses_swap) {
 		fake->device.loaded = false;
@@ -336,6 +338,17 @@ TEST(reload_loads_all_tables_first_and_resumes_flushes_last)
 	assert_string_equal(steps,
 			    "load m:logged, load m:flush, load m:read, suspend m:flush, suspend m:read, "
 			    "join m:flush, resume m:logged, resume m:read, resume m:flush, ");
+}
+
+/* Hazard K31. */
+TEST(held_flushes_fail_only_when_no_old_table_takes_writes)
+{
+	activate(true, 0);
+	route_writes();
+	plan.fail_held = true;
+	update();
+	assert_non_null(strstr(steps, "join m:direct, suspend m:logged, suspend m:flush, resume m:logged, "));
+	assert_int_equal(flushed_suspends, 1U << DEVICE_DIRECT | 1U << DEVICE_LOGGED | 1U << DEVICE_FLUSH);
 }
 
 TEST(flushes_go_to_a_mirror_of_their_own)

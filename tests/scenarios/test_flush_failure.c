@@ -550,3 +550,45 @@ TEST(a_suspect_disk_is_trusted_once_a_search_shows_it_as_the_only_leg)
 	await_legs(cluster, "gg");
 	assert_byte_on(cluster, FIRST_LEGS, 5, 0xcd);
 }
+
+/* --- the write that follows a failed flush (hazard K31) --- */
+
+/* Region 5 is marked, so a write there would need no disk I/O. */
+static struct small_cluster *after_failed_flush(void)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	fail_leg(cluster, 1);
+	writes(cluster, 1, 5);
+	clears(cluster, 1, 5);
+	health_is(cluster, 1, "DA");
+	pass_ms(cluster, 200);
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	return cluster;
+}
+
+TEST(a_write_after_a_failed_flush_waits_until_the_legs_are_flushed)
+{
+	struct small_cluster *cluster = after_failed_flush();
+
+	flushes_wait(cluster, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 500);
+	assert_false(answer_of(cluster, 1).given);
+	flushes_end(cluster);
+	assert_true(answer_of(cluster, 1).given);
+	assert_int_equal(answer_of(cluster, 1).error, 0);
+	flushes_wait(cluster, true);
+	writes(cluster, 1, 6);
+}
+
+TEST(a_repeated_flush_that_fails_admits_no_write)
+{
+	struct small_cluster *cluster = after_failed_flush();
+
+	flush_fails(cluster, 1, 0);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 500);
+	assert_true(answer_of(cluster, 1).given);
+	assert_int_equal(answer_of(cluster, 1).error, 0);
+}

@@ -2,6 +2,7 @@
 /* Which regions are routed around the daemon, and for how long (hazards W3 to W5, and S4). */
 #include <errno.h>
 
+#include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define REGIONS 8192
@@ -407,4 +408,22 @@ TEST(range_of_a_bulk_write_is_routed_for_a_later_random_writer)
 	send_bulk(cluster, ULOG_CLEAR_REGION);
 	write_extents(cluster, 1);
 	assert_true(is_routed(cluster, BULK + EXTENT - 1));
+}
+
+/* A routed write could be the commit record of a flush that has failed (hazard K31). */
+TEST(nothing_is_routed_after_a_failed_flush_until_the_legs_are_flushed)
+{
+	struct small_cluster *cluster = two_nodes();
+
+	fail_leg(cluster, 1);
+	write_extents(cluster, 1);
+	assert_true(is_routed(cluster, 0));
+	health_is(cluster, 1, "DA");
+	pass_ms(cluster, 3000);
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	assert_int_equal(shortcut_of(cluster, 1)->route.count, 0);
+	assert_int_equal(ask(cluster, 1, ULOG_FLUSH, 0).error, 0);
+	clears(cluster, 1, 0);
+	write_extents(cluster, 1);
+	assert_true(is_routed(cluster, 0));
 }

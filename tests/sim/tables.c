@@ -387,9 +387,14 @@ static enum result suspend_in_thread(const struct work *work, enum helper_thread
 		return shortcut_suspend(work);
 	if (work->plan->suspended)
 		return hold(work, FLUSH);
-	return work->helper->reloads && is_running(layer_info(work, FLUSH))
-		   ? command(work, work->device->flush,
-			     work->plan->fail_held ? KERNEL_SUSPEND : KERNEL_SUSPEND_NOFLUSH, NULL)
+	return work->plan->fail_held ? STEP_SKIPPED : suspend(work, FLUSH);
+}
+
+static enum result suspend_with_errors(const struct work *work, unsigned layer)
+{
+	return work->plan->fail_held && work->helper->reloads && is_running(layer_info(work, layer)) &&
+		       layer_info(work, layer).has_inactive
+		   ? command(work, *layer_of(work, layer), KERNEL_SUSPEND, NULL)
 		   : STEP_SKIPPED;
 }
 
@@ -488,6 +493,8 @@ static const struct step make_steps[] = {
     {join_thread, THREAD_DIRECT},
     {join_thread, THREAD_FLUSH},
     {hold, LOGGED},
+    {suspend_with_errors, LOGGED},
+    {suspend_with_errors, FLUSH},
     {shortcut_read_status, 0},
     {resume, LOGGED},
     {resume, READER},

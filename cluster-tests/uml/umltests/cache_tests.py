@@ -269,3 +269,23 @@ def last_leg_fails_a_flush(lab: Lab) -> None:
     mirror.tell(node, "accept-loss", "data")
     expect_equal("check after accept-loss", node.start(f"{BUILD}/mirrorlogctl", "check").wait(PROGRESS_SECONDS), 1)
     mirror.deactivate(node)
+
+
+@test
+def commit_fails_with_its_flush(lab: Lab) -> None:
+    """Most kernels drop the error of a journal commit's flush. fsync must fail all the same if the last leg cannot be flushed."""
+    node, daemon, mirror = single_node_mirror(lab)
+    mirror.activate(node)
+    mirror.tell(node, "fail", "data", "1")
+    node.shell(f"modprobe -d {MODULE_ROOT} ext4; mkfs.ext4 -q -b 4096 -E nodiscard {mirror.device}; mkdir /tmp/files")
+    commit = "dd if=/dev/urandom of=/tmp/files/$RANDOM bs=4K count=1 conv=fsync status=none"
+    # The second round shows that the mirror recovers.
+    for _ in range(2):
+        node.shell(f"mount -n {mirror.device} /tmp/files; for i in $(seq 20); do {commit}; done")
+        mirror.status_wait(daemon, "the journal is routed", lambda status: status["own_routed_regions"] > 0)
+        mirror.disk_break(node, "leg0", "flushes")
+        expect_equal("the exit status of fsync", node.start("bash", "-c", commit).wait(PROGRESS_SECONDS), 1)
+        mirror.disk_mend(node, "leg0")
+        node.shell("umount -n /tmp/files")
+        mirror.status_wait(daemon, "the errors have ended", lambda status: not status["io_errors"])
+    mirror.deactivate(node)

@@ -55,6 +55,7 @@ enum io_role outline_io_role(const struct core *core, const struct effect *effec
 	switch (TOKEN_PURPOSE(effect->token)) {
 	case FOR_SLOT_WRITE: return slot_write_role(mirror_context(mirror), effect);
 	case FOR_HEADERS: return mirror_requests(mirror).count > 0 ? IO_FOR_WRITES : IO_OTHER;
+	case FOR_REPEATED_FLUSH:
 	case FOR_CLEARING_FLUSH: return IO_FOR_WRITES;
 	case FOR_COPY:
 	case FOR_COPY_FLUSH: return IO_FOR_RESYNC;

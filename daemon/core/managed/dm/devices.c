@@ -207,6 +207,27 @@ void devices_reload(struct devices *devices, bool fail_queued)
 	devices->fail_queued |= fail_queued;
 }
 
+void devices_note_release(struct devices *devices)
+{
+	if (!is_applying(devices) || !devices->plan.fail_held)
+		return;
+	devices->released_ns = devices->context->host->now_ns;
+	devices->unflushed = superblock_in_sync(&devices->context->superblock);
+}
+
+leg_set_t devices_unflushed_legs(const struct devices *devices)
+{
+	return devices->unflushed == 0
+		   ? 0
+		   : devices->unflushed & superblock_in_sync(&devices->context->superblock);
+}
+
+void devices_note_flush(struct devices *devices, leg_set_t legs, uint64_t begun_ns)
+{
+	if (begun_ns >= devices->released_ns)
+		devices->unflushed &= ~legs;
+}
+
 bool devices_reload_is_pending(const struct devices *devices)
 {
 	return devices->reload;
@@ -689,6 +710,7 @@ void devices_applied(struct devices *devices, const struct event *event)
 	 */
 	if (devices->plan.fail_held) {
 		devices->errors_ns = devices->context->host->now_ns;
+		devices_note_release(devices);
 		devices->fail_queued = false;
 	}
 	if (error != 0)

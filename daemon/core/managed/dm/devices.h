@@ -46,6 +46,9 @@ struct devices {
 	/* The number of the first request for the legs' status since the last successful table change. */
 	uint64_t plan_ticket;
 	uint64_t errors_ns;
+	/* When a reload has last let queued I/O fail, and the legs that were not flushed since (hazard K31). */
+	uint64_t released_ns;
+	leg_set_t unflushed;
 };
 
 /* `exist` is true if a previous daemon has left devices. */
@@ -105,6 +108,17 @@ bool devices_creation_has_failed(const struct devices *devices);
  * instead of being repeated (hazard K7).
  */
 void devices_reload(struct devices *devices, bool fail_queued);
+
+/* Call this when a table resumes. A running reload that lets queued I/O fail has done so by then. */
+void devices_note_release(struct devices *devices);
+
+/*
+ * Returns the legs in sync that need a flush before any write may begin. A reload may have failed a flush
+ * whose error the kernel has dropped (hazard K31). Report each successful flush with the time of its start.
+ */
+leg_set_t devices_unflushed_legs(const struct devices *devices);
+void devices_note_flush(struct devices *devices, leg_set_t legs, uint64_t begun_ns);
+
 bool devices_reload_is_pending(const struct devices *devices);
 bool devices_reconnect_is_interrupted(const struct devices *devices);
 

@@ -70,6 +70,40 @@ static bool can_read(const struct error_reload *reload)
 	return false;
 }
 
+static void pause_flushes(struct error_reload *reload)
+{
+	reload->flush_retry_ns = reload->context->host->now_ns + RETRY_SOON_NS;
+	context_wake(reload->context, reload->flush_retry_ns);
+}
+
+/* Each leg gets its own request, so that a disk that hangs holds up nothing once its leg has failed. */
+static void repeat_flush(struct error_reload *reload)
+{
+	const struct context *context = reload->context;
+	leg_set_t legs = devices_unflushed_legs(reload->devices) & ~disk_io_legs(context, FOR_REPEATED_FLUSH);
+
+	if (legs == 0 || !context_is_due(context, reload->flush_retry_ns))
+		return;
+	if ((legs & ~disks_present(context)) != 0)
+		pause_flushes(reload);
+	for (legs &= disks_present(context); legs != 0; legs &= legs - 1)
+		disk_io_flush(context, FOR_REPEATED_FLUSH, leg_bit(leg_set_first(legs)));
+}
+
+void error_reload_flushed(struct error_reload *reload, const struct disk_request *flush, bool success)
+{
+	if (success)
+		devices_note_flush(reload->devices, flush->legs & ~flush->replaced, flush->begun_ns);
+	else
+		pause_flushes(reload);
+}
+
+bool error_reload_flush_fails(const struct error_reload *reload)
+{
+	return devices_unflushed_legs(reload->devices) != 0 &&
+	       reload->context->host->now_ns < reload->flush_retry_ns;
+}
+
 /*
  * Reload the table, at a limited rate, in these cases:
  *
@@ -93,6 +127,8 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	bool repairs = request_read_repair(reload);
 	uint64_t pause_ns;
 
+	if (requests_wait)
+		repeat_flush(reload);
 	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
 	    devices_reload_is_pending(devices) || context->superblock.proposal.wanted)
 		return false;
@@ -104,7 +140,8 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		has_write_error |= devices_leg_fails_writes(devices, leg);
-	writes_fail = (has_write_error || (requests_wait && slot_io_fails(context))) &&
+	writes_fail = (has_write_error ||
+		       (requests_wait && (slot_io_fails(context) || error_reload_flush_fails(reload)))) &&
 		      all_in_sync_legs_fail(reload);
 	/*
 	 * Reload quickly after a failed write. Until the reload, the kernel also fails later writes to the

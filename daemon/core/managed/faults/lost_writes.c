@@ -262,11 +262,12 @@ bool lost_writes_awaits_conflict(const struct lost_writes *lost)
 bool lost_writes_is_busy(const struct lost_writes *lost)
 {
 	/*
-	 * Also count as busy while disks are being flushed for a leg change. Such a flush may yet reveal a
-	 * lost write cache, and nothing else makes a deactivation wait for it.
+	 * Also count as busy while disks are being flushed for a leg change or a write. Such a flush may yet
+	 * reveal a lost write cache, and nothing else makes a deactivation wait for it.
 	 */
 	if (disk_io_is_pending(lost->context, FOR_SURVIVOR_FLUSH, ALL_LEGS) ||
-	    disk_io_is_pending(lost->context, FOR_LEG_FLUSH, ALL_LEGS))
+	    disk_io_is_pending(lost->context, FOR_LEG_FLUSH, ALL_LEGS) ||
+	    disk_io_is_pending(lost->context, FOR_REPEATED_FLUSH, ALL_LEGS))
 		return true;
 	return lost->doubted != 0 || disk_io_is_pending(lost->context, FOR_LOSS_PROBE, ALL_LEGS) ||
 	       !slot_is_on_a_leg_in_sync(lost->context->slot, lost->slot_version);

@@ -569,6 +569,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_RELEASE_FLUSH: deactivate_flushed(mirror, errors); break;
 	case FOR_LEG_FLUSH: participant_flushed(&mirror->participant, is_flushed); break;
 	case FOR_COPY_FLUSH: copier_flushed(&mirror->copier, is_flushed); break;
+	case FOR_REPEATED_FLUSH: error_reload_flushed(&mirror->error_reload, &request, is_flushed); break;
 	case FOR_RANGE_LOCK:
 		copier_slots_read(&mirror->copier, unreadable_filter(context, event), size);
 		break;

@@ -136,6 +136,7 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 	 */
 	mirror->requests.reload_ns = context->host->now_ns;
 	slot_io_retry(context);
+	mirror->error_reload.flush_retry_ns = 0;
 	/*
 	 * Tell the I/O monitor (dm/io_health.c) now that the reload will requeue the writes which dm-mirror
 	 * holds. PRESUSPEND would be too late, because the kernel removes those writes from its I/O
@@ -236,6 +237,7 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 	if (table_reconnect_resume(table))
 		reconnect_check(&mirror->reconnect);
 	table_resume(table);
+	devices_note_release(&mirror->devices);
 	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
 }
@@ -330,7 +332,8 @@ static bool defers_write(const struct mirror *mirror, const struct table *table)
 		return true;
 	if (error_reaches_writer(mirror) && disks_all_work(context))
 		return false;
-	return slot_io_fails(context) || context_is_due(context, mirror->requests.reload_ns + DISK_SLOW_NS);
+	return slot_io_fails(context) || error_reload_flush_fails(&mirror->error_reload) ||
+	       context_is_due(context, mirror->requests.reload_ns + DISK_SLOW_NS);
 }
 
 /*
@@ -364,6 +367,9 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 		write_recheck(&queued->write);
 		return false;
 	}
+	/* The write may be a journal's commit record, which the kernel sends although its flush has failed (hazard K31). */
+	if (devices_unflushed_legs(&mirror->devices) != 0)
+		return false;
 	if (!write_admit(&mirror->writes, &queued->write, table_holder(table)))
 		return false;
 	for (size_t i = 0; invariants_are_checked() && i < ulog_region_count(&queued->request); i++) {
@@ -755,7 +761,7 @@ static void check_wait(const struct mirror *mirror, const struct queued_request 
 		 * (hazard K8).
 		 */
 		INVARIANT(context_phase(context) != PHASE_HOLDING);
-		if (!context_superblock_is_old(context))
+		if (!context_superblock_is_old(context) && devices_unflushed_legs(&mirror->devices) == 0)
 			write_check_waits(&mirror->writes, &queued->write);
 		break;
 	case ULOG_RESUME:
