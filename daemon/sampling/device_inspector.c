@@ -11,12 +11,16 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/port/system/sysfs.h"
 #include "daemon/tables/table_lines.h"
 
 #define MAPPED_MAX 16 /* more than any of our tables has */
 
+static const struct device_damage NOTHING = {.kind = DAMAGE_NONE};
+
 struct mapping {
-	bool exists;
+	bool exists, has_inactive_table;
+	unsigned open_count;
 	char name[DM_NAME_LEN];
 	dev_t number;
 	unsigned count; /* 0 without a live table */
@@ -38,6 +42,8 @@ static bool read_mapping(int control_fd, const char *uuid, const char *name, str
 	if (ioctl(control_fd, DM_TABLE_DEPS, &query) != 0)
 		return errno == ENXIO;
 	ret_mapping->exists = true;
+	ret_mapping->has_inactive_table = (query.head.flags & DM_INACTIVE_PRESENT_FLAG) != 0;
+	ret_mapping->open_count = (unsigned)query.head.open_count;
 	ret_mapping->number = (dev_t)query.head.dev;
 	memcpy(ret_mapping->name, query.head.name, sizeof(ret_mapping->name));
 	ret_mapping->count = query.count <= MAPPED_MAX ? query.count : 0;
@@ -96,6 +102,7 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 		       maps(own, devices[DEVICE_LOGGED].number);
 	case DEVICE_ROUTE:
 		return maps(own, devices[DEVICE_DIRECT].number) || maps(own, devices[DEVICE_LOGGED].number);
+	case DEVICE_STANDBY:
 	case DEVICE_ANCHOR:
 	case DEVICE_ZERO: return true;
 	default:
@@ -106,15 +113,23 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 	}
 }
 
-/* Release 0.2 accepted the name "control", which never has a node of its own. */
-static bool has_node(const struct mapping *top)
+/*
+ * Any other error than ENOENT says nothing about the file. Release 0.2 accepted the name "control", which never has a node of its
+ * own.
+ */
+static enum damage_kind damage_of_node(const char *name, dev_t number)
 {
 	char path[DM_NAME_LEN + 16];
 	struct stat status;
 
-	(void)snprintf(path, sizeof(path), "/dev/mapper/%s", top->name);
-	return strcmp(top->name, "control") == 0 ||
-	       (stat(path, &status) == 0 && status.st_rdev == top->number);
+	if (strcmp(name, "control") == 0)
+		return DAMAGE_NONE;
+	(void)snprintf(path, sizeof(path), "/dev/mapper/%s", name);
+	if (stat(path, &status) != 0)
+		return errno == ENOENT ? DAMAGE_NODE : DAMAGE_NONE;
+	if (!S_ISBLK(status.st_mode) && !S_ISCHR(status.st_mode))
+		return DAMAGE_FILE;
+	return S_ISBLK(status.st_mode) && status.st_rdev == number ? DAMAGE_NONE : DAMAGE_WRONG_NODE;
 }
 
 /* The kernel removes no device that another one maps. So only the topmost ones must exist, which on a standby lie below NAME. */
@@ -143,41 +158,172 @@ static enum damage_kind damage_of(int control_fd, const struct table_plan *plan,
 		return DAMAGE_NONE;
 	if (!has_own_table(plan, devices, device))
 		return DAMAGE_TABLE;
-	return device != DEVICE_MIRROR || has_node(own) ? DAMAGE_NONE : DAMAGE_NODE;
+	return device == DEVICE_MIRROR ? damage_of_node(own->name, own->number) : DAMAGE_NONE;
 }
 
-static struct device_damage inspect(int control_fd, const struct table_plan *plan, leg_set_t legs)
+static struct device_damage finding(const struct table_plan *plan, enum damage_kind kind, unsigned device)
 {
-	struct device_damage damage = {.kind = DAMAGE_NONE};
-	unsigned lowest = plan->size_bytes == 0 ? DEVICE_MIRROR : 0;
-	struct mapping devices[DEVICES] = {{.exists = false}};
-	char text[DEVICE_UUID_BYTES];
+	struct device_damage damage = {.kind = kind};
+	char name[DEVICE_NAME_BYTES];
 
-	for (unsigned device = lowest; device < DEVICES; device++) {
-		if (device < LEGS && !leg_set_has(legs, device))
-			continue;
-		device_uuid(&plan->mirror, device, text);
-		if (!read_mapping(control_fd, text, "", &devices[device]))
-			return damage;
-	}
-	for (unsigned device = DEVICES; device-- > lowest && damage.kind == DAMAGE_NONE;) {
-		damage.kind = damage_of(control_fd, plan, devices, device);
-		device_name(plan->name, device, text);
-		(void)snprintf(damage.device, sizeof(damage.device), "%.*s", (int)sizeof(damage.device) - 1,
-			       text);
-	}
+	device_name(plan->name, device, name);
+	(void)snprintf(damage.device, sizeof(damage.device), "%.*s", (int)sizeof(damage.device) - 1, name);
 	return damage;
+}
+
+/* Those below `lowest`, and other legs than `legs`, count as absent. */
+static bool read_mappings(int control_fd, const struct table_plan *plan, unsigned lowest, leg_set_t legs,
+			  struct mapping ret_devices[DEVICES])
+{
+	char uuid[DEVICE_UUID_BYTES];
+
+	for (unsigned device = 0; device < DEVICES; device++) {
+		ret_devices[device] = (struct mapping){.exists = false};
+		if (device < lowest || (device < LEGS && !leg_set_has(legs, device)))
+			continue;
+		device_uuid(&plan->mirror, device, uuid);
+		if (!read_mapping(control_fd, uuid, "", &ret_devices[device]))
+			return false;
+	}
+	return true;
+}
+
+static struct device_damage find_damage(int control_fd, const struct table_plan *plan, leg_set_t legs)
+{
+	unsigned lowest = plan->size_bytes == 0 ? DEVICE_MIRROR : 0;
+	struct mapping devices[DEVICES];
+
+	if (!read_mappings(control_fd, plan, lowest, legs, devices))
+		return NOTHING;
+	for (unsigned device = DEVICES; device-- > lowest;) {
+		enum damage_kind kind = damage_of(control_fd, plan, devices, device);
+
+		if (kind != DAMAGE_NONE)
+			return finding(plan, kind, device);
+	}
+	return NOTHING;
+}
+
+/* --- obstacles --- */
+
+struct holders {
+	const struct mapping *devices;
+	unsigned own;
+	dev_t foreign;
+};
+
+static void count_holder(void *context, dev_t holder)
+{
+	struct holders *holders = context;
+
+	for (unsigned device = 0; device < DEVICES; device++)
+		if (holders->devices[device].exists && holders->devices[device].number == holder) {
+			holders->own++;
+			return;
+		}
+	holders->foreign = holder;
+}
+
+/* Each of the mirror's devices that maps this one has opened it once. A table helper may be removing such a device meanwhile. */
+static bool find_user(int control_fd, const struct mapping devices[DEVICES], unsigned device, char *ret_text,
+		      size_t size)
+{
+	const struct mapping *own = &devices[device];
+	struct holders holders = {.devices = devices};
+	struct mapping again;
+
+	if (own->open_count == 0)
+		return false;
+	sysfs_visit(own->number, "holders", count_holder, &holders);
+	if (own->open_count <= holders.own || !read_mapping(control_fd, "", own->name, &again) ||
+	    again.open_count <= holders.own)
+		return false;
+	if (holders.foreign != 0)
+		sysfs_describe_holder(holders.foreign, ret_text, size);
+	else if (holders.own != 0 || !sysfs_user(own->number, ret_text, size))
+		(void)snprintf(ret_text, size, "is open in another program");
+	return true;
+}
+
+static struct device_damage find_used(int control_fd, const struct table_plan *plan,
+				      const struct mapping devices[DEVICES], enum damage_kind kind)
+{
+	for (unsigned device = DEVICES; device-- > 0;) {
+		struct device_damage used = finding(plan, kind, device);
+
+		if (device != DEVICE_STANDBY &&
+		    find_user(control_fd, devices, device, used.user, sizeof(used.user)))
+			return used;
+	}
+	return NOTHING;
+}
+
+/* See daemon/tables/standby.h. */
+static struct device_damage find_unprotected(const struct table_plan *plan,
+					     const struct mapping devices[DEVICES])
+{
+	uint64_t is_read_only;
+
+	if (!devices[DEVICE_STANDBY].has_inactive_table)
+		return finding(plan, OBSTACLE_UNPROTECTED, DEVICE_READER);
+	for (unsigned device = 0; device < DEVICE_STANDBY; device++)
+		if (devices[device].count > 0 && sysfs_read_number(devices[device].number, "ro", &is_read_only) &&
+		    !is_read_only)
+			return finding(plan, OBSTACLE_UNPROTECTED, device);
+	return NOTHING;
+}
+
+static struct device_damage inspect_standby(int control_fd, const struct table_plan *plan)
+{
+	struct mapping devices[DEVICES];
+	struct device_damage found;
+
+	if (!read_mappings(control_fd, plan, 0, ALL_LEGS, devices) || devices[DEVICE_MIRROR].count > 0)
+		return NOTHING;
+	found = find_used(control_fd, plan, devices, OBSTACLE_HELD);
+	if (found.kind == DAMAGE_NONE)
+		found = find_unprotected(plan, devices);
+	if (found.kind == DAMAGE_NONE && damage_of_node(plan->name, 0) == DAMAGE_FILE)
+		found = finding(plan, OBSTACLE_FILE, DEVICE_MIRROR);
+	return found;
+}
+
+/* NAME exists without a table if the kernel has refused that, as it does while another program has claimed a device below. */
+static struct device_damage inspect_creation(int control_fd, const struct table_plan *plan)
+{
+	struct mapping devices[DEVICES];
+
+	if (!read_mappings(control_fd, plan, DEVICE_MIRROR, 0, devices) || !devices[DEVICE_MIRROR].exists ||
+	    devices[DEVICE_MIRROR].count > 0 || !read_mappings(control_fd, plan, 0, ALL_LEGS, devices))
+		return NOTHING;
+	return find_used(control_fd, plan, devices, OBSTACLE_HELD);
+}
+
+static struct device_damage inspect(int control_fd, const struct table_plan *plan)
+{
+	struct mapping devices[DEVICES];
+	struct device_damage damage;
+
+	if (plan->remove)
+		return read_mappings(control_fd, plan, plan->standby ? DEVICE_MIRROR : 0, ALL_LEGS, devices)
+			   ? find_used(control_fd, plan, devices, OBSTACLE_OPEN)
+			   : NOTHING;
+	damage = find_damage(control_fd, plan, plan->listed);
+	if (damage.kind == DAMAGE_TABLE)
+		damage = find_damage(control_fd, plan, ALL_LEGS);
+	if (damage.kind != DAMAGE_NONE)
+		return damage;
+	return plan->standby && plan->size_bytes != 0 ? inspect_standby(control_fd, plan)
+						      : inspect_creation(control_fd, plan);
 }
 
 struct device_damage inspect_devices(const struct table_plan *plan)
 {
 	int control_fd = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
-	struct device_damage damage = {.kind = DAMAGE_NONE};
+	struct device_damage damage = NOTHING;
 
 	if (control_fd >= 0) {
-		damage = inspect(control_fd, plan, plan->listed);
-		if (damage.kind == DAMAGE_TABLE)
-			damage = inspect(control_fd, plan, ALL_LEGS);
+		damage = inspect(control_fd, plan);
 		close(control_fd);
 	}
 	return damage;

@@ -10,6 +10,7 @@
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
 #include "daemon/tables/stack.h"
+#include "daemon/tables/standby.h"
 
 static int update_zero(const struct table_plan *plan, struct device_number *ret_zero)
 {
@@ -210,11 +211,12 @@ static int create_or_update_mirror(const struct table_plan *plan, leg_set_t exis
 		error = secure_flushes(plan);
 	if (error == 0)
 		error = update_devices(plan, existing, state);
-	if (error == 0 || state != STACK_ABSENT)
-		return error;
-	/* Legs without their mirror would only keep the disks busy. */
 	(void)snprintf(message, sizeof(message), "%s", failure_text());
-	(void)remove_mirror(plan, existing | plan->listed);
+	/* Legs without their mirror would only keep the disks busy. */
+	if (error != 0 && state == STACK_ABSENT)
+		(void)remove_mirror(plan, existing | plan->listed);
+	else if (plan->standby)
+		standby_protect(plan);
 	return failure_set(error, "%s", message);
 }
 

@@ -2,17 +2,21 @@
 #include "daemon/tables/device.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <libdevmapper.h>
+#include <linux/fs.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/shell_word.h"
+#include "daemon/port/system/sysfs.h"
 #include "daemon/tables/failure.h"
 
 /* udev must not probe the internal devices (hazard K10, content on a bare leg). */
@@ -287,6 +291,24 @@ int device_remove(const char *name, bool deferred)
 				    "%s is in use. Next: lsblk /dev/mapper/%s; fuser -v /dev/mapper/%s", name,
 				    shell_word(name, "NAME").text, shell_word(name, "NAME").text);
 	return task_end(task, error);
+}
+
+int device_set_read_only(struct device_number number, bool is_read_only)
+{
+	int flag = is_read_only, fd, error;
+	uint64_t present;
+	char path[32];
+
+	if (sysfs_read_number(makedev(number.major, number.minor), "ro", &present) && present == is_read_only)
+		return 0;
+	(void)snprintf(path, sizeof(path), "/dev/dm-%u", number.minor);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	error = fd >= 0 && ioctl(fd, BLKROSET, &flag) == 0 ? 0 : errno;
+	if (fd >= 0)
+		close(fd);
+	return error == 0 ? 0
+			  : failure_set(-error, "cannot change the read-only flag of %s: %s", path,
+					strerror(error));
 }
 
 bool device_has_node(const char *name, struct device_number number)

@@ -73,6 +73,9 @@ void device_wait_for_sync_count(const char *name);
 /* With `deferred`, an open device is removed when it is closed. Otherwise retry for 5 s, because udev may have it open. */
 int device_remove(const char *name, bool deferred);
 
+/* As `blockdev --setro`. Before Linux 5.12, a new table clears the flag. */
+int device_set_read_only(struct device_number number, bool is_read_only);
+
 bool device_has_node(const char *name, struct device_number number);
 
 /* Make sure that /dev/mapper/NAME exists. libdevmapper creates it if udev is not running or takes too long. */

@@ -11,6 +11,7 @@ table_helper_sources = files(
   'spec.c',
   'spread.c',
   'stack.c',
+  'standby.c',
   'suspend_thread.c',
   'suspend_timeout.c',
   'table_helper.c',

@@ -11,6 +11,7 @@
 #include "daemon/tables/failure.h"
 #include "daemon/tables/shortcut.h"
 #include "daemon/tables/spread.h"
+#include "daemon/tables/standby.h"
 
 struct stack {
 	struct layer top, reader, logged, flush;
@@ -389,7 +390,11 @@ int stack_update(const struct table_plan *plan, leg_set_t legs, const struct dev
 		return error;
 	if (plan->standby)
 		return plan->restack_s > 0 ? spec_remove(plan, DEVICE_MIRROR, false) : 0;
-	return update_top(plan, &stack);
+	if (!stack.top.device.live)
+		error = standby_release(plan);
+	if (!stack.top.device.live && error == 0)
+		error = standby_allow_writes(plan);
+	return error != 0 ? error : update_top(plan, &stack);
 }
 
 /* The removal of NAME:flush and NAME:logged is not deferred, because their tables need the daemon until the end. */
@@ -401,7 +406,9 @@ int stack_remove(const struct table_plan *plan)
 		return error;
 	/* The kernel would remove it in the background, and the disks might still be busy on return. */
 	(void)spread_hold(plan);
-	error = shortcut_remove(plan);
+	error = standby_release(plan);
+	if (error == 0)
+		error = shortcut_remove(plan);
 	if (error == 0)
 		error = spec_remove(plan, DEVICE_READER, false);
 	if (error == 0)

@@ -40,6 +40,7 @@ static const char *device_suffix(unsigned device)
 	    [DEVICE_READER] = READER_SUFFIX,
 	    [DEVICE_DIRECT] = DIRECT_SUFFIX,
 	    [DEVICE_ROUTE] = ":route",
+	    [DEVICE_STANDBY] = ":standby",
 	    [DEVICE_MIRROR] = "",
 	};
 

@@ -5,6 +5,7 @@
  *   NAME                  delay READ ROUTE FLUSH: sends reads to NAME:read, writes to NAME:route and flushes to NAME:flush,
  *                         without a delay. Without the write shortcut, writes go to NAME:logged.
  *                         An adopted mirror has one such target for each segment (protocol/disk/segments.h)
+ *   NAME:standby          takes the place of NAME on a standby, and only holds the devices below; see standby.h
  *   NAME:route            linear segments, which lead to NAME:direct or to NAME:logged
  *   NAME:direct           a mirror of all legs that needs no daemon; once it is withdrawn, linear to NAME:logged
  *   NAME:read             with two or more good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
@@ -36,6 +37,7 @@ enum {
 	DEVICE_READER,
 	DEVICE_DIRECT,
 	DEVICE_ROUTE,
+	DEVICE_STANDBY,
 	DEVICE_MIRROR,
 	DEVICES
 };

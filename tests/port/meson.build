@@ -31,7 +31,7 @@ test('copy', executable('test_port_copy', 'test_copy.c', '../../daemon/port/disk
 test('apply', executable('test_port_apply', 'test_apply.c', '../../daemon/tables/apply.c', '../../daemon/tables/failure.c',
   '../../daemon/tables/table_lines.c', dependencies: [core_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
 test('stack', executable('test_port_stack', 'test_stack.c', '../../daemon/tables/stack.c', '../../daemon/tables/spec.c',
-  '../../daemon/tables/shortcut.c', '../../daemon/tables/spread.c', '../../daemon/tables/failure.c',
+  '../../daemon/tables/shortcut.c', '../../daemon/tables/spread.c', '../../daemon/tables/standby.c', '../../daemon/tables/failure.c',
   '../../daemon/tables/table_lines.c', dependencies: [core_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
 foreach name : ['cache_anchor', 'query']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), '../../daemon/tables/@0@.c'.format(name),

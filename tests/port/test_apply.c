@@ -8,6 +8,7 @@
 #include "daemon/tables/apply.h"
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/stack.h"
+#include "daemon/tables/standby.h"
 #include "tests/unit/runner.h"
 
 /* --- fakes --- */
@@ -15,6 +16,7 @@
 static struct device devices[DEVICES];
 static leg_set_t unloadable; /* their tables name a dead disk */
 static bool is_exposed;
+static unsigned protections;
 
 static unsigned index_of(const char *name)
 {
@@ -120,6 +122,12 @@ int stack_remove(const struct table_plan *plan)
 	return -ENOSYS;
 }
 
+void standby_protect(const struct table_plan *plan)
+{
+	(void)plan;
+	protections++;
+}
+
 void cache_anchor_prepare(void)
 {
 }
@@ -209,4 +217,17 @@ TEST(test_legs_of_release_0_7_get_the_anchor_with_a_reload_unless_their_disk_is_
 	plan.replace = true;
 	assert_int_equal(apply_plan(&plan), 0);
 	assert_true(devices[0].has_tail && !devices[1].has_tail && !is_exposed);
+}
+
+TEST(a_standby_is_protected_after_each_plan_even_if_that_fails)
+{
+	struct table_plan plan = {.name = "data", .listed = FIRST_LEGS, .size_bytes = 1 << 20, .standby = true};
+
+	memset(devices, 0, sizeof(devices));
+	protections = 0;
+	unloadable = leg_bit(1);
+	assert_int_equal(apply_plan(&plan), -ENXIO);
+	unloadable = 0;
+	assert_int_equal(apply_plan(&plan), 0);
+	assert_int_equal(protections, 2);
 }

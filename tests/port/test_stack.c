@@ -11,6 +11,7 @@
 #include "daemon/tables/shortcut.h"
 #include "daemon/tables/spread.h"
 #include "daemon/tables/stack.h"
+#include "daemon/tables/standby.h"
 #include "daemon/tables/suspend_timeout.h"
 #include "daemon/tables/write_counters.h"
 #include "tests/unit/runner.h"
@@ -24,7 +25,7 @@ static struct fake {
 	struct device device;
 	struct table_line inactive;
 	unsigned below, below_inactive; /* a bit for each device in the table */
-	bool is_stable, is_doomed, refuses_tables, refuses_swap, has_error_target, has_counters;
+	bool is_stable, is_doomed, refuses_tables, refuses_swap, has_error_target, has_counters, is_read_only;
 } fakes[DEVICES];
 
 static const struct device_number LEG_NUMBERS[LEGS] = {{MAJOR, 0}, {MAJOR, 1}};
@@ -142,6 +143,13 @@ int device_switch(enum device_action action, const char *name, bool flush, bool 
 int device_clear(const char *name)
 {
 	fakes[index_of(name)].device.loaded = false;
+	fakes[index_of(name)].below_inactive = 0;
+	return 0;
+}
+
+int device_set_read_only(struct device_number number, bool is_read_only)
+{
+	fakes[number.minor].is_read_only = is_read_only;
 	return 0;
 }
 
@@ -489,6 +497,59 @@ TEST(source_is_read_if_the_spread_device_cannot_be_made)
 	assert_string_equal(spread_failure(), "m:spread is refused");
 	assert_int_equal(fakes[DEVICE_READER].below, 1U << 0 | 1U << DEVICE_LOGGED);
 	assert_false(fakes[DEVICE_SPREAD].device.exists);
+}
+
+/* --- a standby --- */
+
+static void assert_protected(bool is_protected)
+{
+	unsigned held = fakes[DEVICE_STANDBY].below_inactive;
+
+	assert_int_equal(fakes[DEVICE_STANDBY].device.exists, is_protected);
+	assert_false(fakes[DEVICE_STANDBY].device.live);
+	for (unsigned index = 0; index < DEVICES; index++)
+		held |= fakes[index].below;
+	for (unsigned index = 0; index < DEVICE_STANDBY; index++) {
+		if (!fakes[index].device.exists)
+			continue;
+		assert_int_equal(fakes[index].is_read_only, is_protected);
+		assert_true(!is_protected || (held >> index & 1));
+	}
+}
+
+static void change_role(bool is_standby)
+{
+	plan.standby = is_standby;
+	plan.replace = false;
+	plan.restack_s = 1;
+	update();
+	standby_protect(&plan);
+}
+
+TEST(internal_devices_are_held_and_read_only_exactly_while_the_top_is_absent)
+{
+	activate(true, FIRST_LEGS);
+	route_writes();
+	standby_protect(&plan);
+	assert_protected(false);
+	change_role(true);
+	assert_protected(true);
+	change_role(false);
+	assert_protected(false);
+	change_role(true);
+	assert_int_equal(stack_remove(&plan), 0);
+	assert_false(fakes[DEVICE_STANDBY].device.exists);
+}
+
+TEST(devices_that_cannot_be_held_are_still_made_read_only)
+{
+	activate(true, 0);
+	fakes[DEVICE_STANDBY].refuses_tables = true;
+	change_role(true);
+	assert_true(fakes[DEVICE_READER].is_read_only && fakes[0].is_read_only);
+	fakes[DEVICE_STANDBY].refuses_tables = false;
+	standby_protect(&plan);
+	assert_protected(true);
 }
 
 /* --- the write cache flag --- */

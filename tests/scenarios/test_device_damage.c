@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Another program has removed a device of the mirror. */
 #include <errno.h>
+#include <string.h>
 
 #include "daemon/core/managed/status.h"
 #include "tests/scenarios/disk_incidents.h"
@@ -86,4 +87,65 @@ TEST(only_an_activation_and_the_end_of_a_helper_cause_an_inspection)
 									.command.type = CONTROL_VERIFY}));
 	assert_false(is_failed_after_inspection(cluster,
 						(struct event){.type = EVENT_TIMER, .command = ACTIVATION}));
+}
+
+static enum damage_kind obstacle_kind;
+
+static struct device_damage obstructed(const struct table_plan *plan)
+{
+	if (plan->remove != (obstacle_kind == OBSTACLE_OPEN))
+		return intact(plan);
+	return (struct device_damage){.kind = obstacle_kind, .device = MIRROR, .user = "is mounted on /mnt"};
+}
+
+static void assert_obstacle(struct small_cluster *cluster, enum damage_kind kind, enum mirror_state state,
+			    const char *text)
+{
+	struct core_status *status;
+
+	obstacle_kind = kind;
+	core_inspect_devices(core_of(cluster, 1), NULL, obstructed);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].state, state);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_DEVICES);
+	assert_non_null(strstr(status->mirrors[0].trouble.text, text));
+	assert_string_not_equal(status->mirrors[0].trouble.help, "");
+	core_status_free(status);
+}
+
+/* Pacemaker would stop a mirror that has failed, and fence the node because a device is in use. */
+TEST(obstacles_of_a_standby_are_named_but_fail_nothing)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+
+	assert_obstacle(cluster, OBSTACLE_HELD, MIRROR_GOOD, "is mounted on /mnt");
+	assert_obstacle(cluster, OBSTACLE_FILE, MIRROR_GOOD, "regular file");
+	assert_int_equal(command(cluster, 1, &ACTIVATION, NULL), 0);
+	assert_int_equal(table_of(cluster, 1), table);
+	assert_obstacle(cluster, OBSTACLE_UNPROTECTED, MIRROR_GOOD, "not protected");
+	assert_int_equal(command(cluster, 1, &ACTIVATION, NULL), 0);
+	assert_int_not_equal(table_of(cluster, 1), table);
+}
+
+TEST(a_blocked_demotion_or_deactivation_names_the_user_of_the_device)
+{
+	static const enum control_request_type TYPES[] = {CONTROL_DEMOTE, CONTROL_DEACTIVATE};
+
+	for (size_t i = 0; i < sizeof(TYPES) / sizeof(TYPES[0]); i++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		struct core_status *status;
+
+		helper_gets_stuck(cluster);
+		command_begins(cluster, 1, &(struct control_request){.type = TYPES[i], .name = MIRROR});
+		assert_obstacle(cluster, OBSTACLE_OPEN, TYPES[i] == CONTROL_DEMOTE ? MIRROR_GOOD : MIRROR_JOINING,
+				"/dev/mapper/data is mounted on /mnt");
+		stuck_helper_ends(cluster, 1, -EBUSY);
+		assert_int_equal(command_ends(cluster, 1, NULL), -EBUSY);
+		core_inspect_devices(core_of(cluster, 1), NULL, obstructed);
+		status = status_of(cluster, 1);
+		assert_int_equal(status->mirrors[0].trouble.reason, REASON_NONE);
+		core_status_free(status);
+		cluster_free(cluster);
+	}
 }

@@ -30,6 +30,7 @@ CHANGES = {
     "dmsetup wipe_table data:flush": "data:flush has a table",
     "dmsetup wipe_table data-leg1": "data-leg1 has a table",
     "rm /dev/mapper/data": "data is missing",
+    "ln -sfn data-leg0 /dev/mapper/data": "leads to another device",
 }
 
 

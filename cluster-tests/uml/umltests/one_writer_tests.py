@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Mirrors with one writer, without Pacemaker: promote, demote, and the standbys as members."""
 
+import signal
 import time
 
 from umlcluster import checks
@@ -10,11 +11,12 @@ from umlcluster.cluster import on_each
 from umlcluster.daemon import daemons_start
 from umlcluster.external.dlm import GatedSwitch, dlm_start
 from umlcluster.guest import BUILD
-from umlcluster.lab import Lab, test, wait_until
+from umlcluster.lab import Lab, needs, test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mirror import Mirror
-from umlcluster.mixed import Mixed
+from umlcluster.mixed import NEW, Mixed
 from umlcluster.node import Node
+from umlcluster.outage import CHECK_OK, CHECK_WARNING, expect_check
 from umlcluster.torn import check_torn, start_torn_writes
 
 from .leg_tests import leg_state_wait
@@ -99,6 +101,17 @@ def end(busy: Busy) -> None:
     checks.check_all_clean(busy.mirror)
 
 
+def expect_protected(node: Node) -> None:
+    """No internal device can be written or mounted."""
+    abused = node.shell(f"""mkdir -p /run/files
+        test -b {DEVICE}:logged
+        for device in {DEVICE}[:-]*; do
+            ! dd if=/dev/zero of=$device bs=4k count=1 seek=1 oflag=direct conv=nocreat 2>/dev/null || echo written $device
+            ! mount -n -t ext4 -o ro $device /run/files 2>/dev/null || {{ echo mounted $device; {UNMOUNT}; }}
+        done""")
+    expect(f"what {node.name} can do with its internal devices", abused, "")
+
+
 def move_file_system(busy: Busy, old: Node, new: Node) -> None:
     tell = busy.mirror.tell
     expect_writers(busy)
@@ -109,7 +122,13 @@ def move_file_system(busy: Busy, old: Node, new: Node) -> None:
     expect_writers(busy, old)
     written = old.shell(f"mkfs.ext4 -q -F -E nodiscard {DEVICE}; {MOUNT}; head -c 1M /dev/urandom | tee /run/files/file | cksum")
     expect_refusal(new, "promote data", f"node {old.number}", "demote")
-    expect_refusal(old, "demote data", "is open", "lsblk")
+    expect_protected(new)
+    for word in "demote", "deactivate":
+        attempt = old.start(CTL, word, "data")
+        busy.mirror.status_wait(busy.daemons[old], f"the status says what blocks {word}",
+                                lambda now: f"{DEVICE} is mounted on /run/files" in now["text"] and now["help"], 60)
+        expect(f"the exit status of {attempt}", attempt.wait(PROGRESS_SECONDS), 1)
+        expect_in(attempt.stderr(), "lsblk")
     expect_writers(busy, old)
     expect_in(tell(new, "status"), f"this node is a standby; node {old.number}")
     expect_in(tell(new, "check", "data"), "OK: ")
@@ -121,6 +140,7 @@ def move_file_system(busy: Busy, old: Node, new: Node) -> None:
     tell(new, "promote", "data")
     busy.lab.note(f"demote and promote took {time.monotonic() - begin:.1f} s")
     expect_writers(busy, new)
+    expect_protected(old)
     expect("the file on the new writer", new.shell(f"{MOUNT}; cksum </run/files/file; {UNMOUNT}"), written)
     tell(new, "demote", "data")
 
@@ -136,6 +156,7 @@ def kill_daemons(busy: Busy, writer: Node, standby: Node) -> None:
     expect_writers(busy, writer)
     busy.daemons[standby].kill()
     busy.load.progress_wait([writer])
+    expect_protected(standby)
     busy.daemons_start([standby])
     expect_writers(busy, writer)
     expect_refusal(standby, "promote data", f"node {writer.number}")
@@ -154,6 +175,7 @@ def change_legs(busy: Busy, writer: Node, standby: Node) -> None:
     mirror.tell(standby, "wait", "data")
     busy.good_wait()
     expect_writers(busy, writer)
+    expect_protected(standby)
 
 
 def grow(busy: Busy, writer: Node, standby: Node) -> None:
@@ -289,3 +311,86 @@ def one_writer_alone(lab: Lab) -> None:
     mirror.deactivate(node)
     checks.check_legs_equal(mirror)
     checks.check_daemons([daemon])
+
+
+@test
+@needs("mdadm")
+def standby_of_release_is_protected(lab: Lab) -> None:
+    """An md array runs on the internal devices of a standby that the previous release has left. The new daemon names it."""
+    busy = Mixed(lab, node_count=2)
+    (node, other), mirror, daemon = busy.nodes, busy.mirror, busy.daemons[busy.nodes[0]]
+    demote(busy, other)
+    mirror.tell(node, "set", "data", "--shared", "off")
+    busy.load.stop([node])
+    busy.load.slices_remove(node)
+    stop = "mdadm --stop /dev/md5"
+    node.shell(f"""modprobe -d /run/modules raid0
+        mdadm --create /dev/md5 --run --level=0 --force --raid-devices=1 {DEVICE}; {stop}""")
+
+    def assembles(name: str) -> bool:
+        return node.start("mdadm", "--assemble", "/dev/md5", f"/dev/mapper/{name}").wait(PROGRESS_SECONDS) == 0
+
+    mirror.tell(node, "demote", "data")
+    expect("the release lets an array start", assembles("data:read"), True)
+    busy.install(node, NEW)
+    daemon.signal(signal.SIGHUP)
+    mirror.status_wait(daemon, "the array is named", lambda now: "data:read is part of the device md5" in now["text"], 60)
+    expect_check(node, CHECK_WARNING, "md5", "Next: ")
+    mirror.tell(node, "fail", "data", "1")
+    mirror.tell(node, "re-add", "data", "1")
+    mirror.tell(node, "wait", "data")
+    node.shell(stop)
+    expect_check(node, CHECK_WARNING, "mirrorlogctl activate data")
+    mirror.activate(node)
+    expect_check(node, CHECK_OK)
+    names = node.shell("dmsetup info -c --noheadings -o name | grep '^data[:-]'").split()
+    expect("the devices on which an array starts", list(filter(assembles, names)), [])
+    daemon.kill()
+    expect_protected(node)
+    # Without a daemon, mdadm waits for its reads and flushes of the devices above the legs.
+    expect("the same without a daemon", list(filter(assembles, ["data-leg0", "data-leg1"])), [])
+    daemon.start()
+    daemon.ready_wait()
+    expect_writers(busy)
+
+    # A node of a shared mirror creates its device without a command that could fail.
+    node.run("dmsetup", "remove", "data:standby")
+    expect("an array starts", assembles("data:flush"), True)
+    mirror.tell(node, "set", "data", "--shared", "on", "--force")
+    mirror.status_wait(daemon, "the array is named", lambda now: now["role"] == "writer" and "md5" in now["text"], 60)
+    node.shell(stop)
+    mirror.tell(node, "wait", "data", "--device")
+    node.run("dd", "if=/dev/zero", f"of={DEVICE}", "bs=4k", "count=1", "oflag=direct")
+    mirror.deactivate(node, other)
+    mirror.check_only_intact_disks(node)
+    checks.check_legs_equal(mirror)
+
+
+@test
+def obstacles_of_a_standby(lab: Lab) -> None:
+    """`check` names a file in the place of the device, and a program or a table that uses an internal device."""
+    cluster = lab.cluster(1, corosync=False, leg_mib=16)
+    (node,), mirror = cluster.nodes, Mirror(cluster, shared=False)
+    daemons_start(cluster, cluster_kind="none", fencing="none")
+    mirror.create(node, "--assume-clean")
+    mirror.activate(node)
+    mirror.tell(node, "demote", "data")
+    for begin, phrase, undo in (
+        (f"echo text >{DEVICE}", "regular file", f"rm {DEVICE}"),
+        (f"dmsetup create other --table '0 8 linear {DEVICE}-leg1 0'", "data-leg1 is part of /dev/mapper/other", "dmsetup remove other"),
+        (f"losetup --find --read-only {DEVICE}:logged", "data:logged is open", f"losetup -d $(losetup -nO NAME -j {DEVICE}:logged)"),
+        (f"blockdev --setrw {DEVICE}-leg0", "data-leg0 is not protected", f"{CTL} activate data"),
+        ("dmsetup remove data:standby", "is not protected", f"{CTL} activate data"),
+    ):
+        node.shell(begin)
+        expect_check(node, CHECK_WARNING, phrase, "Next: ")
+        node.shell(undo)
+        wait_until("check is OK", lambda: node.start(CTL, "check").wait(PROGRESS_SECONDS) == CHECK_OK)
+    expect_protected(node)
+    node.shell(f"echo text >{DEVICE}")
+    expect_refusal(node, "promote data", "regular file")
+    node.shell(f"rm -f {DEVICE}")
+    mirror.tell(node, "promote", "data")
+    expect("the read-only devices of the writer", node.shell("grep -l 1 /sys/block/dm-*/ro || true"), "")
+    mirror.deactivate(node)
+    mirror.check_only_intact_disks(node)

@@ -20,6 +20,9 @@
 #define MAKE_WRITABLE                                                                                        \
 	"if this lasts, make /var/lib/mirrorlogd writable on any node that uses {mirror}. For the cause: "   \
 	"dmesg; journalctl -u mirrorlogd"
+#define MOVE_FILE                                                                                            \
+	"what was written to that file is not on the mirror, so keep it: mv --backup=numbered "              \
+	"/dev/mapper/{mirror} /var/tmp"
 #define POWER_OFF "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
 #define RE_ADD_IF_READABLE                                                                                   \
 	"mirrorlogctl re-add {mirror} {word}, which checks that all nodes can read the disk. If it is "      \
@@ -122,6 +125,14 @@ static const struct {
     [CONDITION_MODULE] = {MIRROR_FAILED, REASON_TABLES, "{detail}",
 			  "once the module is loaded: mirrorlogctl activate {mirror}"},
     [CONDITION_DEVICE_DAMAGE] = {MIRROR_FAILED, REASON_DEVICES, "{detail}", "mirrorlogctl activate {mirror}"},
+    [CONDITION_DEVICE_IN_USE] =
+	{MIRROR_GOOD, REASON_DEVICES, "cannot stop, because /dev/mapper/{remedy} {detail}",
+	 "unmount it, or stop what uses it; see lsblk /dev/mapper/{remedy}; fuser -v /dev/mapper/{remedy}"},
+    [CONDITION_EXPOSED_STANDBY] = {MIRROR_GOOD, REASON_DEVICES,
+				   "this node is a standby, but its internal device {remedy} {detail}",
+				   "stop whatever uses that device. Then: mirrorlogctl activate {mirror}"},
+    [CONDITION_FILE_IN_PLACE] = {MIRROR_GOOD, REASON_DEVICES, "{mirror} {detail}, so a promotion would fail",
+				 MOVE_FILE},
     [CONDITION_LOCKED_REGION] = {MIRROR_FAILED, REASON_STALLED,
 				 "a write waits for a region that node {node} is resyncing", STATUS_THERE},
     [CONDITION_SUSPENDED] = {MIRROR_FAILED, REASON_STALLED, "the mirror's device is suspended",
@@ -250,6 +261,7 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_FORCE_DEACTIVATION] =
 	"bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate {mirror} --force",
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
+    [ADVICE_MOVE_FILE] = MOVE_FILE ". Then: mirrorlogctl activate {mirror}",
     [ADVICE_FORMER_MACHINE] =
 	"another machine has that node ID now, or its machine ID has changed, so the former one cannot be "
 	"fenced. Once that is off or has rebooted: mirrorlogctl confirm-dead {node}",

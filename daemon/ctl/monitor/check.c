@@ -189,13 +189,14 @@ static void inactive_print(FILE *out, struct json_object *status, const char *na
 static void unusable_print(FILE *out, struct json_object *mirror)
 {
 	const char *name = log_title(mirror), *text = member_text(mirror, "text");
+	const char *help = member_text(mirror, "help");
 
 	if (is_external_log(mirror))
 		fprintf(out, "the external table %s is not resumed on this node. Next: dmsetup info -c",
 			name);
 	else if (has_state(mirror, "joining"))
-		fprintf(out, "%s is being activated or deactivated on this node%s%s", name,
-			*text != '\0' ? ": " : "", text);
+		fprintf(out, "%s is being activated or deactivated on this node%s%s%s%s", name,
+			*text != '\0' ? ": " : "", text, *help != '\0' ? ". Next: " : "", help);
 	else
 		fprintf(
 		    out,

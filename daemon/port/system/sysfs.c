@@ -324,18 +324,26 @@ dev_t sysfs_holder(dev_t device)
 	return first_device(device, "holders");
 }
 
+void sysfs_describe_holder(dev_t holder, char *ret_text, size_t size)
+{
+	char name[SYSFS_NAME_BYTES], link[PATH_MAX], path[PATH_MAX];
+
+	path_make(holder, "", link);
+	if (sysfs_read(holder, "dm/name", name, sizeof(name)))
+		(void)snprintf(ret_text, size, "is part of /dev/mapper/%s", sysfs_device_name(holder, name));
+	else
+		(void)snprintf(ret_text, size, "is part of the device %.64s",
+			       realpath(link, path) != NULL ? strrchr(path, '/') + 1
+							    : sysfs_device_name(holder, name));
+}
+
 static bool is_held(dev_t device, char *ret_text, size_t size)
 {
 	dev_t holder = sysfs_holder(device);
-	char name[128];
 
-	if (holder == 0)
-		return false;
-	if (sysfs_read(holder, "dm/name", name, sizeof(name)))
-		(void)snprintf(ret_text, size, "is part of /dev/mapper/%s", name);
-	else
-		(void)snprintf(ret_text, size, "is part of the device %u:%u", major(holder), minor(holder));
-	return true;
+	if (holder != 0)
+		sysfs_describe_holder(holder, ret_text, size);
+	return holder != 0;
 }
 
 static bool is_used(dev_t device, char *ret_text, size_t size)

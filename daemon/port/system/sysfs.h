@@ -73,6 +73,9 @@ bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const 
 /* The device on top of it, as of multipath or LVM; 0 when there is none. */
 dev_t sysfs_holder(dev_t device);
 
+/* What to say of a device below `holder`: "is part of the device md5". */
+void sysfs_describe_holder(dev_t holder, char *ret_text, size_t size);
+
 /* The first mount point of the device in a file /proc/PID/mountinfo. Returns false if there is none. */
 bool sysfs_find_mount(const char *mountinfo, dev_t device, char ret_where[PATH_MAX]);
 

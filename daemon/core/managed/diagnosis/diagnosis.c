@@ -11,13 +11,18 @@
 
 static bool explain_tables(const struct mirror *mirror, struct status_mirror *status)
 {
-	int error = devices_error(mirror_devices(mirror));
+	const struct devices *devices = mirror_devices(mirror);
+	const struct device_damage *obstacle = devices_obstacle(devices);
+	int error = devices_error(devices);
+	char text[STATUS_TEXT_BYTES] = "";
 
 	if (error == 0)
 		return false;
+	explain_append(text, "%s", devices_error_text(devices));
+	if (obstacle != NULL)
+		explain_append(text, ". %s %s", obstacle->device, devices_damage_text(devices));
 	return explain(mirror, status,
-		       CONDITION(error == -ENOPKG ? CONDITION_MODULE : CONDITION_TABLES,
-				 .detail = devices_error_text(mirror_devices(mirror))));
+		       CONDITION(error == -ENOPKG ? CONDITION_MODULE : CONDITION_TABLES, .detail = text));
 }
 
 /*
@@ -48,6 +53,23 @@ static bool explain_hang_of_inactive(const struct mirror *mirror, uint64_t now_n
 	       (explain_hung_leg(mirror, status) || explain_hanging_disk(mirror, now_ns, status));
 }
 
+/* Reports what keeps this node from changing its role or from deactivating the mirror. */
+static bool explain_obstacle(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct device_damage *obstacle = devices_obstacle(mirror_devices(mirror));
+	struct condition condition = CONDITION(CONDITION_DEVICE_IN_USE);
+
+	if (obstacle == NULL)
+		return false;
+	if (obstacle->kind == OBSTACLE_FILE)
+		condition.code = CONDITION_FILE_IN_PLACE;
+	else if (obstacle->kind != OBSTACLE_OPEN)
+		condition.code = CONDITION_EXPOSED_STANDBY;
+	condition.detail = devices_damage_text(mirror_devices(mirror));
+	condition.remedy = obstacle->device;
+	return explain(mirror, status, condition);
+}
+
 static bool explain_start(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -58,7 +80,7 @@ static bool explain_start(const struct mirror *mirror, uint64_t now_ns, struct s
 		return false;
 	if (mirror_wait(mirror).code != CONDITION_NONE)
 		condition = mirror_wait(mirror);
-	else if (explain_tables(mirror, status) || explain_last_ballot(mirror, status))
+	else if (explain_obstacle(mirror, status) || explain_tables(mirror, status) || explain_last_ballot(mirror, status))
 		return true;
 	if (phase_has(context, TRAIT_PAST_REMOVAL) && context_is_in_use(context) && disks_lack_data(context))
 		condition.advice = ADVICE_FORCE_DEACTIVATION;
@@ -78,15 +100,17 @@ static bool explain_damage(const struct mirror *mirror, struct status_mirror *st
 	const struct devices *devices = mirror_devices(mirror);
 	const struct device_damage *damage = devices_damage(devices);
 	char text[STATUS_TEXT_BYTES] = "";
+	struct condition condition = CONDITION(CONDITION_DEVICE_DAMAGE, .detail = text);
 
 	if (damage == NULL || context->superblock.proposal.wanted || !disks_all_work(context) ||
 	    (devices_error(devices) != 0 && damage->kind != DAMAGE_DISPLACED))
 		return false;
 	explain_append(text, "%s %s", damage->device, devices_damage_text(devices));
-	return explain(mirror, status,
-		       CONDITION(CONDITION_DEVICE_DAMAGE, .detail = text,
-				 .advice = damage->kind == DAMAGE_DISPLACED ? ADVICE_FREE_DEVICE_NAME
-									    : ADVICE_DEFAULT));
+	if (damage->kind == DAMAGE_DISPLACED)
+		condition.advice = ADVICE_FREE_DEVICE_NAME;
+	else if (damage->kind == DAMAGE_FILE)
+		condition.advice = ADVICE_MOVE_FILE;
+	return explain(mirror, status, condition);
 }
 
 bool diagnosis_awaits_device(const struct mirror *mirror)
@@ -132,7 +156,7 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_hanging_disk(mirror, now_ns, status) || explain_leg_change(mirror, status) ||
 	    explain_misfit(mirror, status) || explain_rejected_leg(mirror, status) ||
 	    explain_disk(mirror, status) || explain_errors(mirror, status) || explain_stall(mirror, status) ||
-	    explain_creation(mirror, status) || (is_rebuilding && explain_unreadable(mirror, status)) ||
+	    explain_obstacle(mirror, status) || explain_creation(mirror, status) || (is_rebuilding && explain_unreadable(mirror, status)) ||
 	    explain_out(mirror, status) || explain_unreadable(mirror, status) ||
 	    explain_stopped_node(mirror, status) || explain_small_disk(mirror, status))
 		return;

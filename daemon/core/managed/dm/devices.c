@@ -721,6 +721,13 @@ void devices_applied(struct devices *devices, const struct event *event)
 
 /* --- changes by other programs --- */
 
+static bool removes_top(const struct devices *devices)
+{
+	const struct table_plan *plan = &devices->plan;
+
+	return is_applying(devices) && (plan->remove || (plan->standby && plan->restack_s > 0));
+}
+
 /*
  * The kernel's tables can be compared with the expected ones only between two table changes, and only if the
  * last one has succeeded. At other times the inspection checks just the device NAME, which exists throughout
@@ -732,6 +739,12 @@ void devices_inspect(struct devices *devices, const struct event *result, inspec
 	struct table_plan plan = {.mirror = context->id};
 
 	memcpy(plan.name, context->name, sizeof(plan.name));
+	if (result == NULL && removes_top(devices)) {
+		plan.remove = true;
+		plan.standby = !devices->plan.remove;
+		devices->damage = inspect(&plan);
+		return;
+	}
 	if (!context_is_active(context) || !context_devices_exist(context)) {
 		devices->damage.kind = DAMAGE_NONE;
 		return;
@@ -740,7 +753,7 @@ void devices_inspect(struct devices *devices, const struct event *result, inspec
 		plan = devices->plan;
 	else if (!is_applying(devices) && context_devices_are_known(context))
 		plan = devices->applied;
-	else if (devices->damage.kind != DAMAGE_NONE)
+	else if (devices_damage(devices) != NULL)
 		return;
 	/*
 	 * If this table change has just reloaded NAME, `plan` itself says whether NAME should exist, because
@@ -753,7 +766,17 @@ void devices_inspect(struct devices *devices, const struct event *result, inspec
 
 const struct device_damage *devices_damage(const struct devices *devices)
 {
-	return devices->damage.kind == DAMAGE_NONE ? NULL : &devices->damage;
+	return devices->damage.kind == DAMAGE_NONE || devices_obstacle(devices) != NULL ? NULL : &devices->damage;
+}
+
+const struct device_damage *devices_obstacle(const struct devices *devices)
+{
+	return devices->damage.kind >= OBSTACLE_FILE ? &devices->damage : NULL;
+}
+
+bool devices_need_restoring(const struct devices *devices)
+{
+	return devices_damage(devices) != NULL || devices->damage.kind == OBSTACLE_UNPROTECTED;
 }
 
 const char *devices_damage_text(const struct devices *devices)
@@ -765,9 +788,15 @@ const char *devices_damage_text(const struct devices *devices)
 	    [DAMAGE_DISPLACED] = "is now the name of a device that does not belong to this mirror",
 	    [DAMAGE_TABLE] = "has a table that another program has loaded",
 	    [DAMAGE_NODE] = "is missing in /dev/mapper",
+	    [DAMAGE_WRONG_NODE] = "has a file in /dev/mapper that leads to another device",
+	    [DAMAGE_FILE] = "has a regular file or a directory in the place of its device in /dev/mapper",
+	    [OBSTACLE_UNPROTECTED] = "is not protected against other programs",
 	};
+	enum damage_kind kind = devices->damage.kind;
 
-	return TEXTS[devices->damage.kind];
+	if (kind == OBSTACLE_HELD || kind == OBSTACLE_OPEN)
+		return devices->damage.user;
+	return TEXTS[kind == OBSTACLE_FILE ? DAMAGE_FILE : kind];
 }
 
 void devices_restore(struct devices *devices)

@@ -190,13 +190,16 @@ void devices_applied(struct devices *devices, const struct event *event);
 void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect);
 
 /*
- * Returns the change by another program that devices_inspect() has last found, or NULL. devices_damage_text()
- * describes it, in words that follow the device's name in a sentence.
+ * These return what devices_inspect() has last found, or NULL: a change by another program, or an obstacle
+ * with which the mirror still works. devices_damage_text() describes either, in words that follow the device's
+ * name in a sentence.
  */
 const struct device_damage *devices_damage(const struct devices *devices);
+const struct device_damage *devices_obstacle(const struct devices *devices);
 const char *devices_damage_text(const struct devices *devices);
 
 /* Requests that every device get its proper name and a new table, and that missing ones be created. */
+bool devices_need_restoring(const struct devices *devices);
 void devices_restore(struct devices *devices);
 
 /* --- the status of the legs --- */

@@ -57,7 +57,7 @@ bool activate_again(struct mirror *mirror, enum consent consent, uint64_t comman
 	} else {
 		degraded_withdraw(&mirror->context);
 	}
-	if (devices_damage(&mirror->devices) != NULL)
+	if (devices_need_restoring(&mirror->devices))
 		devices_restore(&mirror->devices);
 	return true;
 }
