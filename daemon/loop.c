@@ -537,8 +537,10 @@ static void event_post(void *context, const struct event *event)
 	}
 	if (event->type == EVENT_TABLES)
 		health_plan_ended(loop->health, event->token);
-	if (has_real_devices(loop))
+	if (has_real_devices(loop)) {
 		core_inspect_devices(loop->core, event, inspect_devices);
+		core_count_discards(loop->core, event, inspect_discards);
+	}
 	pin_if_held(loop, event, FENCE_LOCK_MANAGED);
 	loop->stepping = true;
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);

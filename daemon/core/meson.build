@@ -61,6 +61,7 @@ core_sources = files(
   'managed/dm/avoidance.c',
   'managed/dm/traffic.c',
   'managed/dm/shortcut.c',
+  'managed/dm/discards.c',
   'managed/dm/devices.c',
   'managed/dm/io_health.c',
   'managed/resync/schedule.c',

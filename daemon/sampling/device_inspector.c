@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/port/disk/io_stats.h"
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/table_lines.h"
 
@@ -327,4 +328,18 @@ struct device_damage inspect_devices(const struct table_plan *plan)
 		close(control_fd);
 	}
 	return damage;
+}
+
+uint32_t inspect_discards(const struct uuid *mirror)
+{
+	int control_fd = io_stats_open();
+	char uuid[DEVICE_UUID_BYTES];
+	struct mapping logged;
+
+	if (control_fd < 0)
+		return 0;
+	device_uuid(mirror, DEVICE_LOGGED, uuid);
+	(void)read_mapping(control_fd, uuid, "", &logged);
+	close(control_fd);
+	return logged.exists ? io_stats_read_discards(logged.number) : 0;
 }

@@ -11,4 +11,7 @@
  */
 struct device_damage inspect_devices(const struct table_plan *plan);
 
+/* A discards_fn. */
+uint32_t inspect_discards(const struct uuid *mirror);
+
 #endif

@@ -10,6 +10,7 @@
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/io_stats.h"
 #include "daemon/port/system/clock.h"
+#include "daemon/sampling/device_inspector.h"
 #include "daemon/tables/table_lines.h"
 #include "daemon/writeback/writeback_watch.h"
 
@@ -111,6 +112,8 @@ static void finish_round(struct job *job)
 	for (size_t i = 0; i < sampler->mirror_count; i++)
 		core_take_sample(sampler->core, sampler->sampled_ns, &sampler->mirrors[i],
 				 &sampler->samples[i]);
+	/* Not in the thread, whose result could arrive after a newer one. */
+	core_count_discards(sampler->core, NULL, inspect_discards);
 	for (size_t i = 0; i < sampler->table_count; i++)
 		external_take_sample(sampler->external, sampler->sampled_ns, sampler->tables[i].table,
 				     &sampler->samples[sampler->mirror_count + i]);

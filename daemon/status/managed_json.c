@@ -194,6 +194,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	for (unsigned i = 0; i < mirror->leg_count; i++)
 		json_object_array_add(legs, leg_json(mirror, i));
 	json_object_object_add(object, "legs", legs);
+	flag_add(object, "reloading", mirror->reloading);
 	text_add(object, "role", mirror->is_standby ? "standby" : "writer");
 	nodes_add(object, "writers", mirror->writers, mirror->writer_count);
 	nodes_add(object, "active_nodes", mirror->active_nodes, mirror->active_count);

@@ -2,9 +2,9 @@
 """Rebuilds onto thin disks, and discards."""
 
 from umlcluster.checks import CheckError
-from umlcluster.daemon import daemons_start
+from umlcluster.daemon import RUN_DIR, daemons_start
 from umlcluster.external.expect import expect_equal
-from umlcluster.guest import MODULE_ROOT
+from umlcluster.guest import BUILD, MODULE_ROOT
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.mirror import CHUNK_KIB, COPY_SECONDS, SECTOR_BYTES, Mirror
@@ -12,6 +12,7 @@ from umlcluster.node import Node
 
 from .leg_tests import device_sysfs
 
+CTL = f"{BUILD}/mirrorlogctl"
 MIB = 1 << 20
 MIB_SECTORS = MIB // SECTOR_BYTES
 DISK_MIB, MIRROR_MIB, POOL_METADATA_MIB = 64, 32, 4
@@ -155,8 +156,51 @@ def plain_mkfs_leaves_legs_equal(lab: Lab) -> None:
     expect_equal("regions that differ", len(mirror.differing_regions()), 0)
 
     wait_until("discards pass once the legs are in sync", lambda: passes_discards(node, mirror.device))
-    mirror.tell(node, "fail", "data", "1")
-    wait_until("a degraded mirror refuses discards", lambda: not passes_discards(node, mirror.device))
+    mirror.deactivate(node)
+
+
+def mirror_with_unmarked_data(lab: Lab) -> tuple[Node, Mirror]:
+    cluster = lab.cluster(1, corosync=False, leg_mib=16)
+    node, mirror = cluster.nodes[0], Mirror(cluster)
+    daemons_start(cluster, cluster_kind="none", fencing="none")
+    mirror.create(node, "--assume-clean")
+    mirror.activate(node)
+    noise_write(node, mirror.device, USED_AT_MIB * MIB)
+    mirror.deactivate(node)
+    mirror.activate(node)
+    return node, mirror
+
+
+@test
+def discards_follow_commands(lab: Lab) -> None:
+    """A mirror refuses discards as soon as `fail` has returned, and takes them as soon as `wait` has."""
+    node, mirror = mirror_with_unmarked_data(lab)
+    limit = f"read limit <{device_sysfs(node, 'data')}/queue/discard_max_bytes; echo $limit"
+    # A loop of `wait --timeout 0` meets the gap that a single `wait` meets only sometimes.
+    wait = f"for try in $(seq 1000); do {CTL} wait data --timeout 0 >/dev/null 2>&1 && break; done"
+    for _ in range(3):
+        expect_equal("the limit after fail", node.shell(f"{CTL} fail data 1 >/dev/null; {limit}").strip(), "0")
+        expect_equal("a degraded mirror passes a discard", passes_discards(node, mirror.device), False)
+        after_wait = node.shell(f"{CTL} re-add data 1 >/dev/null; {wait}; {limit}", seconds=COPY_SECONDS)
+        expect_equal("the mirror takes discards after wait", int(after_wait) > 0, True)
+    expect_equal("regions that differ", mirror.differing_regions(), set())
+    mirror.deactivate(node)
+
+
+@test
+def discard_meets_failure(lab: Lab) -> None:
+    """A discard reaches only one leg, because the other one's disk has just died. `re-add` makes the legs equal."""
+    node, mirror = mirror_with_unmarked_data(lab)
+    # The daemon is stopped, because it could otherwise fail the leg first.
+    pid = f"$(cat {RUN_DIR}.pid)"
+    node.shell(f"kill -STOP {pid}")
+    mirror.disk_break(node, "leg1", "writes")
+    passes_discards(node, mirror.device)
+    node.shell(f"kill -CONT {pid}")
+    wait_until("the leg is out", lambda: list(mirror.legs()) == ["leg0"])
+    expect_equal("the discard has missed the leg", bool(mirror.differing_regions(["leg0", "leg1"])), True)
+    mirror.disk_mend(node, "leg1")
     mirror.tell(node, "re-add", "data", "1")
-    wait_until("discards pass again", lambda: passes_discards(node, mirror.device))
+    mirror.tell(node, "wait", "data", seconds=COPY_SECONDS)
+    expect_equal("regions that differ", mirror.differing_regions(), set())
     mirror.deactivate(node)

@@ -577,3 +577,17 @@ void core_inspect_devices(struct core *core, const struct event *next, inspect_f
 			mirror_inspect_devices(mirror, next, inspect);
 	}
 }
+
+void core_count_discards(struct core *core, const struct event *next, discards_fn *count)
+{
+	struct mirror *mirror;
+
+	if (next == NULL) {
+		MIRROR_FOREACH (mirror, &core->mirrors)
+			mirror_count_discards(mirror, count(&mirror_context(mirror)->id));
+	} else if (next->type == EVENT_HEALTH) {
+		mirror = mirror_by_name(&core->mirrors, next->health.name);
+		if (mirror != NULL)
+			mirror_count_discards(mirror, count(&mirror_context(mirror)->id));
+	}
+}

@@ -258,6 +258,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	(void)snprintf(status->name, sizeof(status->name), "%s", context->name);
 	status->mirror = context->id;
 	status->active = context_is_active(context);
+	status->reloading = status->active && !devices_are_current(mirror_devices(mirror));
 	/* Until a superblock has been read, the mirror is shown with two legs that have no disk. */
 	for (; status->leg_count < LEGS_MIN; status->leg_count++)
 		status->legs[status->leg_count].index = status->leg_count;

@@ -180,6 +180,7 @@ struct status_mirror {
 	node_id_t active_nodes[SLOTS_MAX];
 	unsigned active_count;
 	bool is_standby;
+	bool reloading; /* this node's devices do not have the tables that they should have yet */
 	node_id_t writers[SLOTS_MAX]; /* the nodes that may have the device */
 	unsigned writer_count;
 };
@@ -272,5 +273,11 @@ void core_take_sample(struct core *core, uint64_t now_ns, const struct uuid *id,
  * NULL before reading the status. Few events need an inspection.
  */
 void core_inspect_devices(struct core *core, const struct event *next, inspect_fn *inspect);
+
+/* Returns a number that changes whenever a discard in NAME:logged begins or ends; 0 if that device has had none, or is absent. */
+typedef uint32_t discards_fn(const struct uuid *mirror);
+
+/* Call before each event, and with NULL after each round of samples. A status of the legs follows each table change. */
+void core_count_discards(struct core *core, const struct event *next, discards_fn *count);
 
 #endif

@@ -13,6 +13,7 @@
 #include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/scsi_fencing.h"
 #include "daemon/ctl/online/consequences.h"
+#include "daemon/ctl/online/wait.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
@@ -288,6 +289,8 @@ bool legs_result_holds(const struct arguments *arguments, const struct found_dis
 			inventory_free(&searched);
 	}
 	json_object_put(answer.object);
+	if (holds)
+		wait_for_reload(arguments);
 	return holds;
 }
 
@@ -371,6 +374,8 @@ enum exit_status leg_request(const struct arguments *arguments, struct leg_chang
 	}
 	answer_complain(&answer);
 	json_object_put(answer.object);
+	if (answer.status == STATUS_GOOD && !arguments->automatic)
+		wait_for_reload(arguments);
 	return answer.status;
 }
 

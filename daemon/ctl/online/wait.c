@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl wait: return when a mirror of either kind is in sync, is active, or has its device. */
+#include "daemon/ctl/online/wait.h"
+
 #include <poll.h>
 #include <string.h>
 
@@ -17,6 +19,9 @@
 #include "protocol/local/usable.h"
 
 #define POLL_MS 500
+
+constexpr int RELOAD_POLL_MS = 20;
+constexpr int RELOAD_TIMEOUT_MS = 30000;
 
 /* The old leg has yet to leave, even if it has failed. */
 static bool is_replacing(struct json_object *mirror)
@@ -54,6 +59,7 @@ static enum exit_status go_on(struct wait *wait, const char *lack)
 #define NOT_ACTIVE  "is not active on this node"
 #define NOT_WORKING "does not work on this node"
 #define NOT_IN_SYNC "is not in sync"
+#define RELOADING   "has changed, but its devices on this node are not reloaded"
 #define TOO_SMALL   "has grown, but its device on this node still has the old size"
 
 static enum exit_status judge_absent(struct wait *wait)
@@ -97,7 +103,7 @@ static enum exit_status judge_sync(struct wait *wait, struct json_object *status
 	if (device_lags(mirror))
 		return go_on(wait, TOO_SMALL);
 	if (strcmp(member_text(mirror, "state"), "good") == 0 && !member_flag(mirror, "verifying"))
-		return STATUS_GOOD;
+		return member_flag(mirror, "reloading") ? go_on(wait, RELOADING) : STATUS_GOOD;
 	progress_bar_draw(&wait->bar, status, mirror);
 	return go_on(wait, NOT_IN_SYNC);
 }
@@ -211,4 +217,27 @@ enum exit_status command_wait(const struct arguments *arguments)
 		(void)complain("%s %s after %d s. Next: mirrorlogctl status %s", name, wait.lack,
 			       arguments->timeout_s, name);
 	return status;
+}
+
+static bool is_reloading(const struct arguments *arguments)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	bool reloading = member_flag(status_mirror(answer.object, arguments->words[0]), "reloading");
+
+	json_object_put(answer.object);
+	return reloading;
+}
+
+void wait_for_reload(const struct arguments *arguments)
+{
+	int64_t end_ms = progress_clock_ms() + RELOAD_TIMEOUT_MS;
+
+	while (is_reloading(arguments)) {
+		if (progress_clock_ms() >= end_ms) {
+			(void)complain("warning: %s " RELOADING " yet. Next: mirrorlogctl status %s",
+				       arguments->words[0], arguments->words[0]);
+			return;
+		}
+		(void)poll(NULL, 0, RELOAD_POLL_MS);
+	}
 }

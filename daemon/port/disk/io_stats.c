@@ -89,6 +89,17 @@ bool io_stats_read_totals(dev_t device, struct io_totals *ret_totals)
 	return true;
 }
 
+/* Depending on the kernel, a request is counted when it begins or when it ends. Its time is always added at the end. */
+uint32_t io_stats_read_discards(dev_t device)
+{
+	uint32_t fields[STAT_FIELDS];
+	char text[256];
+
+	return sysfs_read(device, "stat", text, sizeof(text)) && parse_numbers(text, fields, STAT_FIELDS)
+		   ? fields[STAT_DISCARDS] + fields[STAT_DISCARDS + STAT_TICKS]
+		   : 0;
+}
+
 struct in_flight io_stats_in_flight(dev_t device)
 {
 	uint32_t counts[IO_DIRECTIONS] = {0};

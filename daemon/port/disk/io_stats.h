@@ -20,6 +20,9 @@ struct io_counters io_stats_read_mapped(int control_fd, const char *uuid);
 /* Returns false if the device does not exist. */
 bool io_stats_read_totals(dev_t device, struct io_totals *ret_totals);
 
+/* A number that changes whenever a discard begins or ends; 0 before the first one. */
+uint32_t io_stats_read_discards(dev_t device);
+
 struct in_flight io_stats_in_flight(dev_t device);
 
 /* Adds the contents of the file `stat` to counters. Returns false if the text is malformed. */

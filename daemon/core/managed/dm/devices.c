@@ -548,6 +548,7 @@ bool devices_advance(struct devices *devices)
 	struct table_plan plan;
 	bool has_plan;
 
+	discards_advance(&devices->discards, context);
 	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
 	/*

@@ -10,6 +10,7 @@
 #define DAEMON_CORE_MANAGED_DM_DEVICES_H
 
 #include "daemon/core/managed/device_damage.h"
+#include "daemon/core/managed/dm/discards.h"
 #include "daemon/core/managed/dm/reconnect.h"
 #include "daemon/core/managed/dm/shortcut.h"
 #include "daemon/core/managed/dm/top.h"
@@ -24,6 +25,7 @@ struct devices {
 	struct machine process;
 	struct table_plan applied, plan;
 	struct top top;
+	struct discards discards;
 	bool reload, fail_queued;
 	leg_set_t preferred;
 	char spread_failure[SPREAD_FAILURE_BYTES];

@@ -732,6 +732,11 @@ void mirror_inspect_devices(struct mirror *mirror, const struct event *result, i
 	devices_inspect(&mirror->devices, result, inspect);
 }
 
+void mirror_count_discards(struct mirror *mirror, uint32_t counter)
+{
+	discards_take_counter(&mirror->devices.discards, counter);
+}
+
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
 {
 	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample);

@@ -156,6 +156,9 @@ struct request_summary {
 /* Checks whether another program has changed the mirror's devices; see devices_inspect(). */
 void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect);
 
+/* `counter` is the result of a discards_fn. */
+void mirror_count_discards(struct mirror *mirror, uint32_t counter);
+
 /*
  * True if the daemon could exit now without making its successor resync the marked regions; see
  * core_hand_over().
