@@ -477,6 +477,7 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 		tables_perform(loop->tables, effect);
 		break;
 	case EFFECT_ROUTE: tables_perform(loop->tables, effect); break;
+	case EFFECT_HOLD_READS: tables_hold_reads(loop->tables, effect); break;
 	case EFFECT_HEALTH: health_perform(loop->health, effect); break;
 	case EFFECT_FAIL_QUEUED: queueing_perform(loop->queueing, effect); break;
 	case EFFECT_HEAL:

@@ -264,6 +264,7 @@ enum effect_type {
 	EFFECT_COPY,   /* from disks[0] to disks[1]; it may be in write caches after that */
 	EFFECT_TABLES, /* make the devices of a mirror stand as planned. One at a time for a mirror */
 	EFFECT_ROUTE, /* change the route of the write shortcut; counts as EFFECT_TABLES. -EAGAIN: it is unchanged */
+	EFFECT_HOLD_READS, /* the running helper for `tables` must resume no reads, and fails instead. No answer */
 	EFFECT_HEALTH, /* ask device-mapper for the status of a mirror, and watch it from now on */
 	EFFECT_FAIL_QUEUED, /* if the disk is a multipath map without paths, fail the I/O that it has queued. No answer */
 	EFFECT_EXPEL, /* have fence.node fenced, unless fencing does not work or quorum would be lost. No answer */

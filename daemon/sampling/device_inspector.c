@@ -268,8 +268,8 @@ static struct device_damage find_unprotected(const struct table_plan *plan,
 	if (!devices[DEVICE_STANDBY].has_inactive_table)
 		return finding(plan, OBSTACLE_UNPROTECTED, DEVICE_READER);
 	for (unsigned device = 0; device < DEVICE_STANDBY; device++)
-		if (devices[device].count > 0 && sysfs_read_number(devices[device].number, "ro", &is_read_only) &&
-		    !is_read_only)
+		if (devices[device].count > 0 &&
+		    sysfs_read_number(devices[device].number, "ro", &is_read_only) && !is_read_only)
 			return finding(plan, OBSTACLE_UNPROTECTED, device);
 	return NOTHING;
 }

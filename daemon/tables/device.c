@@ -306,9 +306,9 @@ int device_set_read_only(struct device_number number, bool is_read_only)
 	error = fd >= 0 && ioctl(fd, BLKROSET, &flag) == 0 ? 0 : errno;
 	if (fd >= 0)
 		close(fd);
-	return error == 0 ? 0
-			  : failure_set(-error, "cannot change the read-only flag of %s: %s", path,
-					strerror(error));
+	return error == 0
+		   ? 0
+		   : failure_set(-error, "cannot change the read-only flag of %s: %s", path, strerror(error));
 }
 
 bool device_has_node(const char *name, struct device_number number)

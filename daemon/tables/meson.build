@@ -7,6 +7,7 @@ table_helper_sources = files(
   'in_flight.c',
   'multipath.c',
   'query.c',
+  'read_hold.c',
   'shortcut.c',
   'spec.c',
   'spread.c',

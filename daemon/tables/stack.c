@@ -9,6 +9,7 @@
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
+#include "daemon/tables/read_hold.h"
 #include "daemon/tables/shortcut.h"
 #include "daemon/tables/spread.h"
 #include "daemon/tables/standby.h"
@@ -69,7 +70,7 @@ static bool reads_from_source(const struct table_plan *plan, const struct layer 
 
 /*
  * No I/O passes through both NAME:direct and NAME:read, so their suspends can overlap. But routed writes can take long to drain
- * (hazard K24). Reads of the source continue meanwhile. Those of other legs stop at once, because their data may be stale.
+ * (hazard K24). Reads of the source continue meanwhile, until a disk is rejected. Those of other legs stop at once, because their data may be stale.
  */
 static int suspend_direct_and_reader(const struct table_plan *plan, struct layer *reader)
 {
@@ -206,10 +207,19 @@ static void resume_old_table(const struct layer *layer)
 static void resume_after_error(const struct table_plan *plan, struct stack *stack)
 {
 	(void)shortcut_withdraw(plan);
-	resume_old_table(&stack->reader);
+	if (!read_hold_is_requested())
+		resume_old_table(&stack->reader);
 	/* The old table of NAME:flush can lack a leg that the new table of NAME:logged writes to. */
 	if (spec_resume(&stack->flush.spec, &stack->flush.device) != 0 && stack->logged.device.loaded)
 		resume_old_table(&stack->flush);
+}
+
+/* The daemon may have rejected a disk while the reload waited. Its next plan suspends that leg, and only then resumes reads. */
+static int resume_reader(struct layer *reader)
+{
+	if (reader->device.suspended && read_hold_is_requested())
+		return failure_set(-ECANCELED, "reads stay suspended, because a disk was rejected");
+	return spec_resume(&reader->spec, &reader->device);
 }
 
 /*
@@ -242,7 +252,7 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 		return error;
 	error = spec_resume(&logged->spec, &logged->device);
 	if (error == 0)
-		error = spec_resume(&reader->spec, &reader->device);
+		error = resume_reader(reader);
 	if (error == 0)
 		error = shortcut_withdraw(plan);
 	if (error == 0)

@@ -35,7 +35,8 @@ static void hold(const struct table_plan *plan)
 		return;
 	for (size_t i = 0; i < UPPERMOST_COUNT; i++)
 		if (layer_read(plan, UPPERMOST[i], &layer) == 0 && layer.device.live)
-			table_line_linear(layer.device.number, 0, BLOCK_BYTES / SECTOR_BYTES, &lines[count++]);
+			table_line_linear(layer.device.number, 0, BLOCK_BYTES / SECTOR_BYTES,
+					  &lines[count++]);
 	if (count > 0 &&
 	    (holder.device.exists || device_create(holder.spec.name, holder.spec.uuid, &holder.device) == 0))
 		(void)device_load(holder.spec.name, lines, count);

@@ -13,6 +13,9 @@
 #include "daemon/port/system/clock.h"
 #include "daemon/tables/failure.h"
 #include "daemon/tables/in_flight.h"
+#include "daemon/tables/read_hold.h"
+
+constexpr uint64_t LONG_PAUSE_NS = 32 * NS_PER_MS;
 
 /* As device_switch(), but libdevmapper is not thread-safe. The thread blocks all signals, and allocates nothing (hazards K4 and K15). */
 static void *run(void *argument)
@@ -53,7 +56,8 @@ void suspend_thread_await_drain(struct suspend_thread *suspend, struct device_nu
 	if (suspend->spec == NULL)
 		return;
 	fd = in_flight_open(device);
-	for (uint64_t pause_ns = NS_PER_MS;; pause_ns *= 2) {
+	for (uint64_t pause_ns = NS_PER_MS; !read_hold_is_requested();
+	     pause_ns *= pause_ns < LONG_PAUSE_NS ? 2 : 1) {
 		struct timespec deadline = clock_deadline(CLOCK_MONOTONIC, pause_ns);
 
 		if (sem_clockwait(&suspend->ended, CLOCK_MONOTONIC, &deadline) == 0 ||

@@ -18,7 +18,10 @@ struct suspend_thread {
 /* `spec` is borrowed until the join. If no thread can be started, this suspends the device itself. Errors are as in device.h. */
 int suspend_thread_start(struct suspend_thread *suspend, const struct device_spec *spec);
 
-/* Wait until the device has no I/O in flight, or the suspend has ended. This and the join also accept a zeroed structure. */
+/*
+ * Wait until the device has no I/O in flight, the suspend has ended, or reads must stop (read_hold.h). This and the join also accept
+ * a zeroed structure.
+ */
 void suspend_thread_await_drain(struct suspend_thread *suspend, struct device_number device);
 
 /* Wait until the device is suspended. */

@@ -221,7 +221,10 @@ TEST(test_legs_of_release_0_7_get_the_anchor_with_a_reload_unless_their_disk_is_
 
 TEST(a_standby_is_protected_after_each_plan_even_if_that_fails)
 {
-	struct table_plan plan = {.name = "data", .listed = FIRST_LEGS, .size_bytes = 1 << 20, .standby = true};
+	struct table_plan plan = {.name = "data",
+				  .listed = FIRST_LEGS,
+				  .size_bytes = 1 << 20,
+				  .standby = true};
 
 	memset(devices, 0, sizeof(devices));
 	protections = 0;

@@ -8,6 +8,7 @@
 #include "daemon/port/system/sysfs.h"
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
+#include "daemon/tables/read_hold.h"
 #include "daemon/tables/shortcut.h"
 #include "daemon/tables/spread.h"
 #include "daemon/tables/stack.h"
@@ -30,7 +31,7 @@ static struct fake {
 
 static const struct device_number LEG_NUMBERS[LEGS] = {{MAJOR, 0}, {MAJOR, 1}};
 static struct table_plan plan;
-static bool has_loop_devices, anchor_allows_discards;
+static bool has_loop_devices, anchor_allows_discards, holds_reads;
 static unsigned exposures, flushed_suspends; /* the latter has a bit for each device */
 static char steps[1024];
 
@@ -283,6 +284,11 @@ int device_make_node(const char *name, struct device_number number)
 	return 0;
 }
 
+bool read_hold_is_requested(void)
+{
+	return holds_reads;
+}
+
 void device_wait_for_sync_count(const char *name)
 {
 	(void)name;
@@ -316,6 +322,7 @@ static void activate(bool has_anchor, leg_set_t preferred)
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		fakes[leg].device = (struct device){.exists = true, .live = true, .number = LEG_NUMBERS[leg]};
 	has_loop_devices = has_anchor;
+	holds_reads = false;
 	plan = (struct table_plan){.name = "m",
 				   .listed = FIRST_LEGS,
 				   .preferred = preferred,
@@ -457,6 +464,23 @@ TEST(flushes_continue_if_the_kernel_rejects_both_tables_at_the_swap)
 	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), -EINVAL);
 	for (unsigned index = 0; index < DEVICES; index++)
 		assert_false(fakes[index].device.suspended);
+}
+
+TEST(no_reload_resumes_reads_after_a_rejection_even_if_it_fails)
+{
+	for (unsigned fails = 0; fails <= 1; fails++) {
+		activate(true, 0);
+		route_writes();
+		holds_reads = true;
+		fakes[DEVICE_LOGGED].refuses_swap = fails;
+		assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), fails ? -EINVAL : -ECANCELED);
+		for (unsigned index = 0; index < DEVICES; index++)
+			assert_int_equal(fakes[index].device.suspended, index == DEVICE_READER);
+		/* Such a plan has suspended the rejected leg before it gets here. */
+		plan.replace = false;
+		update();
+		assert_false(fakes[DEVICE_READER].device.suspended);
+	}
 }
 
 /* The fake device_remove() fails the test if its device still has write counters (hazard W5). */

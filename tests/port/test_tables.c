@@ -448,6 +448,22 @@ static void test_no_descriptor_is_left(void **state)
 	assert_int_equal(test->event_count, 2);
 }
 
+static void test_only_the_running_helper_is_told_to_hold_reads(void **state)
+{
+	const struct table_plan plan = plan_of("data");
+	struct port_test *test = *state;
+	struct tables *tables;
+
+	helper_is(test, "for i in $(seq 100); do [ -s /dev/fd/3 ] && echo ok && break; sleep 0.05; done");
+	tables = tables_new(&test->config);
+	make(tables, "data", 7);
+	tables_hold_reads(tables, &(struct effect){.type = EFFECT_HOLD_READS, .tables = &plan});
+	port_test_run(test, 1);
+	assert_answer(test, 0, 7, 0, "");
+	tables_free(tables);
+	assert_made(test, "[ -s /dev/fd/3 ] || echo ok", 0, "");
+}
+
 static void test_helper_reads_the_plan(void **state)
 {
 	struct table_plan plan = plan_of("data");
@@ -583,6 +599,7 @@ int main(void)
 	    PORT_TEST(test_answers_of_the_helper),
 	    PORT_TEST(test_program_that_does_not_exist),
 	    PORT_TEST(test_no_descriptor_is_left),
+	    PORT_TEST(test_only_the_running_helper_is_told_to_hold_reads),
 	    PORT_TEST(test_helper_reads_the_plan),
 	    PORT_TEST(test_helper_has_four_descriptors),
 	    PORT_TEST(test_lock_file_goes_with_the_devices),

@@ -138,7 +138,8 @@ TEST(a_blocked_demotion_or_deactivation_names_the_user_of_the_device)
 
 		helper_gets_stuck(cluster);
 		command_begins(cluster, 1, &(struct control_request){.type = TYPES[i], .name = MIRROR});
-		assert_obstacle(cluster, OBSTACLE_OPEN, TYPES[i] == CONTROL_DEMOTE ? MIRROR_GOOD : MIRROR_JOINING,
+		assert_obstacle(cluster, OBSTACLE_OPEN,
+				TYPES[i] == CONTROL_DEMOTE ? MIRROR_GOOD : MIRROR_JOINING,
 				"/dev/mapper/data is mounted on /mnt");
 		stuck_helper_ends(cluster, 1, -EBUSY);
 		assert_int_equal(command_ends(cluster, 1, NULL), -EBUSY);

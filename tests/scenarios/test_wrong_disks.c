@@ -45,6 +45,25 @@ static uint8_t *unused_sector(struct small_cluster *cluster, unsigned leg)
 	return metadata_on_disk(cluster, leg) + BLOCK_BYTES + (size_t)3 * SECTOR_BYTES;
 }
 
+/* --- during a reload --- */
+
+TEST(a_waiting_reload_is_told_not_to_resume_the_reads_of_a_rejected_disk)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	helper_gets_stuck(cluster);
+	reader_health_is(cluster, 1, "RR");
+	pass_ms(cluster, INTERVAL_MS);
+	assert_true(last_plan_of(cluster, 1).replace);
+	assert_int_equal(work_of(cluster).effects[EFFECT_HOLD_READS], 0);
+	roll_back_two_heartbeats(cluster, 0);
+	await_next_check(cluster);
+	assert_int_equal(work_of(cluster).effects[EFFECT_HOLD_READS], 1);
+	stuck_helper_ends(cluster, 1, -ECANCELED);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+}
+
 /* --- at activation --- */
 
 TEST(rolled_back_leg_is_refused_at_activation)

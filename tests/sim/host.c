@@ -434,6 +434,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_COPY: disk_daemon_io(sim, node->id, effect); break;
 	case EFFECT_TABLES: tables_plan(sim, node->id, effect); break;
 	case EFFECT_ROUTE: tables_route(sim, node->id, effect); break;
+	case EFFECT_HOLD_READS: tables_hold_reads(sim, node->id, effect); break;
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
 	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect); break;
 	case EFFECT_EXPEL:

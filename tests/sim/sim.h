@@ -550,6 +550,7 @@ struct helper {
 	uint64_t
 	    thread_commands[HELPER_THREADS]; /* the suspend that each further thread waits for; 0: none */
 	unsigned step;
+	bool holds_reads;     /* its daemon has told it not to resume NAME:read */
 	bool follows_verdict; /* roles.c: its daemon had read that its slot was recovered */
 	bool reloads;	      /* decided before the first device above the legs is changed */
 };
@@ -988,6 +989,7 @@ void disk_power_cut(struct sim *sim);
 unsigned tables_leg_of(const struct sim_device *device, unsigned leg_device);
 void tables_plan(struct sim *sim, unsigned node, const struct effect *effect);
 void tables_route(struct sim *sim, unsigned node, const struct effect *effect);
+void tables_hold_reads(struct sim *sim, unsigned number, const struct effect *effect);
 void tables_event(struct sim *sim, const struct sim_event *event);
 void tables_command_done(struct sim *sim, unsigned node, const struct kernel_output *out);
 void tables_health(struct sim *sim, unsigned node, const char *name, uint64_t token);
@@ -1165,6 +1167,7 @@ void wrong_disk_track_numbers(struct sim *sim);
 void wrong_disk_write_begins(struct sim *sim, const struct disk_io *io, const struct sim_disk *disk);
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how);
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
+void wrong_disk_reads_resume(struct sim *sim, unsigned node, const struct sim_disk *disk);
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
 
 /* inherited.c */

@@ -436,6 +436,29 @@ static enum result resume_if_stopped(const struct work *work, unsigned layer)
 	return is_running(layer_info(work, layer)) ? STEP_SKIPPED : resume(work, layer);
 }
 
+/* A plan without a reload resumes NAME:read too, if an earlier helper has left it suspended. */
+static enum result resume_reader(const struct work *work, unsigned layer)
+{
+	if (work->plan->suspended || !layer_info(work, layer).suspended)
+		return resume(work, layer);
+	if (work->helper->reloads && work->helper->holds_reads)
+		return STEP_SKIPPED;
+	for (unsigned leg = 0; leg < LEGS && work->helper->daemon == work->node->daemon; leg++) {
+		struct kernel_device info = info_of(work, work->device->legs[leg]);
+
+		if (is_running(info) && !info.linear.fails)
+			wrong_disk_reads_resume(work->sim, work->node->id,
+						&work->sim->disks[info.linear.reads]);
+	}
+	return command(work, work->device->reader,
+		       work->plan->fail_held ? KERNEL_RESUME : KERNEL_RESUME_NOFLUSH, NULL);
+}
+
+static enum result fail_if_held(const struct work *work, unsigned layer)
+{
+	return changes(work, layer) && layer_info(work, layer).suspended ? STEP_FAILED : STEP_SKIPPED;
+}
+
 static enum result remove_layer(const struct work *work, unsigned layer)
 {
 	int device = *layer_of(work, layer);
@@ -497,9 +520,10 @@ static const struct step make_steps[] = {
     {suspend_with_errors, FLUSH},
     {shortcut_read_status, 0},
     {resume, LOGGED},
-    {resume, READER},
+    {resume_reader, READER},
     {shortcut_withdraw, 0},
     {resume, FLUSH},
+    {fail_if_held, READER},
     {stand_by, TOP},
     {shortcut_load_empty, 0},
     {shortcut_swap_empty, 0},
@@ -718,6 +742,15 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 	helper->planned_ns = sim->now_ns;
 	roles_note_plan(sim, number, (unsigned)mirror, helper);
 	helper_add(sim, node, (unsigned)mirror, helper);
+}
+
+void tables_hold_reads(struct sim *sim, unsigned number, const struct effect *effect)
+{
+	struct sim_device *device = &sim->nodes[number].devices[mirror_by_uuid(sim, &effect->tables->mirror)];
+
+	sim_trace(sim, number, "the helper of %s is to hold reads", effect->tables->name);
+	for (struct helper *helper = device->helpers; helper != NULL; helper = helper->next)
+		helper->holds_reads = true;
 }
 
 /* --- dmsetup status --- */

@@ -248,6 +248,14 @@ void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_dis
 		sim_fail(sim, 7, "node %u copies from disk %u, which it has rejected", node, source->number);
 }
 
+void wrong_disk_reads_resume(struct sim *sim, unsigned node, const struct sim_disk *disk)
+{
+	if (disk->wrong && disk == sim->incident.disk &&
+	    sim->incident.rejected_by[node] == sim->nodes[node].daemon)
+		sim_fail(sim, 7, "node %u resumes reads of disk %u, which it has rejected", node,
+			 disk->number);
+}
+
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk)
 {
 	if (sim->incident.stage != INCIDENT_READY || disk != sim->incident.disk)

@@ -13,7 +13,7 @@ from umlcluster.load import PROGRESS_SECONDS
 from umlcluster.metadata import BLOCK_BYTES
 from umlcluster.mirror import Mirror
 
-from .leg_tests import leg_state_wait
+from .leg_tests import device_sysfs, leg_state_wait
 
 STALE = "lacks acknowledged writes"
 
@@ -39,15 +39,18 @@ def expect_no_device(node):
     node.shell("test ! -e /dev/mapper/data")
 
 
-def pass_detection_window(busy, disk):
-    """Waits for two more heartbeats of node 1, and for writes that an earlier snapshot lacks."""
-
+def pass_two_heartbeats(cluster, disk):
     def heartbeats():
-        with open(busy.cluster.disk_path(disk), "rb") as file:
+        with open(cluster.disk_path(disk), "rb") as file:
             return [file.read(BLOCK_BYTES)[-512:] for _ in range(2)]
 
     before = heartbeats()
     wait_until("two heartbeats", lambda: all(old != new for old, new in zip(before, heartbeats())))
+
+
+def pass_detection_window(busy, disk):
+    """Waits for two more heartbeats of node 1, and for writes that an earlier snapshot lacks."""
+    pass_two_heartbeats(busy.cluster, disk)
     busy.load.progress_wait(busy.alive)
 
 
@@ -295,3 +298,35 @@ def cloned_hosts(lab):
     mirror.deactivate(first)
     mirror.activate(second)
     checks.check_daemons(daemons.values())
+
+
+@test
+def rejection_during_reload(lab):
+    """The source is rolled back while a reload waits for a write to the other leg. A waiting read then gets the new data."""
+    cluster = lab.cluster(1, corosync=False, leg_mib=16)
+    (node,), mirror = cluster.nodes, Mirror(cluster)
+    daemon = daemons_start(cluster, cluster_kind="none", fencing="none")[node]
+    write = f"dd of={mirror.device} bs=4k count=1 iflag=fullblock oflag=direct status=none"
+    mirror.create(node, "--assume-clean")
+    mirror.disk_gate(node, "leg1")
+    mirror.activate(node)
+    node.shell(f"yes old | {write}")
+    snapshot = take_snapshot(cluster, "leg0")
+    node.shell(f"yes new | {write}")
+    pass_two_heartbeats(cluster, "leg0")
+
+    node.run("dmsetup", "suspend", "--noflush", "--nolockfs", "gate")
+    hanging = node.start("sh", "-c", f"yes | {write} seek=1")
+    wait_until("the write hangs", lambda: node.shell(f"cat {device_sysfs(node, 'data-leg1')}/inflight").split()[1] != "0")
+    node.run("dmsetup", "rename", "data:flush", "other")  # `activate` undoes that, and reloads the tables
+    node.start(f"{BUILD}/mirrorlogctl", "activate", "data")
+    wait_until("reads are suspended", lambda: "SUSPENDED" in node.run("dmsetup", "info", "data:read"))
+    read = node.start("dd", f"if={mirror.device}", "bs=4k", "count=1", "iflag=direct", "status=none")
+    restore(cluster, "leg0", snapshot)
+    wait_until("the source is rejected", lambda: STALE in daemon.log())
+    node.run("dmsetup", "resume", "gate")
+    checks.expect("the data", read.check(PROGRESS_SECONDS)[:3], "new")
+    hanging.check(PROGRESS_SECONDS)
+    checks.expect("the legs", mirror.legs(), {"leg1": "good"})
+    mirror.deactivate(node)
+    checks.check_daemons([daemon])

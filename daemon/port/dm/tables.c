@@ -133,6 +133,9 @@ void tables_perform(struct tables *tables, const struct effect *effect)
 	bool is_locked = flock(request.lock_fd, LOCK_EX | LOCK_NB) == 0;
 
 	if (effect->type == EFFECT_TABLES) {
+		/* A request to hold reads ends with its helper. */
+		if (is_locked)
+			(void)!ftruncate(request.lock_fd, 0);
 		plan.no_retries = retries_crash(tables);
 		request.input = &plan;
 		request.input_bytes = sizeof(plan);
@@ -145,6 +148,16 @@ void tables_perform(struct tables *tables, const struct effect *effect)
 	job->helper = helper_run(&tables->config, &request);
 	if (request.lock_fd >= 0)
 		close(request.lock_fd);
+}
+
+void tables_hold_reads(struct tables *tables, const struct effect *effect)
+{
+	struct table_job *job;
+	char path[PATH_MAX];
+
+	LIST_FOREACH (job, &tables->jobs, entry)
+		if (strcmp(job->name, effect->tables->name) == 0 && truncate(lock_path(job, path), 1) != 0)
+			log_write(LOG_ERR, "%s: cannot hold reads: %s: %s", job->name, path, strerror(errno));
 }
 
 void tables_free(struct tables *tables)

@@ -80,7 +80,8 @@ static bool explain_start(const struct mirror *mirror, uint64_t now_ns, struct s
 		return false;
 	if (mirror_wait(mirror).code != CONDITION_NONE)
 		condition = mirror_wait(mirror);
-	else if (explain_obstacle(mirror, status) || explain_tables(mirror, status) || explain_last_ballot(mirror, status))
+	else if (explain_obstacle(mirror, status) || explain_tables(mirror, status) ||
+		 explain_last_ballot(mirror, status))
 		return true;
 	if (phase_has(context, TRAIT_PAST_REMOVAL) && context_is_in_use(context) && disks_lack_data(context))
 		condition.advice = ADVICE_FORCE_DEACTIVATION;
@@ -156,9 +157,10 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_hanging_disk(mirror, now_ns, status) || explain_leg_change(mirror, status) ||
 	    explain_misfit(mirror, status) || explain_rejected_leg(mirror, status) ||
 	    explain_disk(mirror, status) || explain_errors(mirror, status) || explain_stall(mirror, status) ||
-	    explain_obstacle(mirror, status) || explain_creation(mirror, status) || (is_rebuilding && explain_unreadable(mirror, status)) ||
-	    explain_out(mirror, status) || explain_unreadable(mirror, status) ||
-	    explain_stopped_node(mirror, status) || explain_small_disk(mirror, status))
+	    explain_obstacle(mirror, status) || explain_creation(mirror, status) ||
+	    (is_rebuilding && explain_unreadable(mirror, status)) || explain_out(mirror, status) ||
+	    explain_unreadable(mirror, status) || explain_stopped_node(mirror, status) ||
+	    explain_small_disk(mirror, status))
 		return;
 	(void)(explain_copying(mirror, status) || explain_building(mirror, status));
 	explain_replacement(mirror, status);

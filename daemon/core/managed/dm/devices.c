@@ -410,6 +410,7 @@ static bool apply(struct devices *devices, const struct table_plan *plan)
 	top_plan_begins(&devices->top, plan);
 	devices->plan = *copy = *plan;
 	devices->begun_ns = context->host->now_ns;
+	devices->holds_reads = false;
 	move_process(devices, PROCESS_APPLYING);
 	effect_add(&context->host->effects, EFFECT_TABLES, disks_token(context, FOR_TABLES))->tables = copy;
 	return true;
@@ -523,6 +524,29 @@ static bool may_route(const struct devices *devices)
 	       devices->context->role == ROLE_WRITER;
 }
 
+static leg_set_t rejected_legs(const struct context *context)
+{
+	leg_set_t rejected = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		rejected |= disks_is_rejected(context, leg) ? leg_bit(leg) : 0;
+	return rejected;
+}
+
+/*
+ * No leg can be suspended until the running table change has ended. If that is a reload, it would resume the
+ * reads of a rejected disk, so it is told to fail instead.
+ */
+static void hold_reads(struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	if (!is_applying(devices) || devices->holds_reads || rejected_legs(context) == 0)
+		return;
+	devices->holds_reads = true;
+	effect_add(&context->host->effects, EFFECT_HOLD_READS, 0)->tables = &devices->plan;
+}
+
 /*
  * Hurries the suspend of a leg whose disk the heartbeat check has rejected, because nothing else keeps reads
  * away from that disk (hazard S5). A new rejection ends the pause that follows a failed table change. If a
@@ -530,10 +554,8 @@ static bool may_route(const struct devices *devices)
  */
 static void track_rejections(struct devices *devices)
 {
-	leg_set_t rejected = 0;
+	leg_set_t rejected = rejected_legs(devices->context);
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		rejected |= disks_is_rejected(devices->context, leg) ? leg_bit(leg) : 0;
 	if ((rejected & ~devices->rejected) != 0)
 		devices->retry_ns = devices->pause_ns = 0;
 	devices->rejected = rejected;
@@ -549,6 +571,7 @@ bool devices_advance(struct devices *devices)
 	bool has_plan;
 
 	discards_advance(&devices->discards, context);
+	hold_reads(devices);
 	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
 	/*
@@ -767,7 +790,8 @@ void devices_inspect(struct devices *devices, const struct event *result, inspec
 
 const struct device_damage *devices_damage(const struct devices *devices)
 {
-	return devices->damage.kind == DAMAGE_NONE || devices_obstacle(devices) != NULL ? NULL : &devices->damage;
+	return devices->damage.kind == DAMAGE_NONE || devices_obstacle(devices) != NULL ? NULL
+											: &devices->damage;
 }
 
 const struct device_damage *devices_obstacle(const struct devices *devices)

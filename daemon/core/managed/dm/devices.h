@@ -27,6 +27,7 @@ struct devices {
 	struct top top;
 	struct discards discards;
 	bool reload, fail_queued;
+	bool holds_reads; /* the running helper was told not to resume reads */
 	leg_set_t preferred;
 	char spread_failure[SPREAD_FAILURE_BYTES];
 	uint64_t spread_failed_ns;

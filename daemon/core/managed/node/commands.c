@@ -31,7 +31,8 @@ static void activate(struct core *core, const struct control_request *command, u
 	struct mirror *mirror = mirror_by_name(&core->mirrors, command->name);
 
 	if (mirror != NULL && context_is_active(mirror_context(mirror)) &&
-	    context_devices_exist(mirror_context(mirror)) && !devices_need_restoring(mirror_devices(mirror)) &&
+	    context_devices_exist(mirror_context(mirror)) &&
+	    !devices_need_restoring(mirror_devices(mirror)) &&
 	    !(command->degraded &&
 	      (mirror_is_isolated(mirror) || degraded_is_needed(mirror_context(mirror))))) {
 		effect_answer_result(&core->host.effects, &token, 0, "", RESULT(RESULT_UNCHANGED));
