@@ -32,6 +32,7 @@ UML_REST_LIGHT = """stored_mirrors release_commands external_faults
     internal_names_are_taken reads_need_no_daemon reads_stop_for_unknown_disks degraded_after_interrupted_reload
     external_old_kernel external_legs external_usable real_legs write_after_all_disks_return one_writer_alone
     zeroes_stay_on_hidden_pool disk_that_zeroes_stays_thin cache_is_enabled_later plain_mkfs_leaves_legs_equal
+    discards_follow_commands discard_meets_failure obstacles_of_a_standby rejection_during_reload
     cache_is_enabled_while_degraded cache_is_enabled_while_reads_are_spread setup_of_lvm commit_fails_with_its_flush""".split()
 # --rest continues with these long ones, and then runs all others. pacemaker_late_array leaves a node dead, so it is the last test
 # on its cluster.
