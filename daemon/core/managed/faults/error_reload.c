@@ -98,6 +98,11 @@ void error_reload_flushed(struct error_reload *reload, const struct disk_request
 		pause_flushes(reload);
 }
 
+void error_reload_retry_flush(struct error_reload *reload)
+{
+	reload->flush_retry_ns = 0;
+}
+
 bool error_reload_flush_fails(const struct error_reload *reload)
 {
 	return devices_unflushed_legs(reload->devices) != 0 &&

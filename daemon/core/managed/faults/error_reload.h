@@ -24,6 +24,9 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait);
 
 void error_reload_flushed(struct error_reload *reload, const struct disk_request *flush, bool success);
 
+/* Ends the pause after a failed flush. */
+void error_reload_retry_flush(struct error_reload *reload);
+
 /* True if writes wait for a flush that has just failed. */
 bool error_reload_flush_fails(const struct error_reload *reload);
 

@@ -136,7 +136,7 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 	 */
 	mirror->requests.reload_ns = context->host->now_ns;
 	slot_io_retry(context);
-	mirror->error_reload.flush_retry_ns = 0;
+	error_reload_retry_flush(&mirror->error_reload);
 	/*
 	 * Tell the I/O monitor (dm/io_health.c) now that the reload will requeue the writes which dm-mirror
 	 * holds. PRESUSPEND would be too late, because the kernel removes those writes from its I/O
