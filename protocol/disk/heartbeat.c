@@ -505,6 +505,14 @@ struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 	return heartbeats_judge(returning, source);
 }
 
+bool heartbeats_are_remnants(const struct heartbeats *heartbeats)
+{
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
+		if (heartbeats->nodes[i].stored == BLOCKS_PER_NODE)
+			return false;
+	return heartbeats->fault.kind == DISK_STALE;
+}
+
 bool disk_faults_are_equal(const struct disk_fault *a, const struct disk_fault *b)
 {
 	return a->kind == b->kind && a->node == b->node && a->signature == b->signature;

@@ -234,6 +234,12 @@ struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struc
 struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 					     const struct heartbeats *source);
 
+/*
+ * True if the disk was erased, and has only the heartbeats that landed late, each with a copy of an old
+ * superblock. Such a superblock says nothing about the data, so the disk is no side of a split brain.
+ */
+bool heartbeats_are_remnants(const struct heartbeats *heartbeats);
+
 bool disk_faults_are_equal(const struct disk_fault *a, const struct disk_fault *b);
 
 /* Describes the fault as a clause for messages, such as "the disk was overwritten by another program". */

@@ -2,6 +2,8 @@
 /* Several faults meet within one activation or leg change. */
 #include <errno.h>
 
+#include "protocol/disk/selection.h"
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/more_legs.h"
 #include "tests/unit/runner.h"
 
@@ -122,4 +124,81 @@ TEST(a_reload_that_returns_the_errors_raises_no_alarm)
 	assert_int_not_equal(table_of(cluster, 1), table);
 	assert_true(last_plan_of(cluster, 1).fail_held);
 	assert_int_equal(status_on(cluster, 1).lost_writes_s, 0);
+}
+
+/* --- disks that mirrorlogctl prepares --- */
+
+/* As `re-add`, which replaces the superblocks of leg 1 in ascending order, and keeps the heartbeats. */
+static void prepare_blocks(struct small_cluster *cluster, const struct superblock *label, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		uint8_t block[BLOCK_BYTES] = {};
+
+		if (i < BLOCKS_PER_NODE)
+			superblock_encode(label, block);
+		memcpy(metadata_on_disk(cluster, 1) + i * BLOCK_BYTES, block, HEARTBEAT_OFFSET);
+	}
+}
+
+/* The search of node 3 reads the disk after that many blocks, and ends before or after the leg has joined. */
+static void search_meets_re_add(size_t blocks, bool ends_after_join)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+	struct superblock label, old;
+
+	deactivate(cluster, 3);
+	fail_leg(cluster, 1);
+	old = label_on_disk(cluster, 1);
+	label = label_on_disk(cluster, 0);
+	label.generation = superblock_returning_generation(&old, &label);
+	label.self = 1;
+	label.legs[1].state = LEG_BUILDING;
+	label.legs[1].since_epoch = generation_epoch(label.generation);
+	prepare_blocks(cluster, &label, blocks);
+	searches_wait(cluster, true);
+	command_begins(cluster, 3, &ACTIVATION);
+	searches_hang(cluster);
+	prepare_blocks(cluster, &label, SUPERBLOCKS_MAX);
+	if (ends_after_join)
+		re_add_leg(cluster, 1);
+	assert_false(command_is_answered(cluster, 3));
+	searches_end(cluster);
+	if (!ends_after_join)
+		re_add_leg(cluster, 1);
+	assert_int_equal(command_ends(cluster, 3, NULL), 0);
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	assert_both_legs_in_sync(cluster);
+	assert_string_equal(warnings_of(cluster, 3), "");
+	cluster_free(cluster);
+}
+
+TEST(a_slow_search_does_not_reject_a_disk_that_is_being_re_added)
+{
+	for (size_t blocks = 0; blocks <= (size_t)CLUSTER_NODES * BLOCKS_PER_NODE; blocks++) {
+		search_meets_re_add(blocks, false);
+		search_meets_re_add(blocks, true);
+	}
+}
+
+/* The heartbeat carries a superblock from when leg 0 was the only one in sync. A killed `replace` has erased all others. */
+TEST(a_late_heartbeat_on_an_erased_disk_is_no_split_brain)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint8_t late[BLOCK_BYTES];
+	struct superblock erased, current;
+
+	fail_leg(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	memcpy(late, metadata_on_disk(cluster, 0), sizeof(late));
+	replace_leg(cluster, 1);
+	fail_leg(cluster, 0);
+	memset(metadata_on_disk(cluster, 0), 0, SUPERBLOCK_AREA_BYTES);
+	memcpy(metadata_on_disk(cluster, 0), late, sizeof(late));
+	erased = label_on_disk(cluster, 0);
+	current = label_on_disk(cluster, 1);
+	assert_true(superblocks_diverge(&erased, &current));
+	pass_ms(cluster, 60000);
+	assert_null(strstr(status_on(cluster, 1).trouble.text, "split brain"));
+	assert_string_equal(status_on(cluster, 1).legs[0].returned_path, "");
+	replace_leg(cluster, 0);
 }

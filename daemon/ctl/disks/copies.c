@@ -60,7 +60,7 @@ bool copy_is_current(const struct found_mirror *mirror, const struct labelled_di
 const struct labelled_disk *copy_rival(const struct found_mirror *mirror, const struct labelled_disk *disk)
 {
 	FOR_DISKS (other, mirror->disks)
-		if (superblocks_diverge(&other->label, &disk->label))
+		if (disk_faults_are_split(other, disk))
 			return other;
 	return NULL;
 }
@@ -193,7 +193,7 @@ static bool is_better(const struct found_mirror *mirror, const struct labelled_d
 {
 	const struct superblock *current = &mirror->current->label;
 
-	if (best == disk || superblocks_diverge(&best->label, &disk->label))
+	if (best == disk || disk_faults_are_split(best, disk))
 		return false;
 	if (is_in_sync(mirror, disk))
 		return is_behind || ranking_has_worse_data(current, disk->label.self, best->label.self);

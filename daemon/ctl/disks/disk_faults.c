@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "daemon/ctl/disks/probe.h"
+#include "protocol/disk/selection.h"
 
 /* A fault that changes with each read, as on a disk that another program is writing, counts after this many. */
 #define READS_MAX 8
@@ -100,4 +101,16 @@ bool disk_faults_judge_returning(const struct labelled_disk *returning, const st
 				 struct disk_verdict *ret_verdict)
 {
 	return judge_until_stable(judge_by_source, returning, source, ret_verdict);
+}
+
+static bool was_erased(const struct labelled_disk *disk)
+{
+	struct heartbeats heartbeats;
+
+	return disk_faults_read_heartbeats(disk, &heartbeats) && heartbeats_are_remnants(&heartbeats);
+}
+
+bool disk_faults_are_split(const struct labelled_disk *a, const struct labelled_disk *b)
+{
+	return superblocks_diverge(&a->label, &b->label) && !was_erased(a) && !was_erased(b);
 }

@@ -11,7 +11,7 @@ struct disk_verdict {
 	bool ahead_of_source; /* the only fault: a returning disk has writes that the source lost */
 };
 
-/* All functions complain and return false if a disk cannot be read. */
+/* These functions complain and return false if a disk cannot be read. */
 
 /* Read the first `size` bytes of a disk into a buffer from disk_buffer(). */
 bool disk_faults_read(const struct labelled_disk *disk, uint8_t *ret_bytes, size_t size);
@@ -25,5 +25,8 @@ bool disk_faults_judge(const struct found_mirror *mirror, const struct labelled_
 /* Judge a failed disk that is to be added again. */
 bool disk_faults_judge_returning(const struct labelled_disk *returning, const struct labelled_disk *source,
 				 struct disk_verdict *ret_verdict);
+
+/* The disks were modified independently. One that cannot be read is judged by its superblock alone. */
+bool disk_faults_are_split(const struct labelled_disk *a, const struct labelled_disk *b);
 
 #endif

@@ -15,7 +15,6 @@
 #include "daemon/port/disk/udev_state.h"
 #include "protocol/disk/lineage.h"
 #include "protocol/disk/proposal_text.h"
-#include "protocol/disk/selection.h"
 
 /* --- what is wrong --- */
 
@@ -48,7 +47,7 @@ static void check_pair(struct json_object *problems, const struct found_mirror *
 	if (uuid_equal(leg_uuid(a), leg_uuid(b)))
 		add_problem(problems, "duplicate", b, "%s",
 			    disk_duplicate_advice(name_of_disk(a), name_of_disk(b), advice));
-	else if (superblocks_diverge(&a->label, &b->label) &&
+	else if (disk_faults_are_split(a, b) &&
 		 !lineages_are_discarded(&a->label, &b->label, &mirror->current->label))
 		add_problem(
 		    problems, "split-brain", b,

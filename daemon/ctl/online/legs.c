@@ -10,13 +10,13 @@
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/scsi_fencing.h"
 #include "daemon/ctl/online/consequences.h"
 #include "daemon/ctl/online/wait.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/disk/ranking.h"
-#include "protocol/disk/selection.h"
 
 /* --- legs as the daemon knows them --- */
 
@@ -245,7 +245,7 @@ const struct labelled_disk *leg_source_for(const char *name, const struct legs *
 bool legs_agree_with(const struct legs *legs, const struct labelled_disk *disk, unsigned leg)
 {
 	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++) {
-		if (other->in_use == NULL || !superblocks_diverge(&disk->label, &other->in_use->label))
+		if (other->in_use == NULL || !disk_faults_are_split(disk, other->in_use))
 			continue;
 		(void)complain("split brain: %s was modified without the other disk%s. If its data is not "
 			       "needed: mirrorlogctl replace %s %s %s --wipe",

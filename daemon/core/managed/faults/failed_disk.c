@@ -7,6 +7,7 @@
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "protocol/disk/heartbeat.h"
 #include "protocol/disk/selection.h"
 #include "daemon/core/timers.h"
 
@@ -66,12 +67,15 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 	memset(failed->returned, 0, sizeof(failed->returned));
 	for (size_t i = 0; i < count; i++) {
 		const struct found_disk *disk = &disks[i];
+		struct heartbeats heartbeats;
 		unsigned leg;
 
 		if (superblock_decode(disk->label, &superblock) != SUPERBLOCK_GOOD)
 			continue;
 		leg = superblock.self;
-		if (leg == own.source || !uuid_equal(&superblock.legs[leg].disk, &own.legs[leg].disk))
+		heartbeats_init(&heartbeats, &superblock, disk->label);
+		if (leg == own.source || !uuid_equal(&superblock.legs[leg].disk, &own.legs[leg].disk) ||
+		    heartbeats_are_remnants(&heartbeats))
 			continue;
 		failed->returned[leg][0] = '\0'; /* `re-add` refuses a disk that is visible twice */
 		if (superblocks_diverge(&superblock, &own))
