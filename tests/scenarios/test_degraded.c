@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "protocol/cluster/frame.h"
-#include "tests/scenarios/small_cluster.h"
+#include "tests/scenarios/disk_incidents.h"
 #include "tests/unit/runner.h"
 
 static const struct control_request degraded = {.type = CONTROL_ACTIVATE,
@@ -358,4 +358,56 @@ TEST(is_not_refused_for_a_node_without_disks)
 	assert_false(command_is_answered(cluster, 2));
 	node_is_dead(cluster, 3);
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+}
+
+enum header_case { HEADER_DIFFERS, HEADER_IS_UNREADABLE, NODE_HAS_ACTIVATED };
+
+/* Leg 2 is missing. Node 1 reads the header of the unreachable node 3 from leg 0, and then from leg 1. */
+static void slots_are_read_from_another_disk(enum header_case which)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 3,
+									       .mirrors = 1,
+									       .legs = 3,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
+	struct slot_header header;
+	const char *text;
+
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	header = header_on_disk(cluster, 1, 3);
+	header.life++;
+	if (which == HEADER_IS_UNREADABLE)
+		block_becomes_unreadable(cluster, 1, superblock_header_offset(3));
+	else
+		slot_header_encode(&header, 3, metadata_on_disk(cluster, 1) + superblock_header_offset(3));
+	leg_fails(cluster, 2, NODE_NONE, true);
+	command_begins(cluster, 1, &degraded);
+	pass_ms(cluster, 5000);
+	assert_false(command_is_answered(cluster, 1));
+	leg_fails(cluster, 0, NODE_NONE, true);
+	if (which == NODE_HAS_ACTIVATED)
+		twin_writes_heartbeat(cluster, 1, 3);
+	pass_ms(cluster, 15000);
+	node_start(cluster, 3, true);
+	if (command_ends(cluster, 1, &text) != 0)
+		assert_contains(text, "a node outside the group");
+	assert_int_equal(superblock_in_sync((struct superblock[]){label_on_disk(cluster, 1)}),
+			 which == NODE_HAS_ACTIVATED ? 7 : 2);
+	cluster_free(cluster);
+}
+
+TEST(is_not_refused_for_a_header_that_differs_between_the_disks)
+{
+	slots_are_read_from_another_disk(HEADER_DIFFERS);
+}
+
+TEST(is_not_refused_for_a_header_that_is_unreadable_on_one_disk)
+{
+	slots_are_read_from_another_disk(HEADER_IS_UNREADABLE);
+}
+
+TEST(is_refused_if_another_disk_shows_an_activation_and_new_heartbeats)
+{
+	slots_are_read_from_another_disk(NODE_HAS_ACTIVATED);
 }

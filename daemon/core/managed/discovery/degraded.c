@@ -101,6 +101,7 @@ void degraded_allow(const struct context *context, enum consent consent)
 		return;
 	}
 	*context->degraded = (struct degraded){.consent = consent,
+					       .since_ns = context->host->now_ns,
 					       .headers_ticket = consent != CONSENT_NONE
 								     ? peers_ask(context->peers)
 								     : 0};
@@ -203,19 +204,22 @@ static void watch_absent_nodes(const struct context *context)
 		uint64_t changed_ns = peers_changed_ns(context->peers, node),
 			 life = peers_header(context->peers, node)->life;
 		struct watched_node *watched = &degraded->nodes[node - 1];
-		/*
-		 * Detect whether the node has changed its slot header. If the headers were read from another
-		 * disk than last time, they may differ only because one disk has missed a write. Then compare
-		 * only the random ID of the node's activation (`life`), which is new for each activation.
-		 */
-		bool has_changed = degraded->leg == peers_leg(context->peers)
-				       ? watched->header_ns != changed_ns
-				       : watched->life != life;
+		bool is_same_disk = degraded->leg == peers_leg(context->peers);
 
 		watched->was_absent |= node != context->node &&
 				       !replica_is_member(&context->host->replica, node);
-		if (degraded->headers_ticket == 0 && watched->was_absent && has_changed)
-			lapse(context, UNSEEN_USE);
+		/*
+		 * A header on another disk may differ only because one disk has missed a write, or cannot
+		 * read it. So another activation ID (`life`) there counts only together with new heartbeats,
+		 * which each activation writes first. The ballot reads those before it commits.
+		 */
+		if (degraded->headers_ticket == 0 && watched->was_absent) {
+			watched->has_other_life |= watched->life != life;
+			if ((is_same_disk && watched->header_ns != changed_ns) ||
+			    (watched->has_other_life &&
+			     liveness_sighting(context, node)->seen_ns >= degraded->since_ns))
+				lapse(context, UNSEEN_USE);
+		}
 		watched->life = life;
 		watched->header_ns = changed_ns;
 	}

@@ -29,6 +29,7 @@ struct degraded {
 	uint64_t leaderless_ns;
 
 	enum consent consent;
+	uint64_t since_ns; /* when it was given */
 	/*
 	 * Why the permission to start without a disk (`activate --degraded` or --start-after) has expired;
 	 * empty while it holds.
@@ -92,8 +93,9 @@ struct degraded {
 		 * allowed.
 		 */
 		bool was_absent;
-		uint64_t header_ns; /* when the node's slot header last changed */
-		uint64_t life;	    /* the random ID of the node's activation, from its slot header */
+		bool has_other_life; /* `life` has changed since then */
+		uint64_t header_ns;  /* when the node's slot header last changed */
+		uint64_t life;	     /* the random ID of the node's activation, from its slot header */
 	} nodes[SLOTS_MAX];
 	unsigned leg; /* the leg from which the slot headers were last read */
 };
