@@ -841,3 +841,21 @@ TEST(waiting_settings_do_not_keep_overtaking_a_failure)
 		cluster_free(cluster);
 	}
 }
+
+/* A second rewrite would delay the next mark by a further request. */
+TEST(an_unreadable_header_is_rewritten_only_once)
+{
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(2), .request_ms = 9500};
+	struct small_cluster *cluster = trial->cluster;
+
+	fail_leg(cluster, 1);
+	slow_down(trial);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(1));
+	for (unsigned i = 0; has_unreadable_block(cluster, 0); i++)
+		tick(trial, i, 6, "the rewrite");
+	pass_ms(cluster, 3 * trial->request_ms);
+	const char *first = strstr(warnings_of(cluster, 1), "is rewritten");
+
+	assert_non_null(first);
+	assert_null(strstr(first + 1, "is rewritten"));
+}

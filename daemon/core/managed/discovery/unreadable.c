@@ -171,11 +171,32 @@ static void read_own_header(const struct context *context)
 		(void)peers_ask(context->peers);
 }
 
+/*
+ * Rewrites this node's unreadable header, and repeats that only if a later read fails too. On a slow disk, a
+ * needless rewrite would hold up the marks.
+ */
+static void rewrite_own_header(const struct context *context)
+{
+	struct unreadable *unreadable = context->unreadable;
+
+	if (!slot_is_durable(context->slot, unreadable->rewrite_version))
+		return;
+	if (unreadable->rewrite_version != 0 && unreadable->rewrite_ticket == 0)
+		unreadable->rewrite_ticket = peers_ask(context->peers);
+	if (!peers_answered(context->peers, unreadable->rewrite_ticket))
+		return;
+	log_mirror(context, LOG_WARNING, "this node's slot header is unreadable, and is rewritten");
+	unreadable->rewrite_version = slot_rewrite_header(context->slot);
+	unreadable->rewrite_ticket = 0;
+}
+
 static void watch_headers(const struct context *context)
 {
 	struct host *host = context->host;
 	bool own;
 
+	if (!peers_unreadable(context->peers, context->node))
+		context->unreadable->rewrite_version = 0;
 	if (peers_all_unreadable(context->peers) == 0)
 		return;
 	for (node_id_t node = 1; node <= context->superblock.slots && context_is_in_use(context); node++)
@@ -187,12 +208,8 @@ static void watch_headers(const struct context *context)
 	if (host->now_ns >= context->unreadable->reread_ns) {
 		context->unreadable->reread_ns = host->now_ns + RETRY_LATER_NS;
 		nodes_poll_headers(context);
-		if (own) {
-			effect_log(&host->effects, LOG_WARNING,
-				   "%s: this node's slot header is unreadable, and is rewritten",
-				   context->name);
-			(void)slot_rewrite_header(context->slot);
-		}
+		if (own)
+			rewrite_own_header(context);
 	}
 	context_wake(context, context->unreadable->reread_ns);
 }

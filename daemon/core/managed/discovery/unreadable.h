@@ -16,6 +16,11 @@
 
 struct unreadable {
 	uint64_t reread_ns;
+	/*
+	 * The version of the slot that rewrites this node's header, and the ticket of the first read after that
+	 * write. The ticket is 0 until the version is durable.
+	 */
+	uint64_t rewrite_version, rewrite_ticket;
 	/* How many reads of the slot headers this node has begun, and when it began the last one. */
 	uint64_t headers_read, headers_ns;
 	/*
