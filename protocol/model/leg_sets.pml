@@ -501,12 +501,13 @@ inline write_accept(l)
 		:: else ->
 			if
 			:: todo[n] -> skip
-			:: else -> end_ballot(); ballot[n] = w; lead[n] = PUBLISHING; todo[n] = NEXT_SYNC(w) | NEXT_BUILD(w)
+			:: else -> end_ballot(); ballot[n] = w; lead[n] = PUBLISHING; todo[n] = NEXT_SYNC(w) | NEXT_BUILD(w) & S
 			fi
 		fi
 	}
 }
 
+/* A leg that neither was nor is in sync gets the epoch only by spread(). */
 inline publish(l)
 {
 	d_step {

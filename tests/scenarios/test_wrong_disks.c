@@ -501,6 +501,15 @@ TEST(new_disk_has_receipts_once_it_is_in_sync)
 	assert_activation_refused(cluster, 1, disk_fault_text(DISK_STALE));
 }
 
+/* The resync is paused, because its writes to the slot would come first. */
+static void heartbeat_of_joining_disk_waits(struct small_cluster *cluster)
+{
+	const struct control_request pause = command_for(CONTROL_COPY_PAUSE, "");
+
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	next_write_waits(cluster, 1, 1);
+}
+
 /* The disk is zeroed between node 1's check of it and its first write, for which the decision to admit it is pending. */
 TEST(first_heartbeat_does_not_revive_a_zeroed_disk)
 {
@@ -516,7 +525,7 @@ TEST(first_heartbeat_does_not_revive_a_zeroed_disk)
 	superblock.generation = 1;
 	superblock_encode(&superblock, metadata);
 	change = leg_command(1, LEG_BUILDING, &superblock.legs[1].disk);
-	writes_wait_from_decision(cluster, 1);
+	heartbeat_of_joining_disk_waits(cluster);
 	command_begins(cluster, 1, &change);
 	pass_ms(cluster, FAILOVER_MS);
 	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[0].stored, 1);
@@ -904,10 +913,12 @@ TEST(degraded_activation_that_cannot_read_a_proposal_stops_once)
 TEST(a_disk_whose_heartbeat_hung_during_its_rebuild_gets_a_receipt_later)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
+	const struct control_request resume = command_for(CONTROL_COPY_RESUME, "");
 
 	fail_leg(cluster, 1);
-	next_write_waits(cluster, 1, 1);
+	heartbeat_of_joining_disk_waits(cluster);
 	begin_replacement(cluster, 1);
+	assert_int_equal(command(cluster, 1, &resume, NULL), 0);
 	snapshot_take(cluster, 1);
 	pass_ms(cluster, INTERVAL_MS);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);

@@ -121,10 +121,17 @@ void ballot_abandon(struct ballot *ballot)
 		(void)end(ballot);
 }
 
+/*
+ * A node that has lost all legs in sync leaves the lead to the others for a while. Each search clears the
+ * errors of such disks, so it would otherwise return at once, and discard the votes with a new ballot.
+ */
 void ballot_resign(struct ballot *ballot)
 {
-	if (!ballot_is_idle(ballot) && ballot->state.now != BALLOT_PUBLISHING)
-		(void)lose(ballot);
+	const struct context *context = ballot->context;
+
+	if (ballot_is_idle(ballot) || ballot->state.now == BALLOT_PUBLISHING)
+		return;
+	(void)(disks_lack_data(context) && nodes_others_can_serve(context) ? fail(ballot) : lose(ballot));
 }
 
 /*
@@ -473,17 +480,22 @@ static void record_demotion(const struct ballot *ballot, const struct accept_rec
 		own_blocks_attach_accept(ballot->context, leg_set_first(demoted), decided);
 }
 
+/*
+ * A leg that neither was nor will be in sync gets the superblock only afterwards, from ballot_spread(). If it
+ * alone had the epoch, the nodes that reach only the legs in sync could neither read that nor lead without it.
+ */
 static bool publish(struct ballot *ballot)
 {
+	const struct context *context = ballot->context;
 	const struct accept_record decided = ballot->accepted;
 	struct superblock *next = &ballot->accepted.next;
+	leg_set_t legs = superblock_members(next) &
+			 (superblock_in_sync(next) | superblock_in_sync(&context->superblock));
 
 	assert(decided.ballot == ballot->generation);
 	check_read_back(ballot);
 	next->proposal = (struct leg_change){.wanted = false};
-	ballot->publishing = store(ballot->context,
-				   superblock_members(next) &
-				       (ballot->kept | slot_legs_with_growth(ballot->context->slot)),
+	ballot->publishing = store(context, legs & (ballot->kept | slot_legs_with_growth(context->slot)),
 				   next);
 	record_demotion(ballot, &decided);
 	return move(ballot, BALLOT_PUBLISHING);

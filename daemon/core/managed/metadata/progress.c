@@ -49,12 +49,12 @@ void progress_note_ballot(const struct context *context, bool is_in_ballot, uint
 	uint64_t generation = own_ballot > context->superblock.generation ? own_ballot
 									  : context->superblock.generation;
 	uint64_t now_ns = context->host->now_ns;
+	/* A node that halts and resumes gets no new time for the same proposal, which must time out. */
+	bool has_had_time = context->superblock.proposal.wanted && part->counted_ns > part->begun_ns;
 
-	if (is_in_ballot != part->is_open || generation != part->generation)
-		*part = (struct own_part){.is_open = is_in_ballot,
-					  .generation = generation,
-					  .begun_ns = now_ns,
-					  .counted_ns = now_ns};
+	if (generation != part->generation || (is_in_ballot != part->is_open && !has_had_time))
+		*part = (struct own_part){.generation = generation, .begun_ns = now_ns, .counted_ns = now_ns};
+	part->is_open = is_in_ballot;
 	if (!is_in_ballot ||
 	    part->counted_ns + REACTION_NS > part->begun_ns + BALLOT_HEARTBEATS * progress_pace_ns(context) ||
 	    !context_is_due(context, part->counted_ns + REACTION_NS))

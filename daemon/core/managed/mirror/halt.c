@@ -13,6 +13,21 @@
 /* --- when to halt --- */
 
 /*
+ * Returns the legs in sync that have hung for this node, if the proposal fails only rebuilding legs. No error
+ * ends a hang of the last leg (faults/hang.c), and the node can neither vote there nor read the other votes.
+ * It need not wait for its flush either: if that reveals a lost cache, there is no other leg to keep.
+ */
+static leg_set_t hanging_last_legs(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t kept = superblock_kept(superblock, &superblock->proposal);
+
+	if (!leg_change_is_failure(&superblock->proposal) || kept != superblock_in_sync(superblock))
+		return 0;
+	return disk_io_stuck_legs(context, kept, HAND_OVER_NS + disk_io_pace_ns(context, kept));
+}
+
+/*
  * True if this node can use a leg that stays in sync under the proposed leg change. One such leg suffices,
  * because any other leg that this node lacks will be failed too.
  *
@@ -24,7 +39,7 @@ static bool reaches_kept_leg(const struct context *context)
 {
 	leg_set_t kept = superblock_kept(&context->superblock, &context->superblock.proposal);
 
-	return disks_can_serve(context) &&
+	return (disks_serving(context) & ~hanging_last_legs(context)) != 0 &&
 	       !(leg_set_has(kept, context->superblock.source) && disks_lack_reconnecting_source(context));
 }
 
