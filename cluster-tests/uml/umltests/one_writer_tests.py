@@ -377,8 +377,10 @@ def obstacles_of_a_standby(lab: Lab) -> None:
     mirror.tell(node, "demote", "data")
     for begin, phrase, undo in (
         (f"echo text >{DEVICE}", "regular file", f"rm {DEVICE}"),
-        (f"dmsetup create other --table '0 8 linear {DEVICE}-leg1 0'", "data-leg1 is part of /dev/mapper/other", "dmsetup remove other"),
-        (f"losetup --find --read-only {DEVICE}:logged", "data:logged is open", f"losetup -d $(losetup -nO NAME -j {DEVICE}:logged)"),
+        (f"dmsetup create other --table '0 8 linear {DEVICE}-leg1 0'", "data-leg1 is part of /dev/mapper/other",
+         "dmsetup remove other"),
+        (f"losetup --find --read-only {DEVICE}:logged", "data:logged is open",
+         f"losetup -d $(losetup -nO NAME -j {DEVICE}:logged)"),
         (f"blockdev --setrw {DEVICE}-leg0", "data-leg0 is not protected", f"{CTL} activate data"),
         ("dmsetup remove data:standby", "is not protected", f"{CTL} activate data"),
     ):
