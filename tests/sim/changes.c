@@ -348,6 +348,15 @@ static bool is_admitted(struct sim *sim)
 	return false;
 }
 
+/* Two machines then run with one node ID, which only the promise about data covers. */
+static bool duplicates_node(unsigned kind)
+{
+	bool (*const *steps)(struct sim *) = KINDS[kind].steps;
+
+	return steps[0] == share_disks ||
+	       (steps[0] == cut_off && (steps[2] == replace || steps[2] == start_clone));
+}
+
 static bool begin(struct sim *sim)
 {
 	struct changes *changes = &sim->changes;
@@ -360,7 +369,8 @@ static bool begin(struct sim *sim)
 	if (!await_write(sim) || !wait_briefly(sim))
 		return false;
 	MASK_FOREACH (kind, sim->options.changes)
-		if (mask_count(nodes) >= KINDS[kind].nodes && mask_count(spares) >= KINDS[kind].spares)
+		if (mask_count(nodes) >= KINDS[kind].nodes && mask_count(spares) >= KINDS[kind].spares &&
+		    !(sim->options.scope == SCOPE_TWO_FAULTS && duplicates_node(kind)))
 			kinds |= mask_of(kind);
 	if (kinds == 0) {
 		changes->remaining = 0;
