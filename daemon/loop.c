@@ -467,6 +467,7 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	case EFFECT_FIND:
 	case EFFECT_REMEMBER:
 	case EFFECT_CHECK_IDLE:
+	case EFFECT_SURVEY:
 	case EFFECT_CLOSE:
 	case EFFECT_READ:
 	case EFFECT_WRITE:

@@ -37,6 +37,8 @@ struct features {
  * this flag before it creates that device.
  */
 #define FEATURE_STANDBY (UINT64_C(1) << 12)
+/* A compatible flag, only in the FEATURES record: the daemon replies to INQUIRY. */
+#define FEATURE_INQUIRY (UINT64_C(1) << 14)
 /* In the feature flags that a daemon broadcasts, the eight bits from this one on are its fencing_set_t. */
 #define FEATURE_FENCING_SHIFT 24
 /*

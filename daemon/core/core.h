@@ -54,6 +54,7 @@ enum event_type {
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_IDLE_CHECKED, /* answers EFFECT_CHECK_IDLE */
+	EVENT_SURVEYED,	    /* answers EFFECT_SURVEY */
 	EVENT_STORED,	    /* answers EFFECT_STORE */
 	EVENT_NODE_LIST, /* corosync's node list, whenever it was read. No leader of an external log acts before the first */
 	EVENT_COMMAND, /* an administrator's command; EFFECT_ANSWER answers */
@@ -222,6 +223,11 @@ struct event {
 			bool tool_runs;		   /* a mirrorlogctl of this node has the mirror's lock */
 			struct device_number disk; /* one closed disk that has such I/O, if that is known */
 		} idle;
+		struct {
+			enum misfit misfit; /* these three: as in daemon/port/disk/survey.h */
+			const struct disk_traits *traits;
+			bool is_in_use;
+		} surveyed;
 		int store_error; /* 0 or a negative errno */
 		struct control_request command;
 		const struct external_start *start;
@@ -271,6 +277,7 @@ enum effect_type {
 	EFFECT_HEAL, /* prepare a disk for a failed leg, and command the leg change. One at a time for a mirror */
 	EFFECT_HEAL_STOP,  /* end the one with this token early */
 	EFFECT_CHECK_IDLE, /* what else on this node may write to disks of idle.mirror? */
+	EFFECT_SURVEY,	   /* does this node see or use the disk with that fingerprint? One at a time */
 	EFFECT_LOG,	   /* a line for the log of the daemon */
 	EFFECT_ANSWER,	   /* to EVENT_COMMAND, with its token */
 
@@ -386,6 +393,7 @@ struct effect {
 			const char *uuid; /* of its log; NULL: erase it */
 			const struct noted_legs *noted;
 		} debt;
+		struct uuid survey; /* the fingerprint */
 		const char *health; /* name of the mirror */
 		struct {
 			int priority; /* LOG_ERR .. LOG_DEBUG of syslog(3) */

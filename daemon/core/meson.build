@@ -117,6 +117,7 @@ core_sources = files(
   'managed/mirror/invariants.c',
   'managed/mirror/mirror.c',
   'managed/node/drain.c',
+  'managed/node/inquiry.c',
   'managed/node/reporter.c',
   'managed/diagnosis/explain.c',
   'managed/diagnosis/explain_nodes.c',

@@ -85,6 +85,7 @@ command_sources = files(
   'disks/expected.c',
   'disks/guard.c',
   'disks/history.c',
+  'disks/other_nodes.c',
   'disks/reuse.c',
   'disks/turn.c',
   'input/command_line.c',

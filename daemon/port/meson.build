@@ -2,7 +2,7 @@
 # Disks with labels: for the daemon and mirrorlogctl.
 disk_scan_deps = [protocol_dep, threads_dep, udev_dep, kmod_dep]
 disk_scan_lib = static_library('disk_scan',
-  files('disk/called.c', 'disk/find.c', 'disk/holders.c', 'disk/provisioning.c', 
+  files('disk/called.c', 'disk/find.c', 'disk/holders.c', 'disk/provisioning.c', 'disk/survey.c',
   'disk/traits.c', 'disk/udev_state.c', 'disk/write_cache.c',
     'system/block_device.c', 'system/dm_status.c', 'system/file.c', 'system/kernel_defects.c', 'system/kernel_modules.c',
     'system/multipath_map.c', 'system/sysfs.c', 'system/disk_queue.c', 'system/defaults_file.c', 'system/state_file.c', 'system/tool_lock.c'),

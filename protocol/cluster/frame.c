@@ -198,13 +198,17 @@ static void read_standing(struct bytes_reader *reader, struct record *record)
 /* Release 0.3 rejects results above MISFIT_DUPLICATE, so those follow a "missing" in a byte of their own. */
 static void write_visibility(struct bytes_writer *writer, const struct record *record)
 {
+	enum misfit result = record->visibility.result;
+
 	write_uuid(writer, &record->visibility.mirror);
 	bytes_write_u64(writer, record->visibility.request);
 	write_uuid(writer, &record->visibility.disk);
 	bytes_write_u64(writer, record->visibility.reply);
-	if (record->visibility.result > MISFIT_DUPLICATE)
-		bytes_write_u8(writer, MISFIT_MISSING);
-	bytes_write_u8(writer, (uint8_t)record->visibility.result);
+	bytes_write_u8(writer, (uint8_t)(result > MISFIT_DUPLICATE ? MISFIT_MISSING : result));
+	if (result > MISFIT_DUPLICATE || record->visibility.regions != 0)
+		bytes_write_u8(writer, (uint8_t)result);
+	if (record->visibility.regions != 0)
+		bytes_write_u64(writer, record->visibility.regions);
 }
 
 static void read_visibility(struct bytes_reader *reader, struct record *record)
@@ -214,12 +218,38 @@ static void read_visibility(struct bytes_reader *reader, struct record *record)
 	read_uuid(reader, &record->visibility.disk);
 	record->visibility.reply = bytes_read_u64(reader);
 	record->visibility.result = (enum misfit)read_below(reader, MISFIT_DUPLICATE + 1);
-	if (record->visibility.result == MISFIT_MISSING && bytes_reader_left(reader) > 0) {
+	if (bytes_reader_left(reader) > 0) {
 		uint8_t detail = bytes_read_u8(reader);
 
-		if (detail > MISFIT_DUPLICATE && detail < MISFITS_END)
+		if (record->visibility.result == MISFIT_MISSING && detail > MISFIT_DUPLICATE &&
+		    detail < MISFITS_END)
 			record->visibility.result = (enum misfit)detail;
 	}
+	if (bytes_reader_left(reader) >= sizeof(uint64_t))
+		record->visibility.regions = bytes_read_u64(reader);
+}
+
+static void write_inquiry(struct bytes_writer *writer, const struct record *record)
+{
+	bytes_write_u64(writer, record->inquiry.request);
+	write_uuid(writer, &record->inquiry.fingerprint);
+	write_uuid(writer, &record->inquiry.mirror);
+	bytes_write_u64(writer, record->inquiry.reply);
+	bytes_write_u8(writer, record->inquiry.is_in_use);
+	bytes_write_u8(writer, (uint8_t)record->inquiry.result);
+}
+
+static void read_inquiry(struct bytes_reader *reader, struct record *record)
+{
+	uint8_t result;
+
+	record->inquiry.request = bytes_read_u64(reader);
+	read_uuid(reader, &record->inquiry.fingerprint);
+	read_uuid(reader, &record->inquiry.mirror);
+	record->inquiry.reply = bytes_read_u64(reader);
+	record->inquiry.is_in_use = read_below(reader, 2) != 0;
+	result = bytes_read_u8(reader);
+	record->inquiry.result = result < MISFITS_END ? (enum misfit)result : MISFIT_MISSING;
 }
 
 static void write_survivor(struct bytes_writer *writer, const struct record *record)
@@ -502,6 +532,7 @@ static const struct extension_type {
     [RECORD_LATENCY] = {"LATENCY", 17, 0, write_latency, read_latency},
     [RECORD_REFUSAL] = {"REFUSAL", 18, FRAME_EXTENSION_REQUIRED, write_nothing, read_nothing},
     [RECORD_ROLE] = {"ROLE", 19, 0, write_role, read_role},
+    [RECORD_INQUIRY] = {"INQUIRY", 20, 0, write_inquiry, read_inquiry},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -50,6 +50,7 @@ enum record_type {
 	RECORD_LATENCY, /* the legs that lag behind others for the sender, and where the source may move */
 	RECORD_ROLE,	/* the sender stands by, or is about to write; without this record it is a writer */
 	RECORD_REFUSAL, /* a member is too old for the sender; a release that lacks this record then waits */
+	RECORD_INQUIRY, /* a request to look for a disk that is about to be overwritten, or the reply */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -126,6 +127,17 @@ struct record_visibility {
 	uint64_t request; /* a random number; 0: the sender has no request */
 	struct uuid disk;
 	uint64_t reply; /* the request that `result` belongs to; 0: none */
+	enum misfit result;
+	uint64_t regions; /* for which the legs need room, if `disk` is the mirror's UUID */
+};
+
+/* Replaces the sender's previous record of this type. */
+struct record_inquiry {
+	uint64_t request;	 /* a random number; 0: the sender has no request */
+	struct uuid fingerprint; /* of the disk; see daemon/port/disk/survey.h */
+	struct uuid mirror;	 /* which the disk is to join; zero: none */
+	uint64_t reply;		 /* the request that the rest belongs to; 0: none */
+	bool is_in_use;
 	enum misfit result;
 };
 
@@ -255,6 +267,7 @@ struct record {
 		struct record_heartbeat heartbeat;
 		struct record_standing standing;
 		struct record_visibility visibility;
+		struct record_inquiry inquiry;
 		struct record_survivor survivor;
 		struct record_upkeep upkeep;
 		struct record_ended ended;

@@ -4,10 +4,11 @@
  *
  *   {"command": WORD, ...}       and for
  *   activate                     "name": TEXT, "degraded" and "force": true or false (default)
- *   deactivate, grow             "name"
+ *   deactivate                   "name"
+ *   grow                         "name", "force": true proceeds although a node cannot follow
  *   promote, demote              "name": this node becomes a writer, or a standby
  *   deactivate-forced            "name"
- *   grow-to                      "name", "size": bytes
+ *   grow-to                      as grow, and "size": bytes
  *   change-leg                   "name", "leg": its number, "state": "building" or "out", "disk": UUID. The number after the last
  *                                adds a leg, which with "replaces": NUMBER takes that leg's place when it is in sync. With "out",
  *                                "removes": true takes the leg out of the mirror, and "force": true proceeds although a leg hangs
@@ -26,6 +27,9 @@
  *                                With "target", a disk_key(), the sender may write only to that disk
  *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
  *                                node wants or has the reservation
+ *   check-free                   "disk": a survey_fingerprint(). Refused if another member uses that disk, or if it has the
+ *                                mirror "uuid" (default: none) and could not use the disk for it. The text names any
+ *                                nodes that were not asked
  *   check-unused                 "name": a UUID. Refused if a member of the group uses or joins that mirror
  *   ended                        "name": the UUID of a mirror that is being destroyed or released. Refused until that is stored
  *   named                        "name", "uuid": that mirror was created or renamed
@@ -108,6 +112,7 @@ enum control_request_type {
 	CONTROL_VERIFY_LOG,
 	CONTROL_VERIFY_LOG_DUE,
 	CONTROL_VERIFY_LOG_CANCEL,
+	CONTROL_CHECK_FREE,
 	CONTROL_REQUEST_END
 };
 

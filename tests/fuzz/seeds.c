@@ -191,6 +191,7 @@ static void write_frames(void)
 	    {.type = RECORD_FEATURES},
 	    {.type = RECORD_STANDING},
 	    {.type = RECORD_VISIBILITY},
+	    {.type = RECORD_INQUIRY},
 	    {.type = RECORD_RESERVATION},
 	    {.type = RECORD_DRAINED},
 	    {.type = RECORD_PROGRESS},

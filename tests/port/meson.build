@@ -44,6 +44,8 @@ foreach name : ['health', 'launcher', 'tables', 'writeback']
 endforeach
 test('device_facts', executable('test_port_device_facts', 'test_device_facts.c', dependencies: port_test_dep,
   link_args: '-Wl,--wrap=dm_read_sole_target'), suite: 'unit', protocol: 'exitcode')
+test('survey', executable('test_port_survey', 'test_survey.c', dependencies: [disk_scan_dep, cmocka_dep],
+  link_args: '-Wl,--wrap=find_labels,--wrap=find_open'), suite: 'unit', protocol: 'exitcode')
 test('external_trace', executable('test_port_external_trace', 'test_external_trace.c', trace_sources,
   dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
 executable('leg_operation', 'leg_operation.c', dependencies: port_dep)

@@ -98,6 +98,7 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_DEBT_FOUND: event->debt = copy(seen, event->debt, sizeof(*event->debt)); break;
 	case EVENT_START:
 	case EVENT_INSPECTED:
+	case EVENT_SURVEYED:
 	case EVENT_TABLE_IO: fail_msg("event %d needs a sink of its own", event->type); break;
 	case EVENT_NODE_DEAD:
 	case EVENT_DISTRUST:

@@ -117,6 +117,14 @@ struct heal_attempt {
 struct heal_attempt heal_of(struct small_cluster *cluster, node_id_t node);
 void heal_ends(struct small_cluster *cluster, node_id_t node, int error);
 
+/* What EFFECT_SURVEY finds on that node. */
+struct surveyed {
+	enum misfit misfit;
+	struct disk_traits traits;
+	bool is_in_use;
+};
+void survey_finds(struct small_cluster *cluster, node_id_t node, struct surveyed surveyed);
+
 /* What EFFECT_CHECK_IDLE finds on that node. */
 void former_disk_has_io(struct small_cluster *cluster, node_id_t node, bool has);
 void tool_runs(struct small_cluster *cluster, node_id_t node, bool runs);

@@ -203,7 +203,12 @@ TEST(a_node_that_sees_a_grow_late_fails_no_leg_even_after_a_restart)
 	activate(cluster, 2);
 	disks_grow(cluster);
 	disk_changes(cluster, 1, 2, (struct disk_change){.lost_bytes = MIRROR_BYTES + FIT_TAIL_BYTES});
-	assert_int_equal(command(cluster, 1, &GROW, NULL), 0);
+	assert_int_equal(command(cluster, 1,
+				 &(struct control_request){.type = CONTROL_GROW,
+							   .name = MIRROR,
+							   .force = true},
+				 NULL),
+			 0);
 	pass_ms(cluster, 5000);
 	node_stop_daemon(cluster, 2);
 	node_start(cluster, 2, false);

@@ -70,7 +70,7 @@ TEST(a_table_of_another_program_is_refused_with_the_reason)
 
 TEST(both_sizes_match_on_a_node_that_sees_a_grow_late)
 {
-	const struct control_request grow = command_for(CONTROL_GROW, MIRROR);
+	const struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR, .force = true};
 	struct small_cluster *cluster = cluster_active_on(2);
 
 	disks_grow(cluster);

@@ -288,6 +288,7 @@ static void grow(struct sim *sim, unsigned number, unsigned mirror, const struct
 	if (known->regions < room && (sim->settling || sim_chance(sim, 20)))
 		admin_command(sim, number, mirror,
 			      (struct control_request){.type = CONTROL_GROW,
+						       .force = sim->options.seed % 4 != 0,
 						       .size_bytes = sim_between(sim, known->regions + 1,
 										 room) *
 								     known->region_bytes});

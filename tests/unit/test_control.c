@@ -94,6 +94,7 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_RESERVE, .name = "data"},
 	    {.type = CONTROL_RESERVE, .name = "data", .change.disk = {{9}}},
 	    {.type = CONTROL_RESERVE_IF_POSSIBLE, .name = "data"},
+	    {.type = CONTROL_CHECK_FREE, .change.disk = {{9}}},
 	    {.type = CONTROL_CHECK_UNUSED, .name = "data"},
 	    {.type = CONTROL_CONFIRM_DEAD_FORCED, .node = 2},
 	    {.type = CONTROL_DEACTIVATE_FORCED, .name = "data"},

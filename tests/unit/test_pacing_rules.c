@@ -205,7 +205,7 @@ static bool broadcasts(struct core *core)
 	struct record record;
 
 	own_standing_update(LIST_FIRST(&core->mirrors));
-	(void)reporter_advance(reporter, &core->host, &core->mirrors, &core->drains);
+	(void)reporter_advance(reporter, &core->host, &core->mirrors, &core->drains, &core->inquiry.record);
 	if (!reporter->under_way)
 		return false;
 	assert_in_range(core->host.frames_sent, 1, 20);

@@ -37,7 +37,7 @@ def grow_before_rescan(machines: Machines, node: Node, late: Node) -> None:
 
     before = size(late)
     machines.mirror.disks_grow([node])
-    machines.succeeds(node, "grow data", f"node {late.number}")
+    machines.succeeds(node, "grow data --force", f"node {late.number}")
     machines.mirror.disks_grow([late])
     wait_until("both nodes have the new size", lambda: size(late) == size(node) > before, poll_seconds=1)
 

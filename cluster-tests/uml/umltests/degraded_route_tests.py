@@ -204,7 +204,7 @@ def grow_while_degraded(busy: Busy, late: Node) -> None:
     mirror, others = busy.mirror, busy.others(late)
     busy.allowed = "too small"
     mirror.disks_grow(others)
-    mirror.grow(others[0], "--size", "11M")
+    mirror.grow(others[0], "--size", "11M", "--force")
     mirror.tell(others[0], "fail", "data", "1")
     degraded_route_wait(busy.nodes)
 

@@ -182,8 +182,8 @@ def invisible_disk_is_refused(busy, leg, disk):
     busy.allowed = DISK_BROKEN
     mirror.disk_break(blind, disk)
     refused = first.start(f"{BUILD}/mirrorlogctl", "replace", "data", str(leg), device, "--wipe")
-    expected = f"{device} was not added, and data is unchanged: node {len(busy.nodes)} does not see the disk"
-    if refused.wait(PROGRESS_SECONDS) != 1 or expected not in refused.stderr():
+    expected = f": node {len(busy.nodes)} does not see the disk"
+    if refused.wait(PROGRESS_SECONDS) != 1 or expected not in refused.stderr() or device not in refused.stderr():
         raise checks.CheckError(f"not refused: {refused.stderr()}")
     if mirror.legs() != legs:
         raise checks.CheckError(f"the legs were {legs}, and are {mirror.legs()}")
@@ -322,7 +322,7 @@ def mirror_grows(lab):
     before = int(late.run(*size))
     busy.allowed = "device-mapper|too small|dm-"
     mirror.disks_grow(others)
-    mirror.grow(others[0])
+    mirror.grow(others[0], "--force")
     for node in others:
         wait_until(f"the mirror has grown on {node.name}", lambda node=node: int(node.run(*size)) > before)
     busy.load.progress_wait(busy.nodes)

@@ -142,7 +142,7 @@ def wait_for_late_device(busy: Busy, one: Node, late: Node) -> None:
     mirror = busy.mirror
     busy.allowed = "too small"
     mirror.disks_grow([one])
-    mirror.grow(one)
+    mirror.grow(one, "--force")
     for options in (), ("--device",):
         command = late.start(CTL, "wait", "data", "--timeout", "3", *options)
         expect(f"the exit status of {command}", command.wait(60), 5)

@@ -57,6 +57,7 @@ struct core *core_new(const struct core_config *config)
 	core->wake_ns = NEVER_NS;
 	bytes_writer_init(&core->reporter.frame);
 	LIST_INIT(&core->mirrors);
+	inquiry_init(&core->inquiry);
 	return core;
 }
 
@@ -68,6 +69,7 @@ void core_free(struct core *core)
 		mirror_free(LIST_FIRST(&core->mirrors));
 	reporter_fini(&core->reporter);
 	drains_fini(&core->drains);
+	inquiry_fini(&core->inquiry);
 	records_fini(&core->host);
 	refusals_fini(&core->host);
 	replica_fini(&core->host.replica);
@@ -401,6 +403,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_HEALTH: on_health(core, event); return false;
 	case EVENT_HEALED: on_healed(core, event); return false;
 	case EVENT_IDLE_CHECKED: on_idle_checked(core, event); return false;
+	case EVENT_SURVEYED: inquiry_surveyed(&core->inquiry, &core->mirrors, event); return false;
 	case EVENT_STORED: on_stored(core, event); return false;
 	case EVENT_NODE_LIST: on_node_list(core, event); break;
 	case EVENT_TIMER: due_advance(core); return false;
@@ -448,18 +451,21 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 	core->host.now_ns = event->now_ns;
 	core->host.wall_s = event->wall_s;
 	if (!handle(core, event)) {
-		uint64_t drain_ns, store_ns;
+		uint64_t drain_ns, inquiry_ns, store_ns;
 
 		if (confirmation_advance(core))
 			all_advance(core);
 		drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
+		inquiry_ns = inquiry_advance(&core->inquiry, &core->host);
 		store_ns = records_advance(&core->host);
 		fence_hold(core);
 		cancel_needless_fencing(core);
 		core->report_ns = reporter_advance(&core->reporter, &core->host, &core->mirrors,
-						   &core->drains);
+						   &core->drains, &core->inquiry.record);
 		if (drain_ns < core->report_ns)
 			core->report_ns = drain_ns;
+		if (inquiry_ns < core->report_ns)
+			core->report_ns = inquiry_ns;
 		if (store_ns < core->report_ns)
 			core->report_ns = store_ns;
 		if (invariants_are_checked())

@@ -15,6 +15,7 @@
 #include "daemon/ctl/adoption/relocation.h"
 #include "daemon/ctl/adoption/sectors.h"
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/disks/other_nodes.h"
 #include "daemon/ctl/offline/create.h"
 #include "daemon/ctl/offline/existing.h"
 #include "protocol/disk/heartbeat.h"
@@ -291,13 +292,19 @@ static bool place_is_vacant(const struct adoption *adoption)
 	return is_vacant;
 }
 
+static bool is_free(const struct adoption *adoption)
+{
+	return other_nodes_agree(adoption->disk, other_nodes_ask(adoption->arguments, adoption->disk, NULL));
+}
+
 static bool is_adoptable(struct adoption *adoption)
 {
 	const struct disk *disk = adoption->disk;
 
 	return (adoption->is_md ? md_is_adoptable(adoption) : contents_are_adoptable(adoption)) &&
 	       disk_fits(disk->path, &disk->traits, &adoption->superblock, FIT_MEMBER, 0) &&
-	       create_is_allowed(adoption->arguments, &adoption->disks, NULL) && place_is_vacant(adoption);
+	       create_is_allowed(adoption->arguments, &adoption->disks, NULL) && place_is_vacant(adoption) &&
+	       is_free(adoption);
 }
 
 /* --- a disk that has metadata already --- */
@@ -343,7 +350,7 @@ static bool resume(struct adoption *adoption, const struct transit *recorded)
 	adoption->superblock.mirror = recorded->mirror;
 	/* md may have continued on another member since. */
 	return (!adoption->is_md || md_is_adoptable(adoption)) &&
-	       relocation_is_undisturbed(adoption->disk, recorded) &&
+	       relocation_is_undisturbed(adoption->disk, recorded) && is_free(adoption) &&
 	       (adoption->arguments->dry_run ||
 		(disk_reopen(adoption->disk, CLAIM_WRITING) &&
 		 relocation_finish_adoption(adoption->disk, recorded, &adoption->superblock)));

@@ -12,6 +12,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/history.h"
 #include "daemon/ctl/disks/metadata.h"
+#include "daemon/ctl/disks/other_nodes.h"
 #include "daemon/ctl/disks/reuse.h"
 #include "daemon/ctl/disks/shared_device.h"
 #include "daemon/ctl/offline/existing.h"
@@ -83,7 +84,7 @@ static bool complain_of_one_disk(const struct new_disks *disks, unsigned one, un
 	return false;
 }
 
-static bool disks_claim(const struct arguments *arguments, struct new_disks *disks)
+static bool disks_look(const struct arguments *arguments, struct new_disks *disks)
 {
 	bool good = true;
 
@@ -101,8 +102,31 @@ static bool disks_claim(const struct arguments *arguments, struct new_disks *dis
 			shared_device_warn(disks->items[leg].path, disks->items[other].path);
 		}
 	}
+	return true;
+}
+
+/*
+ * The other nodes are asked first, because two simultaneous commands would each find the other's claim. An objection is told
+ * later, because create_is_allowed() has better explanations.
+ */
+static bool disks_claim(const struct arguments *arguments, struct new_disks *disks,
+			struct objection ret_objections[LEGS])
+{
+	bool good = true;
+
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		ret_objections[leg] = other_nodes_ask(arguments, &disks->items[leg], NULL);
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = disk_claim(&disks->items[leg]) && good;
+	return good;
+}
+
+static bool disks_are_free(const struct new_disks *disks, const struct objection objections[LEGS])
+{
+	bool good = true;
+
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = other_nodes_agree(&disks->items[leg], objections[leg]) && good;
 	return good;
 }
 
@@ -448,6 +472,7 @@ enum exit_status create_end(const struct arguments *arguments, struct new_disks 
 static enum exit_status attempt(const struct arguments *arguments, struct turn *turn)
 {
 	struct new_disks disks = {.count = 0};
+	struct objection objections[LEGS];
 	struct superblock label;
 	enum exit_status status;
 	bool good;
@@ -455,8 +480,9 @@ static enum exit_status attempt(const struct arguments *arguments, struct turn *
 	turn_await(turn);
 	if (existing_mirror_decides(arguments, turn, &status))
 		return status;
-	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
-	       create_is_allowed(arguments, &disks, turn) && contents_may_go(arguments, &disks) &&
+	good = name_is_usable(arguments->words[0]) && disks_look(arguments, &disks) &&
+	       disks_claim(arguments, &disks, objections) && create_is_allowed(arguments, &disks, turn) &&
+	       disks_are_free(&disks, objections) && contents_may_go(arguments, &disks) &&
 	       label_make(arguments, &disks, &label) && label_limit(arguments, &disks, &label) &&
 	       disks_fit(&disks, &label) && former_contents_may_go(arguments, &disks, &label) &&
 	       turn_take(turn, &disks.items[0]) && slots_write(arguments, &disks, &label) &&

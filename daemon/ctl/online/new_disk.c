@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/online/new_disk.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "daemon/ctl/disks/other_nodes.h"
 #include "daemon/ctl/disks/reuse.h"
 #include "daemon/ctl/disks/shared_device.h"
 #include "daemon/ctl/online/last_copy.h"
@@ -73,6 +75,17 @@ static unsigned index_for(const struct placement *placement)
 	return superblock_leg_of(mirror, placement->leg);
 }
 
+/* The last step before any write. It says what was lost, because the leg change can still fail. */
+static bool clear(const struct arguments *arguments, struct disk *disk, const struct superblock *label,
+		  bool is_unused)
+{
+	if (!is_unused && !other_nodes_agree(disk, other_nodes_ask(arguments, disk, &label->mirror)))
+		return false;
+	if (!is_unused && disk->content[0] != '\0')
+		printf("wiping %s, which holds %s\n", shown_path(disk->path).text, disk->content);
+	return disk_wipe(disk);
+}
+
 bool new_disk_prepare(const struct arguments *arguments, const struct found_disks *found,
 		      const struct placement *placement, const char *path, struct uuid *ret_uuid)
 {
@@ -106,7 +119,8 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 		   reuse_is_free(found, disk.path) &&
 		   reuse_is_no_leg(found, disk.path, inventory_mirror_of(found, good)) &&
 		   disk_fits(disk.path, &disk.traits, &good->label, FIT_NEW, good->traits.sector_bytes) &&
-		   legs_fencing_covers(placement->legs, placement->leg, disk.path) && disk_wipe(&disk);
+		   legs_fencing_covers(placement->legs, placement->leg, disk.path) &&
+		   clear(arguments, &disk, &label, retry && !disk.reused);
 	disk.has_signature = true;
 	label.upkeep.is_spare = placement->leg == NO_LEG || (retry && is_spare(before));
 	/* The old superblock of an unused disk is overwritten in place, so that a spare has one at all times. */

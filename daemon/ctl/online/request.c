@@ -54,7 +54,7 @@ static struct control_request request_about(const struct arguments *arguments, e
 {
 	struct control_request request = {.type = type,
 					  .degraded = arguments->degraded,
-					  .force = arguments->degraded && arguments->force,
+					  .force = arguments->force,
 					  .size_bytes = arguments->size_bytes};
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", name);

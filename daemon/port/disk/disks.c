@@ -11,6 +11,7 @@
 
 #include "daemon/port/disk/copy.h"
 #include "daemon/port/disk/disks_private.h"
+#include "daemon/port/disk/survey.h"
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/clock.h"
@@ -468,12 +469,53 @@ static void check_idle(struct disks *disks, const struct effect *effect)
 	worker_hub_post(disks->hub, &check->job);
 }
 
+struct survey_job {
+	struct job job;
+	struct disks *disks;
+	uint64_t token;
+	struct uuid fingerprint;
+	struct survey result;
+};
+
+static void survey_job_run(struct job *job)
+{
+	struct survey_job *survey = (struct survey_job *)job;
+	const struct port_config *config = &survey->disks->config;
+
+	survey->result = survey_run(&survey->fingerprint, config->disks_dir, config->run_dir);
+}
+
+static void survey_done(struct job *job)
+{
+	struct survey_job *survey = (struct survey_job *)job;
+	const struct event event = {.type = EVENT_SURVEYED,
+				    .token = survey->token,
+				    .surveyed = {.misfit = survey->result.misfit,
+						 .traits = &survey->result.traits,
+						 .is_in_use = survey->result.is_in_use}};
+
+	event_sink_post(&survey->disks->config.sink, &event);
+	free(survey);
+}
+
+static void survey_begin(struct disks *disks, const struct effect *effect)
+{
+	struct survey_job *survey = port_alloc(sizeof(*survey));
+
+	*survey = (struct survey_job){.job = {.run_fn = survey_job_run, .finish_fn = survey_done},
+				      .disks = disks,
+				      .token = effect->token,
+				      .fingerprint = effect->survey};
+	crew_submit(disks->searchers, &survey->job);
+}
+
 void disks_perform(struct disks *disks, const struct effect *effect)
 {
 	switch (effect->type) {
 	case EFFECT_FIND: search_begin(disks, effect); break;
 	case EFFECT_REMEMBER: remember(disks, effect); break;
 	case EFFECT_CHECK_IDLE: check_idle(disks, effect); break;
+	case EFFECT_SURVEY: survey_begin(disks, effect); break;
 	case EFFECT_CLOSE: disk_close(disk_find(disks, effect->disks[0])); break;
 	case EFFECT_READ:
 	case EFFECT_WRITE:
@@ -521,7 +563,8 @@ static void job_discard(struct job *job)
 
 	if (job->finish_fn == request_done && request->type == EFFECT_COPY)
 		copy_buffer_free(request->copy.buffer);
-	if (job->finish_fn == request_done || job->finish_fn == idle_check_done)
+	if (job->finish_fn == request_done || job->finish_fn == idle_check_done ||
+	    job->finish_fn == survey_done)
 		free(job);
 }
 

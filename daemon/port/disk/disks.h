@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The disks of all mirrors: EFFECT_FIND, _CLOSE, _READ, _WRITE, _FLUSH, _COPY, _CHECK_IDLE.
+ * The disks of all mirrors: EFFECT_FIND, _CLOSE, _READ, _WRITE, _FLUSH, _COPY, _CHECK_IDLE, _SURVEY.
  *
  * Each mirror has threads and descriptors of its own (crew.h), so a disk that hangs delays no other mirror. Effects of one
  * mirror run side by side, too: no order holds between those that are not answered yet.

@@ -15,6 +15,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <xxhash.h>
+
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/clock.h"
@@ -44,6 +46,7 @@ struct scan {
 	char scratch_dir[FIND_PATH_BYTES]; /* empty: none */
 	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
 	const void *context;
+	bool with_all;
 	size_t users, count;
 	struct reader readers[];
 };
@@ -162,6 +165,21 @@ static bool is_topmost(const char *device)
 	return !any_device(device, "holders", is_foreign) && !any_device(device, "../holders", is_foreign);
 }
 
+/* Another device has all of this one, or of its whole disk, as a multipath map has. */
+static bool is_covered(const char *device)
+{
+	bool is_partition = device_number(device, "partition") != 0, covered = false;
+	uint64_t sectors = device_number(device, is_partition ? "../size" : "size");
+	DIR *dir = folder_open(device, is_partition ? "../holders" : "holders");
+	const char *holder;
+
+	while (!covered && (holder = folder_next(dir)) != NULL)
+		covered = device_number(holder, "size") == sectors;
+	if (dir != NULL)
+		closedir(dir);
+	return covered;
+}
+
 /* Some partition parsers have so weak a checksum that they take a superblock for a table. Such a partition shows that superblock. */
 static bool is_partition_at_start(const char *device)
 {
@@ -260,7 +278,7 @@ bool find_path(dev_t device, char ret_path[FIND_PATH_BYTES])
 }
 
 /* Returns false when the device cannot be a leg. */
-static bool device_look(const char *device, struct labelled_disk *disk)
+static bool device_look(const char *device, bool with_all, struct labelled_disk *disk)
 {
 	char text[32], holder[NAME_MAX + 1];
 
@@ -274,7 +292,7 @@ static bool device_look(const char *device, struct labelled_disk *disk)
 		return false;
 	if (find_device(device, "holders", is_md_with_end_superblock, holder))
 		snprintf(disk->traits.holder, sizeof(disk->traits.holder), "/dev/%.32s", holder);
-	else if (!is_topmost(device))
+	else if (with_all ? is_covered(device) : !is_topmost(device))
 		return false;
 	disk->in_mirror = find_device(device, "holders", is_leg, holder);
 	disk->traits.mapped_bytes = disk->in_mirror ? leg_data_bytes(holder) : 0;
@@ -306,6 +324,7 @@ static struct scan *scan_new(const struct find_request *request, struct dirent *
 	scan->users = 1;
 	scan->before_read_fn = request->before_read_fn;
 	scan->context = request->context;
+	scan->with_all = request->with_all;
 	if (request->scratch_dir != NULL)
 		snprintf(scan->scratch_dir, sizeof(scan->scratch_dir), "%s", request->scratch_dir);
 	for (size_t i = 0; i < count; i++) {
@@ -316,7 +335,7 @@ static struct scan *scan_new(const struct find_request *request, struct dirent *
 		snprintf(scan->readers[scan->count].device, NAME_MAX + 1, "%s",
 			 request->disks_dir != NULL ? "" : name);
 		if (request->disks_dir != NULL ? file_look(request->disks_dir, name, (uint32_t)i + 1, disk)
-					       : device_look(name, disk))
+					       : device_look(name, request->with_all, disk))
 			scan->count++;
 	}
 	return scan;
@@ -362,7 +381,14 @@ int find_open(const struct labelled_disk *disk, int flags, const char *scratch_d
 	return fd < 0 ? -errno : 0;
 }
 
-static int label_read(struct labelled_disk *disk, int fd)
+uint64_t find_hash_start(const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
+{
+	bool is_blank = bytes[0] == 0 && memcmp(bytes, bytes + 1, SUPERBLOCK_AREA_BYTES - 1) == 0;
+
+	return is_blank ? 0 : XXH3_64bits(bytes, SUPERBLOCK_AREA_BYTES);
+}
+
+static int label_read(struct labelled_disk *disk, int fd, bool with_all)
 {
 	int error = traits_read(fd, &disk->traits);
 	uint8_t *buffer;
@@ -379,7 +405,9 @@ static int label_read(struct labelled_disk *disk, int fd)
 	for (size_t at = 0; at <= BLOCK_BYTES && error == 0; at += BLOCK_BYTES)
 		if (memcmp(buffer + at, &(uint32_t){htole32(MD_SB_MAGIC)}, sizeof(uint32_t)) == 0)
 			disk->has_md_magic = true;
-	if (disk->verdict != SUPERBLOCK_NONE && disk->major != 0)
+	if (error == 0 && with_all)
+		disk->start_hash = find_hash_start(buffer);
+	if ((with_all || disk->verdict != SUPERBLOCK_NONE) && disk->major != 0)
 		sysfs_wwid(makedev(disk->major, disk->minor), disk->wwid);
 	if (disk->verdict == SUPERBLOCK_GOOD || disk->verdict == SUPERBLOCK_NEWER)
 		disk->bytes = buffer;
@@ -405,7 +433,7 @@ static void *reader_main(void *argument)
 		reader->scan->before_read_fn(reader->scan->context, disk);
 	error = find_open(disk, O_RDONLY, scratch_dir[0] != '\0' ? scratch_dir : NULL, &fd);
 	if (error == 0) {
-		error = label_read(disk, fd);
+		error = label_read(disk, fd, reader->scan->with_all);
 		close(fd);
 	}
 	disk->error = is_gone(error) ? 0 : error;
@@ -579,7 +607,8 @@ static size_t scan_collect(struct scan *scan, const struct find_request *request
 			disk->error = -ETIMEDOUT;
 			disk->verdict = SUPERBLOCK_NONE;
 			count++;
-		} else if (reader->disk.error != 0 || reader->disk.verdict != SUPERBLOCK_NONE ||
+		} else if (request->with_all || reader->disk.error != 0 ||
+			   reader->disk.verdict != SUPERBLOCK_NONE ||
 			   (request->with_blank_legs && reader->disk.is_blank_leg) ||
 			   (request->with_md_members && reader->disk.has_md_magic)) {
 			*disk = reader->disk;

@@ -41,6 +41,8 @@ struct find_request {
 	size_t wanted_count;
 	bool with_md_members; /* also return the disks that begin with md metadata 1.1 or 1.2 */
 	bool with_blank_legs; /* likewise those with `is_blank_leg` */
+	bool
+	    with_all; /* return all disks, with `start_hash`, even those of which another device has a part */
 	/* If set, the thread that reads a disk calls this first. It may block, even beyond the end of the search. */
 	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
 	const void *context;
@@ -57,6 +59,7 @@ struct labelled_disk {
 	struct disk_traits traits;
 	enum superblock_verdict verdict;
 	struct superblock label; /* as superblock_decode() sets it */
+	uint64_t start_hash;	 /* only with `with_all` */
 	uint8_t *bytes;		 /* the first SUPERBLOCK_AREA_BYTES, if any mirror is looked for */
 };
 
@@ -67,6 +70,9 @@ struct labelled_disk {
 int find_labels(const struct find_request *request, struct labelled_disk **ret_disks, size_t *ret_count);
 
 void find_free(struct labelled_disk *disks, size_t count);
+
+/* A hash of the start of a disk; 0 if that is blank. */
+uint64_t find_hash_start(const uint8_t bytes[SUPERBLOCK_AREA_BYTES]);
 
 /* Is this the label of that mirror? One that needs a newer release counts, too. */
 bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *disk);

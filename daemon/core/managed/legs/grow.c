@@ -2,13 +2,15 @@
 #include "daemon/core/managed/legs/grow.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
-enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_REQUESTED, GROW_RELOADING };
+enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_CHECKING, GROW_REQUESTED, GROW_RELOADING };
 
 /*
  * The states of `mirrorlogctl grow` on one node. The leader enters GROW_REQUESTED from any state when another
@@ -16,7 +18,8 @@ enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_REQUESTED, GROW_RELOADING };
  */
 static const struct machine_state STATES[] = {
     [GROW_IDLE] = {"idle", TO(GROW_RESCANNING) | TO(GROW_REQUESTED)},
-    [GROW_RESCANNING] = {"rescanning", TO(GROW_IDLE) | TO(GROW_REQUESTED)},
+    [GROW_RESCANNING] = {"rescanning", TO(GROW_IDLE) | TO(GROW_CHECKING) | TO(GROW_REQUESTED)},
+    [GROW_CHECKING] = {"checking", TO(GROW_IDLE) | TO(GROW_REQUESTED)},
     [GROW_REQUESTED] = {"requested", TO(GROW_IDLE) | TO(GROW_RELOADING)},
     [GROW_RELOADING] = {"reloading", TO(GROW_IDLE) | TO(GROW_REQUESTED)},
 };
@@ -35,6 +38,8 @@ static void move(struct grow *grow, enum grow_state next)
 {
 	context_move(grow->context, &grow->state, "grow", next);
 	copier_inhibit(grow->copier, next != GROW_IDLE);
+	if (next != GROW_CHECKING)
+		visibility_end_size(grow->visibility);
 }
 
 static void end(struct grow *grow, int error, const char *text)
@@ -44,22 +49,32 @@ static void end(struct grow *grow, int error, const char *text)
 	move(grow, GROW_IDLE);
 }
 
-const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
+static const char NOT_IN_SYNC[] = "a mirror can grow only while all legs are good and no region needs resync";
+
+static bool is_in_sync(const struct context *context)
+{
+	return context_is_active(context) && leg_change_legs(&context->superblock.proposal) == 0 &&
+	       context_legs_are_in_sync(context) && region_set_is_empty(slot_resync_bits(context->slot));
+}
+
+const char *grow_start(struct grow *grow, const struct control_request *command, uint64_t token)
 {
 	const struct context *context = grow->context;
+	uint64_t size_bytes = command->size_bytes;
 
 	if (grow->command != 0)
 		return "the mirror is growing already";
-	if (!context_is_active(context) || leg_change_legs(&context->superblock.proposal) != 0 ||
-	    !context_legs_are_in_sync(context) || !region_set_is_empty(slot_resync_bits(context->slot)))
-		return "a mirror can grow only while all legs are good and no region needs resync";
+	if (!is_in_sync(context))
+		return NOT_IN_SYNC;
 	if (size_bytes != 0 && size_bytes <= context->superblock.size_bytes)
 		return "--size must be larger than the mirror, which cannot shrink";
 	if (size_bytes % context->superblock.region_bytes != 0)
 		return "--size must be a multiple of the region size, which `mirrorlogctl examine` shows";
 	INVARIANT(grow->command == 0 && context_is_active(context) &&
 		  leg_change_legs(&context->superblock.proposal) == 0);
-	grow->command = command;
+	grow->command = token;
+	grow->is_forced = command->force;
+	grow->warning[0] = '\0';
 	grow->wanted_bytes = size_bytes;
 	search_rescan(context);
 	if (grow->state.now == GROW_IDLE)
@@ -96,10 +111,11 @@ static bool has_misfit(const struct context *context)
 }
 
 /*
- * Compute the new size from the command and the smallest disk, and request it or refuse the command. The size
- * is rounded down to whole regions, because only the number of regions is broadcast.
+ * Compute the new size from the command and the smallest disk, and have the nodes check it or refuse the
+ * command. The size is rounded down to whole regions, because only the number of regions is broadcast. Returns
+ * false while the nodes check something else.
  */
-static void measure(struct grow *grow)
+static bool measure(struct grow *grow)
 {
 	const struct context *context = grow->context;
 	uint64_t disk_bytes = smallest_disk_bytes(context);
@@ -119,23 +135,60 @@ static void measure(struct grow *grow)
 		    "the bitmaps on the disks are too small for a mirror of that size: create a new mirror");
 	} else if (error != 0 || regions * next.region_bytes <= context->superblock.size_bytes) {
 		end(grow, -ENOSPC, FIT_NOT_ENLARGED);
+	} else if (visibility_ask_size(grow->visibility, regions)) {
+		move(grow, GROW_CHECKING);
 	} else {
-		grow->regions = regions;
-		move(grow, GROW_REQUESTED);
+		return false;
 	}
+	return true;
 }
 
-static bool tails_are_clear(const struct context *context)
+static void warn(struct grow *grow, const char *text)
 {
-	return fit_tail_is_clear(&context->superblock, smallest_disk_bytes(context));
+	size_t length = strlen(grow->warning);
+
+	if (*text != '\0')
+		(void)snprintf(grow->warning + length, sizeof(grow->warning) - length, "%s%s",
+			       length == 0 ? "warning: " : "; ", text);
+}
+
+/* A node that does not see the new size keeps its device at the old one, so it could not take over. */
+static void conclude_check(struct grow *grow)
+{
+	const struct context *context = grow->context;
+	const struct size_verdict verdict = visibility_judge_size(grow->visibility);
+	struct superblock next = context->superblock;
+
+	if (*verdict.obstacle != '\0' && !grow->is_forced) {
+		end(grow, -ENOSPC,
+		    effect_text(
+			&context->host->effects,
+			"%s keeps its size, because without --force all nodes must be able to follow: %s",
+			context->name, verdict.obstacle));
+		return;
+	}
+	grow->regions = grow->visibility->regions;
+	next.size_bytes = grow->regions * next.region_bytes;
+	warn(grow, fit_tail_is_clear(&next, smallest_disk_bytes(context)) ? "" : FIT_TAIL_WARNING);
+	warn(grow, verdict.unchecked);
+	if (*verdict.obstacle != '\0')
+		warn(grow, effect_text(&context->host->effects, "do not use the new space yet: %s",
+				       verdict.obstacle));
+	move(grow, GROW_REQUESTED);
 }
 
 bool grow_advance(struct grow *grow)
 {
 	const struct superblock *superblock = &grow->context->superblock;
 
-	if (grow->state.now == GROW_RESCANNING && !search_rescan_is_pending(grow->context)) {
-		measure(grow);
+	if (grow->state.now == GROW_RESCANNING && !search_rescan_is_pending(grow->context))
+		return measure(grow);
+	if (grow->state.now == GROW_CHECKING && !is_in_sync(grow->context)) {
+		end(grow, -EBUSY, NOT_IN_SYNC);
+		return true;
+	}
+	if (grow->state.now == GROW_CHECKING && visibility_is_known(grow->visibility)) {
+		conclude_check(grow);
 		return true;
 	}
 	if (grow->state.now == GROW_REQUESTED &&
@@ -147,12 +200,7 @@ bool grow_advance(struct grow *grow)
 	 */
 	if (grow->state.now != GROW_RELOADING || !devices_are_current(grow->devices))
 		return false;
-	if (grow->command != 0 &&
-	    !visibility_ask_size(grow->visibility, tails_are_clear(grow->context) ? "" : FIT_TAIL_WARNING,
-				 grow->command))
-		return false;
-	grow->command = 0;
-	end(grow, 0, "");
+	end(grow, 0, effect_text(&grow->context->host->effects, "%s", grow->warning));
 	return true;
 }
 
@@ -208,6 +256,7 @@ void grow_check_invariants(const struct grow *grow)
 {
 	INVARIANT(IMPLIES(grow->state.now == GROW_IDLE, grow->command == 0 && grow->slot_version == 0));
 	INVARIANT(IMPLIES(grow->state.now == GROW_RESCANNING, grow->command != 0));
+	INVARIANT((grow->state.now == GROW_CHECKING) == (grow->visibility->regions != 0));
 	INVARIANT((grow->regions != 0) == (grow->state.now >= GROW_REQUESTED));
 	INVARIANT(IMPLIES(grow->state.now == GROW_RELOADING,
 			  context_regions(grow->context) >= grow->regions));

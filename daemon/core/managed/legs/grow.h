@@ -2,9 +2,9 @@
 /*
  * `mirrorlogctl grow`: enlarges the mirror to a given size, or to the size of its disks.
  *
- * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes
- * the new regions durable in its resync bitmap, and then decides the new size by a ballot. Finally
- * visibility.c checks that all nodes see the larger disks, and answers the command.
+ * The node that got the command measures the disks, and visibility.c checks that all nodes see them that
+ * large. The node then broadcasts the new number of regions. The leader makes the new regions durable in its
+ * resync bitmap, and then decides the new size by a ballot.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_GROW_H
 #define DAEMON_CORE_MANAGED_LEGS_GROW_H
@@ -19,6 +19,8 @@ struct grow {
 	struct visibility *visibility;
 	struct machine state;
 	uint64_t command;
+	bool is_forced;	       /* it proceeds although a node cannot follow */
+	char warning[512];     /* with which it succeeds */
 	uint64_t wanted_bytes; /* the mirror size that `grow` asks for; 0: as much as the disks hold */
 	uint64_t regions;      /* the size in regions to which the mirror is to grow; 0: none is requested */
 	/*
@@ -32,10 +34,10 @@ void grow_init(struct grow *grow, const struct context *context, const struct de
 	       struct copier *copier, struct visibility *visibility);
 
 /*
- * Begin `mirrorlogctl grow` to `size_bytes`, or to the size of the disks if that is 0. Returns NULL if
- * `command` will be answered later, or else why it is refused.
+ * Begin `mirrorlogctl grow` to the command's size, or to the size of the disks if that is 0. Returns NULL if
+ * the command will be answered later, or else why it is refused.
  */
-const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command);
+const char *grow_start(struct grow *grow, const struct control_request *command, uint64_t token);
 void grow_cancel(struct grow *grow, const char *why);
 
 bool grow_advance(struct grow *grow);

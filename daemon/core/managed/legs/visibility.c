@@ -2,6 +2,7 @@
 #include "daemon/core/managed/legs/visibility.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "common/invariant.h"
 #include "daemon/core/managed/discovery/fitting.h"
@@ -18,7 +19,7 @@
 
 static bool is_asking(const struct visibility *visibility)
 {
-	return visibility->command != 0 || visibility->probe == PROBE_PENDING;
+	return visibility->command != 0 || visibility->probe == PROBE_PENDING || visibility->regions != 0;
 }
 
 static bool is_about_size(const struct context *context, const struct uuid *disk)
@@ -68,7 +69,8 @@ static bool search_begin(struct visibility *visibility)
 	if (visibility->served != report->visibility.request) {
 		visibility->served = report->visibility.request;
 		visibility->served_disk = report->visibility.disk;
-		visibility->served_regions = report->record.regions;
+		/* Release 0.8 asks after the mirror has grown. */
+		visibility->served_regions = MAX(report->visibility.regions, report->record.regions);
 		visibility->searches = 0;
 		visibility->retry_ns = 0;
 	}
@@ -160,6 +162,7 @@ struct record_visibility visibility_record(const struct visibility *visibility)
 	if (is_asking(visibility)) {
 		record.request = visibility->request;
 		record.disk = visibility->disk;
+		record.regions = visibility->regions;
 	}
 	if (request != NULL && request->request == visibility->served && result_is_final(visibility)) {
 		record.reply = visibility->served;
@@ -181,13 +184,11 @@ static void check_begin(struct visibility *visibility, const struct uuid *disk)
 	visibility->deadline_ns = visibility->context->host->now_ns + 2 * COMMAND_NS;
 }
 
-static bool command_begin(struct visibility *visibility, const struct uuid *disk, const char *warning,
-			  uint64_t command)
+static bool command_begin(struct visibility *visibility, const struct uuid *disk, uint64_t command)
 {
-	if (visibility->command != 0)
+	if (visibility->command != 0 || visibility->regions != 0)
 		return false;
 	visibility->command = command;
-	visibility->warning = warning;
 	visibility->probe = PROBE_NONE;
 	check_begin(visibility, disk);
 	return true;
@@ -201,14 +202,21 @@ const char *visibility_ask(struct visibility *visibility, const struct uuid *dis
 		return "the mirror is not active on this node. Next: mirrorlogctl status";
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
-	return command_begin(visibility, disk, "", command)
-		   ? NULL
-		   : "another disk is being checked. Repeat the command";
+	return command_begin(visibility, disk, command) ? NULL
+							: "another disk is being checked. Repeat the command";
 }
 
-bool visibility_ask_size(struct visibility *visibility, const char *warning, uint64_t command)
+bool visibility_ask_size(struct visibility *visibility, uint64_t regions)
 {
-	return command_begin(visibility, &visibility->context->id, warning, command);
+	if (!command_begin(visibility, &visibility->context->id, 0))
+		return false;
+	visibility->regions = regions;
+	return true;
+}
+
+void visibility_end_size(struct visibility *visibility)
+{
+	visibility->regions = 0;
 }
 
 bool visibility_probe(struct visibility *visibility, const struct uuid *disk)
@@ -231,14 +239,8 @@ enum visibility_probe visibility_take_probe(struct visibility *visibility)
 
 void visibility_end(struct visibility *visibility)
 {
-	struct effect_list *effects = &visibility->context->host->effects;
-
-	if (is_about_size(visibility->context, &visibility->disk))
-		effect_answer(
-		    effects, &visibility->command, 0,
-		    "warning: the mirror was deactivated before all nodes had checked the new size");
-	else
-		effect_answer(effects, &visibility->command, -ECANCELED, "the mirror was deactivated");
+	effect_answer(&visibility->context->host->effects, &visibility->command, -ECANCELED,
+		      "the mirror was deactivated");
 }
 
 /*
@@ -270,9 +272,8 @@ struct obstacle {
 	const char *problem, *remedy;
 };
 
-static struct obstacle obstacle_on(const struct visibility *visibility, node_id_t node)
+const char *visibility_problem(enum misfit misfit)
 {
-	const struct context *context = visibility->context;
 	static const char *const problems[MISFITS_END] = {
 	    [MISFIT_MISSING] = "does not see the disk, or cannot open it",
 	    [MISFIT_TOO_SMALL] = "sees the disk with too small a size",
@@ -283,6 +284,13 @@ static struct obstacle obstacle_on(const struct visibility *visibility, node_id_
 	    [MISFIT_OVERWRITTEN] = "sees data of another program on the disk",
 	    [MISFIT_ZONED] = "sees the disk as zoned",
 	};
+
+	return problems[misfit];
+}
+
+static struct obstacle obstacle_on(const struct visibility *visibility, node_id_t node)
+{
+	const struct context *context = visibility->context;
 	enum misfit result;
 
 	if (!needs_disk(context, node))
@@ -290,7 +298,7 @@ static struct obstacle obstacle_on(const struct visibility *visibility, node_id_
 	if (!has_replied(visibility, node))
 		return (struct obstacle){"has not replied in time", "journalctl -u mirrorlogd"};
 	result = context_report(context, node)->visibility.result;
-	return (struct obstacle){problems[result], misfit_remedy(result)};
+	return (struct obstacle){visibility_problem(result), misfit_remedy(result)};
 }
 
 /*
@@ -327,10 +335,10 @@ static const char *refusal(const struct visibility *visibility)
 enum outcome {
 	OUTCOME_FITS,
 	OUTCOME_TOO_SMALL,
-	OUTCOME_UNREACHABLE,
-	OUTCOME_INACTIVE,
 	OUTCOME_LATE,
 	OUTCOME_NOT_FOUND,
+	OUTCOME_UNREACHABLE,
+	OUTCOME_INACTIVE,
 	OUTCOMES_END
 };
 
@@ -366,12 +374,9 @@ static node_set_t nodes_with_outcome(const struct visibility *visibility, enum o
 	return nodes;
 }
 
-static const char *joined(struct effect_list *effects, const char *first, const char *second)
-{
-	return effect_text(effects, "%s%s%s", first, *first != '\0' && *second != '\0' ? "; " : "", second);
-}
-
-static const char *unchecked_note(const struct visibility *visibility, const char *subject)
+/* Names the nodes that could not check the subject, of those whose outcome is from `first` to `last`. */
+static const char *unchecked_note(const struct visibility *visibility, const char *subject,
+				  enum outcome first, enum outcome last)
 {
 	static const char *const reasons[OUTCOMES_END] = {
 	    [OUTCOME_UNREACHABLE] = "unreachable",
@@ -382,7 +387,7 @@ static const char *unchecked_note(const struct visibility *visibility, const cha
 	struct effect_list *effects = &visibility->context->host->effects;
 	const char *list = "";
 
-	for (enum outcome outcome = OUTCOME_UNREACHABLE; outcome < OUTCOMES_END; outcome++) {
+	for (enum outcome outcome = first; outcome <= last; outcome++) {
 		node_set_t nodes = nodes_with_outcome(visibility, outcome);
 
 		if (nodes != 0)
@@ -392,49 +397,46 @@ static const char *unchecked_note(const struct visibility *visibility, const cha
 	return *list == '\0' ? "" : effect_text(effects, "%s was not checked on %s", subject, list);
 }
 
-/*
- * Returns the warning with which `grow` succeeds; empty if there is none. A node that does not see the new
- * size is no reason to refuse: it keeps its device at the old size, and enlarges it after a rescan of the
- * disk.
- */
-static const char *size_warning(const struct visibility *visibility)
+struct size_verdict visibility_judge_size(const struct visibility *visibility)
 {
 	struct effect_list *effects = &visibility->context->host->effects;
 	node_set_t behind = nodes_with_outcome(visibility, OUTCOME_TOO_SMALL);
-	const char *text = joined(effects, visibility->warning, unchecked_note(visibility, "the new size"));
+	struct size_verdict verdict = {
+	    .obstacle = unchecked_note(visibility, "the new size", OUTCOME_LATE, OUTCOME_UNREACHABLE),
+	    .unchecked = unchecked_note(visibility, "the new size", OUTCOME_INACTIVE, OUTCOME_INACTIVE),
+	};
 
 	if (behind != 0)
-		text = joined(
-		    effects, text,
-		    effect_text(effects,
-				"%s cannot see the new size, so do not use the new space yet. Next, there: "
-				"echo 1 >/sys/block/DISK/device/rescan, or: multipathd resize map MAP",
-				evidence_nodes_text(behind).text));
-	return *text == '\0' ? "" : effect_text(effects, "warning: %s", text);
+		verdict
+		    .obstacle = effect_text(effects,
+					    "%s cannot see the new size. Next, there: echo 1 "
+					    ">/sys/block/DISK/device/rescan, or: multipathd resize map MAP",
+					    evidence_nodes_text(behind).text);
+	else if (*verdict.obstacle != '\0')
+		verdict.obstacle = effect_text(effects, "%s. Next: mirrorlogctl status", verdict.obstacle);
+	return verdict;
 }
 
 /* --- the end of a check --- */
+
+bool visibility_is_known(const struct visibility *visibility)
+{
+	return all_have_replied(visibility) || context_is_due(visibility->context, visibility->deadline_ns);
+}
 
 static bool check_finish(struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
 	const char *why;
 
-	if (!is_asking(visibility))
+	if (!is_asking(visibility) || visibility->regions != 0 || !visibility_is_known(visibility))
 		return false;
-	if (!all_have_replied(visibility) && context->host->now_ns < visibility->deadline_ns) {
-		context_wake(context, visibility->deadline_ns);
-		return false;
-	}
-	if (visibility->command != 0 && is_about_size(context, &visibility->disk)) {
-		effect_answer(&context->host->effects, &visibility->command, 0, size_warning(visibility));
-		return true;
-	}
 	why = refusal(visibility);
 	if (visibility->probe == PROBE_PENDING)
 		visibility->probe = why == NULL ? PROBE_SEEN : PROBE_NOT_SEEN;
 	effect_answer(&context->host->effects, &visibility->command, why != NULL ? -ENODEV : 0,
-		      why != NULL ? why : unchecked_note(visibility, "the disk"));
+		      why != NULL ? why
+				  : unchecked_note(visibility, "the disk", OUTCOME_LATE, OUTCOME_INACTIVE));
 	return true;
 }
 
@@ -451,7 +453,7 @@ void visibility_check_waits(const struct visibility *visibility)
 	const struct context *context = visibility->context;
 
 	INVARIANT(visibility->command == 0 || visibility->probe == PROBE_NONE);
-	INVARIANT(IMPLIES(visibility->command != 0 || visibility->probe == PROBE_PENDING,
+	INVARIANT(IMPLIES(is_asking(visibility),
 			  visibility->request != 0 && context_awaits(context, visibility->deadline_ns)));
 	INVARIANT(IMPLIES(context_is_in_use(context) && context->reports->visibility_requests != 0,
 			  visibility->searching || result_is_final(visibility) ||

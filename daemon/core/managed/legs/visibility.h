@@ -7,7 +7,7 @@
  * the result. The check is advisory. It changes no state of the mirror, and a leg change makes all of its own
  * checks again.
  *
- * After `grow`, the same exchange asks whether each node sees the new size on all legs.
+ * Before `grow`, the same exchange asks whether each node sees room for the new size on all legs.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_VISIBILITY_H
 #define DAEMON_CORE_MANAGED_LEGS_VISIBILITY_H
@@ -27,17 +27,16 @@ struct visibility {
 	 * This node's own check whether all nodes see a disk or a new size, made for a command or for an
 	 * automatic re-add.
 	 */
-	/* The command that waits for all nodes to report whether they see a disk or a new size; 0: none. */
+	/* The command that waits for all nodes to report whether they see a disk; 0: none. */
 	uint64_t command;
 	enum visibility_probe probe;
 	uint64_t request, deadline_ns;
 	/*
 	 * The disk that all nodes are to look for, or the mirror's UUID if they are to check the new size
-	 * after `grow`.
+	 * for `grow`.
 	 */
 	struct uuid disk;
-	/* A warning that `grow` prints when it succeeds, as passed to visibility_ask_size(). */
-	const char *warning;
+	uint64_t regions; /* the new size, while that is being checked; otherwise 0 */
 
 	/*
 	 * The ID of the last request to check a disk or a new size, from any node, for which this node has
@@ -45,11 +44,7 @@ struct visibility {
 	 */
 	uint64_t served;
 	struct uuid served_disk;
-	/*
-	 * The mirror size, in regions, for which a node has asked all nodes to check their disks after
-	 * `grow`. This node's superblock may still have the old size.
-	 */
-	uint64_t served_regions;
+	uint64_t served_regions; /* the size for which that request needs room */
 	bool searching;
 	/*
 	 * How many times this node has searched its block devices for the request `served`, which asks
@@ -67,11 +62,25 @@ struct visibility {
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command);
 
 /*
- * After `grow` has enlarged the mirror, check that all nodes see the new size of the disks, and then answer
- * `command`. The answer is always a success, with the static text `warning` and any warnings of the check.
- * Returns false, and does nothing, while the check for another command is in progress.
+ * Start to check that all nodes see room for `regions` on the legs. Returns false, and does nothing, while the
+ * check for another command is in progress. The caller ends the check with visibility_end_size().
  */
-bool visibility_ask_size(struct visibility *visibility, const char *warning, uint64_t command);
+bool visibility_ask_size(struct visibility *visibility, uint64_t regions);
+
+/* True if all nodes have replied to this node's check, or their time is over. */
+bool visibility_is_known(const struct visibility *visibility);
+
+/* The texts last until the end of the step, and may be empty. */
+struct size_verdict {
+	const char *obstacle;  /* the nodes that use the mirror and could not follow, with advice */
+	const char *unchecked; /* the nodes that could activate it later */
+};
+
+struct size_verdict visibility_judge_size(const struct visibility *visibility);
+void visibility_end_size(struct visibility *visibility);
+
+/* Returns what follows "node 2" in a refusal, such as "sees the disk twice"; NULL for MISFIT_NONE. */
+const char *visibility_problem(enum misfit misfit);
 
 /*
  * Start a probe: a check, without a command, that all nodes can use `disk`. Returns false while any node has
@@ -101,7 +110,7 @@ struct record_visibility visibility_record(const struct visibility *visibility);
 
 /*
  * Call when the mirror is deactivated, to answer a command that still waits to learn whether all nodes see a
- * disk or a new size.
+ * disk.
  */
 void visibility_end(struct visibility *visibility);
 

@@ -707,7 +707,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct control_re
 		return leg_request_start(&mirror->context, command, token);
 	case CONTROL_SET_SOURCE: return source_change_start(&mirror->source_change, &command->change, token);
 	case CONTROL_GROW:
-	case CONTROL_GROW_TO: return grow_start(&mirror->grow, command->size_bytes, token);
+	case CONTROL_GROW_TO: return grow_start(&mirror->grow, command, token);
 	case CONTROL_RESERVE:
 	case CONTROL_RESERVE_IF_POSSIBLE:
 		return reservation_start(&mirror->reservation, &command->change.disk, token);

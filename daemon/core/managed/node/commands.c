@@ -186,6 +186,7 @@ void commands_handle(struct core *core, const struct event *event)
 	case CONTROL_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
 	case CONTROL_ENDED: note_end(core, event); return;
 	case CONTROL_NAMED: note_name(core, event); return;
+	case CONTROL_CHECK_FREE: inquiry_begin(&core->inquiry, event); return;
 	case CONTROL_CHECK_UNUSED: check_unused(core, event); return;
 	default: break;
 	}

@@ -5,6 +5,7 @@
 
 #include "daemon/core/managed/node/drain.h"
 #include "daemon/core/managed/node/host.h"
+#include "daemon/core/managed/node/inquiry.h"
 #include "daemon/core/managed/mirror/mirror.h"
 #include "daemon/core/managed/node/reporter.h"
 
@@ -14,6 +15,7 @@ struct core {
 	uint32_t mirror_number; /* of the newest one */
 	bool fencing;		/* EFFECT_FENCE_HOLD stands */
 	struct drains drains;
+	struct inquiry inquiry;
 	struct reporter reporter;
 	uint64_t report_ns; /* when there may be something to say */
 	uint64_t wake_ns;   /* no mirror has something to do before */

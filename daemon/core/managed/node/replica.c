@@ -455,6 +455,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 		node->has_options = true;
 		node->options = record->options;
 		break;
+	case RECORD_INQUIRY: node->inquiry = record->inquiry; break;
 	case RECORD_REFUSAL: node->has_refused = true; break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;

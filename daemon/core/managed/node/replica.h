@@ -86,6 +86,7 @@ struct node_report {
 	unsigned mirror_count, dead_count, remembered_count, frozen_count, heartbeat_count;
 	struct record_copying copying;
 	struct record_standing standing;
+	struct record_inquiry inquiry;
 	bool has_options;
 	struct record_options options;
 };

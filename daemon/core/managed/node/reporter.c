@@ -464,6 +464,13 @@ static void put_drains(struct frame *frame, const struct drains *drains)
 			put_urgent(frame, &(struct record){.type = RECORD_DRAINED, .drained = drain->reply});
 }
 
+static bool inquiry_is_reported(const struct host *host, const struct record_inquiry *inquiry)
+{
+	const struct record_inquiry *reported = &host->replica.nodes[host->config.node - 1].inquiry;
+
+	return inquiry->request == reported->request && inquiry->reply == reported->reply;
+}
+
 static bool all_is_reported(const struct mirror_list *mirrors)
 {
 	const struct mirror *mirror;
@@ -554,6 +561,7 @@ static void put_all(struct frame *frame, const struct node_report *own, struct m
 		record.node.boot = frame->host->config.boot;
 		put_urgent(frame, &record);
 		record = (struct record){.type = RECORD_FEATURES, .features = FEATURES_SUPPORTED};
+		record.features.compatible |= FEATURE_INQUIRY;
 		record.features.compatible |= (uint64_t)fencing_bit(frame->host->config.fencing)
 					      << FEATURE_FENCING_SHIFT;
 		put_urgent(frame, &record);
@@ -670,7 +678,7 @@ static void check_reported(const struct frame *frame, const struct mirror_list *
 }
 
 uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
-			  const struct drains *drains)
+			  const struct drains *drains, const struct record_inquiry *inquiry)
 {
 	struct frame frame = {.host = host,
 			      .writer = &reporter->frame,
@@ -684,13 +692,15 @@ uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct m
 	if (reporter->under_way || !replica_is_member(&host->replica, host->config.node))
 		return NEVER_NS;
 	if (host->now_ns < reporter->due_ns && !host->has_new_death && records_are_sent(host) &&
-	    drains_are_reported(host, drains))
+	    drains_are_reported(host, drains) && inquiry_is_reported(host, inquiry))
 		return reporter->due_ns;
 	host->has_new_death = false;
 	side_effects = mirror_list_side_effects(mirrors);
 	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
+	if (!frame.full && !inquiry_is_reported(host, inquiry))
+		put_urgent(&frame, &(struct record){.type = RECORD_INQUIRY, .inquiry = *inquiry});
 	INVARIANT(mirror_list_side_effects(mirrors) == side_effects);
 	reporter->due_ns = frame.regions_ns;
 	if (frame.records == 0 && invariants_are_checked())

@@ -30,6 +30,6 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror);
 
 /* Send a frame if there is something to say. Returns when to look again; NEVER_NS: after the next event. */
 uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
-			  const struct drains *drains);
+			  const struct drains *drains, const struct record_inquiry *inquiry);
 
 #endif
