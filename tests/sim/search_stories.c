@@ -186,6 +186,7 @@ static void grow(struct sim *sim)
 {
 	command(sim, commander(sim),
 		(struct control_request){.type = CONTROL_GROW,
+					 .force = true,
 					 .size_bytes = sim->mirrors[0].regions *
 						       sim->mirrors[0].label.region_bytes});
 }
