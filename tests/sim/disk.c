@@ -346,12 +346,6 @@ struct kernel_io {
 	bool done;
 };
 
-static void note_kernel_delay(const struct sim *sim, struct sim_device *device, uint64_t delay_ns)
-{
-	if (delay_ns > SLOW_NS && sim->now_ns + delay_ns > device->slow_io_until_ns)
-		device->slow_io_until_ns = sim->now_ns + delay_ns;
-}
-
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out)
 {
 	int mirror = tables_mirror(sim, node, out->device);
@@ -370,7 +364,6 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 	delay_ns = sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US) +
 		   slow_legs_delay_ns(&sim->disks[out->leg.disk], node);
 	sim_plan(sim, SIM_LEG, node, delay_ns)->data = io;
-	note_kernel_delay(sim, &sim->nodes[node].devices[mirror], delay_ns);
 	/* Judged when it is issued: nobody can call back a read that a slow disk holds. */
 	if (out->type == KERNEL_LEG_READ && out->leg.disk &&
 	    !disk_is_broken(&sim->disks[out->leg.disk], node))
@@ -1521,8 +1514,6 @@ static bool search_await_disk(const struct sim *sim, unsigned node, const struct
 static void search_end(struct sim *sim, unsigned node, const struct search *search, struct input *input,
 		       struct search_time time)
 {
-	if (time.delay_ns > SLOW_NS)
-		sim->nodes[node].searched_ns = sim->now_ns + time.delay_ns;
 	host_post(sim, node, input, NULL,
 		  time.hangs ? search_patience_ns(search, &input->event) : time.delay_ns);
 }

@@ -44,10 +44,7 @@ const struct seed_excuse EXCUSE_TABLE[EXCUSES] = {
     [EXCUSE_UNREPORTED_READ] = {"unreported-read",
 				"a read fails on the only leg, whose disk answers the daemon"},
     [EXCUSE_BUSY_LEG] = {"busy-leg", "a saturated leg hides a part of the wait of a write"},
-    [EXCUSE_SLOW_DRAIN] = {"slow-drain", "a suspend that waits for a slow disk hides a part of a wait"},
     [EXCUSE_JOINING_LEG] = {"joining-leg", "a read fails before the node's tables have a rebuilt leg"},
-    [EXCUSE_SLOW_SEARCH] = {"slow-search", "a write fails while a new daemon searches a slow disk"},
-    [EXCUSE_SLOW_RELOAD] = {"slow-reload", "a write fails while a table reload waits for a slow request"},
     [EXCUSE_STALL_NO_DAEMON] = {"stall-no-daemon", "the node's daemon does not run"},
     [EXCUSE_STALL_NO_QUORUM] = {"stall-no-quorum", "the node has no quorum"},
     [EXCUSE_STALL_NO_LEG] = {"stall-no-leg", "the node reaches no leg in sync"},
@@ -119,8 +116,6 @@ static bool is_stated(enum excuse which, enum fault_scope scope)
 	case EXCUSE_END_CLONE:
 	case EXCUSE_END_FORMER_DISKS:
 	case EXCUSE_END_DEGRADED: return scope == SCOPE_UNRESTRICTED;
-	case EXCUSE_SLOW_SEARCH:
-	case EXCUSE_SLOW_RELOAD:
 	case EXCUSE_STALL_EPOCH:
 	case EXCUSE_INHERITED_ERROR: return scope != SCOPE_TWO_FAULTS;
 	default: return true;

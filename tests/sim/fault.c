@@ -191,8 +191,6 @@ void fault_disk(struct sim *sim, unsigned number, node_mask_t nodes)
 {
 	struct sim_disk *disk = &sim->disks[number];
 
-	if ((disk->broken & ~nodes) != 0)
-		disk->returned_ns = sim->now_ns;
 	disk->broken = nodes;
 	disk->troubled |= nodes != 0;
 	disk_cache_left(disk, nodes);

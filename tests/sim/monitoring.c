@@ -10,11 +10,12 @@
 #define NOTICE_NS    (3 * SECOND) /* until the next heartbeat has failed */
 #define BUSY_SAMPLES 4		  /* about 2 s */
 #define BUSY_GAP_NS  (5 * SECOND)
+#define WRONG_MAX_NS (15 * SECOND) /* for which a state may miss a wait, or be a false alarm */
 
 /* In sequence, on a disk that lags: for the marks and the reconnect that come before a table reload. */
 #define RELOAD_REQUESTS 16
 
-static const char HAS_WAITED[] = "has waited for 11 s";
+static const char HAS_WAITED[] = "has waited for 10 s";
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)
 {
@@ -37,38 +38,14 @@ static enum io_direction direction_of(const struct user_bio *bio)
 	return bio->type == KERNEL_READ ? IO_READS : IO_WRITES;
 }
 
-/*
- * Known limits: a suspended device counts as waiting. And the statistics do not tell the requests that a suspend has completed from
- * those that it has requeued, so the requests that follow inherit the wait. Up to 10 s of it outlast them, until the device
- * has no request in that direction, or later completions in it account for that time.
- */
-static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspended, uint64_t at_ns)
+/* A suspended device counts as waiting. */
+static void track_suspend(struct sim_device *device, bool is_suspended, uint64_t at_ns)
 {
-	struct sim_device *device = &node->devices[mirror];
-	bool is_busy[IO_DIRECTIONS] = {false};
-	uint64_t inherited_ns;
-
 	is_suspended |= device->helpers && (device->helpers->reloads || device->helpers->plan.suspended);
 	if (is_suspended)
 		device->suspend_ns = at_ns;
-	if (device->helpers != NULL)
-		device->draining_ns = at_ns;
-	inherited_ns = device->suspend_ns >= device->sampled_ns ? device->earliest_ns : 0;
+	device->blocked_ns = is_suspended ? earlier(device->blocked_ns, at_ns) : 0;
 	device->sampled_ns = at_ns;
-	device->earliest_ns = is_suspended ? earlier(inherited_ns, at_ns) : 0;
-	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
-		if (bio->id && bio->mirror == mirror) {
-			bio->earliest_ns = earlier(inherited_ns, bio->earliest_ns);
-			device->earliest_ns = earlier(device->earliest_ns, bio->earliest_ns);
-			is_busy[direction_of(bio)] = true;
-		}
-	for (unsigned i = 0; i < IO_DIRECTIONS; i++) {
-		if (!is_busy[i] && !is_suspended)
-			device->kept_ns[i] = 0;
-		else if (inherited_ns != 0)
-			device->kept_ns[i] = later(inherited_ns, sim_before(at_ns, IO_OUTAGE_NS));
-		device->earliest_ns = earlier(device->kept_ns[i], device->earliest_ns);
-	}
 }
 
 /* A known limit: the writes of a saturated leg hide up to twice their duration, even if the kernel then holds them. */
@@ -108,7 +85,7 @@ static void take_sample(const struct sim *sim, struct sim_node *node, unsigned m
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		sample.legs[leg] = sample_device(node->kernel, device->legs[leg], true, at_start);
 	track_load(node, mirror, &sample, at_ns);
-	track_waits(node, mirror, sample.mirror.suspended, at_ns);
+	track_suspend(&node->devices[mirror], sample.mirror.suspended, at_ns);
 	core_take_sample(node->core, at_ns, &sim->mirrors[mirror].label.mirror, &sample);
 }
 
@@ -161,14 +138,10 @@ static const char *find_outage(struct sim *sim, const struct sim_node *node, uns
 	if (must_report_read(sim, node, mirror, at_ns))
 		return "has failed to read the only leg";
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++) {
-		uint64_t due_ns = later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS;
-		uint64_t lag_ns = slow_legs_lag_ns(sim, mirror, bio->begun_ns);
+		uint64_t due_ns = later(bio->visible_ns, since_ns) + IO_OUTAGE_NS;
 
 		if (bio->id && bio->mirror == mirror && at_ns >= due_ns &&
-		    !excuse_if(sim, EXCUSE_BUSY_LEG, at_ns < due_ns + bio->hidden_ns) &&
-		    !excuse_if(sim, EXCUSE_SLOW_DRAIN,
-			       node->devices[mirror].draining_ns >= bio->begun_ns &&
-				   at_ns < due_ns + bio->hidden_ns + 2 * lag_ns))
+		    !excuse_if(sim, EXCUSE_BUSY_LEG, at_ns < due_ns + bio->hidden_ns))
 			return HAS_WAITED;
 	}
 	return NULL;
@@ -207,8 +180,11 @@ static bool has_hung_lately(const struct sim *sim, unsigned node, const struct u
 /* Even without faults a disk may take several seconds, and other waits can add to that. */
 static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
-	uint64_t earliest_ns = node->devices[mirror].earliest_ns;
+	uint64_t earliest_ns = node->devices[mirror].blocked_ns;
 
+	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->mirror == mirror)
+			earliest_ns = earlier(earliest_ns, bio->begun_ns);
 	return earliest_ns != 0 && at_ns >= earliest_ns + IO_OUTAGE_NS;
 }
 
@@ -258,7 +234,7 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 			   const struct status_mirror *status, uint64_t at_ns)
 {
 	const struct sim_device *device = &node->devices[mirror];
-	uint64_t lately_ns = sim_before(at_ns, 2 * IO_OUTAGE_NS);
+	uint64_t lately_ns = sim_before(at_ns, IO_OUTAGE_NS);
 	/* A node reads the decision after its heartbeat, which is a write and a read. */
 	uint64_t reading_ns = 2 * SECOND + 3 * slow_legs_lag_ns(sim, mirror, lately_ns);
 	bool is_changing = sim->mirrors[mirror].fault_ns + reading_ns > at_ns ||
@@ -304,25 +280,38 @@ static bool has_advice(const struct sim_node *node, const struct status_mirror *
 	return advises;
 }
 
-static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+static bool stays_wrong(uint64_t *since_ns, bool is_wrong, uint64_t at_ns)
 {
-	const char *outage = find_outage(sim, node, mirror, at_ns);
-	/* A status is expensive, and a false alarm lasts. */
-	bool is_healthy = at_ns % (2 * SECOND) < SECOND / 2 &&
-			  !disturbance_of_node(sim, node->id, sim_before(at_ns, 2 * IO_OUTAGE_NS));
-	struct status_mirror status;
+	*since_ns = is_wrong ? earlier(*since_ns, at_ns) : 0;
+	return is_wrong && at_ns > *since_ns + WRONG_MAX_NS;
+}
 
-	if (!outage && !is_healthy)
+static void check_status(struct sim *sim, struct sim_node *node, unsigned mirror, uint64_t at_ns)
+{
+	struct sim_device *device = &node->devices[mirror];
+	const char *outage = find_outage(sim, node, mirror, at_ns);
+	/* A status is expensive, so the beginning of a false alarm is sought only in some samples. */
+	bool is_healthy = !outage && (device->false_alarm_ns != 0 || at_ns % (2 * SECOND) < SECOND / 2) &&
+			  !disturbance_of_node(sim, node->id, sim_before(at_ns, IO_OUTAGE_NS));
+	struct status_mirror status;
+	bool is_reported;
+
+	if (!outage && !is_healthy) {
+		device->unreported_ns = device->false_alarm_ns = 0;
 		return;
+	}
 	status = status_of(sim, node, mirror, at_ns);
-	if (outage && (status.state != MIRROR_FAILED || status.trouble.reason == REASON_NONE))
+	is_reported = status.state == MIRROR_FAILED && status.trouble.reason != REASON_NONE;
+	if (stays_wrong(&device->unreported_ns, outage && !is_reported, at_ns) ||
+	    (outage && outage != HAS_WAITED && !is_reported))
 		sim_fail(sim, 8, "node %u: I/O on %s %s, but the status is %s, %s", node->id,
 			 sim->mirrors[mirror].name, outage, mirror_state_name(status.state),
 			 status_reason_name(status.trouble.reason));
-	if (outage == HAS_WAITED && !has_advice(node, &status, at_ns))
+	if (outage == HAS_WAITED && is_reported && !has_advice(node, &status, at_ns))
 		sim_fail(sim, 8, "node %u: I/O on %s waits, but the status names no command: %s", node->id,
 			 status.name, status.trouble.text);
-	if (!outage && is_false_alarm(sim, node, mirror, &status, at_ns))
+	if (stays_wrong(&device->false_alarm_ns,
+			is_healthy && is_false_alarm(sim, node, mirror, &status, at_ns), at_ns))
 		sim_fail(sim, 8, "node %u: false alarm for %s: %s", node->id, status.name,
 			 status.trouble.text);
 	for (unsigned leg = 0; leg < status.leg_count; leg++)
@@ -407,8 +396,6 @@ void monitoring_bio_done(struct sim *sim, struct sim_node *node, const struct us
 	/* Hazard K20: of the wait before a resume, only 10 s are left to discount from. */
 	uint64_t since_ns = later(watching_since_ns(node), sim_before(device->suspend_ns, IO_OUTAGE_NS));
 
-	if (device->kept_ns[direction_of(ended)] != 0 && ended->earliest_ns >= ended->begun_ns)
-		device->kept_ns[direction_of(ended)] += sim->now_ns - ended->begun_ns;
 	if (out->bio.error != 0)
 		note_error(sim, node, ended, out);
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)

@@ -169,7 +169,6 @@ struct sim_disk {
 	bool cache;
 	struct disk_causes causes;
 	struct cache_loss loss;
-	uint64_t returned_ns;		  /* when it last stopped failing for some node */
 	uint64_t out_ns;		  /* when alarm.c last saw its leg failed */
 	uint64_t sound_ns;		  /* and when it last saw it in sync without a later error */
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
@@ -398,7 +397,6 @@ struct user_bio {
 	bool is_unwatched;	      /* a write to a region without content */
 	uint64_t hidden_ns;	      /* the part of its wait that a saturated leg accounts for */
 	uint64_t visible_ns;	      /* from when the status must count its wait */
-	uint64_t earliest_ns;	      /* from when the status may count it */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 	uint64_t served_ns;	      /* of its device when it began */
 	bool has_met_reconnect;	      /* it has waited while its kernel was reconnecting the log */
@@ -470,12 +468,11 @@ struct sim_device {
 	uint64_t suspend_ns;		 /* when it was last seen suspended, or on the way there */
 	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
 	uint64_t move_pause_ns;		 /* when a source change suspended it; 0: none has; NEVER: excused */
-	uint64_t draining_ns;		 /* when a sample last found a table helper at work */
-	uint64_t slow_io_until_ns;	 /* when the last slow request of the kernel to its disks ends */
 	uint64_t sampled_ns;		 /* when its statistics were last read */
-	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
-	uint64_t kept_ns[IO_DIRECTIONS]; /* the same for what is left of an inherited wait */
-	leg_set_t unread_legs;		 /* have been rebuilding since the last reload */
+	uint64_t blocked_ns;		 /* since when the samples have found it suspended; 0: it runs */
+	uint64_t unreported_ns,
+	    false_alarm_ns;    /* since when its state has been wrong in that way; 0: it is not */
+	leg_set_t unread_legs; /* have been rebuilding since the last reload */
 	struct leg_load loads[LEGS];
 	unsigned bios;
 	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
@@ -542,7 +539,6 @@ enum helper_thread { THREAD_DIRECT, THREAD_FLUSH, HELPER_THREADS };
 struct helper {
 	struct helper *next;
 	uint64_t daemon, token;
-	uint64_t planned_ns; /* when the daemon asked for `plan` */
 	struct table_plan plan;
 	struct route_plan *route; /* in the same memory; NULL: it has only `plan` */
 	struct route_result result;
@@ -620,7 +616,6 @@ struct sim_node {
 	uint64_t started_ns, paused_until_ns;
 	uint64_t slow_until_ns; /* its last slow I/O ends */
 	uint64_t hung_until_ns; /* its last I/O that takes seconds ends */
-	uint64_t searched_ns;	/* its last search that waits for a slow disk ends */
 	uint64_t timer_ns;	/* the next one that is planned; NEVER: none */
 	bool listening;		/* the socket is open, perhaps without a daemon */
 	unsigned kill_after;	/* effects */

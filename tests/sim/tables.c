@@ -739,7 +739,6 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 		sim_trace(sim, number, "%s reads legs %#x", plan->name, plan->preferred);
 	story_tables(sim, number, plan);
 	*helper = (struct helper){.daemon = node->daemon, .token = effect->token, .plan = *plan};
-	helper->planned_ns = sim->now_ns;
 	roles_note_plan(sim, number, (unsigned)mirror, helper);
 	helper_add(sim, node, (unsigned)mirror, helper);
 }

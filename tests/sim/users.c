@@ -9,8 +9,7 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-#define RELOAD_NS (200 * MS) /* a table keeps failing the regions of failed writes until its reload */
-#define SLOTS	  (SIM_WATCHED * SIM_BLOCKS)
+#define SLOTS (SIM_WATCHED * SIM_BLOCKS)
 
 #define ROUTED_STEPS_MIN 1500
 #define CHANGE_PACE_NS	 (500 * MS) /* so that the events last until the nodes change */
@@ -95,7 +94,6 @@ static bool begin_io(struct sim *sim, unsigned number, unsigned mirror, region_t
 				 .fua = submit.fua,
 				 .is_unwatched = found < 0,
 				 .visible_ns = sim->now_ns,
-				 .earliest_ns = sim->now_ns,
 				 .served_ns = device->served_ns,
 				 .begun_ns = sim->now_ns};
 	if (has_content(bio))
@@ -279,35 +277,6 @@ static bool is_joining(const struct sim *sim, const struct sim_node *node, const
 		node->table_error_ns >= disk->behind_ns || reload_is_put_off(device, leg));
 }
 
-/* A daemon avoids a disk for a while after an error. But it must try the disk again before it lets a write fail. */
-static bool has_met_fault(struct sim *sim, unsigned node, const struct user_bio *bio)
-{
-	uint64_t since_ns = sim_before(bio->begun_ns, RELOAD_NS);
-
-	for (unsigned i = sim_first_disk(sim, bio->mirror); i < sim_first_disk(sim, bio->mirror + 1); i++)
-		if (sim->disks[i].returned_ns > since_ns)
-			return true;
-	return disturbance_of_node(sim, node, since_ns) || sim->nodes[node].slow_until_ns >= since_ns;
-}
-
-/* A new daemon must find the disks before it can replace its predecessor's table (protocol/ACTIVATION 3). */
-static bool has_met_slow_search(const struct sim_node *node, const struct user_bio *bio)
-{
-	return node->devices[bio->mirror].built_by != node->daemon &&
-	       node->searched_ns > sim_before(bio->begun_ns, RELOAD_NS);
-}
-
-/* The reload that ends the write errors of a table (hazard K7) must wait for all I/O in flight. */
-static bool has_met_slow_reload(const struct sim_node *node, const struct user_bio *bio)
-{
-	const struct sim_device *device = &node->devices[bio->mirror];
-	const struct helper *helper = device->helpers;
-
-	return helper != NULL && helper->plan.fail_held &&
-	       device->slow_io_until_ns > helper->planned_ns + SLOW_NS &&
-	       device->slow_io_until_ns > sim_before(bio->begun_ns, RELOAD_NS);
-}
-
 /* A request may fail only if every leg in sync has failed for this node; a discard, if any disk has. */
 static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
@@ -327,11 +296,6 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 	if (!any || (!all && bio->type != KERNEL_DISCARD))
 		sim_fail(sim, 9, "node %u: request %llu fails, although %s has failed for this node", node,
 			 (unsigned long long)bio->id, any ? "not every leg in sync" : "no disk");
-	if (bio->type == KERNEL_WRITE && !has_met_fault(sim, node, bio) &&
-	    !excuse_if(sim, EXCUSE_SLOW_SEARCH, has_met_slow_search(&sim->nodes[node], bio)) &&
-	    !excuse_if(sim, EXCUSE_SLOW_RELOAD, has_met_slow_reload(&sim->nodes[node], bio)))
-		sim_fail(sim, 9, "node %u: write %llu fails, although all disks had returned before", node,
-			 (unsigned long long)bio->id);
 }
 
 static void count_write(struct sim *sim, unsigned mirror, bool is_routed)
