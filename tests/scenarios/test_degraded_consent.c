@@ -490,3 +490,24 @@ TEST(an_old_proposal_is_no_new_evidence)
 	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
 	assert_true(is_given_up(cluster, 0));
 }
+
+TEST(a_disk_that_returns_while_the_decision_is_written_stays_given_up)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	leg_fails(cluster, 1, NODE_NONE, true);
+	await_legs(cluster, "go");
+	deactivate(cluster, 1);
+	only_these_disks_work(cluster, leg_bit(1));
+	writes_wait_from_decision(cluster, 1);
+	command_begins(cluster, 1, &FORCED_ACTIVATION);
+	for (unsigned ms = 0; ms < SETTLE_MS && label_on_disk(cluster, 1).legs[0].state != LEG_OUT; ms++)
+		pass_ms(cluster, 1);
+	assert_false(command_is_answered(cluster, 1));
+	leg_fails(cluster, 0, NODE_NONE, false);
+	pass_ms(cluster, 2500);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_int_equal(legs_read_by(cluster, 1), leg_bit(1));
+}

@@ -114,6 +114,11 @@ void degraded_allow(const struct context *context, enum consent consent)
 	degraded_note_disks(context);
 }
 
+enum consent degraded_consent(const struct context *context)
+{
+	return context->degraded->consent;
+}
+
 bool degraded_is_allowed(const struct context *context)
 {
 	return context->degraded->consent != CONSENT_NONE;

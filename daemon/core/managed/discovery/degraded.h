@@ -128,6 +128,7 @@ const char *degraded_refusal(const struct context *context, enum consent consent
  * attempt.
  */
 void degraded_allow(const struct context *context, enum consent consent);
+enum consent degraded_consent(const struct context *context);
 bool degraded_is_allowed(const struct context *context);
 bool degraded_is_commanded(const struct context *context);
 /*

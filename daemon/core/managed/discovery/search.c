@@ -282,7 +282,7 @@ const char *search_conclude(const struct context *context, struct evidence evide
 			refusal = selection_check_missing(context, leg, leg_set_has(found, leg), evidence);
 	}
 	if (refusal == NULL)
-		refusal = degraded_refusal(context, context->degraded->consent);
+		refusal = degraded_refusal(context, degraded_consent(context));
 	if (refusal == NULL && starts_by_itself(context) && evidence_is_leftover(context))
 		return effect_text(
 		    &context->host->effects,

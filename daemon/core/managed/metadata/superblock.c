@@ -19,6 +19,19 @@ void superblock_init(struct superblock_reader *reader, struct context *context)
 
 /* --- the newest superblock --- */
 
+/*
+ * True if this node is storing a decision that skips the epoch of `found`, as that of a start without a disk
+ * does. The write cannot be recalled, so following `found` would leave two histories on the disks.
+ */
+static bool is_being_overruled(const struct context *context, const struct superblock *found)
+{
+	for (const struct own_blocks *own = context->own_blocks; own < context->own_blocks + LEGS; own++)
+		if (own->state == STORE_PENDING && !context_shares_epoch(context, found->generation) &&
+		    generation_decided(own->generation) > found->generation)
+			return true;
+	return false;
+}
+
 void superblock_learn(const struct context *context, const struct superblock *found)
 {
 	struct superblock_reader *reader = context->reader;
@@ -27,7 +40,8 @@ void superblock_learn(const struct context *context, const struct superblock *fo
 
 	if (!uuid_equal(&found->mirror, &context->id) ||
 	    !(superblock_counts_more(found, current) || found->generation == current->generation) ||
-	    (phase_has(context, TRAIT_JOINED) && !voted_legs_admits(context, found)))
+	    (phase_has(context, TRAIT_JOINED) && !voted_legs_admits(context, found)) ||
+	    is_being_overruled(context, found))
 		return;
 	if (superblock_newer(context) == NULL)
 		reader->newest = *current;
