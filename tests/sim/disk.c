@@ -17,6 +17,7 @@
 #include "tests/sim/model.h"
 #include "tests/sim/roles.h"
 #include "tests/sim/script.h"
+#include "tests/sim/setup_faults.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
 
@@ -279,7 +280,8 @@ static void block_write(struct sim *sim, struct sim_disk *disk, struct block *bl
 {
 	block->value = value;
 	block->damage = damage;
-	block->unreadable = block->skipped_by_vote = false;
+	block->unreadable = block->is_worn;
+	block->skipped_by_vote = false;
 	block->cached = disk->cache && !durable ? block->cached | mask_of(node) : 0;
 	if (!block->cached) {
 		block->durable = value;
@@ -1319,7 +1321,8 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 	else if (!disk_is_broken(disk, io->node))
 		sectors_move(sim, io, (unsigned)event->b, event->c);
 	else
-		io->errors[event->b] = -EIO;
+		io->errors[event->b] = sim->nodes[io->node].setup.reserved_disk == disk->number ? -EBADE
+												: -EIO;
 	if (event->c && !io->errors[event->b])
 		io->errors[event->b] = meet_bad_block(disk, io);
 	if (event->c && !--io->waiting)
@@ -1471,6 +1474,7 @@ static void search_read_disk(struct sim *sim, unsigned node, const struct search
 				     .traits.is_write_through = !disk->cache,
 				     .path = "/dev/disk",
 				     .label = result->labels};
+	setup_faults_describe(sim, node, found);
 	result->labels = NULL;
 	input->event.found.count++;
 }
@@ -1481,11 +1485,13 @@ static struct sim_disk *search_ask_disk(struct sim *sim, unsigned node, const st
 {
 	struct sim_disk *disk = wrong_disk_seen(sim, node, &sim->disks[number],
 						!strcmp(search->name, sim->mirrors[0].name));
+	bool is_bad;
 
 	count_requests(sim, node, 1, SUPERBLOCK_AREA_BYTES);
 	request_rate_note_search(sim, node, disk);
-	(void)note_error(sim, disk, node, disk->sightings[node] != SEEN_WHOLE ? -EIO : 0);
-	input->bad_disks |= (uint32_t)(disk->sightings[node] != SEEN_WHOLE || disk->wrong) << number;
+	is_bad = disk->sightings[node] != SEEN_WHOLE || sim->nodes[node].setup.read_only_disk == number;
+	(void)note_error(sim, disk, node, is_bad ? -EIO : 0);
+	input->bad_disks |= (uint32_t)(is_bad || disk->wrong) << number;
 	return disk;
 }
 

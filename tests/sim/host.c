@@ -10,6 +10,7 @@
 #include "tests/sim/machines.h"
 #include "tests/sim/roles.h"
 #include "tests/sim/script.h"
+#include "tests/sim/setup_faults.h"
 #include "tests/sim/sim.h"
 
 /* --- events of the daemon's core --- */
@@ -65,6 +66,7 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 	uint64_t daemon = node->daemon;
 	struct effects effects;
 
+	setup_faults_inspect(sim, number, event);
 	event->now_ns = sim->now_ns;
 	event->wall_s = (uint64_t)(1700000000 + node->clock_skew_s) + sim->now_ns / SECOND;
 	if (event->type == EVENT_VIEW || event->type == EVENT_COMMAND || event->type == EVENT_COMMAND_ENDED ||

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "daemon/core/managed/status.h"
+#include "tests/sim/roles.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
 #include "daemon/core/timers.h"
@@ -247,7 +248,8 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 		return true;
 	if (status->state == MIRROR_FAILED && status->oldest_wait_ns < IO_OUTAGE_NS && !status->io_errors)
 		return !is_changing && cluster_is_healthy(sim, lately_ns) &&
-		       !writers_has_orphan(sim, node->id, mirror) && device->role.deposed_life == 0;
+		       !writers_has_orphan(sim, node->id, mirror) && device->role.deposed_life == 0 &&
+		       !(roles_has_one_writer(sim, mirror) && mask_count(roles_writers(sim, mirror)) > 1);
 	lately_ns = sim_before(lately_ns, RELOAD_REQUESTS * slow_legs_lag_ns(sim, mirror, lately_ns));
 	return status->io_errors && device->error_ns < lately_ns && device->reported_error_ns < lately_ns &&
 	       !(is_changing &&

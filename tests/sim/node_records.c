@@ -39,7 +39,8 @@ void node_records_store(struct sim *sim, struct sim_node *node, const struct eff
 	while (!uuid_equal(&sim->mirrors[record - node->records].label.mirror, &effect->store.mirror))
 		record++;
 	record->token = effect->token;
-	if (strikes(sim, 10) && model_admits_stop(sim, "record", mask_of(node->id), NULL))
+	if (node->setup.cannot_record ||
+	    (strikes(sim, 10) && model_admits_stop(sim, "record", mask_of(node->id), NULL)))
 		input->event.store_error = -EIO;
 	else
 		memcpy(record->cached, effect->store.sector, SECTOR_BYTES);

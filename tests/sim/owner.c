@@ -96,11 +96,13 @@ bool owner_try(const struct step *step, bool (*action)(const struct step *))
 		sim->hold_from_ns = sim->now_ns;
 		sim->hold_until_ns = NEVER;
 		sim->failure = &failure;
-		if (!sim->options.trace)
+		if (!sim->options.trace && !step->is_thorough)
 			(void)close(STDOUT_FILENO);
 		if (setjmp(failure) == 0) {
 			has_ended = action(step);
-		} else if (sim->failure_class == FAILURE_DATA) {
+		} else if (sim->failure_class != FAILURE_DATA) {
+			printf("`%.30s` ends early: %s\n", step->command, sim->failure_text);
+		} else {
 			has_ended = owner_was_told(step, WARNING);
 			if (!has_ended && step->verdict->complaint[0] == '\0') {
 				step->verdict->is_loss = true;
@@ -161,6 +163,17 @@ static int action_at(const char *text)
 	return -1;
 }
 
+/* That of the reader's cluster, or else one outside it. */
+static unsigned machine_with_id(const struct step *step)
+{
+	unsigned machine = machines_owner(step->sim, step->reader, step->named_id);
+
+	for (unsigned other = 1; other <= step->sim->node_count && machine == 0; other++)
+		if (step->sim->nodes[other].up && step->sim->nodes[other].node_id == step->named_id)
+			machine = other;
+	return machine;
+}
+
 /* Moves to the next word. "There" is the node that was named last, and a sentence with "Then" continues the previous one. */
 static bool next_word(struct step *step)
 {
@@ -168,7 +181,7 @@ static bool next_word(struct step *step)
 
 	if (begins(at, "node ") && at[5] >= '1' && at[5] <= '9') {
 		step->named_id = (node_id_t)strtoul(at + 5, NULL, 10);
-		step->named = machines_owner(step->sim, step->reader, step->named_id);
+		step->named = machine_with_id(step);
 		if (at >= step->text + 3 && begins(at - 3, "on "))
 			step->node = step->named;
 	} else if (begins(at, "there:")) {
@@ -249,17 +262,18 @@ static bool changes_something(const char *text)
 	return action_at(text) >= 0 && action_of((unsigned)action_at(text))->take != NULL;
 }
 
-/* A step after "then" first needs the one before that word. */
+/* A step after "then" or "once" first needs the one that has begun last. */
 static bool take_in_order(const struct step *step)
 {
 	struct step previous = {.command = NULL}, first = previous;
 
 	for (struct step word = first_word(step, step->text, step->reader); word.command < step->command;
 	     (void)next_word(&word)) {
-		if (word.command >= step->sentence && begins(word.command, "then"))
-			first = previous;
 		if (changes_something(word.command))
 			previous = word;
+		if (word.command >= step->sentence &&
+		    (begins(word.command, "then") || begins(word.command, "once")))
+			first = previous;
 	}
 	if (first.command != NULL && !take_in_order(&first))
 		return false;

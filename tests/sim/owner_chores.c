@@ -5,7 +5,7 @@
 
 #include "tests/sim/machines.h"
 #include "tests/sim/owner.h"
-#include "tests/sim/writers.h"
+#include "tests/sim/setup_faults.h"
 
 #define BOOT_NS (30 * SECOND)
 
@@ -142,6 +142,42 @@ static bool write_zeroes(const struct step *step)
 	return true;
 }
 
+/* Which of them the text means is clear, because each story has only one. */
+static bool mend_setup(const struct step *step)
+{
+	struct sim *sim = step->sim;
+	struct setup_faults *faults = &sim->nodes[step->node].setup;
+	bool lacks_device = faults->damage == DAMAGE_DISPLACED || faults->damage == DAMAGE_FILE;
+
+	if (faults->reserved_disk != 0)
+		fault_disk(sim, faults->reserved_disk, 0);
+	*faults = (struct setup_faults){.is_inspected = faults->is_inspected,
+					.damage = lacks_device ? DAMAGE_REMOVED : DAMAGE_NONE};
+	if (sim->nodes[step->node].core != NULL)
+		setup_faults_inspect(sim, step->node, NULL);
+	owner_wait(sim, OWNER_ANSWER_NS);
+	return true;
+}
+
+static bool use_one_mode(const struct step *step)
+{
+	step->sim->mode = step->sim->nodes[step->named].fencing;
+	host_daemon_kill(step->sim, step->reader);
+	host_daemon_start(step->sim, step->reader);
+	activate(step, step->reader);
+	owner_wait(step->sim, OWNER_ANSWER_NS);
+	return true;
+}
+
+static bool upgrade(const struct step *step)
+{
+	step->sim->nodes[step->named].paused_until_ns = 0;
+	host_daemon_kill(step->sim, step->named);
+	host_daemon_start(step->sim, step->named);
+	owner_wait(step->sim, OWNER_ANSWER_NS);
+	return true;
+}
+
 void owner_end_faults(const struct step *step)
 {
 	struct sim *sim = step->sim;
@@ -161,6 +197,7 @@ const struct action OWNER_CHORES[] = {
     {"systemctl start mirrorlogd", start_daemon},
     {"start mirrorlogd there", start_daemon},
     {"reboot this node", reboot_this},
+    {"reboot it", reboot_this},
     {"reboot that node", reboot_named},
     {"have this node fenced", power_off_this},
     {"power it off", power_off_named},
@@ -176,6 +213,19 @@ const struct action OWNER_CHORES[] = {
     {"multipathd disablequeueing", make_disk_fail},
     {"echo offline", make_disk_fail},
     {"dd if=/dev/zero", write_zeroes},
+    {"multipathd restorequeueing", restore_disks},
+    {"dmsetup resume", restore_disks},
+    {"make it writable", mend_setup},
+    {"make /var/lib/mirrorlogd writable", mend_setup},
+    {"once the module is loaded", mend_setup},
+    {"rename or remove that device", mend_setup},
+    {"list the disk in the fence device", mend_setup},
+    {"echo 1 >/sys/block/DISK/device/rescan", mend_setup},
+    {"multipathd resize", mend_setup},
+    {"stop what", mend_setup},
+    {"mv --backup=numbered /dev/mapper/", mend_setup},
+    {"upgrade that node", upgrade},
+    {"give all nodes the same --fencing", use_one_mode},
     {"dmesg", NULL},
     {"dmsetup info", NULL},
     {"lsblk", NULL},

@@ -180,7 +180,7 @@ static bool activate(const struct step *step)
 	if (!runs(step))
 		return false;
 	if (!has_word(step, 3, "--degraded")) {
-		if (is_listed(step) ? owner_was_told(step, "is not active there") : !reaches_all_disks(step))
+		if (!step->is_hasty && !reaches_all_disks(step))
 			return false;
 		give_activation(step, false);
 		return true;
@@ -243,6 +243,9 @@ static bool may_confirm(const struct step *step, node_id_t id)
 
 	if (writers_has_stranger(step->sim, step->node, id))
 		return owner_was_told(step, "power");
+	if (owner_was_told(step,
+			   "Once that is off")) /* the former machine, not the one that has the ID now */
+		return true;
 	if (owner_was_told(step, "has no /dev/mapper/"))
 		return !node->up || device->number < 0;
 	return !node->up || !(owner_was_told(step, "is off") || owner_was_told(step, "unless node") ||
@@ -326,6 +329,8 @@ static bool rebuild(const struct step *step)
 
 	if (!runs(step))
 		return false;
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		sim->nodes[node].setup.read_only_disk = 0;
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		unsigned mirror = sim->disks[i].mirror;
 

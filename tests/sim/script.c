@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "protocol/disk/selection.h"
+#include "tests/sim/setup_faults.h"
 #include "tests/sim/sim.h"
 
 /* --- what is told --- */
@@ -310,6 +311,10 @@ static int line_read(struct script *script, const char *line)
 		return 0;
 	if (sscanf(line, "legs %u", &script->legs) == 1)
 		return script->legs >= LEGS_MIN && script->legs <= LEGS ? 0 : -EINVAL;
+	if (strcmp(line, "reserve\n") == 0) {
+		script->has_reserve = true;
+		return 0;
+	}
 	if (sscanf(line, "tell %lf %lf", &seconds, &until) == 2) {
 		script->from_ns = (uint64_t)(seconds * 1e9);
 		script->until_ns = (uint64_t)(until * 1e9);
@@ -381,6 +386,11 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 		slow_legs_set(sim, disk, EVERY_NODE, argument * MS);
 	} else if (!strcmp(verb, "bad-metadata-block")) {
 		disk_break_block(disk, argument);
+	} else if (!strcmp(verb, "bad-sector")) {
+		fault_break_sector(sim, disk, argument);
+	} else if (!strcmp(verb, "worn-sector")) {
+		fault_break_sector(sim, disk, argument);
+		disk->blocks[argument][0].is_worn = true;
 	} else if (!strcmp(verb, "has-cache")) {
 		disk->cache = true;
 	} else if (!strcmp(verb, "has-no-cache")) {
@@ -421,6 +431,8 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		wrong_disk_plan(sim, FAULT_ROLLBACK, first % LEGS, second * SECOND);
 	} else if (!strcmp(verb, "erase")) {
 		wrong_disk_plan(sim, FAULT_OVERWRITE, first % LEGS, second * SECOND);
+	} else if (!strcmp(verb, "erase-now")) {
+		wrong_disk_erase_now(sim, first % LEGS);
 	} else if (!strcmp(verb, "clone-leg")) {
 		wrong_disk_plan(sim, FAULT_CLONE, first % LEGS, 0);
 	} else if (!strcmp(verb, "legs-lost")) {
@@ -489,6 +501,17 @@ static bool command_event(struct sim *sim, const char *verb, unsigned node, unsi
 	else if (!strcmp(verb, "degraded"))
 		admin_command(sim, node, 0,
 			      (struct control_request){.type = CONTROL_ACTIVATE, .degraded = true});
+	else if (!strcmp(verb, "degraded-force"))
+		admin_command(sim, node, 0,
+			      (struct control_request){.type = CONTROL_ACTIVATE,
+						       .degraded = true,
+						       .force = true});
+	else if (!strcmp(verb, "grow-force"))
+		admin_command(sim, node, 0,
+			      (struct control_request){.type = CONTROL_GROW,
+						       .force = true,
+						       .size_bytes = sim->mirrors[0].regions *
+								     sim->mirrors[0].label.region_bytes});
 	else if (!strcmp(verb, "interrupt"))
 		admin_interrupt(sim, node);
 	else if (!strcmp(verb, "fail"))
@@ -569,6 +592,7 @@ void script_event(struct sim *sim, const struct sim_event *event)
 	else if (!command_event(sim, verb, node, argument) && !disk_event(sim, verb, node, argument) &&
 		 !cluster_event(sim, verb, node, argument) && !expectation(sim, verb, node, argument) &&
 		 !machine_verbs_run(sim, verb, node, argument) &&
+		 !setup_faults_run(sim, verb, node, argument) &&
 		 !damage_verbs_run(sim, verb, node, argument) &&
 		 !promotion_verbs_run(sim, verb, node, argument))
 		sim_fail(sim, 0, "script: %s", words);
@@ -579,6 +603,7 @@ int script_run(const struct script *script, bool trace)
 	const struct sim_options options = {.seed = 1,
 					    .steps = UINT64_MAX,
 					    .legs = script->legs != 0,
+					    .reserve = script->has_reserve,
 					    .trace = trace,
 					    .script = script};
 	struct sim *sim = sim_alloc(sizeof(*sim));

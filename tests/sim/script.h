@@ -21,6 +21,7 @@ struct disk_io;
 struct script {
 	unsigned nodes, spares;
 	unsigned legs;		    /* at first, as with --legs; 0: always two */
+	bool has_reserve;	    /* as with --reserve */
 	uint64_t from_ns, until_ns; /* what is told */
 	struct {
 		uint64_t at_ns;

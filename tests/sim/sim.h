@@ -111,6 +111,7 @@ struct block {
 	uint64_t durable;   /* what is left when power fails */
 	node_mask_t cached; /* nodes whose flush makes `value` durable (hazard B7); 0: it is */
 	bool unreadable;
+	bool is_worn;			 /* a write does not make it readable */
 	bool skipped_by_vote;		 /* its writer has voted to keep only this leg, without flushing it */
 	bool lost;			 /* a write that the leg lacks since a flush failed */
 	uint64_t damage, durable_damage; /* which fault has changed the content; 0: none. See damage.h */
@@ -572,6 +573,13 @@ enum cost { COST_REQUESTS, COST_BYTES, COST_FRAMES_SENT, COST_FRAMES_DELIVERED, 
 /* Machines talk to and fence only those with the same value. */
 enum sim_cluster { CLUSTER_HOME, CLUSTER_OTHER, CLUSTER_CUT_OFF, CLUSTER_SPARE, CLUSTERS };
 
+/* setup_faults.c; a disk is given by its number, and 0 is none */
+struct setup_faults {
+	unsigned read_only_disk, short_disk, reserved_disk;
+	bool has_multipath, lacks_module, cannot_record, is_inspected;
+	enum damage_kind damage;
+};
+
 #define SLOW_NS (50 * MS) /* an I/O or a search that takes longer counts as slow */
 
 struct sim_node {
@@ -590,6 +598,7 @@ struct sim_node {
 	struct requests requests;
 	struct sim_device devices[SIM_MIRRORS];
 	struct user_bio bios[SIM_BIOS];
+	struct setup_faults setup;
 	bool die_at_write;
 	bool removal_fails; /* once, after the first leg device is gone */
 	int64_t clock_skew_s;
@@ -1148,6 +1157,7 @@ void wrong_disk_step(struct sim *sim);
 void wrong_disk_copy(struct sim_disk *to, const struct sim_disk *from); /* its content */
 /* Erases the leg after that time. For a rollback, restores its present state then, or as soon as a receipt can show that. */
 void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64_t delay_ns);
+void wrong_disk_erase_now(struct sim *sim, unsigned leg); /* although it may have the only copy */
 bool wrong_disk_is_hidden(struct sim *sim); /* all evidence against it is in its unreadable block */
 /* What a search of this node finds in place of the disk. */
 struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates);

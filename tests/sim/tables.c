@@ -649,6 +649,11 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 		helper_end(&work, -EOWNERDEAD);
 		return;
 	}
+	if (node->setup.lacks_module && !helper->plan.remove) {
+		node->table_error_ns = sim->now_ns;
+		helper_end(&work, -ENOPKG);
+		return;
+	}
 	for (const struct step *steps = steps_of(helper); steps[helper->step].run; helper->step++)
 		switch (steps[helper->step].run(&work, steps[helper->step].which)) {
 		case STEP_SKIPPED: break;

@@ -161,6 +161,8 @@ static bool may_return(struct sim *sim, const struct tool *tool, const struct st
 						     ? find_disk(sim, tool, &leg->disk, &label)
 						     : NULL;
 
+		if (witness != NULL && superblocks_diverge(&returning->label, &label))
+			return false;
 		if (witness != NULL && !superblock_is_of_new_disk(&label) &&
 		    !agrees_with(sim, returning, witness))
 			return false;

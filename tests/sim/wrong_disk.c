@@ -269,6 +269,21 @@ static void strike(struct sim *sim)
 	}
 }
 
+void wrong_disk_erase_now(struct sim *sim, unsigned leg)
+{
+	sim->options.faults |= 1u << FAULT_OVERWRITE;
+	sim->incident = (struct incident){.kind = FAULT_OVERWRITE,
+					  .leg = leg,
+					  .disk = truth_disk(sim, 0, leg)};
+	wrong_disk_track_numbers(sim);
+	strike(sim);
+	/* The run goes on without the data, which the fault has destroyed. */
+	sim->options.faults &= ~WRONG_DISK_FAULTS;
+	sim->finished = false;
+	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++)
+		sim->mirrors[0].expected[i / SIM_BLOCKS][i % SIM_BLOCKS].discarded = true;
+}
+
 /* --- clones --- */
 
 static bool can_answer(const struct sim *sim, unsigned peer, unsigned joiner)

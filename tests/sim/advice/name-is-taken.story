@@ -1,0 +1,9 @@
+# Another device has the mirror's name.
+> nodes 2
+> 1 boot 1
+> 1 boot 2
+> 5 activate 1
+> 5.2 activate 2
+> 8 write 1 1
+> 9 name-is-taken 1
+> 15 end

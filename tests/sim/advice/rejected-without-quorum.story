@@ -1,0 +1,11 @@
+# A disk is erased while the node has no quorum.
+> nodes 3
+> 1 boot 1
+> 1 boot 2
+> 1 boot 3
+> 5 activate 1
+> 8 write 1 1
+> 10 die 2
+> 10 die 3
+> 15 erase 1 1
+> 40 end
