@@ -137,6 +137,7 @@ TEST_WITH(lagging_source_is_named_with_the_command_but_no_warning, node_set_up, 
 	assert_int_equal(node->health, HEALTH_OK);
 	mirror.mismatched_regions = 1;
 	assert_null(strstr(node_text(node), "set-source"));
+	assert_contains(node->printed, "To accept the loss of the other copy: mirrorlogctl verify");
 	assert_contains(node->printed, "--repair, which keeps leg 0, the source");
 	mirror.verifying_node = 2;
 	assert_null(strstr(node_text(node), "--repair"));

@@ -346,8 +346,8 @@ const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVIC
 	else if (source != NULL && source->odd_bytes == 0 &&
 		 leg_set_count(legs_in_state(&legs, LEG_GOOD)) == LEGS_MIN)
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
-			       "mirrorlogctl verify %s --repair, which keeps leg %u, the source. First see "
-			       "\"Two legs differ\" in mirrorlog(7)",
+			       "see \"Two legs differ\" in mirrorlog(7). To accept the loss of the other copy: "
+			       "mirrorlogctl verify %s --repair, which keeps leg %u, the source",
 			       name, source->number);
 	else
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
