@@ -592,3 +592,24 @@ TEST(a_repeated_flush_that_fails_admits_no_write)
 	assert_true(answer_of(cluster, 1).given);
 	assert_int_equal(answer_of(cluster, 1).error, 0);
 }
+
+static uint64_t flushes_that_fail_in_ms(struct small_cluster *cluster, unsigned ms)
+{
+	uint64_t before = work_of(cluster).effects[EFFECT_FLUSH];
+
+	for (unsigned passed = 0; passed < ms; passed += 10) {
+		flush_fails(cluster, 1, 0);
+		pass_ms(cluster, 10);
+	}
+	return work_of(cluster).effects[EFFECT_FLUSH] - before;
+}
+
+TEST(a_repeated_flush_that_keeps_failing_slows_down)
+{
+	struct small_cluster *cluster = after_failed_flush();
+
+	helper_gets_stuck(cluster);
+	flush_fails(cluster, 1, 0);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	assert_in_range(flushes_that_fail_in_ms(cluster, 3000), 4, 12);
+}

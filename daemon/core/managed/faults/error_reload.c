@@ -2,6 +2,7 @@
 #include "daemon/core/managed/faults/error_reload.h"
 
 #include "common/invariant.h"
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/slot_io.h"
 #include "daemon/core/timers.h"
@@ -72,7 +73,8 @@ static bool can_read(const struct error_reload *reload)
 
 static void pause_flushes(struct error_reload *reload)
 {
-	reload->flush_retry_ns = reload->context->host->now_ns + RETRY_SOON_NS;
+	reload->flush_pause_ns = backoff_double(reload->flush_pause_ns, RETRY_SOON_NS, RETRY_LATER_NS);
+	reload->flush_retry_ns = reload->context->host->now_ns + reload->flush_pause_ns;
 	context_wake(reload->context, reload->flush_retry_ns);
 }
 
@@ -96,6 +98,8 @@ void error_reload_flushed(struct error_reload *reload, const struct disk_request
 		devices_note_flush(reload->devices, flush->legs & ~flush->replaced, flush->begun_ns);
 	else
 		pause_flushes(reload);
+	if (devices_unflushed_legs(reload->devices) == 0)
+		reload->flush_pause_ns = 0;
 }
 
 void error_reload_retry_flush(struct error_reload *reload)

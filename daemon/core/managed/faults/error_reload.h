@@ -15,7 +15,8 @@ struct error_reload {
 	const struct context *context;
 	struct devices *devices;
 	struct read_repair *read_repair;
-	bool has_read_error;	 /* the table's status showed a read error at the previous step */
+	bool has_read_error; /* the table's status showed a read error at the previous step */
+	uint64_t flush_pause_ns;
 	uint64_t flush_retry_ns; /* the repeated flush has failed, and pauses until then */
 };
 
