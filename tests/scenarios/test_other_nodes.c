@@ -69,6 +69,12 @@ TEST(grow_names_the_nodes_that_have_not_rescanned)
 	assert_int_equal(last_plan_of(*state, 3).size_bytes, 2 * OLD_BYTES);
 }
 
+TEST(grow_does_not_trust_the_reply_of_release_0_8)
+{
+	node_sends(*state, 2, &(struct record){.type = RECORD_FEATURES, .features = FEATURES_SUPPORTED});
+	grows_only_by_force(*state, 1, "node 2 (release 0.8)");
+}
+
 TEST(grow_names_the_nodes_without_the_mirror)
 {
 	assert_string_equal(succeeds(*state, 1, &GROW), "warning: " UNCHECKED "node 3 (mirror not active)");

@@ -336,6 +336,7 @@ enum outcome {
 	OUTCOME_FITS,
 	OUTCOME_TOO_SMALL,
 	OUTCOME_LATE,
+	OUTCOME_OLD,
 	OUTCOME_NOT_FOUND,
 	OUTCOME_UNREACHABLE,
 	OUTCOME_INACTIVE,
@@ -352,6 +353,10 @@ static enum outcome outcome_on(const struct visibility *visibility, node_id_t no
 		return OUTCOME_INACTIVE;
 	if (!has_replied(visibility, node))
 		return OUTCOME_LATE;
+	/* Release 0.8 checks a disk only against the mirror's present size. */
+	if (visibility->regions != 0 && node != context->node &&
+	    (context->host->replica.nodes[node - 1].features.compatible & FEATURE_INQUIRY) == 0)
+		return OUTCOME_OLD;
 	switch (context_report(context, node)->visibility.result) {
 	case MISFIT_NONE: return OUTCOME_FITS;
 	case MISFIT_TOO_SMALL: return OUTCOME_TOO_SMALL;
@@ -382,6 +387,7 @@ static const char *unchecked_note(const struct visibility *visibility, const cha
 	    [OUTCOME_UNREACHABLE] = "unreachable",
 	    [OUTCOME_INACTIVE] = "mirror not active",
 	    [OUTCOME_LATE] = "no reply",
+	    [OUTCOME_OLD] = "release 0.8",
 	    [OUTCOME_NOT_FOUND] = "disk not found",
 	};
 	struct effect_list *effects = &visibility->context->host->effects;
