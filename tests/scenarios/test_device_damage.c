@@ -150,3 +150,13 @@ TEST(a_blocked_demotion_or_deactivation_names_the_user_of_the_device)
 		cluster_free(cluster);
 	}
 }
+
+TEST(a_failed_leg_comes_before_an_obstacle_that_blocks_nothing_yet)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	fail_leg(cluster, 1);
+	obstacle_kind = OBSTACLE_FILE;
+	core_inspect_devices(core_of(cluster, 1), NULL, obstructed);
+	assert_int_equal(status_on(cluster, 1).trouble.reason, REASON_LEG_OUT);
+}

@@ -143,7 +143,11 @@ static bool explain_stall(const struct mirror *mirror, struct status_mirror *sta
 
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
+	const struct device_damage *obstacle = devices_obstacle(mirror_devices(mirror));
 	bool is_rebuilding = superblock_rebuilding(&mirror_context(mirror)->superblock) != 0;
+	/* An obstacle that no command has met yet matters less than a lost leg or block. */
+	bool is_blocked = obstacle != NULL &&
+			  (obstacle->kind == OBSTACLE_OPEN || diagnosis_awaits_device(mirror));
 
 	status->state = condition_state(CONDITION_NONE);
 	if (status->active)
@@ -157,10 +161,10 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_hanging_disk(mirror, now_ns, status) || explain_leg_change(mirror, status) ||
 	    explain_misfit(mirror, status) || explain_rejected_leg(mirror, status) ||
 	    explain_disk(mirror, status) || explain_errors(mirror, status) || explain_stall(mirror, status) ||
-	    explain_obstacle(mirror, status) || explain_creation(mirror, status) ||
+	    (is_blocked && explain_obstacle(mirror, status)) || explain_creation(mirror, status) ||
 	    (is_rebuilding && explain_unreadable(mirror, status)) || explain_out(mirror, status) ||
 	    explain_unreadable(mirror, status) || explain_stopped_node(mirror, status) ||
-	    explain_small_disk(mirror, status))
+	    explain_small_disk(mirror, status) || explain_obstacle(mirror, status))
 		return;
 	(void)(explain_copying(mirror, status) || explain_building(mirror, status));
 	explain_replacement(mirror, status);
