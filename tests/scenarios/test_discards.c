@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Discards, which the kernel does not mark (hazard B15). */
 #include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 #include "tests/unit/runner.h"
 
 constexpr region_t DISCARDED = 40;
@@ -88,6 +89,21 @@ TEST(nor_does_it_after_a_restart_with_a_failed_leg)
 	node_start(cluster, 1, false);
 	counter_is(cluster, 1);
 	assert_false(re_add_repairs_discard(cluster));
+}
+
+TEST(a_discard_that_is_seen_while_a_leg_joins_overwrites_no_leg_in_sync)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	counter_is(cluster, 0);
+	*data_on_disk(cluster, 1, DISCARDED) = ~*data_on_disk(cluster, 0, DISCARDED);
+	copies_wait(cluster, true);
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	counter_is(cluster, 1);
+	copies_wait(cluster, false);
+	await_legs(cluster, "ggg");
+	pass_ms(cluster, 60000);
+	assert_int_not_equal(*data_on_disk(cluster, 1, DISCARDED), *data_on_disk(cluster, 0, DISCARDED));
 }
 
 static bool is_reloading(struct small_cluster *cluster)

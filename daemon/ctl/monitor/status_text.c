@@ -345,10 +345,11 @@ const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVIC
 			       worn->word.text);
 	else if (source != NULL && source->odd_bytes == 0 &&
 		 leg_set_count(legs_in_state(&legs, LEG_GOOD)) == LEGS_MIN)
-		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
-			       "see \"Two legs differ\" in mirrorlog(7). To accept the loss of the other copy: "
-			       "mirrorlogctl verify %s --repair, which keeps leg %u, the source",
-			       name, source->number);
+		(void)
+		    snprintf(ret_text, REPAIR_ADVICE_BYTES,
+			     "see \"Two legs differ\" in mirrorlog(7). To accept the loss of the other copy: "
+			     "mirrorlogctl verify %s --repair, which keeps leg %u, the source",
+			     name, source->number);
 	else
 		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
 	return ret_text;

@@ -15,12 +15,15 @@ void discards_take_counter(struct discards *discards, uint32_t counter)
 	discards->are_new = true;
 }
 
-static void count_all_as_written(const struct context *context)
+static void add_all(const struct context *context)
 {
 	struct region_set all = REGION_SET_EMPTY;
 
 	region_set_add_range(&all, 0, context_regions(context));
 	cleared_add(context, &all);
+	/* A leg that has just joined was not yet in the table that took the discard. */
+	if (!context_legs_are_in_sync(context))
+		cleared_invalidate(context, superblock_rebuilding(&context->superblock));
 	region_set_fini(&all);
 }
 
@@ -40,8 +43,8 @@ void discards_advance(struct discards *discards, const struct context *context)
 	discards->are_new = false;
 	if (!are_new)
 		return;
-	if (context_legs_are_in_sync(context) && disks_all_work(context)) {
-		count_all_as_written(context);
+	if (superblock_failed(&context->superblock) == 0 && disks_all_work(context)) {
+		add_all(context);
 		return;
 	}
 	if (region_set_count(slot_resync_bits(context->slot)) < context_regions(context))
