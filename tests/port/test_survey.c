@@ -91,3 +91,11 @@ TEST(a_brief_open_is_no_use)
 {
 	assert_false(SURVEY("", EXT4, DISK(BRIEF, "", EXT4)).is_in_use);
 }
+
+TEST(a_disk_that_cannot_be_read_may_still_be_in_use)
+{
+	const struct survey survey = SURVEY("naa.1", EXT4, {.minor = BUSY, .wwid = "naa.1", .error = -EIO});
+
+	assert_true(survey.is_in_use);
+	assert_int_equal(survey.misfit, MISFIT_MISSING);
+}

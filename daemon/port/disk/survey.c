@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <xxhash.h>
 
 #include "common/bytes.h"
+#include "daemon/port/system/sysfs.h"
 
 /* A search for disks, udev and mirrorlogctl open a disk exclusively for a moment. */
 #define OPEN_TRIES    20
@@ -45,7 +47,7 @@ static bool has_part(const struct labelled_disk *disk, const struct uuid *finger
 	uint64_t wanted = bytes_get_u64(fingerprint->bytes + offset);
 	const struct uuid own = survey_fingerprint(disk->wwid, disk->start_hash);
 
-	return disk->error == 0 && wanted != 0 && bytes_get_u64(own.bytes + offset) == wanted;
+	return wanted != 0 && bytes_get_u64(own.bytes + offset) == wanted;
 }
 
 struct survey survey_run(const struct uuid *fingerprint, const char *disks_dir, const char *scratch_dir)
@@ -58,19 +60,25 @@ struct survey survey_run(const struct uuid *fingerprint, const char *disks_dir, 
 	struct labelled_disk *disks = NULL;
 
 	if (find_labels(&request, &disks, &count) != 0)
-		return survey;
-	for (size_t i = 0; i < count; i++)
+		return (struct survey){.misfit = MISFIT_MISSING, .is_in_use = true}; /* it may be */
+	for (size_t i = 0; i < count; i++) {
+		/* A disk that does not answer may be mounted all the same. */
+		if (disks[i].error != 0 && disks[i].major != 0)
+			sysfs_wwid(makedev(disks[i].major, disks[i].minor), disks[i].wwid);
 		if (has_part(&disks[i], fingerprint, WWID_OFFSET))
 			offset = WWID_OFFSET;
+	}
 	for (size_t i = 0; i < count; i++) {
 		if (!has_part(&disks[i], fingerprint, offset))
+			continue;
+		survey.is_in_use = survey.is_in_use || is_in_use(&disks[i], scratch_dir);
+		if (disks[i].error != 0)
 			continue;
 		/* Disks with equal starts may be clones, which differ once one of them is written. */
 		survey.misfit = survey.misfit != MISFIT_MISSING && offset == WWID_OFFSET ? MISFIT_DUPLICATE
 											 : MISFIT_NONE;
 		if (disks[i].traits.size_bytes > survey.traits.size_bytes)
 			survey.traits = disks[i].traits;
-		survey.is_in_use = survey.is_in_use || is_in_use(&disks[i], scratch_dir);
 	}
 	/* A blank disk may have another WWID here, or none. It has nothing to lose. */
 	if (survey.misfit == MISFIT_MISSING && bytes_get_u64(fingerprint->bytes + START_OFFSET) == 0)
