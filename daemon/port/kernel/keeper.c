@@ -64,7 +64,7 @@ static void end_stuck_shutdown(struct shutdown_watch *watch)
 
 int keeper_main(void)
 {
-	struct shutdown_watch watch = {.process = "/proc/1"};
+	struct shutdown_watch watch = {.process = "/proc/1", .meminfo = "/proc/meminfo"};
 	const int kept = STDIN_FILENO, listener = STDOUT_FILENO;
 	bool asked_to_end = false;
 	sigset_t none;

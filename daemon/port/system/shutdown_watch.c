@@ -23,7 +23,7 @@ static void read_entry(const struct shutdown_watch *watch, const char *name, cha
 	(void)file_read(path, ret_text, TEXT_BYTES - 2);
 }
 
-/* Returns false unless the process is systemd-shutdown. Its kexec becomes an ordinary reboot. */
+/* Returns false unless the process is systemd-shutdown. Its kexec becomes an ordinary reboot, and on a host it exits by powering off. */
 static bool read_command(const struct shutdown_watch *watch, int *ret_command)
 {
 	char arguments[TEXT_BYTES];
@@ -31,9 +31,9 @@ static bool read_command(const struct shutdown_watch *watch, int *ret_command)
 
 	read_entry(watch, "cmdline", arguments);
 	verb = arguments + strlen(arguments) + 1;
-	*ret_command = strcmp(verb, "poweroff") == 0 ? RB_POWER_OFF
-		       : strcmp(verb, "halt") == 0   ? (int)RB_HALT_SYSTEM
-						     : RB_AUTOBOOT;
+	*ret_command = strcmp(verb, "poweroff") == 0 || strcmp(verb, "exit") == 0 ? RB_POWER_OFF
+		       : strcmp(verb, "halt") == 0				  ? (int)RB_HALT_SYSTEM
+										  : RB_AUTOBOOT;
 	return strcmp(basename(arguments), "systemd-shutdown") == 0;
 }
 
@@ -55,9 +55,27 @@ static bool is_blocked(struct shutdown_watch *watch)
 	return strstr(status, BLOCKED) != NULL && watch->sleeps - before <= 1;
 }
 
+static unsigned long long kib_of(const char *meminfo, const char *key)
+{
+	const char *line = strstr(meminfo, key);
+
+	return line == NULL ? 0 : strtoull(line + strlen(key), NULL, 10);
+}
+
+/* One long wait for slow disks is no hang while the cache is being written. systemd judges its own sync in the same way. */
+static bool has_written(struct shutdown_watch *watch)
+{
+	const unsigned long long before = watch->unwritten_kib;
+	char text[TEXT_BYTES] = "";
+
+	(void)file_read(watch->meminfo, text, TEXT_BYTES - 1);
+	watch->unwritten_kib = kib_of(text, "\nDirty:") + kib_of(text, "\nWriteback:");
+	return watch->unwritten_kib < before;
+}
+
 bool shutdown_watch_poll(struct shutdown_watch *watch, int *ret_command)
 {
-	if (read_command(watch, ret_command) && is_blocked(watch))
+	if (read_command(watch, ret_command) && is_blocked(watch) && !has_written(watch))
 		watch->blocked_polls++;
 	else
 		watch->blocked_polls = 0;

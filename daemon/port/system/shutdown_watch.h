@@ -15,7 +15,8 @@
 
 struct shutdown_watch {
 	const char *process; /* the directory of process 1 in /proc */
-	unsigned long long sleeps;
+	const char *meminfo;
+	unsigned long long sleeps, unwritten_kib;
 	unsigned blocked_polls;
 };
 
