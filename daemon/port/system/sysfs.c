@@ -56,7 +56,7 @@ int sysfs_write(dev_t device, const char *name, const char *text)
 	char path[PATH_MAX];
 
 	path_make(device, name, path);
-	return file_print(path, 0, "%s\n", text);
+	return file_print(path, O_TRUNC, "%s\n", text);
 }
 
 int sysfs_write_number(dev_t device, const char *name, uint64_t number)

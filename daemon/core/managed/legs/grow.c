@@ -167,7 +167,7 @@ static void conclude_check(struct grow *grow)
 			context->name, verdict.obstacle));
 		return;
 	}
-	grow->regions = grow->visibility->regions;
+	grow->regions = visibility_asked_regions(grow->visibility);
 	next.size_bytes = grow->regions * next.region_bytes;
 	warn(grow, fit_tail_is_clear(&next, smallest_disk_bytes(context)) ? "" : FIT_TAIL_WARNING);
 	warn(grow, verdict.unchecked);
@@ -256,7 +256,7 @@ void grow_check_invariants(const struct grow *grow)
 {
 	INVARIANT(IMPLIES(grow->state.now == GROW_IDLE, grow->command == 0 && grow->slot_version == 0));
 	INVARIANT(IMPLIES(grow->state.now == GROW_RESCANNING, grow->command != 0));
-	INVARIANT((grow->state.now == GROW_CHECKING) == (grow->visibility->regions != 0));
+	INVARIANT((grow->state.now == GROW_CHECKING) == (visibility_asked_regions(grow->visibility) != 0));
 	INVARIANT((grow->regions != 0) == (grow->state.now >= GROW_REQUESTED));
 	INVARIANT(IMPLIES(grow->state.now == GROW_RELOADING,
 			  context_regions(grow->context) >= grow->regions));

@@ -425,6 +425,11 @@ struct size_verdict visibility_judge_size(const struct visibility *visibility)
 
 /* --- the end of a check --- */
 
+uint64_t visibility_asked_regions(const struct visibility *visibility)
+{
+	return visibility->regions;
+}
+
 bool visibility_is_known(const struct visibility *visibility)
 {
 	return all_have_replied(visibility) || context_is_due(visibility->context, visibility->deadline_ns);

@@ -66,6 +66,7 @@ const char *visibility_ask(struct visibility *visibility, const struct uuid *dis
  * check for another command is in progress. The caller ends the check with visibility_end_size().
  */
 bool visibility_ask_size(struct visibility *visibility, uint64_t regions);
+uint64_t visibility_asked_regions(const struct visibility *visibility); /* 0: no size is being checked */
 
 /* True if all nodes have replied to this node's check, or their time is over. */
 bool visibility_is_known(const struct visibility *visibility);

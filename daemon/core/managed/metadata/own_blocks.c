@@ -62,6 +62,17 @@ leg_set_t own_blocks_legs(const struct context *context, enum store_state state)
 	return legs;
 }
 
+uint64_t own_blocks_pending(const struct context *context)
+{
+	uint64_t generation = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->own_blocks[leg].state == STORE_PENDING &&
+		    context->own_blocks[leg].generation > generation)
+			generation = context->own_blocks[leg].generation;
+	return generation;
+}
+
 uint64_t own_blocks_stored(const struct context *context, unsigned leg)
 {
 	return context->own_blocks[leg].stored;

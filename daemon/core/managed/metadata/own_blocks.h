@@ -59,6 +59,9 @@ void own_blocks_cancel(const struct context *context, leg_set_t legs);
 /* The legs on which the storing of the last superblock or ballot result has the given state. */
 leg_set_t own_blocks_legs(const struct context *context, enum store_state state);
 
+/* The highest generation that is being stored on any leg; 0 if none is. */
+uint64_t own_blocks_pending(const struct context *context);
+
 /*
  * The generation (sequence number) of the last superblock or ballot result that this node has stored on the
  * leg's disk; 0 after an error.

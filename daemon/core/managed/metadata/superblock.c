@@ -25,11 +25,8 @@ void superblock_init(struct superblock_reader *reader, struct context *context)
  */
 static bool is_being_overruled(const struct context *context, const struct superblock *found)
 {
-	for (const struct own_blocks *own = context->own_blocks; own < context->own_blocks + LEGS; own++)
-		if (own->state == STORE_PENDING && !context_shares_epoch(context, found->generation) &&
-		    generation_decided(own->generation) > found->generation)
-			return true;
-	return false;
+	return !context_shares_epoch(context, found->generation) &&
+	       generation_decided(own_blocks_pending(context)) > found->generation;
 }
 
 void superblock_learn(const struct context *context, const struct superblock *found)
