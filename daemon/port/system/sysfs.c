@@ -2,6 +2,7 @@
 #include "daemon/port/system/sysfs.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <glob.h>
 #include <stdio.h>
