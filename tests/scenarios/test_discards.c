@@ -67,6 +67,28 @@ TEST(a_discard_that_is_seen_only_after_the_failure_is_repeated_too)
 	assert_true(re_add_repairs_discard(cluster));
 }
 
+TEST(a_discard_before_a_planned_failure_causes_no_full_resync)
+{
+	struct small_cluster *cluster = cluster_without_discards();
+
+	counter_is(cluster, 1);
+	fail_leg(cluster, 1);
+	counter_is(cluster, 1);
+	assert_false(re_add_repairs_discard(cluster));
+}
+
+TEST(an_error_on_another_node_counts_too)
+{
+	struct small_cluster *cluster = cluster_without_discards();
+
+	activate(cluster, 2);
+	counter_is(cluster, 1);
+	leg_fails(cluster, 1, 2, true);
+	await_legs(cluster, "go");
+	leg_fails(cluster, 1, 2, false);
+	assert_true(re_add_repairs_discard(cluster));
+}
+
 TEST(an_old_discard_causes_no_full_resync)
 {
 	struct small_cluster *cluster = cluster_without_discards();

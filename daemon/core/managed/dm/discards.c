@@ -5,6 +5,7 @@
 
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/timers.h"
 
 void discards_take_counter(struct discards *discards, uint32_t counter)
 {
@@ -15,39 +16,45 @@ void discards_take_counter(struct discards *discards, uint32_t counter)
 	discards->are_new = true;
 }
 
-static void add_all(const struct context *context)
+static void resync_all(const struct context *context, leg_set_t legs)
 {
 	struct region_set all = REGION_SET_EMPTY;
 
+	if (region_set_count(slot_resync_bits(context->slot)) < context_regions(context))
+		log_mirror(context, LOG_NOTICE, "a leg may have missed a discard, so it needs a full resync");
 	region_set_add_range(&all, 0, context_regions(context));
 	cleared_add(context, &all);
-	/* A leg that has just joined was not yet in the table that took the discard. */
-	if (!context_legs_are_in_sync(context))
-		cleared_invalidate(context, superblock_rebuilding(&context->superblock));
+	cleared_invalidate(context, legs);
 	region_set_fini(&all);
 }
 
 /*
+ * A leg that has had an error may have missed any recent discard. One that a command takes out or brings in
+ * can have missed only a discard that is counted after that change.
+ *
  * The first counter includes the discards that the previous daemon has seen. If a leg is not in sync then, the
  * tables have refused discards since that daemon's time.
  */
 void discards_advance(struct discards *discards, const struct context *context)
 {
-	bool are_new = discards->are_new;
+	const struct superblock *superblock = &context->superblock;
+	bool are_new = discards->are_new && (discards->were_judged || context_legs_are_in_sync(context));
+	leg_set_t legs;
 
 	if (!discards->has_counter || !context_is_in_use(context))
 		return;
-	if (!discards->were_judged && !context_legs_are_in_sync(context))
-		are_new = false;
 	discards->were_judged = true;
 	discards->are_new = false;
-	if (!are_new)
+	if (are_new)
+		discards->recent_until_ns = context->host->now_ns + 2 * ERROR_KNOWN_NS;
+	if (context->host->now_ns >= discards->recent_until_ns)
 		return;
-	if (superblock_failed(&context->superblock) == 0 && disks_all_work(context)) {
-		add_all(context);
+	legs = (superblock_members(superblock) & ~disks_working(context)) |
+	       superblock->upkeep.failed_by_error;
+	if (are_new)
+		legs |= superblock->listed & ~superblock_in_sync(superblock);
+	if (legs == 0)
 		return;
-	}
-	if (region_set_count(slot_resync_bits(context->slot)) < context_regions(context))
-		log_mirror(context, LOG_NOTICE, "a leg may have missed a discard, so it needs a full resync");
-	slot_resync_all(context->slot, context_regions(context));
+	discards->recent_until_ns = 0;
+	resync_all(context, legs);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Keeps a discard that has missed a leg from leaving a difference (hazard B15). The kernel neither marks a
- * discard nor reports its failure. Its statistics show that there was one, but not where, so a discard counts
- * as a write to all regions.
+ * discard nor reports its failure. Its statistics show that there was one, but not where, so a leg that
+ * may have missed it is resynced in full.
  *
- * Example: a disk dies, and a discard reaches only the other one. A heartbeat fails 2 s later. All regions
- * were recently written then, so `re-add` copies them all.
+ * Example: a disk dies, and a discard reaches only the other one. A heartbeat fails 2 s later. The daemon
+ * then sets all resync bits, so `re-add` copies every region.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_DISCARDS_H
 #define DAEMON_CORE_MANAGED_DM_DISCARDS_H
@@ -15,7 +15,8 @@
 struct discards {
 	uint32_t counter;
 	bool has_counter, are_new;
-	bool were_judged; /* by this daemon, at least once */
+	uint64_t recent_until_ns; /* an error until then may have met the last discard */
+	bool were_judged;	  /* by this daemon, at least once */
 };
 
 /* `counter` is the result of a discards_fn. */
