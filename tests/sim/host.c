@@ -67,6 +67,7 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 	struct effects effects;
 
 	setup_faults_inspect(sim, number, event);
+	discards_show(sim, node, event);
 	event->now_ns = sim->now_ns;
 	event->wall_s = (uint64_t)(1700000000 + node->clock_skew_s) + sim->now_ns / SECOND;
 	if (event->type == EVENT_VIEW || event->type == EVENT_COMMAND || event->type == EVENT_COMMAND_ENDED ||

@@ -342,6 +342,7 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 			for (unsigned i = 0;
 			     i < sim->mirror_count && node->core && node->paused_until_ns < at_ns; i++) {
 				take_sample(sim, node, i, at_ns);
+				discards_show(sim, node, NULL);
 				/* The statistics may count a completion that the users' record does not have yet. */
 				if (node->kernel_soon_ns == NEVER)
 					check_status(sim, node, i, at_ns);

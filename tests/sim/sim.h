@@ -476,6 +476,7 @@ struct sim_device {
 	leg_set_t unread_legs; /* have been rebuilding since the last reload */
 	struct leg_load loads[LEGS];
 	unsigned bios;
+	uint32_t discards;  /* that have ended since the boot */
 	bool is_held;	    /* a helper has suspended the mirror, and no other has begun since */
 	bool handed_over;   /* by the last daemon */
 	uint8_t note[1024]; /* that it has left; a longer one is cut short */
@@ -1135,6 +1136,9 @@ void availability_expect(struct sim *sim, node_mask_t nodes, unsigned mirror); /
 void availability_expect_active(struct sim *sim, node_mask_t nodes, unsigned mirror); /* I/O may wait */
 void availability_expect_stopped(struct sim *sim, node_mask_t nodes,
 				 unsigned mirror); /* and their status has advice */
+
+/* discards.c; `next` is the event that the core gets next, or NULL for a sample */
+void discards_show(const struct sim *sim, const struct sim_node *node, const struct event *next);
 
 /* advice.c */
 void advice_look(struct sim *sim);

@@ -340,7 +340,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	case KERNEL_WRITE: written(sim, number, &ended); break;
 	case KERNEL_FLUSH: flushed(sim, number, &ended); break;
 	case KERNEL_READ: was_read(sim, number, &ended, out); break;
-	case KERNEL_DISCARD: break;
+	case KERNEL_DISCARD: node->devices[ended.mirror].discards++; break;
 	}
 }
 
