@@ -390,7 +390,7 @@ int stack_update(const struct table_plan *plan, leg_set_t legs, const struct dev
 	if (runs && !plan->replace) {
 		/* A helper that was killed may have left it suspended. */
 		if (stack.reader.device.suspended)
-			error = resume_reader(&stack.reader);
+			error = spec_resume(&stack.reader.spec, &stack.reader.device);
 	} else {
 		error = runs ? check_legs_running(plan, legs) : 0;
 		if (error == 0)
