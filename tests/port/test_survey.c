@@ -11,10 +11,12 @@
 enum { BLANK, EXT4, XFS };	/* as hashes of the start */
 enum { FREE = 1, BUSY, BRIEF }; /* as minor numbers */
 
+// NOLINTBEGIN(bugprone-macro-parentheses): a string literal in parentheses initializes no array
 #define DISK(state, name, start)                                                                             \
 	{                                                                                                    \
 		.minor = (state), .wwid = name, .start_hash = (start), .traits.size_bytes = 4096             \
 	}
+// NOLINTEND(bugprone-macro-parentheses)
 #define SURVEY(wwid, start, ...)                                                                             \
 	survey_among(survey_fingerprint(wwid, start), (struct labelled_disk[]){__VA_ARGS__},                 \
 		     sizeof((struct labelled_disk[]){__VA_ARGS__}))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/port/system/disk_queue.h"
 
+#include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ int disk_queue_write(const char *queue, const char *name, const char *text)
 {
 	char path[PATH_MAX];
 
-	return file_print(path_of(queue, name, path), 0, "%s\n", text);
+	return file_print(path_of(queue, name, path), O_TRUNC, "%s\n", text);
 }
 
 bool disk_queue_has_bfq(const char *queue)
