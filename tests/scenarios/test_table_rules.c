@@ -650,10 +650,46 @@ TEST(mirror_is_not_taken_for_suspended_without_a_helper)
 	bench_init(&bench, &(struct situation){0});
 	health = (struct io_health){.context = bench.context, .devices = &bench.devices};
 	io_health_note_requeue(&health, true);
-	(void)io_health_sample(&health, bench.context->host->now_ns,
-			       &(struct io_sample){.mirror.open = true});
+	(void)io_health_sample(&health, bench.context->host->now_ns, &(struct io_sample){.mirror.open = true},
+			       false);
 	assert_false(io_health_is_suspended(&health));
 	bench_fini(&bench);
+}
+
+/* Returns the reported wait of a device that has a write in flight for 6 s before a reload, and for 6 s after it. */
+static uint64_t wait_across_reload_ns(const struct situation *given, bool requests_wait, int error)
+{
+	struct io_sample busy = {.mirror.queues[IO_WRITES].in_flight = 1};
+	struct io_health health;
+	struct bench bench;
+	uint64_t wait_ns;
+
+	bench_init(&bench, given);
+	health = (struct io_health){.context = bench.context, .devices = &bench.devices};
+	for (unsigned sample = 1; sample <= 24; sample++) {
+		bench.context->host->now_ns += CORE_NS_PER_S / 2;
+		(void)io_health_sample(&health, bench.context->host->now_ns, &busy, requests_wait);
+		if (sample != 12)
+			continue;
+		devices_reload(&bench.devices, false);
+		assert_true(devices_advance(&bench.devices));
+		io_health_note_requeue(&health, true);
+		io_health_plan_ends(&health, error);
+		devices_applied(&bench.devices,
+				&(struct event){.tables = {.error = error, .text = "refused"}});
+		busy.mirror.queues[IO_WRITES].requests++;
+	}
+	wait_ns = io_wait_ns(&health.mirror);
+	bench_fini(&bench);
+	return wait_ns;
+}
+
+TEST(reload_ends_only_the_waits_of_requests_that_had_reached_the_legs)
+{
+	assert_true(wait_across_reload_ns(&(struct situation){0}, false, 0) < IO_OUTAGE_NS);
+	assert_true(wait_across_reload_ns(&(struct situation){0}, true, 0) >= IO_OUTAGE_NS);
+	assert_true(wait_across_reload_ns(&(struct situation){0}, false, -ENXIO) >= IO_OUTAGE_NS);
+	assert_true(wait_across_reload_ns(&(struct situation){.dead = L1}, false, 0) >= IO_OUTAGE_NS);
 }
 
 TEST(writes_count_as_failing_until_the_reload_that_fails_them_has_ended)

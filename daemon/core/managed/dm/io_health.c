@@ -19,7 +19,17 @@ static uint64_t age_ns(uint64_t since_ns, uint64_t now_ns)
 
 /* --- events --- */
 
-bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample)
+/* True unless an error or a leg change may make the kernel hold requests. */
+static bool is_undisturbed(const struct io_health *health)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (io_health_leg_has_errors(health, leg))
+			return false;
+	return context_is_active(health->context) && !health->context->superblock.proposal.wanted;
+}
+
+bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample,
+		      bool requests_wait)
 {
 	struct io_counters counters = sample->mirror;
 	uint64_t worked_ns;
@@ -33,10 +43,14 @@ bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	 * statistics before the kernel reports the device as suspended.
 	 */
 	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
-	io_wait_limit(&health->mirror, top_drained_ns(&health->devices->top));
+	io_wait_limit(&health->mirror, longer(health->drained_ns, top_drained_ns(&health->devices->top)));
 	io_wait_update(&health->mirror, now_ns, &counters);
 	if (devices_applying(health->devices) == NULL)
 		health->mirror.undeferred_ns = now_ns;
+	/* The writes that a reload has deferred need a moment to ask the log again. */
+	if (devices_applying(health->devices) == NULL && !counters.suspended && !requests_wait &&
+	    now_ns >= health->changed_ns + RETRY_SOON_NS && is_undisturbed(health))
+		health->admitted_ns = now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		/*
 		 * Ignore the suspend of a leg device. The daemon does that for a leg change, so it does not
@@ -72,6 +86,9 @@ void io_health_note_requeue(struct io_health *health, bool is_ending)
 }
 
 /*
+ * A reload waits for all requests that have reached the legs, and so ends their wait. On a slow disk, nothing
+ * else may show that, because each reload carries the wait over to the next.
+ *
  * If a reload of NAME fails, NAME resumes and releases the I/O that it had deferred. The statistics count
  * those requests as new, so their earlier wait must be carried over.
  */
@@ -81,6 +98,11 @@ void io_health_plan_ends(struct io_health *health, int error)
 
 	health->mirror.requeued |= error != 0 && plan != NULL && plan->restack_s > 0;
 	health->suspending = false;
+	health->changed_ns = health->context->host->now_ns;
+	if (error == 0 && plan != NULL && plan->replace && is_undisturbed(health))
+		health->drained_ns = longer(health->drained_ns, health->admitted_ns);
+	else
+		health->admitted_ns = 0;
 }
 
 bool io_health_is_suspended(const struct io_health *health)

@@ -13,13 +13,17 @@ struct io_health {
 	struct io_flow flow;
 	bool suspending;       /* this daemon is suspending the mirror, and has not resumed it yet */
 	uint64_t suspended_ns; /* since when samples have shown the device suspended; 0: it is not */
+	uint64_t changed_ns;   /* when the last table change ended */
+	uint64_t admitted_ns;  /* all requests from before this time have been passed to the legs */
+	uint64_t drained_ns;   /* and all from before this one have ended */
 };
 
 /*
  * Takes a sample of the kernel's I/O statistics. Returns true if the legs have been working on a backlog of
- * writes since the last sample.
+ * writes since the last sample. `requests_wait` says that a log request is unanswered.
  */
-bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
+bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample,
+		      bool requests_wait);
 
 /*
  * Call when the kernel suspends or resumes a table, or repeats RESUME as it reconnects to the daemon. The

@@ -739,7 +739,8 @@ void mirror_count_discards(struct mirror *mirror, uint32_t counter)
 
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
 {
-	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample);
+	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample,
+					   mirror_requests(mirror).count > 0);
 
 	progress_sample(&mirror->context, now_ns, &sample->mirror.queues[IO_WRITES], is_flowing);
 	latency_sample(&mirror->context, sample);
