@@ -366,6 +366,17 @@ TEST(held_flushes_fail_only_when_no_old_table_takes_writes)
 	assert_int_equal(flushed_suspends, 1U << DEVICE_DIRECT | 1U << DEVICE_LOGGED | 1U << DEVICE_FLUSH);
 }
 
+/* That reload has given the logged mirror its new table already, and writes may be waiting in it. */
+TEST(held_flushes_fail_without_a_second_suspend_of_a_stopped_mirror)
+{
+	activate(true, 0);
+	assert_int_equal(stack_suspend(&plan, FIRST_LEGS), 0);
+	plan.fail_held = true;
+	update();
+	assert_non_null(strstr(steps, "resume m:logged, "));
+	assert_null(strstr(steps, "suspend m:logged, "));
+}
+
 TEST(flushes_go_to_a_mirror_of_their_own)
 {
 	activate(true, 0);

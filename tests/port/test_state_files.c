@@ -378,3 +378,26 @@ TEST_WITH(records_of_destroyed_mirrors_do_not_displace_a_live_one, port_test_set
 		write_record(*state, number, false);
 	assert_loaded(*state, 3, 2);
 }
+
+TEST_WITH(the_oldest_record_is_omitted_even_if_it_is_read_last, port_test_setup, port_test_teardown)
+{
+	const struct timespec epoch[2] = {};
+	struct port_test *test = *state;
+	char last[NAME_MAX + 1] = "";
+	DIR *dir;
+
+	for (unsigned number = 0; number <= NODE_RECORDS_MAX; number++)
+		write_record(test, number, false);
+	dir = opendir(test->dir);
+	assert_non_null(dir);
+	for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
+		if (entry->d_name[0] != '.' && strlen(entry->d_name) == UUID_TEXT_BYTES - 1) {
+			const struct timespec times[2] = {{.tv_sec = 9}, {.tv_sec = 9}};
+
+			assert_int_equal(utimensat(dirfd(dir), entry->d_name, times, 0), 0);
+			(void)snprintf(last, sizeof(last), "%s", entry->d_name);
+		}
+	assert_int_equal(utimensat(dirfd(dir), last, epoch, 0), 0);
+	closedir(dir);
+	assert_loaded(test, 9, 1);
+}

@@ -266,6 +266,18 @@ TEST(a_disk_that_fails_again_after_its_re_add_is_not_reported_back)
 	assert_string_equal(status_on(cluster, 1).legs[1].returned_path, "");
 }
 
+TEST(a_former_disk_of_the_failed_leg_is_not_reported_back)
+{
+	struct small_cluster *cluster = cluster_without_leg_1();
+	struct superblock former = label_on_disk(cluster, 1);
+
+	former.legs[1].disk.bytes[0] ^= 1;
+	memset(metadata_on_disk(cluster, 1), 0, SUPERBLOCK_AREA_BYTES);
+	label_write(&former, metadata_on_disk(cluster, 1));
+	leg_fails(cluster, 1, NODE_NONE, false);
+	assert_false(is_reported_back(cluster, 1));
+}
+
 TEST(a_disk_that_re_add_would_refuse_is_not_reported_back)
 {
 	struct small_cluster *cluster = cluster_without_leg_1();

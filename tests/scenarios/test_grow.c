@@ -61,6 +61,26 @@ TEST(a_mirror_grows_to_a_given_size_that_fits)
 	writes(cluster, 2, CLUSTER_REGIONS + 2);
 }
 
+TEST(a_mirror_does_not_grow_before_its_resync_has_ended)
+{
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
+	const uint64_t old_bytes = CLUSTER_REGIONS * REGION_BYTES;
+	struct small_cluster *cluster = cluster_new(true);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	writes(cluster, 2, 5);
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, 10000);
+	assert_true(dirty_on_disk(cluster, 0, 1, 5));
+	disks_grow(cluster);
+	assert_int_equal(grow_to(cluster, 0), -EBUSY);
+	assert_contains(last_answer_of(cluster, 1), "no region needs resync");
+	assert_int_equal(label_on_disk(cluster, 1).size_bytes, old_bytes);
+}
+
 /* The leader is still loading the table for the first size. */
 TEST(a_second_grow_gets_its_regions_resynced_too)
 {

@@ -79,6 +79,21 @@ TEST(a_member_of_release_0_8_is_named_and_not_awaited)
 	expect_answer(*state, true, 0, "node 3, because of an older release");
 }
 
+TEST(a_node_outside_the_cluster_says_that_it_has_asked_nobody)
+{
+	struct core *core = core_new(&(struct core_config){.node = 1, .boot = 1});
+	const char *answer = "";
+	struct effects effects;
+
+	core_step(core, &(struct event){.type = EVENT_COMMAND, .now_ns = 1, .token = 1, .command = CHECK},
+		  &effects);
+	for (size_t i = 0; i < effects.count; i++)
+		if (effects.items[i].type == EFFECT_ANSWER)
+			answer = effects.items[i].answer.text;
+	assert_non_null(strstr(answer, "this one is not in the cluster"));
+	core_free(core);
+}
+
 TEST(simultaneous_questions_are_all_answered)
 {
 	uint64_t answers = work_of(*state).effects[EFFECT_ANSWER];

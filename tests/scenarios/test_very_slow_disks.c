@@ -843,9 +843,10 @@ TEST(waiting_settings_do_not_keep_overtaking_a_failure)
 }
 
 /* A second rewrite would delay the next mark by a further request. */
-TEST(an_unreadable_header_is_rewritten_only_once)
+static void assert_one_header_rewrite(unsigned request_ms)
 {
-	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(2), .request_ms = 9500};
+	const struct trial *trial = &(struct trial){.cluster = cluster_active_on(2),
+						    .request_ms = request_ms};
 	struct small_cluster *cluster = trial->cluster;
 
 	fail_leg(cluster, 1);
@@ -858,4 +859,11 @@ TEST(an_unreadable_header_is_rewritten_only_once)
 
 	assert_non_null(first);
 	assert_null(strstr(first + 1, "is rewritten"));
+	cluster_free(cluster);
+}
+
+TEST(an_unreadable_header_is_rewritten_only_once)
+{
+	for (unsigned request_ms = 3500; request_ms <= 9500; request_ms += 1500)
+		assert_one_header_rewrite(request_ms);
 }
