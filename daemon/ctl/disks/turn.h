@@ -5,7 +5,7 @@
  * The commands compete on their first disk, with Lamport's splitter: each writes its ticket to the block ARRIVED, checks that
  * ENTERED is unchanged, writes the ticket there too, and has the turn if ARRIVED still has its ticket. At most one gets that far,
  * and it notes so in WORKING. The new superblock area replaces all three. The others wait for that, and begin their checks again.
- * If nobody has got the turn, or its holder has crashed, they try again after a timeout.
+ * If nobody has got the turn, or its holder has crashed, they try again after a timeout (protocol/model/turn.pml).
  */
 #ifndef DAEMON_CTL_TURN_H
 #define DAEMON_CTL_TURN_H
