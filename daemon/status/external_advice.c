@@ -186,6 +186,13 @@ static void write_kept_leg(struct diagnosis *diagnosis, const char *name, unsign
 		abort();
 }
 
+/* A pvmove has none, because the volume lies above its device. */
+static void write_place(struct diagnosis *diagnosis)
+{
+	if (!diagnosis->table->is_pvmove)
+		WRITE(diagnosis, ", where it is sector %" PRIu64, diagnosis->table->legs[0].mirror_sector);
+}
+
 static void write_value(struct diagnosis *diagnosis, const char *name, unsigned number)
 {
 	const struct external_table_status *table = diagnosis->table;
@@ -203,9 +210,8 @@ static void write_value(struct diagnosis *diagnosis, const char *name, unsigned 
 		write_device(diagnosis, table->rival.name[0] != '\0' ? table->rival.name : table->name);
 	else if (is(name, "{rivals}"))
 		WRITE(diagnosis, "%son every other node", table->rival.name[0] != '\0' ? "here and " : "");
-	else if (is(name, "{place}")) /* the volume lies above the device of its pvmove */
-		WRITE(diagnosis, table->is_pvmove ? "" : ", where it is sector %" PRIu64,
-		      table->legs[0].mirror_sector);
+	else if (is(name, "{place}"))
+		write_place(diagnosis);
 	else
 		write_kept_leg(diagnosis, name, number);
 }

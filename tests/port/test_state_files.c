@@ -193,8 +193,7 @@ TEST_WITH(closing_keeps_the_order_of_the_queued_writes, port_test_setup, port_te
 		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
 							    .token = key,
 							    .debt = {"a", &(struct noted_legs){}}});
-		state_files_perform(files,
-				    &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = {NULL}});
+		state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = key, .debt = {}});
 	}
 	close_patiently(files);
 	for (unsigned key = 1; key <= 9; key++) {
@@ -218,7 +217,7 @@ TEST_WITH(a_debt_is_found_until_it_is_erased, port_test_setup, port_test_teardow
 	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
 						    .token = 3,
 						    .debt = {"b", &(struct noted_legs){}}});
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {NULL}});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {}});
 	port_test_run(test, 3);
 	assert_int_equal(test->events[2].event.type, EVENT_DEBT);
 	assert_int_equal(test->events[2].event.token, 3);
@@ -242,7 +241,7 @@ TEST_WITH(the_last_record_of_incidents_replaces_all_others, port_test_setup, por
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the first\"]"));
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the second\"]"));
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[3]"));
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {NULL}});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {}});
 	port_test_run(test, 1);
 	stored = state_files_load(files, false);
 	assert_string_equal(json_object_to_json_string(stored->incidents), "[ 3 ]");
@@ -274,7 +273,7 @@ static void store_incidents_and_wait(struct port_test *test, struct state_files 
 {
 	state_files_store_json(files, INCIDENTS_FILE, json_object_new_array());
 	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
-	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {NULL}});
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {}});
 	port_test_run(test, test->event_count + 1);
 }
 

@@ -39,7 +39,7 @@ static void disk_dies(struct small_cluster *cluster)
 /* The legs differ in a region that no write has marked. */
 static bool re_add_repairs_discard(struct small_cluster *cluster)
 {
-	*data_on_disk(cluster, 1, DISCARDED) = ~*data_on_disk(cluster, 0, DISCARDED);
+	*data_on_disk(cluster, 1, DISCARDED) = *data_on_disk(cluster, 0, DISCARDED) ^ 0xff;
 	leg_fails(cluster, 1, NODE_NONE, false);
 	re_add_leg(cluster, 1);
 	pass_ms(cluster, 60000);
@@ -118,7 +118,7 @@ TEST(a_discard_that_is_seen_while_a_leg_joins_overwrites_no_leg_in_sync)
 	struct small_cluster *cluster = cluster_with_legs(2);
 
 	counter_is(cluster, 0);
-	*data_on_disk(cluster, 1, DISCARDED) = ~*data_on_disk(cluster, 0, DISCARDED);
+	*data_on_disk(cluster, 1, DISCARDED) = *data_on_disk(cluster, 0, DISCARDED) ^ 0xff;
 	copies_wait(cluster, true);
 	succeeds(cluster, 1, addition_of(cluster, 2));
 	counter_is(cluster, 1);
