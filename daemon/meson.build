@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 subdir('core')
+subdir('tables')
 if build_daemon
   subdir('port')
-  subdir('tables')
   subdir('status')
   subdir('trace')
   invariant_switch = files('invariant_switch.c')

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The steps of a table helper. tables.c runs them. */
+/*
+ * The real table helper (daemon/tables) in the simulator. helper.c runs each helper process as a coroutine, which continues whenever
+ * a command of the kernel model has ended. mapper.c gives it device.h on top of that model.
+ */
 #ifndef TESTS_SIM_HELPER_H
 #define TESTS_SIM_HELPER_H
 
 #include "tests/sim/sim.h"
 
-enum result { STEP_SKIPPED, STEP_STARTED, STEP_AGAIN, STEP_BUSY, STEP_STALE, STEP_FAILED };
-
+/* The helper whose code is running. */
 struct work {
 	struct sim *sim;
 	struct sim_node *node;
@@ -16,32 +18,41 @@ struct work {
 	struct helper *helper;
 };
 
-struct step {
-	enum result (*run)(const struct work *work, unsigned which);
-	unsigned which; /* a leg or a layer */
-};
+extern struct work work;
 
-/* tables.c; a device of -1 does not exist */
-struct kernel_device info_of(const struct work *work, int device);
-enum result command(const struct work *work, int device, enum kernel_command_type type,
-		    const struct kernel_table *table);
-/* The devices for a new mirror table, with the source first. Returns how many, or 0 if a leg has none. */
-unsigned list_leg_devices(const struct work *work, unsigned ret_devices[LEGS]);
-bool changes_top(const struct work *work); /* NAME is created, or gets a new table */
-bool legs_run(const struct work *work);
+/* --- helper.c --- */
+
+/* Continues the first helper of the mirror, unless it waits for a command. */
+void helper_continue(struct sim *sim, struct sim_node *node, unsigned mirror);
+
+void helper_continue_soon(struct sim *sim, unsigned node, unsigned mirror);
+
+/* The time of suspend_timeout_start() has passed (hazard S4). */
+void helper_alarm(struct sim *sim, const struct sim_event *event);
+
+void helper_free(struct helper *helper);
+
+/* Repeats the command until the kernel takes it, and returns its result. */
+int helper_command(int number, enum kernel_command_type type, const struct kernel_table *table);
+
+/* --- mapper.c --- */
+
+/* A device with the number -1 does not exist. */
+struct kernel_device mapper_info(const struct sim_node *node, int number);
+
+/* Returns the kernel model's number of a device of the running helper, or -1. */
+int mapper_number(const char *name);
+
+/* The kernel gives the number of a removed device to the next one at once. */
+void mapper_forget_removed(const struct sim_node *node, struct sim_device *device, unsigned number);
+
+/* --- tables.c --- */
+
+/* Removes the running helper, and answers its daemon. */
+void tables_helper_ends(int error);
+
 /* Adds the errors of NAME:direct or NAME:flush, which has that number, for the legs that have a letter. */
-void add_errors(const struct sim_node *node, const struct sim_device *device, int number, char letters[LEGS]);
-/* Make the loaded table live, unless the device's I/O has not ended within that time (hazard S4). */
-enum result swap_in_time(const struct work *work, int device, uint64_t patience_ns);
-
-/* shortcut.c */
-extern const struct step ROUTE_STEPS[];
-enum result shortcut_load_fallback(const struct work *work, unsigned unused);
-enum result shortcut_suspend(const struct work *work);
-enum result shortcut_read_status(const struct work *work, unsigned unused);
-enum result shortcut_withdraw(const struct work *work, unsigned unused);
-enum result shortcut_load_empty(const struct work *work, unsigned unused);
-enum result shortcut_swap_empty(const struct work *work, unsigned unused);
-enum result shortcut_remove(const struct work *work, unsigned is_direct);
+void tables_add_errors(const struct sim_node *node, const struct sim_device *device, int number,
+		       char letters[LEGS]);
 
 #endif

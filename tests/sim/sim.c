@@ -289,7 +289,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_LASTING: lasting_event(sim, event); break;
 	case SIM_HEALER: healer_event(sim, event); break;
 	case SIM_TOOL: tool_event(sim, event); break;
-	case SIM_CYCLE: shortcut_cycle(sim, event); break;
+	case SIM_CYCLE: foreign_suspend(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
 	case SIM_CHANGE: changes_event(sim); break;
 	case SIM_TICK: break;

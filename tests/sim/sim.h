@@ -15,6 +15,7 @@
 
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
+#include "daemon/tables/table_lines.h"
 #include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/local/table_plan.h"
@@ -460,9 +461,20 @@ struct leg_load {
 	uint64_t saturated_ns; /* the last of them */
 };
 
+/* mapper.c: the tables of a device, as the helper has loaded them */
+struct mapping {
+	bool exists;
+	struct loaded_table {
+		bool exists, has_tail;
+		struct table_line line; /* the first */
+	} live, inactive;
+};
+
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, flush, route, direct, legs[LEGS]; /* of the kernel model, -1: none */
+	struct mapping mappings[DEVICES];
+	bool exposes_anchor;
 	uint64_t
 	    local_by; /* the daemon whose helper has last loaded a table for local or spread reads; 0: none has */
 	uint64_t built_by;		 /* the last daemon to see a table helper of its own end */
@@ -544,13 +556,16 @@ struct helper {
 	struct table_plan plan;
 	struct route_plan *route; /* in the same memory; NULL: it has only `plan` */
 	struct route_result result;
-	bool arms; /* it creates NAME:direct */
+	struct process *process; /* helper.c; NULL: it has not begun */
+	int command_error;	 /* of its last command */
 	uint64_t
 	    thread_commands[HELPER_THREADS]; /* the suspend that each further thread waits for; 0: none */
-	unsigned step;
-	bool holds_reads;     /* its daemon has told it not to resume NAME:read */
-	bool follows_verdict; /* roles.c: its daemon had read that its slot was recovered */
-	bool reloads;	      /* decided before the first device above the legs is changed */
+	bool is_doomed;			     /* it is killed before its next command */
+	bool has_met_fault;
+	bool has_resumed_top, is_removing; /* its last command */
+	bool holds_reads;		   /* its daemon has told it not to resume NAME:read */
+	bool follows_verdict;		   /* roles.c: its daemon had read that its slot was recovered */
+	bool reloads;			   /* it has begun to load a table for NAME:logged */
 };
 
 /* The answer to the command that was given last. */
@@ -1008,8 +1023,8 @@ bool tables_have_region(const struct sim *sim, unsigned node, unsigned mirror, r
 int tables_mirror(const struct sim *sim, unsigned node,
 		  unsigned device); /* of a device of the kernel, or -1 */
 
-/* shortcut.c */
-void shortcut_cycle(struct sim *sim, const struct sim_event *event);
+/* foreign_suspend.c */
+void foreign_suspend(struct sim *sim, const struct sim_event *event);
 
 /* users.c */
 void users_event(struct sim *sim, unsigned node);

@@ -2,7 +2,7 @@
 /* Guarantee 7: a disk that was rolled back, cloned or overwritten is no longer used, and no other disk is ever rejected. */
 #include <string.h>
 
-#include "tests/sim/helper.h"
+#include "tests/sim/sim.h"
 #include "tests/sim/writers.h"
 
 /* The window of protocol/HEARTBEAT: until the next check. That takes a few I/Os, and then the leg is suspended. */
