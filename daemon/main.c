@@ -152,8 +152,9 @@ static int serve(const struct options *options)
 	    .fence_program = options->fence_program,
 	    .fence_delay_ns = options->fence_delay_ns,
 	};
-	static const int statuses[] =
-	    {[LOOP_STOPPED] = STATUS_GOOD, [LOOP_RELOADS] = STATUS_RELOAD, [LOOP_GAVE_UP] = STATUS_FAILED};
+	static const int statuses[] = {[LOOP_STOPPED] = STATUS_GOOD,
+				       [LOOP_RELOADS] = STATUS_RELOAD,
+				       [LOOP_GAVE_UP] = STATUS_FAILED};
 	struct loop *loop = NULL;
 	enum loop_end end;
 	int error;

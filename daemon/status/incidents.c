@@ -225,8 +225,8 @@ struct json_object *incidents_json(const struct incidents *incidents)
 
 void incidents_add_last(const struct incidents *incidents, const char *name, struct json_object *mirror)
 {
-	static const char *const KEYS[INCIDENT_KINDS_END] =
-	    {[INCIDENT_LOSS] = "last_loss", [INCIDENT_REFUSAL] = "last_refusal"};
+	static const char *const KEYS[INCIDENT_KINDS_END] = {[INCIDENT_LOSS] = "last_loss",
+							     [INCIDENT_REFUSAL] = "last_refusal"};
 	const struct incident *incident;
 	struct subject_key key;
 

@@ -85,8 +85,9 @@ static void add_copy(struct line *line, const struct outline *mirror, const stru
 
 void trace_managed_io(struct trace *trace, const struct effect *effect)
 {
-	static const enum topic topics[] =
-	    {[IO_FOR_WRITES] = TOPIC_WRITES, [IO_FOR_RESYNC] = TOPIC_RESYNC, [IO_FOR_CHANGE] = TOPIC_STATE};
+	static const enum topic topics[] = {[IO_FOR_WRITES] = TOPIC_WRITES,
+					    [IO_FOR_RESYNC] = TOPIC_RESYNC,
+					    [IO_FOR_CHANGE] = TOPIC_STATE};
 	const struct outline mirror = outline_by_token(trace->core, effect->token);
 	enum io_role role = outline_io_role(trace->core, effect);
 	struct line line = {0};

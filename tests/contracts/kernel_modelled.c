@@ -114,8 +114,10 @@ static int start(struct side *side, struct step step, unsigned number)
 							    [SUSPEND] = KERNEL_SUSPEND,
 							    [SUSPEND_NOFLUSH] = KERNEL_SUSPEND_NOFLUSH,
 							    [REMOVE] = KERNEL_REMOVE};
-	static const enum kernel_bio_type bios[] = {
-	    [READ] = KERNEL_READ, [WRITE] = KERNEL_WRITE, [DISCARD] = KERNEL_DISCARD, [FLUSH] = KERNEL_FLUSH};
+	static const enum kernel_bio_type bios[] = {[READ] = KERNEL_READ,
+						    [WRITE] = KERNEL_WRITE,
+						    [DISCARD] = KERNEL_DISCARD,
+						    [FLUSH] = KERNEL_FLUSH};
 	struct kernel_bio bio = {.id = number, .region = step.argument, .tag = 'a' + number};
 	struct kernel_device device = {0};
 

@@ -24,36 +24,16 @@
 
 /* --- what corosync tells --- */
 
-#define NOBODY	  ((const struct cpg_address[]){{0}})
-#define LIST(...) ((const struct cpg_address[]){__VA_ARGS__, {0}})
-#define SELF                                                                                                 \
-	{                                                                                                    \
-		.nodeid = NODE, .pid = (uint32_t)getpid(), .reason = CPG_REASON_JOIN                         \
-	}
-#define PROCESS(n)                                                                                           \
-	{                                                                                                    \
-		.nodeid = (n), .pid = 100 + (n)                                                              \
-	}
+#define NOBODY	   ((const struct cpg_address[]){{0}})
+#define LIST(...)  ((const struct cpg_address[]){__VA_ARGS__, {0}})
+#define SELF	   {.nodeid = NODE, .pid = (uint32_t)getpid(), .reason = CPG_REASON_JOIN}
+#define PROCESS(n) {.nodeid = (n), .pid = 100 + (n)}
 #define NEXT(n)                                                                                              \
-	{                                                                                                    \
-		.nodeid = (n), .pid = 200 + (n), .reason = CPG_REASON_JOIN                                   \
-	} /* another process of that node */
-#define JOINED(n)                                                                                            \
-	{                                                                                                    \
-		.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_JOIN                                   \
-	}
-#define DIED(n)                                                                                              \
-	{                                                                                                    \
-		.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_PROCDOWN                               \
-	}
-#define NODE_DOWN(n)                                                                                         \
-	{                                                                                                    \
-		.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_NODEDOWN                               \
-	}
-#define NODE_UP(n)                                                                                           \
-	{                                                                                                    \
-		.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_NODEUP                                 \
-	}
+	{.nodeid = (n), .pid = 200 + (n), .reason = CPG_REASON_JOIN} /* another process of that node */
+#define JOINED(n)    {.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_JOIN}
+#define DIED(n)	     {.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_PROCDOWN}
+#define NODE_DOWN(n) {.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_NODEDOWN}
+#define NODE_UP(n)   {.nodeid = (n), .pid = 100 + (n), .reason = CPG_REASON_NODEUP}
 
 static size_t length(const struct cpg_address *list)
 {

@@ -13,9 +13,7 @@ enum { FREE = 1, BUSY, BRIEF }; /* as minor numbers */
 
 // NOLINTBEGIN(bugprone-macro-parentheses): a string literal in parentheses initializes no array
 #define DISK(state, name, start)                                                                             \
-	{                                                                                                    \
-		.minor = (state), .wwid = name, .start_hash = (start), .traits.size_bytes = 4096             \
-	}
+	{.minor = (state), .wwid = name, .start_hash = (start), .traits.size_bytes = 4096}
 // NOLINTEND(bugprone-macro-parentheses)
 #define SURVEY(wwid, start, ...)                                                                             \
 	survey_among(survey_fingerprint(wwid, start), (struct labelled_disk[]){__VA_ARGS__},                 \

@@ -7,7 +7,7 @@
 
 #include "protocol/timeouts.h"
 
-#define SECONDS(count) ((count)*CORE_NS_PER_S)
+#define SECONDS(count) ((count) * CORE_NS_PER_S)
 #define NEVER	       UINT64_MAX
 
 static struct small_cluster *cluster_with_deadlines(uint64_t hang_ns, uint64_t fence_ns)

@@ -7,8 +7,9 @@
 
 #include "tests/sim/random.h"
 
-static const char *const SCOPE_NAMES[SCOPES] =
-    {[SCOPE_UNRESTRICTED] = "unrestricted", [SCOPE_MODEL] = "model", [SCOPE_TWO_FAULTS] = "two-faults"};
+static const char *const SCOPE_NAMES[SCOPES] = {[SCOPE_UNRESTRICTED] = "unrestricted",
+						[SCOPE_MODEL] = "model",
+						[SCOPE_TWO_FAULTS] = "two-faults"};
 
 const char *scope_name(enum fault_scope scope)
 {

@@ -13,7 +13,7 @@
 
 #define ROUTED_STEPS_MIN 1500
 #define CHANGE_PACE_NS	 (500 * MS) /* so that the events last until the nodes change */
-#define LULL_PACE_NS	 (100 * MS) /* slower writers earn no route, and faster ones use up the events first */
+#define LULL_PACE_NS (100 * MS) /* slower writers earn no route, and faster ones use up the events first */
 
 static const char *const TYPE_NAMES[] = {"read", "write", "flush", "discard"};
 

@@ -3,7 +3,7 @@
 #include "daemon/core/managed/metadata/disk_health.h"
 #include "tests/unit/runner.h"
 
-#define SECONDS(count) ((count)*CORE_NS_PER_S)
+#define SECONDS(count) ((count) * CORE_NS_PER_S)
 
 static struct disk_health open_disk(void)
 {

@@ -44,11 +44,12 @@ TEST(a_read_is_excused_only_behind_writes_of_the_mirror_and_while_the_leg_reads)
 		lone_begin(NULL);
 		activate(1, SYNCED);
 		for (uint32_t i = 0; i < 30; i++)
-			take(&(struct io_sample){
-			    .mirror.queues =
-				{[IO_READS] = {1, 0, 0}, [IO_WRITES] = {row->queued_writes, 10 * i, 500 * i}},
-			    .legs[0].queues = {[IO_READS] = {1, row->leg_reads * i, 50 * row->leg_reads * i},
-					       [IO_WRITES] = {1, 10 * i, 500 * i}}});
+			take(&(struct io_sample){.mirror.queues = {[IO_READS] = {1, 0, 0},
+								   [IO_WRITES] = {row->queued_writes, 10 * i,
+										  500 * i}},
+						 .legs[0].queues = {[IO_READS] = {1, row->leg_reads * i,
+										  50 * row->leg_reads * i},
+								    [IO_WRITES] = {1, 10 * i, 500 * i}}});
 		assert_int_equal(table_status(1)->io_wait_ns >= IO_OUTAGE_NS, row->is_outage);
 	}
 }

@@ -15,11 +15,11 @@
 	assert_encoding(upkeep, FIXED_PART DISK_ONLY additions, FIXED_PART additions,                        \
 			sizeof(FIXED_PART additions) - 1)
 
-static const struct upkeep SAMPLE =
-    {.settings.values = {[SETTING_SPARE_AFTER] = 600, [SETTING_RE_ADD_AFTER] = 30},
-     .verify = {VERIFY_REPAIRED, 5, 6, 7, 8, 0},
-     .failed_by_error = ALL_LEGS,
-     .recent_failures = 3};
+static const struct upkeep SAMPLE = {.settings.values = {[SETTING_SPARE_AFTER] = 600,
+							 [SETTING_RE_ADD_AFTER] = 30},
+				     .verify = {VERIFY_REPAIRED, 5, 6, 7, 8, 0},
+				     .failed_by_error = ALL_LEGS,
+				     .recent_failures = 3};
 
 static void assert_read_back(const struct bytes_reader *reader, const struct upkeep *found,
 			     const struct upkeep *expected)

@@ -190,8 +190,10 @@ TEST_WITH(verify_is_advised_only_with_two_legs_in_sync, node_set_up, node_tear_d
 
 TEST(proposal_names_numbers)
 {
-	struct superblock superblock =
-	    {.listed = 0xe, .legs = {[1] = {.number = 1}, [2] = {.number = 2}, [3] = {.number = 0}}};
+	struct superblock superblock = {.listed = 0xe,
+					.legs = {[1] = {.number = 1},
+						 [2] = {.number = 2},
+						 [3] = {.number = 0}}};
 	char text[PROPOSAL_TEXT_BYTES];
 
 	superblock.proposal = (struct leg_change){.wanted = true,

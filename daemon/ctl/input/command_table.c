@@ -3,31 +3,13 @@
 
 #include <string.h>
 
-#define WORD(name, kind)                                                                                     \
-	{                                                                                                    \
-		name, WORD_##kind, false                                                                     \
-	}
-#define OPTIONAL(name, kind)                                                                                 \
-	{                                                                                                    \
-		name, WORD_##kind, true                                                                      \
-	}
+#define WORD(name, kind)     {name, WORD_##kind, false}
+#define OPTIONAL(name, kind) {name, WORD_##kind, true}
 
-#define WIPE                                                                                                 \
-	{                                                                                                    \
-		"--wipe", "erase existing signatures on a new disk"                                          \
-	}
-#define AUTOMATIC                                                                                            \
-	{                                                                                                    \
-		"--automatic", "only if the leg has failed with an error"                                    \
-	}
-#define ASSUME_INACTIVE                                                                                      \
-	{                                                                                                    \
-		"--assume-inactive", "proceed even if the disks record active nodes"                         \
-	}
-#define FORCE_LAST_COPY                                                                                      \
-	{                                                                                                    \
-		"--force", "even if the leg hangs or has a block's only good copy"                           \
-	}
+#define WIPE		{"--wipe", "erase existing signatures on a new disk"}
+#define AUTOMATIC	{"--automatic", "only if the leg has failed with an error"}
+#define ASSUME_INACTIVE {"--assume-inactive", "proceed even if the disks record active nodes"}
+#define FORCE_LAST_COPY {"--force", "even if the leg hangs or has a block's only good copy"}
 #define SETTING_OPTION(constant, number, option, argument, kind, help)                                       \
 	{"--" option " " argument "|off", help},
 

@@ -11,8 +11,8 @@
 #include "daemon/port/system/file.h"
 #include "daemon/port/system/log.h"
 
-static const char *const PIN_FILES[FENCE_LOCKS] =
-    {[FENCE_LOCK_MANAGED] = "fencing.managed", [FENCE_LOCK_EXTERNAL] = "fencing.external"};
+static const char *const PIN_FILES[FENCE_LOCKS] = {[FENCE_LOCK_MANAGED] = "fencing.managed",
+						   [FENCE_LOCK_EXTERNAL] = "fencing.external"};
 
 /* An empty set removes the file. */
 static void store(const char *run_dir, const char *name, fencing_set_t modes)

@@ -8,9 +8,9 @@
 
 #include "daemon/port/system/block_device.h"
 
-#define THIN_CHUNK_BYTES     (UINT64_C(64) << 10) /* the smallest chunk of dm-thin */
-#define SAMPLE_BYTES	     ((size_t)4096)
-#define SAMPLE_HEAD_BLOCKS   64 /* superblocks and labels are here, even on a volume that is otherwise empty */
+#define THIN_CHUNK_BYTES   (UINT64_C(64) << 10) /* the smallest chunk of dm-thin */
+#define SAMPLE_BYTES	   ((size_t)4096)
+#define SAMPLE_HEAD_BLOCKS 64 /* superblocks and labels are here, even on a volume that is otherwise empty */
 #define SAMPLE_SPREAD_BLOCKS (SAMPLE_BLOCKS - SAMPLE_HEAD_BLOCKS)
 
 int open_leg_read(struct open_leg leg, void *bytes, uint64_t size_bytes, uint64_t offset_bytes)

@@ -206,7 +206,7 @@ static void standing_post(struct health *health, const char *answer)
 	struct open_mirror *former;
 	struct bytes_writer *notes;
 	size_t lines = 0, former_count = open_mirrors_read(health->config.run_dir, &former);
-	char(*names)[MIRROR_NAME_BYTES];
+	char (*names)[MIRROR_NAME_BYTES];
 
 	for (const char *line = answer; *line != 0; line = next_line(line))
 		lines++;

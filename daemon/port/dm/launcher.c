@@ -126,9 +126,10 @@ static int send_packet(int socket, struct packet *packet)
 int launcher_start(void *context, const struct child_request *request, int input, int output)
 {
 	struct launcher *launcher = context;
-	struct packet packet =
-	    {.fds = {[FD_INPUT] = input, [FD_OUTPUT] = output, [FD_EXTRA] = request->extra_fd},
-	     .fd_count = request->extra_fd >= 0 ? FDS_MAX : FD_EXTRA};
+	struct packet packet = {.fds = {[FD_INPUT] = input,
+					[FD_OUTPUT] = output,
+					[FD_EXTRA] = request->extra_fd},
+				.fd_count = request->extra_fd >= 0 ? FDS_MAX : FD_EXTRA};
 	int result[2], error = pack_arguments(request->arguments, &packet);
 
 	if (error == 0)

@@ -12,7 +12,7 @@
 #define QUEUE_NAME_BYTES 32
 
 #define QUEUE_BFQ_CONSEQUENCE "beside a reader, the mirror's writes almost stop"
-#define QUEUE_BFQ_HELP	      "echo mq-deadline >/sys/block/%s/queue/scheduler, and keep that with a udev rule"
+#define QUEUE_BFQ_HELP "echo mq-deadline >/sys/block/%s/queue/scheduler, and keep that with a udev rule"
 
 /* Visits the first queue on each way down from the device. Those below it, such as the paths of a multipath map, have no say. */
 typedef void queue_visit_fn(void *context, const char *queue);

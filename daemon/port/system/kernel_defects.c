@@ -8,7 +8,7 @@
 
 #include "daemon/port/system/dm_status.h"
 
-#define VERSION(major, minor, patch) (((major)*1000U + (minor)) * 1000U + (patch))
+#define VERSION(major, minor, patch) (((major) * 1000U + (minor)) * 1000U + (patch))
 #define SEE_MANUAL		     ". See KNOWN LIMITS in mirrorlogd(8)"
 #define RANGES_MAX		     5
 

@@ -87,7 +87,7 @@ void cleared_invalidate(const struct context *context, leg_set_t legs)
 	bool may_be_in_sync = (legs & ~superblock_rebuilding(superblock)) != 0 ||
 			      !context_participates(context) ||
 			      (superblock->proposal.wanted && superblock->proposal.state == LEG_GOOD);
-	void (*add)(struct slot * slot,
+	void (*add)(struct slot *slot,
 		    const struct region_set *regions) = may_be_in_sync || !context_is_redundant(context)
 							    ? slot_add_resync
 							    : slot_add_rebuild;

@@ -324,7 +324,7 @@ enum purpose {
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)
 #define TOKEN_LEG(token)     ((unsigned)((token) >> 6 & 3))
-#define TOKEN_PURPOSE(token) ((enum purpose)((token)&63))
+#define TOKEN_PURPOSE(token) ((enum purpose)((token) & 63))
 
 uint64_t disks_token(const struct context *context, enum purpose purpose);
 

@@ -39,10 +39,10 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 	struct upkeep_settings settings = settings_wanted(parts->settings);
 	const struct verify_result verify = scrub_result(parts->scrub);
 	const struct flaws *flaws = scrub_flaws_to_record(parts->scrub);
-	struct record_upkeep record =
-	    {.mirror = context->id,
-	     .claims = {[TASK_HEAL] = heal_claims(parts->heal), [TASK_VERIFY] = scrub_claims(parts->scrub)},
-	     .cancels_verify = scrub_cancels(parts->scrub)};
+	struct record_upkeep record = {.mirror = context->id,
+				       .claims = {[TASK_HEAL] = heal_claims(parts->heal),
+						  [TASK_VERIFY] = scrub_claims(parts->scrub)},
+				       .cancels_verify = scrub_cancels(parts->scrub)};
 
 	/*
 	 * While this node leads a ballot that limits a shared mirror to one writer, it broadcasts a request
