@@ -31,7 +31,7 @@ foreach name, sample : {'single faults': ['--parts=1..21'], 'pairs of faults': [
   test('external tables, a sample of ' + name, simulate_external, args: ['search', '--seed=1'] + sample, suite: 'sim', timeout: 300)
 endforeach
 # The unit tests also run with sanitizers, which find leaked memory.
-test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..2030'], suite: 'unit', timeout: 300)
+test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..2030'], suite: ['unit', 'leaks'], timeout: 300)
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
