@@ -331,6 +331,7 @@ static bool rebuild(const struct step *step)
 		return false;
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		sim->nodes[node].setup.read_only_disk = 0;
+	wrong_disk_correct_mapping(sim);
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		unsigned mirror = sim->disks[i].mirror;
 

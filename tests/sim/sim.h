@@ -1177,7 +1177,8 @@ void wrong_disk_copy(struct sim_disk *to, const struct sim_disk *from); /* its c
 /* Erases the leg after that time. For a rollback, restores its present state then, or as soon as a receipt can show that. */
 void wrong_disk_plan(struct sim *sim, enum fault_kind kind, unsigned leg, uint64_t delay_ns);
 void wrong_disk_erase_now(struct sim *sim, unsigned leg); /* although it may have the only copy */
-bool wrong_disk_is_hidden(struct sim *sim); /* all evidence against it is in its unreadable block */
+void wrong_disk_correct_mapping(struct sim *sim); /* of a node that sees a clone, and does not use it */
+bool wrong_disk_is_hidden(struct sim *sim);	  /* all evidence against it is in its unreadable block */
 /* What a search of this node finds in place of the disk. */
 struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates);
 

@@ -345,6 +345,15 @@ struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk
 		   : disk;
 }
 
+void wrong_disk_correct_mapping(struct sim *sim)
+{
+	if (sim->incident.stage == INCIDENT_CLONE_SHOWN &&
+	    !has_clone_open(sim, &sim->nodes[sim->incident.joiner])) {
+		sim_trace(sim, sim->incident.joiner, "no longer sees the clone");
+		end_incident(sim);
+	}
+}
+
 static void follow_clone(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
