@@ -139,7 +139,10 @@ static bool has_other_command(const struct sim_node *node, const struct sim_comm
 	return false;
 }
 
-/* A helper of an earlier daemon may still create or remove NAME, until one of this daemon has ended. */
+/*
+ * A helper of an earlier daemon may still create or remove NAME, until one of this daemon has ended. A node without devices has no
+ * role that a refusal could leave it.
+ */
 static enum owed_role role_after(struct sim *sim, const struct sim_node *node,
 				 const struct sim_command *command, int error)
 {
@@ -151,7 +154,7 @@ static enum owed_role role_after(struct sim *sim, const struct sim_node *node,
 		return OWES_NOTHING;
 	if (error == 0)
 		return command->type == CONTROL_PROMOTE ? OWES_WRITER : OWES_STANDBY;
-	if (device->built_by != node->daemon)
+	if (device->built_by != node->daemon || !sim_has_devices(device))
 		return OWES_NOTHING;
 	return command->had_top ? OWES_WRITER : OWES_STANDBY;
 }
