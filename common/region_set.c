@@ -493,6 +493,8 @@ bool region_set_difference(struct region_set *dst, const struct region_set *set,
 		dst->bits = roaring_bitmap_andnot(set->bits, other->bits);
 		if (!dst->bits)
 			abort();
+		if (region_set_is_empty(dst))
+			region_set_clear(dst);
 	}
 	return keep_first_runs(dst, runs_max);
 }

@@ -77,7 +77,7 @@ bool region_set_meets(const struct region_set *a, const struct region_set *b);
 bool region_set_equal(const struct region_set *a, const struct region_set *b);
 
 /* dst := what `set` has and `other` has not: the first runs of it, `runs_max` at most. Returns true when that is all. Where
- * both sets are equal this costs next to nothing. */
+ * both sets are equal this costs next to nothing. An empty result holds no memory. */
 bool region_set_difference(struct region_set *dst, const struct region_set *set,
 			   const struct region_set *other, size_t runs_max);
 
