@@ -656,6 +656,15 @@ TEST(mirror_is_not_taken_for_suspended_without_a_helper)
 	bench_fini(&bench);
 }
 
+static void reload_under(struct bench *bench, struct io_health *health, int error)
+{
+	devices_reload(&bench->devices, false);
+	assert_true(devices_advance(&bench->devices));
+	io_health_note_requeue(health, true);
+	io_health_plan_ends(health, error);
+	devices_applied(&bench->devices, &(struct event){.tables = {.error = error, .text = "refused"}});
+}
+
 /* Returns the reported wait of a device that has a write in flight for 6 s before a reload, and for 6 s after it. */
 static uint64_t wait_across_reload_ns(const struct situation *given, bool requests_wait, int error)
 {
@@ -671,12 +680,7 @@ static uint64_t wait_across_reload_ns(const struct situation *given, bool reques
 		(void)io_health_sample(&health, bench.context->host->now_ns, &busy, requests_wait);
 		if (sample != 12)
 			continue;
-		devices_reload(&bench.devices, false);
-		assert_true(devices_advance(&bench.devices));
-		io_health_note_requeue(&health, true);
-		io_health_plan_ends(&health, error);
-		devices_applied(&bench.devices,
-				&(struct event){.tables = {.error = error, .text = "refused"}});
+		reload_under(&bench, &health, error);
 		busy.mirror.queues[IO_WRITES].requests++;
 	}
 	wait_ns = io_wait_ns(&health.mirror);
@@ -690,6 +694,24 @@ TEST(reload_ends_only_the_waits_of_requests_that_had_reached_the_legs)
 	assert_true(wait_across_reload_ns(&(struct situation){0}, true, 0) >= IO_OUTAGE_NS);
 	assert_true(wait_across_reload_ns(&(struct situation){0}, false, -ENXIO) >= IO_OUTAGE_NS);
 	assert_true(wait_across_reload_ns(&(struct situation){.dead = L1}, false, 0) >= IO_OUTAGE_NS);
+}
+
+/* The write waits for the log, but has not repeated its request yet when the sample after each reload is taken. */
+TEST(reloads_do_not_end_the_wait_of_a_write_that_they_keep_deferring)
+{
+	const struct io_sample busy = {.mirror.queues[IO_WRITES].in_flight = 1};
+	struct io_health health;
+	struct bench bench;
+
+	bench_init(&bench, &(struct situation){0});
+	health = (struct io_health){.context = bench.context, .devices = &bench.devices};
+	for (unsigned reload = 0; reload < 24; reload++) {
+		bench.context->host->now_ns += CORE_NS_PER_S / 2;
+		reload_under(&bench, &health, 0);
+		(void)io_health_sample(&health, bench.context->host->now_ns, &busy, false);
+	}
+	assert_true(io_wait_ns(&health.mirror) >= IO_OUTAGE_NS);
+	bench_fini(&bench);
 }
 
 TEST(writes_count_as_failing_until_the_reload_that_fails_them_has_ended)
