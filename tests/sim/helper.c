@@ -44,7 +44,7 @@ static void yield(void)
 	struct process *process = work.helper->process;
 
 	process->has_ended = true;
-	process->error = work.helper->is_doomed ? -EOWNERDEAD : error;
+	process->error = work.helper->is_doomed ? -EIO : error;
 	(void)setcontext(&scheduler);
 	abort();
 }

@@ -56,7 +56,7 @@ void tables_helper_ends(int error)
 		struct input *input = host_input(EVENT_TABLES, helper->token, sizeof(helper->result));
 
 		device->built_by = helper->daemon;
-		input->event.tables.error = error == -EOWNERDEAD ? -EIO : error;
+		input->event.tables.error = error;
 		if (error == 0)
 			input->event.tables.shortcut = memcpy(input->more, &helper->result,
 							      sizeof(helper->result));
