@@ -316,6 +316,7 @@ TEST(a_mirror_whose_inherited_devices_were_stopped_has_failed)
 		leg_fails(cluster, leg, 1, false);
 	pass_ms(cluster, 2000);
 	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "journalctl -u mirrorlogd"));
 	assert_int_equal(status->mirrors[0].trouble.reason, REASON_JOINING);
 	assert_int_equal(status->mirrors[0].state, MIRROR_FAILED);
 	core_status_free(status);

@@ -36,14 +36,17 @@ void explain_append(char text[STATUS_TEXT_BYTES], const char *format, ...)
 }
 
 /*
- * True if the status needs general advice, because I/O has waited long or fails, and the reported problem
- * (`condition`) names no remedy of its own. None is needed without corosync or quorum, because the node's
- * status has the advice for those.
+ * True if the status needs general advice, because I/O is stopped, has waited long or fails, and the reported
+ * problem (`condition`) names no remedy of its own. None is needed without corosync or quorum, because the
+ * node's status has the advice for those.
  */
-static bool lacks_advice(const struct host *host, const struct status_mirror *status,
+static bool lacks_advice(const struct mirror *mirror, const struct status_mirror *status,
 			 struct condition condition)
 {
-	return (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors) &&
+	const struct host *host = mirror_context(mirror)->host;
+
+	return (devices_are_stopped(mirror_devices(mirror)) || status->oldest_wait_ns >= IO_OUTAGE_NS ||
+		status->io_errors) &&
 	       !condition_has_advice(condition) && host->quorate &&
 	       replica_is_member(&host->replica, host->config.node);
 }
@@ -51,7 +54,7 @@ static bool lacks_advice(const struct host *host, const struct status_mirror *st
 bool explain(const struct mirror *mirror, struct status_mirror *status, struct condition condition)
 {
 	condition_describe(mirror_context(mirror), condition, &status->trouble);
-	if (lacks_advice(mirror_context(mirror)->host, status, condition))
+	if (lacks_advice(mirror, status, condition))
 		status_help(&status->trouble,
 			    "look for a slow disk or daemon. On each node: dmesg; journalctl -u mirrorlogd");
 	status->state = condition_state(condition.code);
