@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The default tests of the suites unit and sim, divided into single seeds, stories and scenarios."""
+"""The default tests of the suites unit and sim, divided into single seeds, stories, scenarios and cases of scripts."""
 
 import json
 import os
@@ -14,6 +14,7 @@ from place import Refusal
 from programs import Build
 
 EARLY_SEEDS = 30  # of each simulator; they count as quick tests
+WAITING = ("waiting", "serial")  # the stages of the tests that depend on the clock
 
 
 @dataclass(frozen=True)
@@ -37,6 +38,13 @@ def scenarios(build: Build, program: str) -> list[str]:
     return []
 
 
+def script_cases(command: list[str]) -> list[str]:
+    """The test cases of a script that uses unittest. Its last argument may name the class."""
+    text = Path(command[0]).read_text(encoding="utf-8") if "/tests/cli/" in command[0] else ""
+    named = re.search(rf"^class {re.escape(command[-1])}\(.*?(?=^class |\Z)", text, re.M | re.S)
+    return list(dict.fromkeys(re.findall(r"^    def (test_\w+)\(", named[0] if named else text, re.M)))
+
+
 def divided(build: Build, test: Test) -> Iterator[Test]:
     if seeds := re.search(r" --seeds=(\d+)\.\.(\d+)", " ".join(test.command)):
         options = [word for word in test.command[1:] if not word.startswith(("--seeds=", "--jobs="))]
@@ -50,6 +58,9 @@ def divided(build: Build, test: Test) -> Iterator[Test]:
     elif cases := scenarios(build, test.programs[0]):
         for case in cases:
             yield replace(test, name=f"{test.name}/{case}", environment={**test.environment, "TEST_FILTER": case})
+    elif cases := script_cases(test.command):
+        for case in cases:
+            yield replace(test, name=f"{test.name}/{case}", command=[*test.command, "-k", f"*.{case}"])
     else:
         yield test
 

@@ -13,7 +13,7 @@ import time
 import zlib
 from dataclasses import dataclass
 
-from catalog import Test
+from catalog import WAITING, Test
 
 SKIPPED = 77
 ENDLESS = "exceeds its CPU limit"
@@ -22,6 +22,8 @@ OUTPUT_BYTES = 1 << 16
 TIMEOUT_FACTOR = 10  # as in tests/run
 CLEANUP_SECONDS = 10
 SWITCH_BYTES = 3  # struct mutation_switch
+# A mutant of a port may signal any process, or leave a daemon behind. The shell is process 1, which would ignore signals.
+OWN_PROCESSES = ["unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", '"$@"; exit', "sh"]
 CAUSES = (r"Assertion .*", r"SUMMARY: .*", r"\[  FAILED  \] \w+$", r"^(seed \d+|not ok|FAIL|ERROR).*", r"^.+\Z")
 
 stop = threading.Event()
@@ -59,7 +61,7 @@ def supervise(pid: int, seconds: float) -> bool:
 def failure_of(status: int, output: str) -> str:
     if status in (0, SKIPPED):
         return ""
-    if status == -signal.SIGXCPU:
+    if status in (-signal.SIGXCPU, 128 + signal.SIGXCPU):
         return ENDLESS
     causes = (match[0][:200] for cause in CAUSES if (match := re.search(cause, output.strip(), re.M)))
     return next(causes, f"signal {-status}" if status < 0 else f"exit status {status}")
@@ -79,8 +81,8 @@ def execute(test: Test, mutants: list[int], places: int, cpu_seconds: int) -> Ru
     with tempfile.NamedTemporaryFile(buffering=0, prefix="mutation-") as switches, tempfile.TemporaryFile() as log:
         switches.write(state)
         variables = (f"{name}={value}" for name, value in {**test.environment, "MUTATION_SWITCHES": switches.name}.items())
-        process = subprocess.Popen([*limits, "env", *variables, *test.command], cwd=test.directory, process_group=0,
-                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        process = subprocess.Popen([*(OWN_PROCESSES if test.stage in WAITING else []), *limits, "env", *variables, *test.command],
+                                   cwd=test.directory, process_group=0, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         has_ended = supervise(process.pid, TIMEOUT_FACTOR * test.timeout)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)

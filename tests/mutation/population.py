@@ -13,10 +13,7 @@ import syntax
 from place import Place, Refusal
 from programs import Build
 
-PRODUCT = ("common", "daemon", "protocol")
-WHOLE = ("daemon/core/", "daemon/tables/", "protocol/disk/", "daemon/state/state_files.c", "daemon/port/system/state_file.c")
-# Elsewhere, only the functions that use one of these.
-DURABLE = {*syntax.FLUSHES, "RWF_DSYNC", "block_device_write_durably", "block_device_write_extents"}
+PRODUCT = ("common", "contrib", "daemon", "protocol")
 
 Key = tuple[str, str]  # the file of a static function, or nothing; the name
 
@@ -55,19 +52,17 @@ class CallGraph:
 def all_places(build: Build, jobs: int) -> list[Place]:
     files, used_elsewhere = [], set()
     for path in sorted(path for folder in PRODUCT for path in (build.root / folder).rglob("*.[ch]")):
-        file, code = str(path.relative_to(build.root)), syntax.code_of(syntax.read_source(path))
-        names = syntax.identifiers(code if path.suffix == ".c" else "".join(re.findall(r"^\{.*?^\}", code, re.M | re.S)))
-        if file in build.compilations and (file.startswith(WHOLE) or names & DURABLE):
+        if (file := str(path.relative_to(build.root))) in build.compilations:
             files.append(file)
         else:
-            used_elsewhere |= names
+            code = syntax.code_of(syntax.read_source(path))
+            used_elsewhere |= syntax.identifiers("".join(re.findall(r"^\{.*?^\}", code, re.M | re.S)))
     with ThreadPoolExecutor(jobs) as pool:
         parsed = dict(zip(files, pool.map(partial(parse_cached, build.root, build.directory / "mutation-cache"),
                                           files, map(build.parser_options, files))))
     graph = CallGraph(parsed)
     excluded = graph.only_for_checks(used_elsewhere)
-    return [place for file in files for function in parsed[file]
-            if graph.key(file, function.name) not in excluded and (file.startswith(WHOLE) or function.uses & DURABLE)
+    return [place for file in files for function in parsed[file] if graph.key(file, function.name) not in excluded
             for place in function.places if graph.key(file, place.text.partition("(")[0]) not in excluded]
 
 

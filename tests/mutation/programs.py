@@ -40,7 +40,7 @@ class Build:
     def parser_options(self, file: str) -> list[str]:
         words = shlex.split(next(iter(self.compilations[file].values())))
         return [f"-I{self.directory / word[2:]}" if word.startswith("-I") else word
-                for word in words if word.startswith(("-I", "-D", "-std"))]
+                for word in words if word.startswith(("-I", "-isystem", "-D", "-std"))]
 
 
 def compiler(command: str) -> list[str]:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
 
-from catalog import Test
+from catalog import WAITING, Test
 from execution import ENDLESS, Run, Stopped, execute, stop
 from sample import Mutant, Sample
 
@@ -18,7 +18,6 @@ FIRST_BUDGETS = (0.3, 1.0)  # CPU seconds for each mutant
 SEED_BUDGET = 3.0
 CHANGED_SEEDS_MAX = 3  # from then on, a mutant shares no seed with others
 SLOWDOWN_MAX, CPU_SECONDS_MIN = 10, 2
-WAITING = ("waiting", "serial")
 
 Item = TypeVar("Item")
 
