@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # What to do in which order. The simulator runs these too.
-table_step_sources = files(
+table_steps_lib = static_library('table_steps',
   'apply.c',
   'failure.c',
   'shortcut.c',
@@ -9,8 +9,9 @@ table_step_sources = files(
   'stack.c',
   'standby.c',
   'table_lines.c',
-)
-table_helper_sources = table_step_sources + files(
+  dependencies: core_dep)
+table_steps_dep = declare_dependency(link_with: table_steps_lib, dependencies: core_dep)
+table_helper_sources = files(
   'cache_anchor.c',
   'device.c',
   'in_flight.c',

@@ -49,18 +49,20 @@ if build_daemon
     'kernel_text': ['ioctl'],
     'notify': ['json_object_from_file', 'stat64', 'syslog', '__syslog_chk'],
   }
-  program_sources = [setup_sources, watch_sources, say_sources]
-  foreach directory, names : {
-    'contrib/notify': ['delivery', 'incidents', 'message', 'problems', 'state', 'survey'],
-    'daemon': ['ctl/journal', 'identity/kept_identity', 'state/state_files', 'tables/in_flight'],
-    'daemon/ctl/input': ['command_line', 'command_table', 'help', 'option_table'],
-    'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],
-    'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'file', 'leg_letters', 'multipath_map', 'open_mirrors'],
-  }
-    foreach name : names
-      program_sources += files('../..' / directory / name + '.c')
+  # With libFuzzer, the parsers of the programs are compiled again. The linker takes from the ordinary libraries what these lack.
+  program_sources = []
+  if build_fuzzers
+    program_sources += [ctl_sources, notify_sources]
+    foreach directory, names : {
+      'daemon': ['identity/kept_identity', 'state/state_files', 'tables/in_flight'],
+      'daemon/port': ['cluster/fence_call', 'cluster/fencing_files', 'disk/crew', 'disk/worker', 'kernel/send_failures', 'port'],
+      'daemon/port/system': ['abort_file', 'defaults_file', 'device', 'dm_status', 'file', 'leg_letters', 'multipath_map', 'open_mirrors'],
+    }
+      foreach name : names
+        program_sources += files('../..' / directory / name + '.c')
+      endforeach
     endforeach
-  endforeach
+  endif
   fuzz_deps += [blkid_dep, kmod_dep, xml_dep, qb_dep, sgutils_dep, have_corosync ? cpg_dep : []]
   fuzz_program_lib = static_library('fuzzed_programs', 'files.c', 'output.c', program_sources,
     include_directories: root_include,
@@ -78,8 +80,7 @@ foreach name : fuzzers + program_fuzzers.keys()
   libraries = fuzz_libs
   wraps = []
   if name in program_fuzzers
-    # The linker takes from the ordinary libraries only what those before them lack.
-    libraries = [fuzz_program_lib, libraries, ctl_lib, disk_scan_lib, recorder_lib]
+    libraries = [fuzz_program_lib, libraries, notify_lib, ctl_lib, daemon_lib]
     wraps = '-Wl,--wrap=' + ',--wrap='.join(['access', 'fopen64', 'open64'] + program_fuzzers[name])
   endif
   fuzzer = executable((build_fuzzers ? 'fuzz_' : 'replay_') + name, 'fuzz_@0@.c'.format(name),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 lone_core_lib = static_library('lone_core', 'lone_core.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
 lone_core_dep = declare_dependency(link_with: lone_core_lib, dependencies: core_dep)
+situation_lib = static_library('situation', 'situation.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
 unit_tests = {
   'adopted_disk': protocol_dep,
   'area': protocol_dep,
@@ -49,6 +50,12 @@ unit_tests = {
   'write_load': core_dep,
   'writeback_cap': core_dep,
 }
+foreach name : ['core_host', 'frame_extension', 'io_wait', 'replica']
+  unit_tests += {name: core_dep}
+endforeach
+foreach name : ['degraded', 'disk', 'heartbeat', 'leg', 'pacing', 'peer', 'record', 'search', 'slot']
+  unit_tests += {name + '_rules': declare_dependency(link_with: situation_lib, dependencies: core_dep)}
+endforeach
 if json_dep.found()
   unit_tests += {'control': control_dep, 'settings': control_dep}
 endif
@@ -56,57 +63,35 @@ foreach name, dep : unit_tests
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep], override_options: barely_optimized),
     suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
-test('io_wait', executable('test_io_wait', 'test_io_wait.c', dependencies: [core_dep, cmocka_dep],
-  include_directories: root_include), suite: 'unit', protocol: 'exitcode')
-test('core_host', executable('test_core_host', 'test_core_host.c', dependencies: [core_dep, cmocka_dep],
-  include_directories: root_include, override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
-test('replica', executable('test_replica', 'test_replica.c', dependencies: [core_dep, cmocka_dep],
-  include_directories: root_include), suite: 'unit', protocol: 'exitcode')
-situation_lib = static_library('situation', 'situation.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
-foreach name : ['degraded_rules', 'disk_rules', 'heartbeat_rules', 'leg_rules', 'pacing_rules', 'peer_rules', 'record_rules',
-    'search_rules', 'slot_rules']
-  test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: situation_lib, dependencies: [core_dep, cmocka_dep],
-    override_options: barely_optimized), suite: ['unit', 'leaks'], protocol: 'exitcode')
-endforeach
-test('frame_extension', executable('test_frame_extension', 'test_frame_extension.c', dependencies: [core_dep, cmocka_dep],
-  include_directories: root_include), suite: 'unit', protocol: 'exitcode')
-test('options', executable('test_options', 'test_options.c', '../../daemon/options.c', dependencies: [core_dep, cmocka_dep],
-  include_directories: root_include), suite: 'unit', protocol: 'exitcode')
+
 if build_daemon
-  test('status_text', executable('test_status_text', 'test_status_text.c', watch_sources, say_sources,
-    dependencies: [protocol_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  test('history', executable('test_history', 'test_history.c', dependencies: [status_dep, cmocka_dep],
-    include_directories: root_include), suite: 'unit', protocol: 'exitcode')
-  monitored_node_lib = static_library('monitored_node', 'monitored_node.c', watch_sources, say_sources,
-    dependencies: [status_dep, cmocka_dep])
+  monitored_node_dep = declare_dependency(dependencies: [ctl_dep, status_dep], link_with: static_library('monitored_node',
+    'monitored_node.c', dependencies: [status_dep, cmocka_dep], override_options: barely_optimized))
+  program_tests = {
+    'cluster_none': port_dep,
+    'control_port': status_dep,
+    'history': status_dep,
+    'kernel_defects': [disk_scan_dep, declare_dependency(link_args: '-Wl,--wrap=fopen64')],
+    'kernel_modules': port_dep,
+    'log': port_dep,
+    'metadata': ctl_dep,
+    'options': daemon_dep,
+    'scsi_fencing': [ctl_dep, declare_dependency(sources: '../fakes/sgutils.c')],
+    'setup_host': [ctl_dep, declare_dependency(link_args: '-Wl,--wrap=glob64')],
+    'status_text': ctl_dep,
+    'syslog_socket': port_dep,
+    'trace_budget': daemon_dep,
+    'trace_replies': daemon_dep,
+  }
   foreach name : ['incidents', 'monitor', 'monitor_advice', 'monitor_legs', 'released_names', 'status_legs']
-    test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: monitored_node_lib,
-      dependencies: [status_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+    program_tests += {name: monitored_node_dep}
   endforeach
-  test('metadata', executable('test_metadata', 'test_metadata.c', metadata_sources, say_sources,
-    dependencies: [disk_scan_dep, blkid_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  test('scsi_fencing', executable('test_scsi_fencing', 'test_scsi_fencing.c', '../fakes/sgutils.c', scsi_fencing_sources,
-    dependencies: [protocol_dep, sgutils_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  test('control_port', executable('test_control_port', 'test_control_port.c', dependencies: [status_dep, cmocka_dep]),
-    suite: 'unit', protocol: 'exitcode')
-  foreach name : ['cluster_none', 'kernel_modules', 'log', 'syslog_socket']
-    test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [port_dep, cmocka_dep],
-      include_directories: root_include), suite: 'unit', protocol: 'exitcode')
-  endforeach
-  foreach name : ['trace_budget', 'trace_replies']
-    test(name, executable('test_' + name, 'test_@0@.c'.format(name), trace_sources,
-      dependencies: [core_dep, port_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  endforeach
-  test('kernel_defects', executable('test_kernel_defects', 'test_kernel_defects.c', '../../daemon/port/system/kernel_defects.c',
-    include_directories: root_include, dependencies: cmocka_dep, link_args: '-Wl,--wrap=fopen64'), suite: 'unit', protocol: 'exitcode')
-  test('setup_host', executable('test_setup_host', 'test_setup_host.c', '../../daemon/ctl/setup/kernel.c',
-    '../../daemon/ctl/client/members.c', '../../daemon/ctl/setup/lvm.c', '../../daemon/ctl/setup/cib.c', '../../daemon/ctl/setup/xml.c',
-    '../../daemon/ctl/setup/lvm_settings.c',
-    '../../daemon/ctl/setup/query.c', '../../daemon/ctl/setup/queueing.c', dependencies: [disk_scan_dep, xml_dep, json_dep, cmocka_dep,
-    qb_dep.partial_dependency(compile_args: true)], link_args: '-Wl,--wrap=glob64'), suite: 'unit', protocol: 'exitcode')
   # Without libsystemd there is nobody to tell.
   if systemd_dep.found()
-    test('watchdog', executable('test_watchdog', 'test_watchdog.c', dependencies: [port_dep, cmocka_dep],
-      include_directories: root_include), suite: 'unit', protocol: 'exitcode')
+    program_tests += {'watchdog': port_dep}
   endif
+  foreach name, dep : program_tests
+    test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep], override_options: barely_optimized),
+      suite: 'unit', protocol: 'exitcode')
+  endforeach
 endif

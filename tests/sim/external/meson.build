@@ -35,15 +35,16 @@ test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..20
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
+external_scenario_dep = declare_dependency(dependencies: [external_world_dep, cmocka_dep], link_whole: static_library('external_scenario',
+  'scenarios/scenario.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized))
 foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush', 'failed_legs', 'fencing', 'formats', 'found', 'lenient',
   'misfits', 'operation', 'power_cut', 'reads', 'recovery', 'preloaded', 'keep_log', 'requests', 'tenure', 'unstored_sync',
   'widening', 'wrong_tables']
-  test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), 'scenarios/scenario.c',
-    dependencies: [external_world_dep, cmocka_dep]), suite: ['unit', 'leaks'], protocol: 'exitcode')
+  test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name),
+    dependencies: external_scenario_dep, override_options: barely_optimized), suite: ['unit', 'leaks'], protocol: 'exitcode')
 endforeach
 advice_test = executable('test_external_advice', 'advice/commands.c', 'advice/explore.c', 'advice/phrases.c',
-  'advice/reader.c', 'advice/situations.c', 'scenarios/scenario.c', c_args: '-Wno-missing-field-initializers',
-  dependencies: [external_world_dep, cmocka_dep])
+  'advice/reader.c', 'advice/situations.c', c_args: '-Wno-missing-field-initializers', dependencies: external_scenario_dep)
 test('external advice', advice_test, suite: 'sim', protocol: 'exitcode', timeout: 300)
 test('external advice, all pairs of faults', advice_test, env: ['ADVICE_ALL=1'], suite: 'sim-rest', protocol: 'exitcode', timeout: 900)
 
