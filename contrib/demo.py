@@ -9,7 +9,6 @@ import argparse
 import json
 import os
 import random
-import shutil
 import signal
 import socket
 import subprocess
@@ -32,7 +31,7 @@ from umlcluster.mirror import Mirror  # noqa: E402
 from umlcluster.node import CommandError  # noqa: E402
 from umlcluster.sandbox import SetupError, fork_single_threaded, sandbox_run, work_dir_create  # noqa: E402
 
-BUILD_DIR = os.path.join(ROOT, "build", "demo")
+BUILD_DIR = os.path.join(ROOT, "build", "gcc")  # the tests go on with this build
 STATE_FILE = "/run/mirrorlogd-demo.json"
 COPY_SECONDS = 300
 LEG_DELAY_MS = 5  # the second disk is slower, so that the disks of a dead node do differ
@@ -131,10 +130,8 @@ def prepare(options):
     if options.build:
         return os.path.abspath(options.build)
     say(f"Building in {os.path.relpath(BUILD_DIR)} ...")
-    if not os.path.exists(os.path.join(BUILD_DIR, "build.ninja")):
-        shutil.rmtree(BUILD_DIR, ignore_errors=True)
-        must(["meson", "setup", "-Dtests=disabled", BUILD_DIR, ROOT], "meson setup")
-    must(["ninja", "-C", BUILD_DIR, "daemon/mirrorlogd", "daemon/ctl/mirrorlogctl"], "the build")
+    must([os.path.join(ROOT, "tests", "suite", "compile"), "gcc", str(len(os.sched_getaffinity(0))),
+          "daemon/mirrorlogd", "daemon/ctl/mirrorlogctl"], "the build")  # fmt: skip
     return BUILD_DIR
 
 

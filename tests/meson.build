@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Suites: unit (seconds), sim and sim-rest (the simulator's first and further seeds), fuzz (bounded runs of the fuzzers over their corpus).
-# A unit test that takes long, or needs corosync, Pacemaker or promtool, is also in the suite slow, which `tests/run --quick` omits.
-# One that runs nothing compiled is also in the suite source, which is not repeated with sanitizers.
+# A test that takes long, or needs Pacemaker or an earlier release, is also in the suite slow. One that runs nothing compiled is also
+# in the suite source, which is not repeated with sanitizers. `tests/run` leaves both suites to --more.
 # Those in the suite leaks are repeated under LeakSanitizer. They start no other program.
 cmocka_dep = dependency('cmocka', required: get_option('tests'))
 build_tests = get_option('tests').allowed() and cmocka_dep.found()

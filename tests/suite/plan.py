@@ -15,11 +15,13 @@ import inputs
 from schedule import BACKGROUND, BUILD, FOREGROUND, Group
 from step import Step, Test
 
-# The cluster tests of the default run. The longest come first, so that both clusters end at about the same time.
-NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go node_without_daemon_is_not_confirmed_dead".split()
+# The cluster tests of the default set and of --more. The longest come first, so that both clusters end at about the same time.
+NETNS_DEFAULT = ["leg_fails", "node_killed", "partition"]
+NETNS_MORE = ["legs_come_and_go", "node_without_daemon_is_not_confirmed_dead", "daemons_killed"]
 QEMU_TESTS = ["path_and_leg_fail"]
-UML_TESTS = """external_sync external_legs_short site_lost three_legs one_writer metadata_sectors trace disks_that_do_not_fit
-    lone_node findings_and_restart external_old_kernel_short setup_of_external_tables conversion stored_mirrors_short
+UML_DEFAULT = ["external_sync", "site_lost"]
+UML_MORE = """failover_site_lost external_legs_short one_writer stored_mirrors_short three_legs metadata_sectors trace
+    disks_that_do_not_fit lone_node findings_and_restart external_old_kernel_short setup_of_external_tables conversion
     external_stored""".split()
 # The tests of --rest that need all processors. They run without sanitizers, and beside no other cluster.
 NETNS_REST_HEAVY = ["many_nodes"]
@@ -45,7 +47,7 @@ UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degr
     fio_on_gfs2 fio_on_ocfs2 postgres_failover
     days_mail days_out_of_step days_gfs2 days_xfs
     lvmlockd_recipe sbd_does_not_reset failover_from_former_recipe failover_three_nodes
-    failover_move failover_killed_daemon failover_hand_mount failover_partition failover_site_lost
+    failover_move failover_killed_daemon failover_hand_mount failover_partition
     failover_while_degraded failover_power_cut failover_leg_hangs
     failover_standby failover_hand_work failover_one_node_returns""".split()
 
@@ -76,16 +78,18 @@ def changed_files() -> list[str]:
     return [f"./{name}" for name in names.split("\0") if os.path.isfile(name) and not os.path.islink(name)]
 
 
-def meson_tests(build: str, suite: str, at_a_time: int, without: Sequence[str] = (), has_deadlines: bool = True) -> Iterator[Step]:
-    """`meson test` is not used, because it starts each test in a new session, which undoes a low priority."""
+def meson_tests(build: str, selection: str, at_a_time: int, has_deadlines: bool = True) -> Iterator[Step]:
+    """The tests that are in each suite that `selection` names, and in none that it names after a minus sign.
+
+    `meson test` is not used, because it starts each test in a new session, which undoes a low priority."""
     tests = json.loads(Path(build, "meson-info/intro-tests.json").read_text(encoding="utf-8"))
     for test in sorted(tests, key=lambda test: (not test["is_parallel"], -test["timeout"])):
         suites = {name.partition(":")[2] for name in test["suite"]}
-        if suite not in suites or suites.intersection(without):
+        if any((word.removeprefix("-") in suites) == word.startswith("-") for word in selection.split()):
             continue
         directory = test["workdir"] or build
         # malloc() and free() fill memory with this. That slows the simulator, so its further seeds do without.
-        filler = 0 if suite == "sim-rest" else 1 + zlib.crc32(test["name"].encode()) % 255
+        filler = 0 if "sim-rest" in suites else 1 + zlib.crc32(test["name"].encode()) % 255
         environment = {"MALLOC_PERTURB_": filler, "ASAN_OPTIONS": "abort_on_error=1",
                        "UBSAN_OPTIONS": "halt_on_error=1:abort_on_error=1:print_stacktrace=1", **test["env"]}
         yield Step(["env", "-C", directory, *(f"{name}={value}" for name, value in environment.items()), *test["cmd"]],
@@ -168,31 +172,36 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
 
     gcc, clang, sanitize, package, image = ["build-gcc"], ["build-clang"], ["build-sanitize"], ["build-package"], ["qemu-image"]
     waiting = 2 * jobs  # the long unit tests mostly wait
-    # For counts and lint, --rest includes what the default does.
-    widest, short, shallow = ("rest", "", []) if "rest" in scopes else ("default", "--short", ["--shallow"])
+    # For counts and lint, --rest includes what --more does.
+    widest, short, shallow = ("rest", "", []) if "rest" in scopes else ("more", "--short", ["--shallow"])
     changed = changed_files() if "quick" in scopes else []
     return [
         ("default", "build", single("build-gcc", FOREGROUND, [], f"tests/suite/compile gcc {jobs}")),
-        ("default", "unit", Group("unit", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit", waiting))),
-        ("default", "netns", Group("netns", FOREGROUND, gcc, lambda: netns_tests(NETNS_TESTS, GCC))),
-        ("default", "uml", Group("uml", FOREGROUND, gcc, lambda: uml_tests(UML_TESTS))),
-        ("default", "uml", Group("sequences", FOREGROUND, gcc, lambda: sequences(
+        ("default", "uml", Group("uml", FOREGROUND, gcc, lambda: uml_tests(UML_DEFAULT))),
+        ("default", "netns", Group("netns", FOREGROUND, gcc, lambda: netns_tests(NETNS_DEFAULT, GCC))),
+        ("default", "unit", Group("unit", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit -slow -source", waiting))),
+        ("more", "unit", Group("unit-slow", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit slow", waiting))),
+        ("more", "unit", Group("source", FOREGROUND, gcc, lambda: meson_tests(GCC, "source -slow", waiting))),
+        ("more", "netns", Group("netns-more", FOREGROUND, gcc, lambda: netns_tests(NETNS_MORE, GCC))),
+        ("more", "uml", Group("uml-more", FOREGROUND, gcc, lambda: uml_tests(UML_MORE))),
+        ("more", "uml", Group("sequences", FOREGROUND, gcc, lambda: sequences(
             range(1, 4), sorted(glob.glob("cluster-tests/sequences/written/*")), f"--jobs={CLUSTERS}"))),
-        ("default", "qemu", Group("qemu", FOREGROUND, image, lambda: qemu_tests(QEMU_TESTS))),
+        ("more", "qemu", Group("qemu", FOREGROUND, image, lambda: qemu_tests(QEMU_TESTS))),
         # The daemon's periodic system calls are only estimated, so the run must not be starved.
-        (widest, "counts", single("counts", FOREGROUND, gcc, f"tests/counts/check --build={GCC} {short}",
+        (widest, "counts", single("counts", FOREGROUND, ["build-counts"], f"tests/counts/check --build={GCC} {short}",
                                   [*inputs.netns(GCC), f"{GCC}/tests/counts/core_work", "tests/counts"])),
         # A fuzzer runs for a fixed time, and would do next to nothing in the background.
         ("rest", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
         ("rest", "unit", Group("unit-sanitize", FOREGROUND, sanitize,
-                               lambda: meson_tests(SANITIZE, "unit", waiting, ["slow", "source"]))),
-        ("rest", "unit", Group("unit-rest", FOREGROUND, sanitize, lambda: meson_tests(SANITIZE, "slow", waiting, ["source"]))),
+                               lambda: meson_tests(SANITIZE, "unit -slow -source", waiting))),
+        ("rest", "unit", Group("unit-rest", FOREGROUND, sanitize, lambda: meson_tests(SANITIZE, "slow -sim -source", waiting))),
         ("rest", "netns", Group("netns-rest", FOREGROUND, sanitize,
                                 lambda: netns_tests(other_tests("netns", NETNS_REST_HEAVY), SANITIZE))),
         ("rest", "netns", Group("netns-heavy", FOREGROUND, gcc, lambda: netns_tests(NETNS_REST_HEAVY, GCC, clusters=1))),
         ("rest", "uml", Group("uml-light", FOREGROUND, gcc, lambda: uml_tests(UML_REST_LIGHT, clusters=LIGHT_CLUSTERS))),
         ("rest", "uml", Group("uml-rest", FOREGROUND, gcc + package, lambda: uml_tests(
-            UML_REST_FIRST + other_tests("uml", UML_TESTS + UML_REST_LIGHT + UML_REST_FIRST), f"--package={inputs.PACKAGE}"))),
+            UML_REST_FIRST + other_tests("uml", UML_DEFAULT + UML_MORE + UML_REST_LIGHT + UML_REST_FIRST),
+            f"--package={inputs.PACKAGE}"))),
         ("rest", "uml", Group("sequences-rest", FOREGROUND, gcc, lambda: sequences(range(4, 64), [], "--rounds=6"))),
         ("rest", "uml", single("demo", FOREGROUND, gcc, f"contrib/demo --no-install --build={GCC}",
                                [*UML_INPUTS, "contrib/demo*"])),
@@ -209,27 +218,29 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("rest", "qemu", single("buffered-writers", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} buffered_writers",
                                 [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/buffered-writers"])),
 
+        (widest, "counts", single("build-counts", BUILD, gcc, f"tests/suite/compile gcc {jobs} tests/counts/core_work")),
         ("rest", "build", single("build-sanitize", BUILD, [], f"tests/suite/compile sanitize {jobs}")),
-        ("default", "package", single("build-package", BUILD, [], f"tests/suite/compile package {jobs}")),
-        ("default", "qemu", single("qemu-image", BUILD, package, f"cluster-tests/qemu/image build/qemu {inputs.PACKAGE}")),
+        ("more", "package", single("build-package", BUILD, [], f"tests/suite/compile package {jobs}")),
+        ("more", "qemu", single("qemu-image", BUILD, package, f"cluster-tests/qemu/image build/qemu {inputs.PACKAGE}")),
         ("rest", "build", single("build-clang", BUILD, [], f"tests/suite/compile clang {jobs}")),
-        ("default", "package", single("package-files", BACKGROUND, package, f"tests/cli/installed {inputs.PACKAGE}")),
-        ("default", "package", single("package-units", BACKGROUND, package, f"tests/cli/units {inputs.PACKAGE}")),
-        ("default", "package", single("package-lintian", BACKGROUND, package, f"lintian --fail-on=error,warning {inputs.PACKAGE}")),
-        ("default", "package", single("rpm-spec", BACKGROUND, [], "tests/rpm/lint")),
+        ("more", "package", single("package-files", BACKGROUND, package, f"tests/cli/installed {inputs.PACKAGE}")),
+        ("more", "package", single("package-units", BACKGROUND, package, f"tests/cli/units {inputs.PACKAGE}")),
+        ("more", "package", single("package-lintian", BACKGROUND, package, f"lintian --fail-on=error,warning {inputs.PACKAGE}")),
+        ("more", "package", single("rpm-spec", BACKGROUND, [], "tests/rpm/lint")),
         *(("rest", "package", group) for dlm in ("with", "without") for group in rpm(dlm)),
-        ("default", "lint", single("lint-selftest", BUILD, [], "tests/lint/selftest")),
-        ("default", "uml", single("sequences-selftest", BACKGROUND, [], "cluster-tests/sequences/selftest")),
+        ("more", "lint", single("lint-selftest", BUILD, [], "tests/lint/selftest")),
+        ("more", "uml", single("sequences-selftest", BACKGROUND, [], "cluster-tests/sequences/selftest")),
         (widest, "lint", Group("lint", BACKGROUND, gcc, lambda: linters(jobs, *shallow))),
-        ("default", "sim", Group("sim", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim", jobs, has_deadlines=False))),
-        ("default", "unit", Group("leaks", BACKGROUND, gcc, lambda: leak_tests(jobs))),
+        ("default", "sim", Group("sim", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim -slow", jobs, has_deadlines=False))),
+        ("more", "sim", Group("sim-slow", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim slow", jobs, has_deadlines=False))),
+        ("more", "unit", Group("leaks", BACKGROUND, gcc, lambda: leak_tests(jobs))),
         ("rest", "model", Group("model", BACKGROUND, [], lambda: searches("--short", jobs))),
         ("rest", "sim", Group("mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/mutants", jobs, "--no-rebuild"))),
         ("rest", "sim", Group("external-mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/external/mutants", jobs))),
         ("rest", "sim", Group("sim-rest", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim-rest", jobs, has_deadlines=False))),
         ("rest", "model", Group("model-rest", BACKGROUND, [], lambda: searches("--rest", min(jobs, LARGE_SEARCHES)))),
 
-        ("quick", "unit", Group("unit-quick", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit", jobs, ["slow"]))),
+        ("quick", "unit", Group("unit-quick", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit -slow", jobs))),
         ("quick", "sim", single("simulate", BUILD, gcc, f"{GCC}/tests/sim/simulate --seeds=1..150 --jobs={jobs}")),
         ("quick", "sim", single("simulate-external", BUILD, gcc, f"{GCC}/tests/sim/external/simulate-external --seeds=1..100")),
         *([("quick", "lint", Group("lint-changed", BUILD, gcc, lambda: linters(jobs, *changed)))] if changed else []),

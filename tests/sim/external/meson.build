@@ -28,7 +28,8 @@ foreach run : seed_runs
   endforeach
 endforeach
 foreach name, sample : {'single faults': ['--parts=1..21'], 'pairs of faults': ['--pairs', '--parts=1..21']}
-  test('external tables, a sample of ' + name, simulate_external, args: ['search', '--seed=1'] + sample, suite: 'sim', timeout: 300)
+  test('external tables, a sample of ' + name, simulate_external, args: ['search', '--seed=1'] + sample,
+    suite: ['sim', 'slow'], timeout: 300)
 endforeach
 # The unit tests also run with sanitizers, which find leaked memory.
 test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..2030'], suite: ['unit', 'leaks'], timeout: 300)
@@ -45,7 +46,7 @@ foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush',
 endforeach
 advice_test = executable('test_external_advice', 'advice/commands.c', 'advice/explore.c', 'advice/phrases.c',
   'advice/reader.c', 'advice/situations.c', c_args: '-Wno-missing-field-initializers', dependencies: external_scenario_dep)
-test('external advice', advice_test, suite: 'sim', protocol: 'exitcode', timeout: 300)
+test('external advice', advice_test, suite: ['sim', 'slow'], protocol: 'exitcode', timeout: 300)
 test('external advice, all pairs of faults', advice_test, env: ['ADVICE_ALL=1'], suite: 'sim-rest', protocol: 'exitcode', timeout: 900)
 
 benchmark('external join cost', executable('join-cost', 'join_cost.c', dependencies: core_dep))
