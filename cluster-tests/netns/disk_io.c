@@ -107,7 +107,7 @@ static int block_write(int fd, uint64_t offset_bytes, uint64_t value)
 static int request_run(const struct disk_io *io, const struct request *request, uint64_t *ret_value)
 {
 	if (request->leg.disk == 0)
-		return 0;
+		return request->leg.fails ? -EIO : 0;
 	if (io->fails[request->leg.disk])
 		return -EIO;
 	if (request->type == KERNEL_LEG_READ)

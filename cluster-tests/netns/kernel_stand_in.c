@@ -23,11 +23,17 @@
 #include "cluster-tests/netns/disk_io.h"
 #include "cluster-tests/netns/malformed.h"
 #include "cluster-tests/netns/questions.h"
-#include "cluster-tests/netns/tables.h"
 #include "cluster-tests/netns/users.h"
 #include "cluster-tests/netns/wire.h"
 #include "common/bytes.h"
 #include "daemon/port/dm/helper.h"
+#include "daemon/tables/apply.h"
+#include "daemon/tables/failure.h"
+#include "daemon/tables/query.h"
+#include "daemon/tables/read_hold.h"
+#include "daemon/tables/suspend_thread.h"
+#include "daemon/tables/suspend_timeout.h"
+#include "tests/model/mapper.h"
 
 #define SOCKET_PATH    "/run/kernel.sock"
 #define PLAN_VERB      "plan" /* its NUL is followed by a struct table_plan */
@@ -51,7 +57,12 @@ struct stand_in {
 	struct kernel *kernel;
 	struct disk_io *disks;
 	struct users *users;
-	struct tables tables;
+	struct mapper_devices devices;
+	struct table_plan plan;	    /* the last one */
+	struct job *applying;	    /* has that plan; NULL: it has ended */
+	uint64_t data_offset_bytes; /* on the disks */
+	uint64_t alarm_ns;	    /* when a suspend is interrupted; 0: never */
+	bool is_open;		    /* users have the mirror open, also between two requests */
 	int netlink, requests; /* sockets */
 	uint32_t blocks_per_region;
 	uint64_t last_command;
@@ -59,6 +70,8 @@ struct stand_in {
 	unsigned complaints[KERNEL_COMPLAINTS_END];
 	unsigned malformed_sent, malformed_refused, malformed_accepted;
 };
+
+static struct stand_in the_stand_in;
 
 static uint64_t now_ns(void)
 {
@@ -88,53 +101,64 @@ static bool answer(struct stand_in *stand_in, struct job *job, const char *forma
 	return true;
 }
 
+/* The loop continues inside of it; see mapper_command(). */
 static bool run_plan(struct stand_in *stand_in, struct job *job)
 {
 	struct table_plan plan;
-	int result;
+	int error;
 
 	memcpy(&plan, job->text + sizeof(PLAN_VERB), sizeof(plan));
 	if (!table_plan_is_valid(&plan))
 		return answer(stand_in, job, "error %d this is no plan of tables\n", EINVAL);
-	if (!job->begun)
-		tables_begin(&stand_in->tables, &plan);
-	job->begun = true;
-	result = job->error != 0 ? job->error : tables_step(&stand_in->tables, ++stand_in->last_command);
-	if (result == 1)
-		job->command = stand_in->last_command;
-	if (result == 1 || result == -EAGAIN)
+	if (stand_in->applying != NULL)
 		return false;
-	return result == 0 ? answer(stand_in, job, "ok\n")
-			   : answer(stand_in, job, "error %d %s\n", -result, strerror(-result));
+	stand_in->applying = job;
+	stand_in->plan = plan;
+	if (!plan.remove && !plan.stop)
+		stand_in->data_offset_bytes = plan.data_offset_bytes;
+	error = apply_plan(&stand_in->plan);
+	stand_in->applying = NULL;
+	return error == 0 ? answer(stand_in, job, "ok\n")
+			  : answer(stand_in, job, "error %d %s\n", -error, failure_text());
+}
+
+/* Returns false when NAME:logged has no table. */
+static bool logged_read(const struct stand_in *stand_in, struct kernel_device *ret_device)
+{
+	*ret_device = mapper_info(stand_in->kernel, stand_in->devices.numbers[DEVICE_LOGGED]);
+	return ret_device->live;
 }
 
 static bool run_standing(struct stand_in *stand_in, struct job *job)
 {
 	struct kernel_device mirror;
 
-	if (!tables_mirror(&stand_in->tables, &mirror))
+	if (!logged_read(stand_in, &mirror))
 		return answer(stand_in, job, "%s", "");
-	return answer(stand_in, job, "%s %s\n", mirror.live_uuid, stand_in->tables.plan.name);
+	return answer(stand_in, job, "%s %s%s%s\n", mirror.live_uuid, stand_in->plan.name,
+		      mapper_mapping(DEVICE_MIRROR)->live.exists ? " t" : "", mirror.suspended ? " s" : "");
 }
 
 /* As `dmsetup status`, which makes the kernel ask the daemon. */
 static bool run_health(struct stand_in *stand_in, struct job *job)
 {
 	struct kernel_device mirror;
-	char letters[LEGS];
+	char text[TEXT_BYTES] = "";
+	FILE *out = stdout;
 
 	/* A device that is being removed has no status any more. */
-	if (!tables_mirror(&stand_in->tables, &mirror) || (mirror.busy && stand_in->tables.plan.remove))
+	if (!logged_read(stand_in, &mirror) || (mirror.busy && stand_in->plan.remove))
 		return answer(stand_in, job, "%s", "");
 	if (!job->begun) {
-		job->begun = kernel_command(stand_in->kernel,
-					    (unsigned)stand_in->tables.devices[MIRROR_DEVICE], KERNEL_STATUS,
-					    NULL, ++stand_in->last_command) == 0;
+		job->begun = mapper_start(DEVICE_LOGGED, KERNEL_STATUS, NULL, ++stand_in->last_command) == 0;
 		job->command = job->begun ? stand_in->last_command : 0;
 		return false;
 	}
-	tables_health(&stand_in->tables, letters);
-	return answer(stand_in, job, "%.*s\n", LEGS, letters);
+	stdout = fmemopen(text, sizeof(text), "w");
+	if (stdout == NULL || query_health(stand_in->plan.name) != 0 || fclose(stdout) != 0)
+		errx(EXIT_FAILURE, "cannot read the status");
+	stdout = out;
+	return answer(stand_in, job, "%s", text);
 }
 
 /* start SEED RATE DEPTH */
@@ -144,7 +168,7 @@ static bool run_start(struct stand_in *stand_in, struct job *job)
 
 	(void)sscanf(job->text, "%*s %" SCNu64 " %" SCNu64 " %" SCNu64, &seed, &rate, &depth);
 	users_start(stand_in->users, seed, rate, depth, now_ns());
-	stand_in->tables.is_open = true;
+	stand_in->is_open = true;
 	return answer(stand_in, job, "{}");
 }
 
@@ -152,8 +176,8 @@ static bool run_start(struct stand_in *stand_in, struct job *job)
 static bool run_stop(struct stand_in *stand_in, struct job *job)
 {
 	users_stop(stand_in->users);
-	stand_in->tables.is_open = users_counts(stand_in->users, now_ns()).in_flight > 0;
-	return !stand_in->tables.is_open && answer(stand_in, job, "{}");
+	stand_in->is_open = users_counts(stand_in->users, now_ns()).in_flight > 0;
+	return !stand_in->is_open && answer(stand_in, job, "{}");
 }
 
 /* fail DISK 0|1 */
@@ -170,7 +194,7 @@ static bool run_malformed(struct stand_in *stand_in, struct job *job)
 {
 	struct kernel_device mirror;
 
-	if (!tables_mirror(&stand_in->tables, &mirror))
+	if (!logged_read(stand_in, &mirror))
 		return answer(stand_in, job, "there is no mirror");
 	stand_in->malformed_sent = malformed_send(stand_in->netlink, &mirror);
 	return answer(stand_in, job, "{}");
@@ -207,7 +231,7 @@ static bool run_ask(struct stand_in *stand_in, struct job *job)
 	char what[8] = "";
 
 	/* Without a table it must be a log server that answers everything. */
-	if (!tables_mirror(&stand_in->tables, &mirror))
+	if (!logged_read(stand_in, &mirror))
 		mirror.live_uuid = "none";
 	if (sscanf(job->text, "%*s %7s %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, what,
 		   &questions.count, &questions.depth, &questions.first, &questions.regions,
@@ -259,18 +283,18 @@ static void requests_read(struct stand_in *stand_in)
 	}
 }
 
-/* Returns whether somebody waits. */
+/* Returns whether one has run. It may wait, or have changed what is due. */
 static bool jobs_run(struct stand_in *stand_in)
 {
-	bool waits = false;
+	bool has_run = false;
 
-	for (unsigned i = 0; i < JOBS_MAX; i++) {
-		struct job *job = &stand_in->jobs[i];
-
-		if (job->from_bytes != 0 && job->command == 0)
-			waits |= !job_run(stand_in, job) && job->command == 0;
+	for (struct job *job = stand_in->jobs; job < stand_in->jobs + JOBS_MAX; job++) {
+		if (job->from_bytes == 0 || job->command != 0 || job == stand_in->applying)
+			continue;
+		(void)job_run(stand_in, job);
+		has_run = true;
 	}
-	return waits;
+	return has_run;
 }
 
 /* --- what the kernel wants --- */
@@ -299,12 +323,13 @@ static void disk_request(struct stand_in *stand_in, const struct kernel_output *
 {
 	uint64_t block = (uint64_t)output->leg.region * stand_in->blocks_per_region + output->leg.block;
 
-	disk_io_add(stand_in->disks, output, stand_in->tables.data_offset_bytes + block * IO_BLOCK_BYTES,
+	disk_io_add(stand_in->disks, output, stand_in->data_offset_bytes + block * IO_BLOCK_BYTES,
 		    now_ns());
 }
 
 static void command_done(struct stand_in *stand_in, const struct kernel_output *output)
 {
+	mapper_forget_removed(stand_in->kernel, &stand_in->devices, output->device);
 	for (unsigned i = 0; i < JOBS_MAX; i++) {
 		struct job *job = &stand_in->jobs[i];
 
@@ -378,38 +403,74 @@ static uint64_t turn(struct stand_in *stand_in)
 {
 	uint64_t now = now_ns(), next_ns = KERNEL_NEVER;
 	struct kernel_output output;
-	struct kernel_device mirror;
+	int top = stand_in->devices.numbers[DEVICE_MIRROR];
 
 	requests_read(stand_in);
 	answers_read(stand_in);
-	if (tables_mirror(&stand_in->tables, &mirror))
-		next_ns = earlier(next_ns, users_run(stand_in->users,
-						     (unsigned)stand_in->tables.devices[MIRROR_DEVICE], now));
+	if (mapper_info(stand_in->kernel, top).live)
+		next_ns = earlier(next_ns, users_run(stand_in->users, (unsigned)top, now));
 	kernel_run(stand_in->kernel, now);
 	while (kernel_output(stand_in->kernel, &output))
 		output_take(stand_in, &output);
 	disk_io_run(stand_in->disks, stand_in->kernel, now);
 	/* After all else: what they waited for may have ended just now. */
-	if (jobs_run(stand_in))
+	if (jobs_run(stand_in) || stand_in->applying != NULL)
 		next_ns = earlier(next_ns, now + JOB_PAUSE_NS);
 	next_ns = earlier(next_ns, disk_io_deadline_ns(stand_in->disks));
 	return earlier(next_ns, kernel_deadline_ns(stand_in->kernel));
 }
 
-[[noreturn]] static void loop(struct stand_in *stand_in)
+static void wait_until(const struct stand_in *stand_in, uint64_t next_ns)
 {
 	struct pollfd fds[] = {{.fd = stand_in->netlink, .events = POLLIN},
 			       {.fd = stand_in->requests, .events = POLLIN}};
+	uint64_t now = now_ns(), wait_ns = next_ns > now ? next_ns - now : 0;
+	const struct timespec wait = {.tv_sec = (time_t)(wait_ns / (1000 * NS_PER_MS)),
+				      .tv_nsec = (long)(wait_ns % (1000 * NS_PER_MS))};
 
-	while (true) {
-		uint64_t next_ns = turn(stand_in), now = now_ns();
-		uint64_t wait_ns = next_ns > now ? next_ns - now : 0;
-		const struct timespec wait = {.tv_sec = (time_t)(wait_ns / (1000 * NS_PER_MS)),
-					      .tv_nsec = (long)(wait_ns % (1000 * NS_PER_MS))};
-
-		(void)ppoll(fds, 2, next_ns == KERNEL_NEVER ? NULL : &wait, NULL);
-	}
+	(void)ppoll(fds, 2, next_ns == KERNEL_NEVER ? NULL : &wait, NULL);
 }
+
+/* --- what the steps of a plan need --- */
+
+int mapper_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
+{
+	struct stand_in *stand_in = &the_stand_in;
+	struct job *job = stand_in->applying;
+	int error;
+
+	if (type == KERNEL_REMOVE && index == DEVICE_MIRROR && stand_in->is_open)
+		return -EBUSY;
+	while ((error = mapper_start(index, type, table, ++stand_in->last_command)) == -EBUSY)
+		wait_until(stand_in, turn(stand_in));
+	if (error != 0)
+		return error;
+	job->command = stand_in->last_command;
+	for (uint64_t next_ns = 0; job->command != 0; next_ns = turn(stand_in)) {
+		wait_until(stand_in, next_ns);
+		if (stand_in->alarm_ns != 0 && now_ns() >= stand_in->alarm_ns)
+			kernel_interrupt(stand_in->kernel, (unsigned)stand_in->devices.numbers[index]);
+	}
+	return job->error;
+}
+
+void suspend_timeout_start(struct suspend_timeout *, unsigned ms, const struct device_number *)
+{
+	the_stand_in.alarm_ns = ms == 0 ? 0 : now_ns() + ms * NS_PER_MS;
+}
+
+/* As in a helper that cannot start a thread. */
+int suspend_thread_start(struct suspend_thread *, const struct device_spec *spec)
+{
+	return device_switch(DEVICE_SUSPEND, spec->name, spec->flush, spec->internal);
+}
+
+/* clang-format off */
+void suspend_timeout_stop(struct suspend_timeout *) { the_stand_in.alarm_ns = 0; }
+void suspend_thread_await_drain(struct suspend_thread *, struct device_number) {}
+int suspend_thread_join(struct suspend_thread *) { return 0; }
+bool read_hold_is_requested(void) { return false; }
+/* clang-format on */
 
 static int socket_open(const struct sockaddr_un *address, socklen_t address_bytes)
 {
@@ -451,7 +512,7 @@ static int helper_main(char *argv[])
 
 int main(int argc, char *argv[])
 {
-	static struct stand_in stand_in;
+	struct stand_in *stand_in = &the_stand_in;
 	struct users_config users = {0};
 	struct kernel_config kernel = {.version = 3};
 	uint64_t seed = 0, delay_us = 0;
@@ -471,12 +532,14 @@ int main(int argc, char *argv[])
 
 	/* Like a pointer: other ones after each boot. */
 	kernel.first_luid = UINT64_C(0xffff888000000000) + (seed & 0xffff) * 0x10000;
-	kernel.blocks_per_region = stand_in.blocks_per_region = users.blocks_per_region;
-	stand_in.kernel = users.kernel = kernel_new(&kernel);
-	stand_in.disks = disk_io_open(argv[1], seed, delay_us * 1000);
-	stand_in.users = users_open(&users);
-	tables_init(&stand_in.tables, stand_in.kernel);
-	stand_in.netlink = wire_open();
-	stand_in.requests = socket_open(&stand_in_address, sizeof(stand_in_address));
-	loop(&stand_in);
+	kernel.blocks_per_region = stand_in->blocks_per_region = users.blocks_per_region;
+	stand_in->kernel = users.kernel = kernel_new(&kernel);
+	stand_in->disks = disk_io_open(argv[1], seed, delay_us * 1000);
+	stand_in->users = users_open(&users);
+	memset(stand_in->devices.numbers, -1, sizeof(stand_in->devices.numbers));
+	mapper = (struct mapper){.kernel = stand_in->kernel, .devices = &stand_in->devices, .plan = &stand_in->plan};
+	stand_in->netlink = wire_open();
+	stand_in->requests = socket_open(&stand_in_address, sizeof(stand_in_address));
+	while (true)
+		wait_until(stand_in, turn(stand_in));
 }

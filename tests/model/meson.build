@@ -5,5 +5,8 @@ kernel_model_lib = static_library('kernel_model',
   'kernel_request.c', 'kernel_route.c',
   include_directories: root_include)
 kernel_model_dep = declare_dependency(link_with: kernel_model_lib, include_directories: root_include)
+# The real steps of the table helper, and device-mapper for them.
+mapper_dep = declare_dependency(dependencies: [kernel_model_dep, table_steps_dep],
+  link_whole: static_library('mapper', 'mapper.c', dependencies: core_dep))
 test('kernel_model', executable('test_kernel_model', '../unit/test_kernel_model.c',
   dependencies: [kernel_model_dep, protocol_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')

@@ -37,7 +37,7 @@ void foreign_suspend(struct sim *sim, const struct sim_event *event)
 {
 	struct sim_node *node = &sim->nodes[event->node];
 	struct sim_device *device = &node->devices[event->a];
-	struct kernel_device info = mapper_info(node, device->direct);
+	struct kernel_device info = mapper_info(node->kernel, device->direct);
 	bool resumes = event->b != 0;
 
 	if (resumes && (info.busy || device->helpers != NULL) && is_mirror(info)) {

@@ -116,6 +116,12 @@ void helper_continue(struct sim *sim, struct sim_node *node, unsigned mirror)
 	if (helper == NULL || device->command != 0)
 		return;
 	work = (struct work){sim, node, mirror, device, &helper->plan, helper};
+	/* One node in eight lacks dm-switch. */
+	mapper = (struct mapper){.kernel = node->kernel,
+				 .devices = &device->mapper,
+				 .plan = &helper->plan,
+				 .refused = (sim->options.seed + node->id) % 8 == 0 ? 1U << DEVICE_SPREAD : 0,
+				 .lacks_loop = sim->options.no_loop};
 	device->is_held = false;
 	move_pause_helper_runs(sim, device, mirror);
 	if (helper->reloads || helper->plan.suspended)
@@ -161,7 +167,7 @@ static bool draw_fault(enum kernel_command_type type)
 	       model_admits_stop(work.sim, "table", mask_of(work.node->id), NULL);
 }
 
-static int start_command(int number, enum kernel_command_type type, const struct kernel_table *table)
+static int start_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
 {
 	for (;; yield()) {
 		uint64_t id;
@@ -173,10 +179,10 @@ static int start_command(int number, enum kernel_command_type type, const struct
 			note_fault();
 			return -EIO;
 		}
-		error = kernel_command(work.node->kernel, (unsigned)number, type, table, id);
+		error = mapper_start(index, type, table, id);
 		if (error == 0) {
 			work.device->command = id;
-			work.helper->has_resumed_top = number == work.device->number &&
+			work.helper->has_resumed_top = index == DEVICE_MIRROR &&
 						       type == KERNEL_RESUME_NOFLUSH;
 			work.helper->is_removing = type == KERNEL_REMOVE;
 			host_kernel_soon(work.sim, work.node->id);
@@ -189,7 +195,7 @@ static int start_command(int number, enum kernel_command_type type, const struct
 
 static unsigned in_flight(const struct sim_node *node, int number)
 {
-	struct kernel_device info = mapper_info(node, number);
+	struct kernel_device info = mapper_info(node->kernel, number);
 
 	return info.reads_in_flight + info.writes_in_flight;
 }
@@ -205,14 +211,14 @@ static void set_alarm(struct sim *sim, const struct sim_node *node, unsigned mir
 	alarm->c = (uint64_t)number;
 }
 
-int helper_command(int number, enum kernel_command_type type, const struct kernel_table *table)
+int helper_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
 {
-	int error = start_command(number, type, table);
+	int error = start_command(index, type, table);
 
 	if (error != 0)
 		return error;
 	if (work.helper->process->patience_ns != 0)
-		set_alarm(work.sim, work.node, work.mirror, number);
+		set_alarm(work.sim, work.node, work.mirror, work.device->mapper.numbers[index]);
 	yield();
 	return work.helper->command_error;
 }
@@ -247,7 +253,7 @@ void helper_alarm(struct sim *sim, const struct sim_event *event)
 
 static enum helper_thread thread_of(const struct suspend_thread *suspend)
 {
-	return mapper_number(suspend->spec->name) == work.device->direct ? THREAD_DIRECT : THREAD_FLUSH;
+	return mapper_index(suspend->spec->name) == DEVICE_DIRECT ? THREAD_DIRECT : THREAD_FLUSH;
 }
 
 static int suspend_now(const struct suspend_thread *suspend)
@@ -257,7 +263,7 @@ static int suspend_now(const struct suspend_thread *suspend)
 
 static void suspend_beside(struct suspend_thread *suspend)
 {
-	suspend->error = start_command(mapper_number(suspend->spec->name),
+	suspend->error = start_command(mapper_index(suspend->spec->name),
 				       suspend->spec->flush ? KERNEL_SUSPEND : KERNEL_SUSPEND_NOFLUSH, NULL);
 	work.helper->process->is_postponed[thread_of(suspend)] = false;
 	work.helper->thread_commands[thread_of(suspend)] = work.device->command;
@@ -284,7 +290,7 @@ void suspend_thread_await_drain(struct suspend_thread *suspend, struct device_nu
 	uint64_t pause_ns = MS, until_ns = 0;
 
 	while (suspend->spec != NULL && !read_hold_is_requested() &&
-	       in_flight(work.node, mapper_number(suspend->spec->name)) > 0) {
+	       in_flight(work.node, work.device->mapper.numbers[mapper_index(suspend->spec->name)]) > 0) {
 		if (work.helper->process->is_postponed[thread_of(suspend)])
 			suspend_beside(suspend);
 		if (work.helper->thread_commands[thread_of(suspend)] == 0)

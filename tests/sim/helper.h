@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The real table helper (daemon/tables) in the simulator. helper.c runs each helper process as a coroutine, which continues whenever
- * a command of the kernel model has ended. mapper.c gives it device.h on top of that model.
+ * a command of the kernel model has ended. tests/model/mapper.h gives it device.h on top of that model.
  */
 #ifndef TESTS_SIM_HELPER_H
 #define TESTS_SIM_HELPER_H
@@ -33,18 +33,7 @@ void helper_alarm(struct sim *sim, const struct sim_event *event);
 void helper_free(struct helper *helper);
 
 /* Repeats the command until the kernel takes it, and returns its result. */
-int helper_command(int number, enum kernel_command_type type, const struct kernel_table *table);
-
-/* --- mapper.c --- */
-
-/* A device with the number -1 does not exist. */
-struct kernel_device mapper_info(const struct sim_node *node, int number);
-
-/* Returns the kernel model's number of a device of the running helper, or -1. */
-int mapper_number(const char *name);
-
-/* The kernel gives the number of a removed device to the next one at once. */
-void mapper_forget_removed(const struct sim_node *node, struct sim_device *device, unsigned number);
+int helper_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table);
 
 /* --- tables.c --- */
 

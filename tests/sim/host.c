@@ -591,14 +591,10 @@ void host_boot(struct sim *sim, unsigned number)
 		abort();
 	node->kernel_soon_ns = node->kernel_later_ns = NEVER;
 	node->die_at_write = false;
-	for (unsigned i = 0; i < SIM_MIRRORS; i++)
-		node->devices[i] = (struct sim_device){.number = -1,
-						       .reader = -1,
-						       .logged = -1,
-						       .flush = -1,
-						       .route = -1,
-						       .direct = -1,
-						       .legs = {-1, -1, -1, -1}};
+	for (unsigned i = 0; i < SIM_MIRRORS; i++) {
+		memset(&node->devices[i], 0, sizeof(node->devices[i]));
+		memset(node->devices[i].mapper.numbers, -1, sizeof(node->devices[i].mapper.numbers));
+	}
 	/* A run ends after so many events, and with fewer requests it has more leg changes. */
 	node->pace_ns = sim_between(sim, MS, 60 * MS) *
 			((sim->aim_percent != 0 || sim->options.legs) && sim->options.seed % 3 ? 10 : 1);

@@ -15,12 +15,11 @@
 
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
-#include "daemon/tables/table_lines.h"
 #include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/local/table_plan.h"
 #include "protocol/node_set.h"
-#include "tests/model/kernel.h"
+#include "tests/model/mapper.h"
 #include "tests/sim/excuse.h"
 #include "tests/sim/io_sampling.h"
 #include "tests/sim/node_mask.h"
@@ -462,19 +461,14 @@ struct leg_load {
 };
 
 /* mapper.c: the tables of a device, as the helper has loaded them */
-struct mapping {
-	bool exists;
-	struct loaded_table {
-		bool exists, has_tail;
-		struct table_line line; /* the first */
-	} live, inactive;
-};
-
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
-	int number, reader, logged, flush, route, direct, legs[LEGS]; /* of the kernel model, -1: none */
-	struct mapping mappings[DEVICES];
-	bool exposes_anchor;
+	union {
+		struct mapper_devices mapper;
+		struct { /* names for its `numbers`, in the order of the DEVICES */
+			int legs[LEGS], zero, anchor, logged, flush, spread, reader, direct, route, standby, number;
+		};
+	};
 	uint64_t
 	    local_by; /* the daemon whose helper has last loaded a table for local or spread reads; 0: none has */
 	uint64_t built_by;		 /* the last daemon to see a table helper of its own end */
@@ -535,6 +529,8 @@ struct sim_device {
 	uint64_t
 	    lost_read_ns; /* since when reads have failed on the only leg, which is still broken; 0: none has */
 };
+
+static_assert(offsetof(struct sim_device, number) == offsetof(struct sim_device, mapper.numbers[DEVICE_MIRROR]));
 
 /* It has NAME, or is a standby. */
 static inline bool sim_has_devices(const struct sim_device *device)

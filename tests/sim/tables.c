@@ -168,7 +168,7 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 static bool has_name(struct sim_node *node, const struct sim_device *device, int number)
 {
 	return number >= 0 &&
-	       !(device->command && device->helpers->is_removing && mapper_info(node, number).busy);
+	       !(device->command && device->helpers->is_removing && mapper_info(node->kernel, number).busy);
 }
 
 static int asked_device(const struct sim_device *device)
@@ -369,7 +369,7 @@ int tables_mirror(const struct sim *sim, unsigned node, unsigned device)
 static void note_suspended_legs(const struct sim *sim, struct sim_node *node, struct sim_device *device)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (!mapper_info(node, device->legs[leg]).suspended)
+		if (!mapper_info(node->kernel, device->legs[leg]).suspended)
 			device->leg_suspended_ns[leg] = 0;
 		else if (device->leg_suspended_ns[leg] == 0)
 			device->leg_suspended_ns[leg] = sim->now_ns;
@@ -394,9 +394,14 @@ void tables_command_done(struct sim *sim, unsigned number, const struct kernel_o
 	if (out->command.id != device->command)
 		return;
 	device->command = 0;
-	mapper_forget_removed(node, device, out->device);
+	const bool was_top = device->number == (int)out->device;
+
+	mapper_forget_removed(node->kernel, &device->mapper, out->device);
+	/* A status describes one activation: the next one begins without errors. */
+	if (was_top && device->number < 0)
+		device->error_ns = 0;
 	note_suspended_legs(sim, node, device);
-	roles_note_top(sim, number, (unsigned)mirror, mapper_info(node, device->number).live);
+	roles_note_top(sim, number, (unsigned)mirror, mapper_info(node->kernel, device->number).live);
 	device->helpers->command_error = out->command.error;
 	helper_continue_soon(sim, number, (unsigned)mirror);
 }
@@ -417,9 +422,9 @@ void tables_event(struct sim *sim, const struct sim_event *event)
 
 static bool leg_runs(struct sim_node *node, const struct sim_device *device, unsigned leg)
 {
-	struct kernel_device info = mapper_info(node, device->legs[leg]);
+	struct kernel_device info = mapper_info(node->kernel, device->legs[leg]);
 
-	return mapper_info(node, device->logged).live && info.live && !info.suspended && !info.linear.fails &&
+	return mapper_info(node->kernel, device->logged).live && info.live && !info.suspended && !info.linear.fails &&
 	       info.linear.reads == info.linear.writes;
 }
 
@@ -441,10 +446,10 @@ void tables_standing(struct sim *sim, unsigned number)
 		    .mirror = sim->mirrors[i].label.mirror,
 		    .name = sim->mirrors[i].name,
 		    .stands = stands,
-		    .lacks_top = stands && !mapper_info(node, node->devices[i].number).live,
+		    .lacks_top = stands && !mapper_info(node->kernel, node->devices[i].number).live,
 		    .is_suspended = stands && info.suspended};
 		for (unsigned leg = 0; leg < LEGS; leg++) {
-			uint32_t disk = mapper_info(node, node->devices[i].legs[leg]).linear.writes;
+			uint32_t disk = mapper_info(node->kernel, node->devices[i].legs[leg]).linear.writes;
 
 			mirrors[event.standing.count].leg_runs[leg] = leg_runs(node, &node->devices[i], leg);
 			if (stands && disk != 0)
