@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/sim/random.h"
+#include "tests/model/random.h"
 
 static const char *const SCOPE_NAMES[SCOPES] = {[SCOPE_UNRESTRICTED] = "unrestricted",
 						[SCOPE_MODEL] = "model",

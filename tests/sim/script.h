@@ -10,7 +10,7 @@
 
 #include "daemon/core/core.h"
 #include "protocol/cluster/frame.h"
-#include "tests/sim/node_mask.h"
+#include "tests/model/node_mask.h"
 
 #define SCRIPT_LINES 64
 

@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tests/sim/random.h"
+#include "tests/model/random.h"
 
 #define SHARDS	   500
 #define RUN_CPU_S  120 /* after which a run is taken to be endless */

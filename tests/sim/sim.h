@@ -22,8 +22,8 @@
 #include "tests/model/mapper.h"
 #include "tests/sim/excuse.h"
 #include "tests/sim/io_sampling.h"
-#include "tests/sim/node_mask.h"
-#include "tests/sim/random.h"
+#include "tests/model/node_mask.h"
+#include "tests/model/random.h"
 
 #define SIM_NODES	 SLOTS_MAX
 #define SIM_MIRRORS	 2

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "tests/sim/random.h"
+#include "tests/model/random.h"
 
 static uint64_t splitmix(uint64_t *state)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Sets of simulated nodes. Unlike in node_set_t, node N is bit N: the seeds draw their sets in that form. */
-#ifndef TESTS_SIM_NODE_MASK_H
-#define TESTS_SIM_NODE_MASK_H
+#ifndef TESTS_MODEL_NODE_MASK_H
+#define TESTS_MODEL_NODE_MASK_H
 
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reproducible random numbers for the simulators: xoshiro256**, seeded by splitmix64. */
-#ifndef TESTS_SIM_RANDOM_H
-#define TESTS_SIM_RANDOM_H
+#ifndef TESTS_MODEL_RANDOM_H
+#define TESTS_MODEL_RANDOM_H
 
 #include <stdint.h>
 
