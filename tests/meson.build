@@ -42,6 +42,7 @@ if build_tests
   test('keep-key', find_program('cli/keep-key'), suite: ['unit', 'source'])
   test('alerts', find_program('cli/alerts'), suite: ['unit', 'slow', 'source'], timeout: 120)
   test('recipes', find_program('cli/recipes'), suite: ['unit', 'slow', 'source'], timeout: 300)
+  subdir('model')
   subdir('unit')
   subdir('scenarios')
   subdir('released')
@@ -75,7 +76,6 @@ if build_tests
     test('durability', find_program('cli/durability'), args: [one_effect, faulty_disk, mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'],
       timeout: 600)
   endif
-  subdir('model')
   if build_daemon
     subdir('contracts')
   endif

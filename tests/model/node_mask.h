@@ -19,6 +19,11 @@ static inline unsigned mask_count(node_mask_t mask)
 	return (unsigned)__builtin_popcountll(mask);
 }
 
+static inline unsigned mask_first(node_mask_t mask)
+{
+	return (unsigned)__builtin_ctzll(mask);
+}
+
 #define MASK_FOREACH(node, mask)                                                                             \
 	for (node_mask_t node##_rest = (mask); node##_rest != 0; node##_rest = 0)                            \
 		for (unsigned(node);                                                                         \

@@ -387,8 +387,9 @@ static void confirm_as_advised(struct sim *sim, unsigned number, const char *tex
 
 	if (id == NODE_NONE)
 		return;
-	if (!owner->up || ((node->group & mask_of(owner->id)) != 0 && node->core_view == node->view &&
-			   !disturbance_of_daemon(owner, sim_before(sim->now_ns, 2 * SECOND))))
+	if (!owner->up ||
+	    ((node->corosync->group & mask_of(owner->id)) != 0 && node->core_view == node->corosync->view &&
+	     !disturbance_of_daemon(owner, sim_before(sim->now_ns, 2 * SECOND))))
 		admin_command(sim, number, 0,
 			      (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = id});
 }

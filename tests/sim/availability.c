@@ -175,7 +175,7 @@ static unsigned count_blockers(struct sim *sim, unsigned waiter, unsigned mirror
 
 	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 		count += node->up &&
-			 (!runs(sim, node) || (sim->nodes[waiter].group >> node->id & 1 &&
+			 (!runs(sim, node) || (sim->nodes[waiter].corosync->group >> node->id & 1 &&
 					       (reload_awaits_reconnect(sim, node->id, mirror) ||
 						halt_awaits_hanging_io(sim, node->id, mirror) ||
 						lock_awaits_hanging_leg(sim, node->id, mirror) ||
@@ -216,7 +216,7 @@ static bool epoch_is_out_of_reach(struct sim *sim, unsigned node, unsigned mirro
 	uint64_t decided = generation_decided(truth_label(sim, mirror)->generation);
 	bool is_announced = false;
 
-	MASK_FOREACH (member, sim->nodes[node].group) {
+	MASK_FOREACH (member, sim->nodes[node].corosync->group) {
 		bool follows = sim->nodes[member].core != NULL &&
 			       status_of(sim, member, mirror).generation >= decided;
 
@@ -269,7 +269,7 @@ static bool lacks_proof(struct sim *sim, unsigned node, unsigned mirror)
 	for (unsigned other = 1; other <= sim->node_count; other++) {
 		leg_set_t legs = reached_complete_legs(sim, node, mirror) & reached_legs(sim, other, mirror);
 
-		if (!(sim->nodes[node].group >> other & 1) || !runs(sim, &sim->nodes[other]))
+		if (!(sim->nodes[node].corosync->group >> other & 1) || !runs(sim, &sim->nodes[other]))
 			continue;
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (leg_set_has(legs, leg) &&
@@ -292,7 +292,7 @@ static bool has_unclaimed_header(struct sim *sim, unsigned node, unsigned mirror
 {
 	node_set_t absent = ALL_NODES;
 
-	MASK_FOREACH (member, sim->nodes[node].group)
+	MASK_FOREACH (member, sim->nodes[node].corosync->group)
 		absent &= ~node_bit(sim->nodes[member].node_id);
 	NODE_FOREACH (id, absent)
 		if (disk_with_locking_header(sim, node, id, mirror) != NULL)
@@ -307,7 +307,7 @@ static bool has_misjudged_boot(struct sim *sim, unsigned node, unsigned mirror)
 		for (const struct sim_node *other = &sim->nodes[1]; other <= &sim->nodes[sim->node_count];
 		     other++)
 			if (other->misjudged_boot != 0 &&
-			    (sim->nodes[node].group & mask_of(other->id)) == 0 &&
+			    (sim->nodes[node].corosync->group & mask_of(other->id)) == 0 &&
 			    disk_header(truth_disk(sim, mirror, leg_set_first(legs)), other->node_id)->boot ==
 				other->misjudged_boot)
 				return true;
@@ -316,7 +316,8 @@ static bool has_misjudged_boot(struct sim *sim, unsigned node, unsigned mirror)
 
 static bool waits_for_fencing_by_hand(struct sim *sim, unsigned node, unsigned mirror)
 {
-	return (!sim->fencing && mask_count(sim->nodes[node].group) < machines_listed_count(sim, node)) ||
+	return (!sim->fencing &&
+		mask_count(sim->nodes[node].corosync->group) < machines_listed_count(sim, node)) ||
 	       writers_has_orphan(sim, node, mirror) || has_unclaimed_header(sim, node, mirror) ||
 	       has_misjudged_boot(sim, node, mirror);
 }
@@ -335,7 +336,7 @@ static enum excuse find_unmet_condition(struct sim *sim, unsigned number, unsign
 		return EXCUSE_STALL_NO_DAEMON;
 	if (node->devices[mirror].role.deposed_life != 0)
 		return EXCUSE_STALL_DEPOSED;
-	if (node->ring == NULL || !node->ring->quorate)
+	if (!corosync_is_quorate(node->corosync))
 		return EXCUSE_STALL_NO_QUORUM;
 	return reached_complete_legs(sim, number, mirror) == 0 ? EXCUSE_STALL_NO_LEG : EXCUSES;
 }

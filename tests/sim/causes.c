@@ -179,8 +179,9 @@ static bool may_request_change(const struct sim *sim, const struct sim_node *nod
 		if (node->commands[i].token != 0 && node->commands[i].mirror == mirror)
 			return true;
 	return (sim->mirrors[mirror].causes.requesters & mask_of(node->id)) != 0 || node->sending ||
-	       !node->connected || (node->group & mask_of(node->id)) == 0 || node->core_view != node->view ||
-	       node->ring == NULL || node->ring->frozen || node->paused_until_ns >= sim->now_ns;
+	       !node->corosync->connected || (node->corosync->group & mask_of(node->id)) == 0 ||
+	       node->core_view != node->corosync->view || node->corosync->ring == NULL ||
+	       node->corosync->ring->broken || node->paused_until_ns >= sim->now_ns;
 }
 
 /* The tables may still be those from before the last leg change. */

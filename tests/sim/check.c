@@ -394,10 +394,10 @@ static bool waits_for_lock(const struct truth *truth, const struct sim_node *nod
 static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *node)
 {
 	MASK_FOREACH (i, machines_of(sim, node->cluster))
-		if (!(node->group >> i & 1) || disturbance_of_daemon(&sim->nodes[i], sim->now_ns) ||
+		if (!(node->corosync->group >> i & 1) || disturbance_of_daemon(&sim->nodes[i], sim->now_ns) ||
 		    sim->nodes[i].hung_until_ns > sim->now_ns)
 			return true;
-	return mask_count(node->group) < machines_listed_count(sim, node->id);
+	return mask_count(node->corosync->group) < machines_listed_count(sim, node->id);
 }
 
 static bool shows_failed_leg(const struct sim_node *node, int device)

@@ -369,7 +369,7 @@ static bool cannot_have_heard(const struct place *place, unsigned node)
 	const struct sim_node *finder = &sim->nodes[place->difference->finder];
 
 	return !place->difference->is_lasting &&
-	       ((sim->nodes[node].group & mask_of(finder->id)) == 0 ||
+	       ((sim->nodes[node].corosync->group & mask_of(finder->id)) == 0 ||
 		disturbance_of_daemon(finder, sim_before(sim->now_ns, RETURN_NS)));
 }
 
@@ -652,12 +652,12 @@ static bool is_calm(const struct place *place)
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (sim->nodes[node].cluster != CLUSTER_SPARE &&
-		    ((finder->group & mask_of(node)) == 0 ||
+		    ((finder->corosync->group & mask_of(node)) == 0 ||
 		     sim->nodes[node].component != finder->component ||
 		     disturbance_of_node(sim, node, sim_before(sim->now_ns, 13 * SECOND))))
 			return false;
 	return !place->label->proposal.wanted &&
-	       mask_count(finder->group) == machines_listed_count(sim, finder->id);
+	       mask_count(finder->corosync->group) == machines_listed_count(sim, finder->id);
 }
 
 static void count_crossings(const struct place *place)

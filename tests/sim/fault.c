@@ -167,7 +167,7 @@ void fault_split(struct sim *sim, node_mask_t nodes)
 
 static void corosync_restart(struct sim *sim, unsigned node)
 {
-	if (!sim->nodes[node].up || !sim->nodes[node].corosync_up ||
+	if (!sim->nodes[node].up || !sim->nodes[node].corosync->up ||
 	    !admits(sim, FAULT_COROSYNC, mask_of(node), NULL))
 		return;
 	sim_trace(sim, node, "corosync stops");
@@ -620,7 +620,7 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 		break;
 	case SIM_HEAL: fault_split(sim, 0); break;
 	case SIM_COROSYNC_START:
-		if (node->up && node->life == event->a && !node->corosync_up)
+		if (node->up && node->life == event->a && !node->corosync->up)
 			group_start(sim, event->node);
 		break;
 	case SIM_AIMED_FAULT:

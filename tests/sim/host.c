@@ -396,7 +396,7 @@ static void perform_send(struct sim *sim, struct sim_node *node, const struct ef
 	node->sending = true;
 	node->costs[COST_FRAMES_SENT]++;
 	check_frame(sim, node->id, effect->send.bytes, effect->send.size);
-	group_send(sim, node->id, effect->send.bytes, effect->send.size);
+	corosync_send(&sim->corosync, node->id, node->core_view, effect->send.bytes, effect->send.size);
 }
 
 static void perform(struct sim *sim, struct sim_node *node, const struct effect *effect)
@@ -541,7 +541,7 @@ void host_daemon_start(struct sim *sim, unsigned number)
 		return; /* killed in its first step */
 	node->listening = true;
 	socket_taken_over(sim, node);
-	group_join(sim, number);
+	corosync_join(&sim->corosync, number);
 }
 
 void host_daemon_kill(struct sim *sim, unsigned number)
@@ -555,8 +555,7 @@ void host_daemon_kill(struct sim *sim, unsigned number)
 	story(sim, number, "the daemon dies");
 	core_free(node->core);
 	node->core = NULL;
-	if (node->connected || node->joining)
-		group_leave(sim, number);
+	corosync_leave(&sim->corosync, number);
 	node->daemon++;
 	node->watch_count = 0;
 	node->lock_wanted = false;

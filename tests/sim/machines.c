@@ -68,7 +68,7 @@ bool machines_is_foreign_boot(const struct sim *sim, unsigned owner, uint64_t bo
 bool machines_is_forgotten(const struct sim *sim, unsigned number)
 {
 	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
-		if (node->ring != NULL && (node->ring->nodes & mask_of(number)) != 0)
+		if (corosync_ring_has(node->corosync, number))
 			return false;
 	return !sim->nodes[number].up;
 }

@@ -52,7 +52,7 @@ static bool has_fault_ahead(const struct sim_node *node)
 {
 	return node->kill_at_io || node->kill_after != 0 || node->die_at_write || node->doomed_helpers != 0 ||
 	       node->failing_load != 0 || node->slow_superblock_ns != 0 || node->slow_metadata_ns != 0 ||
-	       !node->corosync_up || node->ring == NULL || !node->ring->quorate;
+	       !corosync_is_quorate(node->corosync);
 }
 
 static bool is_sound(struct sim *sim, const struct sim_node *node)
@@ -66,7 +66,7 @@ static bool is_network_whole(const struct sim *sim)
 
 	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 		sides |= node->up ? 1U << node->component : 0;
-	return sides != 3 && !sim->reform_planned;
+	return sides != 3 && !sim->corosync.reforming;
 }
 
 static bool are_active_nodes_sound(struct sim *sim)

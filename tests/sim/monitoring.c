@@ -198,11 +198,11 @@ static bool group_is_whole(const struct sim *sim)
 			continue;
 		if (first == NULL)
 			first = node;
-		if (!node->connected || node->ring != first->ring || node->component != first->component ||
-		    node->core_view != node->view)
+		if (!node->corosync->connected || node->corosync->ring != first->corosync->ring ||
+		    node->component != first->component || node->core_view != node->corosync->view)
 			return false;
 	}
-	return first != NULL && first->ring != NULL && first->ring->quorate && !first->ring->frozen;
+	return first != NULL && corosync_is_quorate(first->corosync) && !first->corosync->ring->broken;
 }
 
 /* A node that has closed such a disk gets no error until its next search, and none from a clone in its place. */

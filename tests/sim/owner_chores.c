@@ -46,7 +46,7 @@ static bool power_off_named(const struct step *step)
 
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (sim->nodes[node].node_id == step->named_id && node != step->reader &&
-		    (sim->nodes[step->reader].group & mask_of(node)) == 0)
+		    (sim->nodes[step->reader].corosync->group & mask_of(node)) == 0)
 			host_die(sim, node);
 	owner_wait(sim, OWNER_ANSWER_NS);
 	return true;

@@ -163,7 +163,7 @@ static void give_activation(const struct step *step, bool degraded)
 	     strstr(refusal, "other nodes use the disk") != NULL))
 		return;
 	if (strstr(refusal, "a node outside the group used") != NULL &&
-	    (nodes_that_run(sim, active) & ~sim->nodes[step->node].group) != 0)
+	    (nodes_that_run(sim, active) & ~sim->nodes[step->node].corosync->group) != 0)
 		return;
 	if (!sim->has_spares || admin_advised_death(refusal) == NODE_NONE) {
 		complain(step, "is refused", refusal);

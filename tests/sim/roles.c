@@ -69,7 +69,7 @@ void roles_write_begins(struct sim *sim, unsigned mirror, const uint8_t block[BL
 /* By a `set` that its daemon has received, and that began before the accept record. */
 static bool knows_request(const struct sim *sim, unsigned node, unsigned mirror)
 {
-	MASK_FOREACH (member, sim->nodes[node].group)
+	MASK_FOREACH (member, sim->nodes[node].corosync->group)
 		for (unsigned i = 0; i < SIM_COMMANDS; i++) {
 			const struct sim_command *command = &sim->nodes[member].commands[i];
 

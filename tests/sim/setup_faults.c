@@ -64,7 +64,8 @@ static void become_too_old(struct sim *sim, unsigned node)
 					    .features.compatible = FEATURES_REQUIRED &
 								   ~FEATURE_SETTING(SETTING_ONE_WRITER)});
 	frame_put(&writer, &complete);
-	group_send(sim, node, writer.bytes, bytes_writer_size(&writer));
+	corosync_send(&sim->corosync, node, sim->nodes[node].core_view, writer.bytes,
+		      bytes_writer_size(&writer));
 	bytes_writer_fini(&writer);
 	sim->nodes[node].paused_until_ns = sim->now_ns + SETTLE_NS;
 }

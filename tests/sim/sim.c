@@ -270,9 +270,9 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_IO: disk_io_event(sim, event); break;
 	case SIM_FIND: disk_find_event(sim, event); break;
 	case SIM_HELPER: tables_event(sim, event); break;
-	case SIM_ORDER: group_order(sim, event); break;
-	case SIM_ITEM: group_item(sim, event); break;
-	case SIM_REFORM: group_reform(sim); break;
+	case SIM_ORDER:
+	case SIM_ITEM:
+	case SIM_REFORM: group_event(sim, event); break;
 	case SIM_FENCE: group_fence(sim, event); break;
 	case SIM_USER: users_event(sim, event->node); break;
 	case SIM_ADMIN: admin_event(sim, event->node); break;
@@ -445,7 +445,6 @@ static void setup(struct sim *sim)
 	random_seed(&sim->random, sim->options.seed);
 	sim->now_ns = SECOND;
 	sim->next_number = 1000;
-	TAILQ_INIT(&sim->rings);
 	TAILQ_INIT(&sim->ios);
 	sim->node_count = (unsigned)sim_between(sim, sim->options.nodes_min, sim->options.nodes_max);
 	sim->two_node = sim->node_count == 2 && (sim_chance(sim, 50) || sim->options.lasting);
@@ -467,6 +466,7 @@ static void setup(struct sim *sim)
 		script_setup(sim);
 	else
 		machines_setup(sim, sim->options.changes != 0 ? CHANGE_SPARES : 0);
+	group_setup(sim);
 	disk_setup(sim);
 	fault_start(sim);
 	slow_legs_start(sim);
@@ -486,7 +486,7 @@ static void teardown(struct sim *sim)
 		sim_event_free(heap_pop(sim));
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		host_free(sim, node);
-	group_free(sim);
+	corosync_fini(&sim->corosync);
 	disk_free(sim);
 	free(sim->heap);
 }

@@ -19,11 +19,10 @@
 #include "protocol/disk/superblock.h"
 #include "protocol/local/table_plan.h"
 #include "protocol/node_set.h"
+#include "tests/model/corosync.h"
 #include "tests/model/mapper.h"
 #include "tests/sim/excuse.h"
 #include "tests/sim/io_sampling.h"
-#include "tests/model/node_mask.h"
-#include "tests/model/random.h"
 
 #define SIM_NODES	 SLOTS_MAX
 #define SIM_MIRRORS	 2
@@ -90,7 +89,6 @@ struct sim_event {
 	unsigned node; /* 0: none */
 	uint64_t a, b, c, d;
 	void *data; /* owned: freed with free(3) */
-	struct sim_event *next;
 };
 
 /* What the core gets, and the memory that it points to. */
@@ -657,13 +655,9 @@ struct sim_node {
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
 	struct admin_reply reply;
 	/* corosync */
-	bool corosync_up, connected, joining, seen_all;
-	unsigned component;
-	struct ring *ring;
-	node_mask_t group;  /* nodes whose daemons are in it, as this node has seen the order */
-	uint64_t view;	    /* changes with the group, in the same place of the order everywhere */
+	struct corosync_node *corosync;
+	unsigned component; /* of the network */
 	uint64_t core_view; /* the one that the core knows */
-	uint64_t order_channel_ns, item_channel_ns;
 	/* fencing */
 	enum fencing fencing;		    /* of its last daemon */
 	fencing_set_t heard[SIM_NODES + 1]; /* the modes that others have announced to this daemon */
@@ -681,33 +675,6 @@ struct sim_node {
 	unsigned watch_count;
 	uint64_t probes[SLOTS_MAX + 1]; /* serial numbers, by node; 0: none */
 };
-
-/* --- the group --- */
-
-enum item_kind { ITEM_MESSAGE, ITEM_JOIN, ITEM_LEAVE };
-
-/* What has a place in the order. */
-struct item {
-	enum item_kind kind;
-	unsigned sender;
-	uint64_t life, daemon; /* of the sender */
-	uint64_t view;	       /* a message: the one in which it was sent */
-	size_t size;
-	uint8_t bytes[];
-};
-
-/* A ring of corosync: nodes that deliver the same items in the same order. */
-struct ring {
-	TAILQ_ENTRY(ring) link;
-	uint64_t seq;
-	node_mask_t nodes;
-	unsigned expected_votes;
-	bool frozen, quorate;
-	struct item **items;
-	uint64_t count, room;
-	uint64_t delivered[SIM_NODES + 1], limit[SIM_NODES + 1];
-};
-TAILQ_HEAD(rings, ring);
 
 /* --- a run --- */
 
@@ -850,10 +817,9 @@ struct sim {
 	struct incident incident;
 	struct sample_clock sample_clock;
 	struct disk_ios ios;
-	struct rings rings;
-	struct sim_event *waiting; /* SIM_ORDER events that wait for a ring: a list by `next` */
-	uint64_t ring_seq, next_number;
-	bool reform_planned, two_node, socket_kept, alone;
+	struct corosync corosync;
+	uint64_t next_number;
+	bool two_node, socket_kept, alone;
 	bool fencing;	    /* all nodes use DLM */
 	bool mixes_fencing; /* a daemon may start with another mode than the cluster's */
 	enum fencing mode;  /* the cluster's */
@@ -932,15 +898,11 @@ bool sim_run(const struct sim_options *options, struct sim *sim);
 void sim_fill_result(const struct sim *sim, struct seed_result *ret_result);
 
 /* group.c */
+void group_setup(struct sim *sim);
 void group_start(struct sim *sim, unsigned node);
 void group_stop(struct sim *sim, unsigned node);
-void group_join(struct sim *sim, unsigned node);
-void group_leave(struct sim *sim, unsigned node);
-void group_send(struct sim *sim, unsigned node, const uint8_t *bytes, size_t size);
-void group_order(struct sim *sim, struct sim_event *event);
-void group_item(struct sim *sim, const struct sim_event *event);
+void group_event(struct sim *sim, const struct sim_event *event);
 void group_reform_soon(struct sim *sim, uint64_t delay_ns);
-void group_reform(struct sim *sim);
 void group_fence(struct sim *sim, const struct sim_event *event);
 void group_watch(struct sim *sim, unsigned node, unsigned target, uint64_t boot);
 void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t serial); /* 0 cancels */
@@ -950,7 +912,6 @@ void group_watches_check(struct sim *sim);
 bool group_can_expel(const struct sim *sim, unsigned node, unsigned count); /* that many members */
 void group_expel(struct sim *sim, unsigned node, unsigned target);
 void group_use_program(struct sim *sim);
-void group_free(struct sim *sim);
 
 /* host.c */
 void host_boot(struct sim *sim, unsigned node);

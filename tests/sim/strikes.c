@@ -64,7 +64,7 @@ static bool has_tool(struct target *target)
 
 static bool has_corosync(struct target *target)
 {
-	return target->node->corosync_up;
+	return target->node->corosync->up;
 }
 
 static void kill_daemon(struct target *target)
@@ -419,7 +419,7 @@ void strikes_end(struct sim *sim)
 			host_boot(sim, node->id);
 			continue;
 		}
-		if (!node->corosync_up)
+		if (!node->corosync->up)
 			group_start(sim, node->id);
 		(void)sim_plan(sim, SIM_DAEMON_START, node->id, MS);
 		(void)sim_plan(sim, SIM_ADMIN, node->id, node->id * MS);

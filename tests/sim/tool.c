@@ -504,7 +504,7 @@ static node_mask_t unseen_nodes(struct sim *sim, const struct tool *tool)
 	}
 	if (sim->fencing)
 		nodes &= machines_of(sim, CLUSTER_CUT_OFF);
-	return nodes & ~sim->nodes[tool->node].group;
+	return nodes & ~sim->nodes[tool->node].corosync->group;
 }
 
 void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct effect *effect)

@@ -33,7 +33,8 @@ static bool is_visible_outsider(struct sim *sim, const struct sim_node *observer
 				unsigned mirror)
 {
 	return node != observer && has_devices(node, mirror) && node->core != NULL &&
-	       (observer->group & mask_of(node->id)) == 0 && observer->core_view == observer->view &&
+	       (observer->corosync->group & mask_of(node->id)) == 0 &&
+	       observer->core_view == observer->corosync->view &&
 	       silent_since_ns(sim, node, mirror) >= sim_before(sim->now_ns, SILENCE_NS);
 }
 

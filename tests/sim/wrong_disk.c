@@ -290,9 +290,9 @@ static bool can_answer(const struct sim *sim, unsigned peer, unsigned joiner)
 {
 	const struct sim_node *node = &sim->nodes[peer];
 
-	return peer != joiner && node->core != NULL && node->connected &&
+	return peer != joiner && node->core != NULL && node->corosync->connected &&
 	       sim_has_devices(&node->devices[0]) && node->devices[0].built_by == node->daemon &&
-	       !node->devices[0].closed && node->view == sim->nodes[joiner].view;
+	       !node->devices[0].closed && node->corosync->view == sim->nodes[joiner].corosync->view;
 }
 
 static void show_clone(struct sim *sim, unsigned joiner)
@@ -313,7 +313,7 @@ static void show_clone(struct sim *sim, unsigned joiner)
 	sim_trace(sim, joiner, "sees a clone in place of disk %u", incident->disk->number);
 	incident->stage = INCIDENT_CLONE_SHOWN;
 	incident->joiner = joiner;
-	incident->view = sim->nodes[joiner].view;
+	incident->view = sim->nodes[joiner].corosync->view;
 	incident->due_ns = sim->now_ns + sim_between(sim, SECOND, 5 * SECOND);
 }
 
@@ -360,7 +360,7 @@ static void follow_clone(struct sim *sim)
 	const struct sim_node *joiner = &sim->nodes[incident->joiner];
 
 	incident->unanswered |= !can_answer(sim, incident->peer, incident->joiner) ||
-				joiner->view != incident->view || !is_steady(sim);
+				joiner->corosync->view != incident->view || !is_steady(sim);
 	if (has_clone_open(sim, joiner))
 		return;
 	if (is_mapping_corrected(sim)) {
