@@ -187,9 +187,22 @@ static bool awaits_round(const struct context *context, unsigned leg, uint64_t r
 	return context->heartbeat->legs[leg].round_ended < round && takes_heartbeats(context, leg);
 }
 
+/* The open disks to which no heartbeats may be written. Only the periodic round checks them. */
+static leg_set_t unwritten_legs(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->heartbeat->legs[leg].open && !takes_heartbeats(context, leg))
+			legs |= leg_bit(leg);
+	return legs;
+}
+
 uint64_t heartbeat_hurry(const struct context *context)
 {
-	context->heartbeat->round_ns = context->host->now_ns;
+	/* This round replaces the next periodic one only if it checks all open disks. */
+	if (unwritten_legs(context) == 0)
+		context->heartbeat->round_ns = context->host->now_ns;
 	return ++context->heartbeat->round;
 }
 
@@ -267,10 +280,11 @@ static bool is_read_at_its_pace(const struct context *context, unsigned leg)
  */
 static void begin_periodic_round(const struct context *context)
 {
-	(void)heartbeat_hurry(context);
+	context->heartbeat->round++;
+	context->heartbeat->round_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (!context_needs_upgrade(context) && context->heartbeat->legs[leg].open &&
-		    !takes_heartbeats(context, leg) && !is_read_at_its_pace(context, leg))
+		if (!context_needs_upgrade(context) && leg_set_has(unwritten_legs(context), leg) &&
+		    !is_read_at_its_pace(context, leg))
 			heartbeat_verify(context, leg);
 }
 
