@@ -273,8 +273,8 @@ static const char *const ADVICE[ADVICE_END] = {
 			"mirrorlogctl confirm-dead {node}",
     [ADVICE_UNREAD_HEARTBEATS] = "restore the paths to the disks, which show whether node {node} still "
 				 "writes. Only if it is off, here: mirrorlogctl confirm-dead {node}",
-    [ADVICE_HEADER_OF_STOPPED] =
-	"node {node} has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
+    [ADVICE_HEADER_OF_STOPPED] = "node {node} has stopped or is joining, and rewrites it once it has the "
+				 "disk. There: mirrorlogctl status",
     [ADVICE_HEADER_OF_RUNNING] =
 	"wait 10 s for node {node} to rewrite it. Then there: mirrorlogctl deactivate {mirror}",
     [ADVICE_HEADER_OF_DEPARTED] =

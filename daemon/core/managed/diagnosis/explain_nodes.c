@@ -15,11 +15,12 @@
 /*
  * Chooses the advice that the status gives when the header of the slot of `node` is unreadable. The advice
  * may be `confirm-dead` even for a node that is in the CPG group. For such a node, that command only declares
- * the unknown writer of the header dead; the running node still counts as alive.
+ * the unknown writer of the header dead; the running node still counts as alive. It is refused once that node has begun
+ * to join the mirror, because the header then counts as its own.
  */
 static enum advice advice_for_header(const struct context *context, node_id_t node)
 {
-	if (peers_awaits_rewrite(context->peers, node) && !node_set_has(nodes_running(context), node))
+	if (node_set_has(nodes_announced(context) & ~nodes_running(context), node))
 		return ADVICE_HEADER_OF_STOPPED;
 	if (peers_awaits_rewrite(context->peers, node))
 		return ADVICE_HEADER_OF_RUNNING;
