@@ -224,11 +224,16 @@ static bool has_forked_from(const struct sim_disk *disk, const struct sim_disk *
 	       generation_epoch(other->label.generation) >= epoch + DEGRADED_EPOCHS;
 }
 
-/* With a third leg, one history can leave two superblocks that exclude each other. */
-static bool are_split(const struct sim *sim, const struct sim_disk *a, const struct sim_disk *b)
+/*
+ * With a third leg, one history can leave two superblocks that exclude each other. That history may even begin with a ballot that
+ * has overridden the one which was to give up a disk.
+ */
+static bool are_split(const struct sim *sim, const struct sim_disk *a, const struct sim_disk *b,
+		      enum kinship kinship)
 {
 	return exclude_each_other(&a->label, &b->label) &&
-	       (!sim->options.legs || has_forked_from(a, b) || has_forked_from(b, a));
+	       (!sim->options.legs ||
+		(kinship != KIN_ONE_LINE && (has_forked_from(a, b) || has_forked_from(b, a))));
 }
 
 static void compare_divergence(struct sim *sim, struct sim_disk *a, struct sim_disk *b)
@@ -237,7 +242,7 @@ static void compare_divergence(struct sim *sim, struct sim_disk *a, struct sim_d
 	enum kinship kinship = history_compare(sim, a->mirror, &a->label, &b->label);
 	bool may = kinship == KIN_SPLIT || (kinship == KIN_OPEN && (a->given_up_under || b->given_up_under));
 
-	if (diverge ? !may : kinship == KIN_SPLIT || are_split(sim, a, b))
+	if (diverge ? !may : kinship == KIN_SPLIT || are_split(sim, a, b, kinship))
 		sim_fail(sim, 3, "%s: superblocks_diverge() %s a split brain of disks %u and %u",
 			 a->label.name, diverge ? "imagines" : "misses", a->number, b->number);
 }
