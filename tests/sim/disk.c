@@ -237,17 +237,19 @@ void disk_setup(struct sim *sim)
 	}
 }
 
+static void io_discard(struct sim *sim, struct disk_io *io)
+{
+	TAILQ_REMOVE(&sim->ios, io, link);
+	free(io->extents);
+	free(io->plan);
+	host_input_free(io->input);
+	free(io);
+}
+
 void disk_free(struct sim *sim)
 {
-	struct disk_io *io;
-
-	while (sim->ios.tqh_last && (io = TAILQ_FIRST(&sim->ios))) {
-		TAILQ_REMOVE(&sim->ios, io, link);
-		free(io->extents);
-		free(io->plan);
-		host_input_free(io->input);
-		free(io);
-	}
+	while (sim->ios.tqh_last && !TAILQ_EMPTY(&sim->ios))
+		io_discard(sim, TAILQ_FIRST(&sim->ios));
 	for (unsigned i = 1; i <= SIM_SNAPSHOT; i++)
 		free(sim->disks[i].metadata);
 }
@@ -1027,10 +1029,7 @@ static void io_free(struct sim *sim, struct disk_io *io)
 {
 	if (io->type == EFFECT_COPY)
 		copy_count(sim, io, -1);
-	TAILQ_REMOVE(&sim->ios, io, link);
-	free(io->extents);
-	host_input_free(io->input);
-	free(io);
+	io_discard(sim, io);
 }
 
 /* The write is durable. Now the daemon wants to read the headers of all nodes, or its other heartbeat. */
