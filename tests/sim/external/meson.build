@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
-  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'host.c', 'io.c', 'lasting.c',
+  'check.c', 'daemon.c', 'dlm.c', 'effort.c', 'fault_model.c', 'faults.c', 'group.c', 'host.c', 'io.c', 'lasting.c',
   'letters.c', 'lines.c', 'missed.c', 'mistakes.c', 'monitoring.c', 'owner.c', 'pvmove.c', 'refusals.c', 'repair.c', 'run.c',
   'socket.c', 'source.c', 'stale_legs.c', 'status.c', 'storage.c', 'users.c', 'world.c',
   '../../../daemon/status/external_advice.c',
