@@ -72,7 +72,7 @@ static void tell_view(struct corosync *corosync, unsigned node, uint64_t id, nod
 
 	if (!self->connected)
 		return;
-	if (self->ring->quorate && !(id >> 31 & 1) && chance(corosync, 20))
+	if (self->ring->quorate && chance(corosync, 20))
 		user->view(user->context, node, (struct corosync_view){id, members, false});
 	user->view(user->context, node, (struct corosync_view){id, members, self->ring->quorate});
 }
@@ -464,4 +464,17 @@ bool corosync_can_lose(const struct corosync *corosync, unsigned node, unsigned 
 	const struct corosync_ring *ring = corosync->nodes[node].ring;
 
 	return ring && ring->quorate && has_quorum(corosync, ring, mask_count(ring->nodes) - count);
+}
+
+bool corosync_is_current(const struct corosync *corosync, unsigned node)
+{
+	const struct corosync_node *self = &corosync->nodes[node];
+
+	MASK_FOREACH (number, corosync->user.nodes) {
+		const struct corosync_node *other = &corosync->nodes[number];
+
+		if (!STAILQ_EMPTY(&other->outbox) || (other->up && other->has_daemon && !other->ring))
+			return false;
+	}
+	return self->connected && !self->ring->broken && self->delivered == self->ring->count;
 }

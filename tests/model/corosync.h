@@ -120,6 +120,8 @@ void corosync_send(struct corosync *corosync, unsigned node, uint64_t view, cons
 
 /* Whether the node's ring would keep its quorum without so many of its members. */
 bool corosync_can_lose(const struct corosync *corosync, unsigned node, unsigned count);
+/* Whether the node's daemon has been told of all that has happened in the cluster. */
+bool corosync_is_current(const struct corosync *corosync, unsigned node);
 
 static inline bool corosync_is_quorate(const struct corosync_node *node)
 {

@@ -10,9 +10,9 @@ external_world_lib = static_library('external_world',
   '../../../daemon/status/external_entries.c',
   '../../../daemon/status/external_failures.c',
   '../../../daemon/status/external_legs.c',
-  dependencies: [core_dep, kernel_model_dep])
+  dependencies: [core_dep, corosync_model_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
-  dependencies: [core_dep, kernel_model_dep])
+  dependencies: [core_dep, corosync_model_dep, kernel_model_dep])
 
 simulate_external = executable('simulate-external', 'main.c', 'stories.c', 'strikes.c', dependencies: external_world_dep)
 # Divided between the suites as in ../meson.build.
