@@ -19,6 +19,13 @@ barely_optimized = get_option('optimization') == '2' ? ['optimization=g'] : []
 if build_tests
   runner_lib = static_library('runner', 'unit/runner.c', dependencies: cmocka_dep, include_directories: root_include)
   cmocka_dep = declare_dependency(link_with: runner_lib, dependencies: cmocka_dep)
+  # AddressSanitizer's runtime finds leaks, double frees and wrong buffers in calls of the C library, also without instrumented code.
+  # The tests of the ports and of the programs link it.
+  checked_heap_dep = []
+  if get_option('b_sanitize') == 'none'
+    checked_heap_dep = declare_dependency(link_whole: static_library('checked_heap', 'unit/checked_heap.c'),
+      link_args: ['-fsanitize=address', cc.get_supported_link_arguments('-static-libasan')])
+  endif
   test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   test('manual', find_program('lint/manual'), args: [meson.project_source_root()], suite: ['unit', 'source'])
@@ -47,33 +54,39 @@ if build_tests
   subdir('scenarios')
   subdir('released')
   if build_daemon
-    test('check-setup', find_program('cli/check-setup'), args: [mirrorlogctl, 'short'], suite: ['unit', 'slow'], timeout: 600)
-    test('check-setup-rest', find_program('cli/check-setup'), args: [mirrorlogctl, 'rest'], suite: 'slow', timeout: 600)
+    daemon = executable('mirrorlogd', objects: mirrorlogd.extract_all_objects(recursive: false),
+      dependencies: [daemon_dep, checked_heap_dep])
+    ctl = executable('mirrorlogctl', objects: mirrorlogctl.extract_all_objects(recursive: false),
+      dependencies: [ctl_dep, checked_heap_dep])
+    notify = executable('mirrorlog-notify', objects: mirrorlog_notify.extract_all_objects(recursive: false), link_with: notify_lib,
+      dependencies: [ctl_dep, checked_heap_dep])
+    test('check-setup', find_program('cli/check-setup'), args: [ctl, 'short'], suite: ['unit', 'slow'], timeout: 600)
+    test('check-setup-rest', find_program('cli/check-setup'), args: [ctl, 'rest'], suite: 'slow', timeout: 600)
     check_invariants = {'MIRRORLOGD_CHECK_INVARIANTS': '1'}
-    test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: mirrorlogctl, env: check_invariants, suite: ['unit', 'slow'], timeout: 600)
+    test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: ctl, env: check_invariants, suite: ['unit', 'slow'], timeout: 600)
     faulty_disk = shared_module('faulty_disk', 'cli/faulty_disk.c', include_directories: root_include, override_options: ['b_sanitize=none'])
-    test('adoption', find_program('cli/adoption'), args: [mirrorlogctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
-    test('absence', find_program('cli/absence'), args: mirrorlogctl, suite: 'unit')
+    test('adoption', find_program('cli/adoption'), args: [ctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
+    test('absence', find_program('cli/absence'), args: ctl, suite: 'unit')
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
-    test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
-    test('mirrorlogd', find_program('cli/mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    test('agents', find_program('cli/agents'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
+    test('mirrorlogd', find_program('cli/mirrorlogd'), args: [daemon, ctl], suite: 'unit', timeout: 120)
     failed_assertion = shared_module('failed_assertion', 'cli/failed_assertion.c', override_options: ['b_sanitize=none'])
     test('aborts', find_program('cli/aborts'), args: [mirrorlogd, mirrorlogctl, mirrorlog_notify, failed_assertion],
       suite: ['unit', 'slow'], timeout: 300)
-    test('completion', find_program('cli/completion'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
-    test('input', find_program('cli/input'), args: [mirrorlogctl], suite: 'unit', timeout: 120)
-    test('journal', find_program('cli/journal'), args: mirrorlogctl, suite: 'unit', timeout: 120)
-    test('unit-helpers', find_program('cli/unit-helpers'), args: mirrorlogctl, suite: 'unit', timeout: 120)
-    test('legs', find_program('cli/legs'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
-    test('notify', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Notify'], suite: ['unit', 'slow'],
+    test('completion', find_program('cli/completion'), args: [ctl], suite: 'unit', timeout: 120)
+    test('input', find_program('cli/input'), args: [ctl], suite: 'unit', timeout: 120)
+    test('journal', find_program('cli/journal'), args: ctl, suite: 'unit', timeout: 120)
+    test('unit-helpers', find_program('cli/unit-helpers'), args: ctl, suite: 'unit', timeout: 120)
+    test('legs', find_program('cli/legs'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
+    test('notify', find_program('cli/notify'), args: [notify, daemon, ctl, 'Notify'], suite: ['unit', 'slow'],
       timeout: 600)
-    test('sos', find_program('cli/notify'), args: [mirrorlog_notify, mirrorlogd, mirrorlogctl, 'Sos'], suite: 'slow', timeout: 600)
-    test('repeat', find_program('cli/repeat'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
-    test('way-out', find_program('cli/way-out'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
-    test('interface', find_program('cli/interface'), args: [mirrorlogd, mirrorlogctl], env: check_invariants,
+    test('sos', find_program('cli/notify'), args: [notify, daemon, ctl, 'Sos'], suite: 'slow', timeout: 600)
+    test('repeat', find_program('cli/repeat'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
+    test('way-out', find_program('cli/way-out'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
+    test('interface', find_program('cli/interface'), args: [daemon, ctl], env: check_invariants,
       suite: 'unit', timeout: 120)
     subdir('port')
-    test('durability', find_program('cli/durability'), args: [one_effect, faulty_disk, mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'],
+    test('durability', find_program('cli/durability'), args: [one_effect, faulty_disk, daemon, ctl], suite: ['unit', 'slow'],
       timeout: 600)
   endif
   if build_daemon

@@ -87,7 +87,7 @@ def all_tests(build: Build, target: Path) -> Iterator[tuple[str, Test]]:
         environment = {"MALLOC_PERTURB_": str(1 + zlib.crc32(name.encode()) % 255), "UBSAN_OPTIONS": "halt_on_error=1",
                        **entry["env"]}
         test = Test(name, [str(target / path) if path in links else word for word, path in zip(entry["cmd"], paths)], directory,
-                    environment, programs, entry["timeout"], stage, not build.has_sanitizers)
+                    environment, programs, entry["timeout"], stage, not any("-fsanitize=" in links[path] for path in programs))
         yield from ((name, part) for part in divided(build, test))
         if "leaks" in suites and not build.has_sanitizers:
             yield name, replace(test, name=f"{name} (leaks)", environment=environment | leak_sanitizer, limits_memory=False,

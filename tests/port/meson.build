@@ -49,9 +49,10 @@ fakes = {'cpg': files('../fakes/corosync.c'), 'dlm': files('../fakes/dlm.c')}
 port_tests += have_corosync ? {'cpg': []} : {}
 port_tests += have_dlm ? {'dlm': []} : {}
 foreach name, wrapped : port_tests
-  test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []), dependencies: port_test_dep,
+  test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
+    dependencies: [port_test_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
-    suite: name in ['preloaded_legs', 'state_files'] ? ['unit', 'leaks'] : 'unit', protocol: 'exitcode', timeout: 120)
+    suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
 
 executable('leg_operation', 'leg_operation.c', dependencies: port_dep)
