@@ -39,7 +39,7 @@ if build_tests
   test('demo', find_program('cli/demo'), suite: ['unit', 'source'])
   test('suite', find_program('suite/selftest'), suite: ['unit', 'source'])
   test('mutation', find_program('mutation/selftest'), suite: ['unit', 'slow', 'source'], timeout: 120)
-  test('equivalent mutants fit the tree', find_program('mutation/run'), args: ['fit', '--build=' + meson.project_build_root()],
+  test('mutants fit the tree', find_program('mutation/run'), args: ['fit', '--build=' + meson.project_build_root()],
     suite: ['unit', 'slow', 'source'], timeout: 120)
   test('forks', find_program('forks'), suite: ['unit', 'source'])
   test('architectures', find_program('cli/architectures'), suite: ['unit', 'source'], timeout: 120)

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The default tests of the suites unit and sim, divided into single seeds, stories, scenarios and cases of scripts."""
 
+import fnmatch
 import json
 import os
 import re
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from fnmatch import fnmatchcase
 from pathlib import Path
 
 from place import Refusal
@@ -48,10 +48,7 @@ def script_cases(command: list[str]) -> list[str]:
 def divided(build: Build, test: Test) -> Iterator[Test]:
     if seeds := re.search(r" --seeds=(\d+)\.\.(\d+)", " ".join(test.command)):
         options = [word for word in test.command[1:] if not word.startswith(("--seeds=", "--jobs="))]
-        for seed in range(int(seeds[1]), int(seeds[2]) + 1):
-            words = [*options, f"--seed={seed}"]
-            yield replace(test, name=" ".join([Path(test.command[0]).name, *words]), command=[test.command[0], *words],
-                          stage="quick" if seed <= EARLY_SEEDS and not options else "seeds", seed=seed)
+        yield from (with_seed(test, options, seed) for seed in range(int(seeds[1]), int(seeds[2]) + 1))
     elif test.command[0].endswith("/stories/check"):
         for story in sorted(Path(test.command[0]).parent.glob("[0-9]*-*")):
             yield replace(test, name=f"story {story.name}", command=[test.command[1], f"--script={story}"], stage="quick")
@@ -94,11 +91,25 @@ def all_tests(build: Build, target: Path) -> Iterator[tuple[str, Test]]:
                                 stage="shared" if stage == "quick" else stage)
 
 
+def with_seed(test: Test, options: list[str], seed: int) -> Test:
+    words = [*options, f"--seed={seed}"]
+    return replace(test, name=" ".join([Path(test.command[0]).name, *words]), command=[test.command[0], *words],
+                   stage="quick" if seed <= EARLY_SEEDS and not options else "seeds", seed=seed)
+
+
+def matching(tests: list[tuple[str, Test]], pattern: str) -> list[Test]:
+    """A single seed of a simulator may have any options, although no default test has them."""
+    if seed := re.fullmatch(r"(\S+)(.*) --seed=([1-9]\d*)", pattern):
+        example = next((test for _, test in tests if test.seed and Path(test.command[0]).name == seed[1]), None)
+        return [with_seed(example, seed[2].split(), int(seed[3]))] if example else []
+    matches = re.compile(fnmatch.translate(pattern)).match
+    return [test for name, test in tests if matches(name) or matches(test.name)]
+
+
 def selected(build: Build, target: Path, patterns: list[str]) -> list[Test]:
     tests, found = list(all_tests(build, target)), {}
     for pattern in patterns or ["*"]:
-        matches = {test.name: test for name, test in tests if fnmatchcase(name, pattern) or fnmatchcase(test.name, pattern)}
-        if not matches:
+        if not (matches := matching(tests, pattern)):
             raise Refusal(f"no such test: {pattern}")
-        found.update(matches)
+        found.update({test.name: test for test in matches})
     return sorted(found.values(), key=lambda test: (test.seed, test.timeout))

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from catalog import WAITING, Test
 
 SKIPPED = 77
-ENDLESS = "exceeds its CPU limit"
+ENDLESS, TIMED_OUT = "exceeds its CPU limit", "times out"
 MEMORY_BYTES = 4 << 30
 OUTPUT_BYTES = 1 << 16
 TIMEOUT_FACTOR = 10  # as in tests/run
@@ -90,6 +90,6 @@ def execute(test: Test, mutants: list[int], places: int, cpu_seconds: int) -> Ru
             raise Stopped
         log.seek(max(0, log.seek(0, os.SEEK_END) - OUTPUT_BYTES))
         output, seen = log.read(), os.pread(switches.fileno(), len(state), 0)
-    failure = failure_of(process.returncode, output.decode(errors="replace")) if has_ended else "times out"
+    failure = failure_of(process.returncode, output.decode(errors="replace")) if has_ended else TIMED_OUT
     return Run(test.name, mutants, failure, process.returncode == SKIPPED, usage.ru_utime + usage.ru_stime, zlib.crc32(output),
                bits(seen[1::SWITCH_BYTES]), bits(seen[2::SWITCH_BYTES]))

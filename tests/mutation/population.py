@@ -2,10 +2,12 @@
 """Decides which places of the tree can be drawn, and draws them."""
 
 import hashlib
+import os
 import pickle
 import re
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -18,12 +20,14 @@ PRODUCT = ("common", "contrib", "daemon", "protocol")
 Key = tuple[str, str]  # the file of a static function, or nothing; the name
 
 
-def parse_cached(root: Path, cache: Path, file: str, options: list[str]) -> list[syntax.Function]:
-    path = cache / hashlib.sha256(Path(syntax.__file__).read_bytes() + file.encode() + (root / file).read_bytes()).hexdigest()
+def parse_cached(build: Build, file: str, only: Collection[str] = ()) -> list[syntax.Function]:
+    key = Path(syntax.__file__).read_bytes() + " ".join([file, *sorted(only)]).encode() + (build.root / file).read_bytes()
+    path = build.directory / "mutation-cache" / hashlib.sha256(key).hexdigest()
     if not path.exists():
-        cache.mkdir(exist_ok=True)
-        path.with_suffix(".new").write_bytes(pickle.dumps(syntax.parse(root, file, options)))
-        path.with_suffix(".new").replace(path)
+        path.parent.mkdir(exist_ok=True)
+        new = path.with_suffix(f".{os.getpid()}")
+        new.write_bytes(pickle.dumps(syntax.parse(build.root, file, build.parser_options(file), only)))
+        new.replace(path)
     return list(pickle.loads(path.read_bytes()))
 
 
@@ -58,8 +62,7 @@ def all_places(build: Build, jobs: int) -> list[Place]:
             code = syntax.code_of(syntax.read_source(path))
             used_elsewhere |= syntax.identifiers("".join(re.findall(r"^\{.*?^\}", code, re.M | re.S)))
     with ThreadPoolExecutor(jobs) as pool:
-        parsed = dict(zip(files, pool.map(partial(parse_cached, build.root, build.directory / "mutation-cache"),
-                                          files, map(build.parser_options, files))))
+        parsed = dict(zip(files, pool.map(partial(parse_cached, build), files)))
     graph = CallGraph(parsed)
     excluded = graph.only_for_checks(used_elsewhere)
     return [place for file in files for function in parsed[file] if graph.key(file, function.name) not in excluded
@@ -73,19 +76,43 @@ def draw(places: list[Place], seed: int, count: int) -> list[Place]:
     return sorted(places, key=lambda place: hashlib.sha256(f"{seed} {place.name}".encode()).digest())[:count]
 
 
-def named(build: Build, names: Collection[str]) -> list[Place]:
-    """Parses only what the names refer to. FILE:FUNCTION stands for all places of that function."""
+def functions_of(names: Collection[str]) -> dict[str, set[str]]:
     functions: dict[str, set[str]] = {}
     for name in names:
         file, function, *_ = f"{name}:".split(":")
         functions.setdefault(file, set()).add(function)
-    return matching([place for file, only in functions.items() if file in build.compilations
-                     for function in syntax.parse(build.root, file, build.parser_options(file), only)
-                     for place in function.places], names)
+    return functions
+
+
+def look_up(build: Build, names: Collection[str]) -> dict[str, list[Place]]:
+    """Parses only what the names refer to. FILE:FUNCTION stands for all places of that function, except for its values."""
+    functions = {f"{file}:{function.name}": function for file, only in functions_of(names).items() if file in build.compilations
+                 for function in parse_cached(build, file, only)}
+
+    def find(name: str) -> list[Place]:
+        parts, (prefix, _, replacement) = name.split(":"), name.partition("=")
+        function = functions.get(":".join(parts[:2]), syntax.Function(""))
+        if parts[2:3] != ["value"]:
+            return beginning_with(function.places, name)
+        found = beginning_with(function.values, prefix)
+        return [replace(place, name=name) for place in found if place.name == prefix] if replacement else found
+
+    return {name: find(name) for name in names}
+
+
+def beginning_with(places: list[Place], name: str) -> list[Place]:
+    return [place for place in places if f"{place.name}:".startswith(f"{name}:")]
+
+
+def all_found(found: dict[str, list[Place]]) -> list[Place]:
+    if unknown := [name for name, places in found.items() if not places]:
+        raise Refusal("no such place: " + " ".join(unknown))
+    return list(dict.fromkeys(place for places in found.values() for place in places))
+
+
+def named(build: Build, names: Collection[str]) -> list[Place]:
+    return all_found(look_up(build, names))
 
 
 def matching(places: list[Place], names: Collection[str]) -> list[Place]:
-    found = {name: [place for place in places if f"{place.name}:".startswith(f"{name}:")] for name in names}
-    if unknown := [name for name in names if not found[name]]:
-        raise Refusal("no such place: " + " ".join(unknown))
-    return list(dict.fromkeys(place for name in names for place in found[name]))
+    return all_found({name: beginning_with(places, name) for name in names})

@@ -61,6 +61,14 @@ def compilations(build: Build, places: list[Place], target: Path) -> dict[str, l
     return commands
 
 
+def compile_error(build: Build, place: Place, target: Path) -> str:
+    """Empty if the file compiles with the switch for this place."""
+    command, *_ = compilations(build, [place], target).values()
+    done = subprocess.run([*command, "-fsyntax-only", "-fdiagnostics-color=never"], cwd=build.directory, capture_output=True,
+                          text=True, check=False)
+    return done.stderr.partition("error: ")[2].partition("\n")[0] or done.stderr if done.returncode != 0 else ""
+
+
 def build_programs(build: Build, places: list[Place], programs: set[str], target: Path, jobs: int) -> None:
     """The programs get the same paths below `target` as they have in the build directory."""
     def run_all(commands: dict[str, list[str]]) -> None:
@@ -82,7 +90,7 @@ def build_programs(build: Build, places: list[Place], programs: set[str], target
     archives = {output: members for output, members in archives.items() if objects.keys() & members}
     example = compiler(next(iter(build.compilations[places[0].file].values())))
     switch, case_filter = str(target / "switch.o"), str(target / "test_filter.o")
-    for output, source in (switch, HERE / "switch.c"), (case_filter, HERE.parent / "sim/mutants/test_filter.c"):
+    for output, source in (switch, HERE / "switch.c"), (case_filter, HERE.parent / "unit/runner.c"):
         objects[output] = [*example, "-fPIC", "-fno-sanitize=all", "-c", str(source), "-o", output]
     for words in links.values():
         words[1:1] = [switch, case_filter] if any("cmocka" in word for word in words) else [switch]

@@ -32,6 +32,7 @@ static inline int mutation_choose(int number, int mutated, int original)
 #define MUTATION_OPERAND(number, value, ...)                                                                 \
 	(mutation_skips(number) ? (value) : MUTATION_GUARD(number, value, __VA_ARGS__))
 #define MUTATION_FLUSH(number, value, ...) (mutation_choose(number, 1, 0) ? (value) : (__VA_ARGS__))
+#define MUTATION_VALUE(number, value, ...) (mutation_skips(number) ? (value) : (__VA_ARGS__))
 #define MUTATION_CALL(number, value, ...)                                                                    \
 	do {                                                                                                 \
 		if (!mutation_choose(number, 1, 0)) {                                                        \

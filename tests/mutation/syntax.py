@@ -4,7 +4,7 @@
 import hashlib
 import re
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -18,6 +18,8 @@ COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\
 CALL_OR_ASSIGNMENT = re.compile(r"[\w)\]]\(|\+\+|--|(?<![=!<>])=(?!=)|<<=|>>=")
 JUMPS = (Kind.RETURN_STMT, Kind.BREAK_STMT, Kind.CONTINUE_STMT, Kind.GOTO_STMT)
 WITH_ONE_BODY = (Kind.FOR_STMT, Kind.WHILE_STMT, Kind.SWITCH_STMT, Kind.CASE_STMT, Kind.DEFAULT_STMT, Kind.LABEL_STMT)
+# Where one of the first four is read, libclang shows a conversion around it, and that is the value.
+NO_VALUES = (Kind.DECL_REF_EXPR, Kind.MEMBER_REF_EXPR, Kind.ARRAY_SUBSCRIPT_EXPR, Kind.PAREN_EXPR, Kind.INIT_LIST_EXPR)
 
 
 @dataclass
@@ -28,6 +30,7 @@ class Function:
     uses: set[str] = field(default_factory=set)
     uses_in_checks: set[str] = field(default_factory=set)
     places: list[Place] = field(default_factory=list)
+    values: list[Place] = field(default_factory=list)  # never drawn
 
 
 def read_source(path: Path) -> str:
@@ -127,7 +130,28 @@ class FunctionReader:
                 break
             (self.visit_statement if index in bodies else self.visit_expression)(child)
 
-    def read(self, file: str, node: Cursor) -> Function:
+    def values(self, node: Cursor) -> Iterator[tuple[int, int, str, int]]:
+        text, children = self.text(node), list(node.get_children())
+        is_constant = node.kind == Kind.DECL_REF_EXPR and node.referenced.kind == Kind.ENUM_CONSTANT_DECL
+        is_value = is_constant or (node.kind.is_expression() and node.kind not in NO_VALUES)
+        if is_value and re.match(r"[^.\[]", text) and text.count("(") == text.count(")"):
+            yield *span(node), "value", 0
+        for child in children[node.kind in (Kind.CALL_EXPR, Kind.CASE_STMT):]:
+            yield from self.values(child)
+
+    def places(self, prefix: str, found: Iterable[tuple[int, int, str, int]]) -> Iterator[Place]:
+        seen: Counter[str] = Counter()
+        for start, end, kind, value in sorted(found):
+            # A word such as `true` is frequent. By its rank alone, an edit could move the place unnoticed.
+            is_word = kind == "value" and re.fullmatch(r"\w+", self.code[start:end])
+            first = max(self.code.rfind(mark, 0, start) for mark in ";{}") + 1 if is_word else start
+            key = kind + "".join((self.code[first:start] + self.source[start:end]).split())
+            seen[key] += 1
+            digest = hashlib.sha256(f"{key} {seen[key]}".encode()).hexdigest()[:6]
+            has_effects = kind == "value" or (kind != "guard" and bool(CALL_OR_ASSIGNMENT.search(self.code, start, end)))
+            yield Place(f"{prefix}:{kind}:{digest}", start, end, self.source[start:end], int(value), has_effects)
+
+    def read(self, file: str, node: Cursor, with_values: bool) -> Function:
         body = next(child for child in node.get_children() if child.kind == Kind.COMPOUND_STMT)
         self.visit_statement(body)
         function = Function(node.spelling, node.storage_class == StorageClass.STATIC)
@@ -136,14 +160,8 @@ class FunctionReader:
             function.uses |= identifiers(self.code[position:start])
             function.uses_in_checks |= identifiers(self.code[start:end])
             position = end
-        seen: Counter[str] = Counter()
-        for start, end, kind, value in sorted(self.found):
-            key = kind + "".join(self.source[start:end].split())
-            seen[key] += 1
-            digest = hashlib.sha256(f"{key} {seen[key]}".encode()).hexdigest()[:6]
-            has_effects = kind != "guard" and bool(CALL_OR_ASSIGNMENT.search(self.code, start, end))
-            function.places.append(
-                Place(f"{file}:{function.name}:{kind}:{digest}", start, end, self.source[start:end], int(value), has_effects))
+        function.places = list(self.places(f"{file}:{function.name}", self.found))
+        function.values = list(self.places(f"{file}:{function.name}", set(self.values(body)) if with_values else ()))
         is_named_check = "check" in function.name.split("_") and bool(self.checks) and all(
             "check" in place.text.partition("(")[0] for place in function.places if place.kind == "call")
         function.is_check = function.name.endswith("check_invariants") or (
@@ -152,7 +170,7 @@ class FunctionReader:
 
 
 def parse(root: Path, file: str, options: list[str], only: Collection[str] = ()) -> list[Function]:
-    """Reads all functions, or only those that are named."""
+    """Reads all functions, or only those that are named. Only the named ones get their values."""
     unit = Index.create().parse(str(root / file), ["-w", *options])
     for diagnostic in unit.diagnostics:
         if diagnostic.severity >= Diagnostic.Error:
@@ -167,5 +185,5 @@ def parse(root: Path, file: str, options: list[str], only: Collection[str] = ())
         if node.kind == Kind.VAR_DECL:
             functions[0].uses |= identifiers(code[slice(*span(node))])
         else:
-            functions.append(FunctionReader(source, code).read(file, node))
+            functions.append(FunctionReader(source, code).read(file, node, bool(only)))
     return functions

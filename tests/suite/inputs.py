@@ -9,8 +9,8 @@ from pathlib import Path
 # Of every test: the versions of the system's packages, and the code that decides what a pass is.
 COMMON = ["/var/lib/dpkg/status", "tests/suite/results.py", "tests/suite/step.py"]
 PACKAGE = "build/mirrorlogd.deb"
-CORE = ("common/", "protocol/", "daemon/core/")
 C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "contrib", "tests", "cluster-tests")]
+MUTANT = [*C_SOURCES, "tests/mutation/run", "tests/mutation/*.py", "tests/sim/stories", "tests/**/meson.build"]
 UML_LIBRARY = "cluster-tests/uml/umlcluster"
 FIXTURES = "cluster-tests/uml/fixtures"
 UML_SUPPORT = ["cluster-tests/*.py", "cluster-tests/uml/*.c"]
@@ -38,12 +38,6 @@ def contracts(build: str) -> list[str]:
 def netns(build: str) -> list[str]:
     built = [f"{build}/cluster-tests/netns/{name}" for name in ("kernel_stand_in", "sync_death.so")]
     return [*programs(build), *built, *NETNS_HARNESS]
-
-
-def mutant(changed_files: list[str]) -> list[str]:
-    is_in_core = all(file.startswith(CORE) for file in changed_files)
-    sources = [f"{folder}**/*.[ch]" for folder in CORE] if is_in_core else C_SOURCES
-    return ["tests/sim/mutants/run", "tests/sim/mutants/*.c", *sources]
 
 
 def meson_test(directory: str, command: list[str], suites: set[str]) -> list[str]:

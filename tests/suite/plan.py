@@ -4,7 +4,6 @@
 import glob
 import json
 import os
-import runpy
 import subprocess
 import zlib
 from collections.abc import Iterator, Sequence
@@ -142,12 +141,10 @@ def searches(option: str, at_a_time: int) -> Iterator[Step]:
         yield Step(["protocol/model/search", *words], [test], at_a_time=at_a_time)
 
 
-def mutants(folder: str, jobs: int, *options: str) -> Iterator[Step]:
-    runner = runpy.run_path(f"{folder}/run")
-    tests = [Test(name, [f"{folder}/run", *runner["detector_files"](GCC, detector), *inputs.mutant([hunk[0] for hunk in hunks])],
-                  repr((detector, hunks)))
-             for name, _, detector, hunks in runner["read_list"](Path(folder, "list"))]
-    yield Step([f"{folder}/run", f"--build={GCC}", f"--jobs={jobs}", *options], tests, select=list, at_a_time=jobs)
+def mutants(jobs: int) -> Iterator[Step]:
+    lines = Path("tests/mutation/known").read_text(encoding="utf-8").splitlines()
+    tests = [Test(line.split()[0], inputs.MUTANT, line) for line in lines if line and not line.startswith("#")]
+    yield Step(["tests/mutation/run", "known", f"--build={GCC}", f"--jobs={jobs}"], tests, select=list, at_a_time=jobs)
 
 
 def linters(jobs: int, *options: str) -> Iterator[Step]:
@@ -235,8 +232,7 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("more", "sim", Group("sim-slow", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim slow", jobs, has_deadlines=False))),
         ("more", "unit", Group("leaks", BACKGROUND, gcc, lambda: leak_tests(jobs))),
         ("rest", "model", Group("model", BACKGROUND, [], lambda: searches("--short", jobs))),
-        ("rest", "sim", Group("mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/mutants", jobs, "--no-rebuild"))),
-        ("rest", "sim", Group("external-mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/external/mutants", jobs))),
+        ("rest", "sim", Group("mutants", BACKGROUND, gcc, lambda: mutants(jobs))),
         ("rest", "sim", Group("sim-rest", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim-rest", jobs, has_deadlines=False))),
         ("rest", "model", Group("model-rest", BACKGROUND, [], lambda: searches("--rest", min(jobs, LARGE_SEARCHES)))),
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The main() of the programs that use runner.h. A program's own definitions replace the weak ones.
- * tests/sim/mutants/test_filter.c is a link to this file, so the mutants have it too.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -34,7 +34,6 @@ endforeach
 # The unit tests also run with sanitizers, which find leaked memory.
 test('external tables, a few seeds', simulate_external, args: ['--seeds=2001..2030'], suite: ['unit', 'leaks'], timeout: 300)
 test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
-test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
 external_scenario_dep = declare_dependency(dependencies: [external_world_dep, cmocka_dep], link_whole: static_library('external_scenario',
   'scenarios/scenario.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized))

@@ -1,1 +1,0 @@
-../../unit/runner.c
