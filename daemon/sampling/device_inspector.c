@@ -7,14 +7,15 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/io_stats.h"
 #include "daemon/port/system/sysfs.h"
+#include "daemon/sampling/device_node.h"
 #include "daemon/tables/table_lines.h"
 
+#define NODE_DIR   "/dev/mapper"
 #define MAPPED_MAX 16 /* more than any of our tables has */
 
 static const struct device_damage NOTHING = {.kind = DAMAGE_NONE};
@@ -114,25 +115,6 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 	}
 }
 
-/*
- * Any other error than ENOENT says nothing about the file. Release 0.2 accepted the name "control", which never has a node of its
- * own.
- */
-static enum damage_kind damage_of_node(const char *name, dev_t number)
-{
-	char path[DM_NAME_LEN + 16];
-	struct stat status;
-
-	if (strcmp(name, "control") == 0)
-		return DAMAGE_NONE;
-	(void)snprintf(path, sizeof(path), "/dev/mapper/%s", name);
-	if (stat(path, &status) != 0)
-		return errno == ENOENT ? DAMAGE_NODE : DAMAGE_NONE;
-	if (!S_ISBLK(status.st_mode) && !S_ISCHR(status.st_mode))
-		return DAMAGE_FILE;
-	return S_ISBLK(status.st_mode) && status.st_rdev == number ? DAMAGE_NONE : DAMAGE_WRONG_NODE;
-}
-
 /* The kernel removes no device that another one maps. So only the topmost ones must exist, which on a standby lie below NAME. */
 static bool must_exist(const struct table_plan *plan, unsigned device)
 {
@@ -157,9 +139,7 @@ static enum damage_kind damage_of(int control_fd, const struct table_plan *plan,
 	}
 	if (plan->size_bytes == 0)
 		return DAMAGE_NONE;
-	if (!has_own_table(plan, devices, device))
-		return DAMAGE_TABLE;
-	return device == DEVICE_MIRROR ? damage_of_node(own->name, own->number) : DAMAGE_NONE;
+	return has_own_table(plan, devices, device) ? DAMAGE_NONE : DAMAGE_TABLE;
 }
 
 static struct device_damage finding(const struct table_plan *plan, enum damage_kind kind, unsigned device)
@@ -197,10 +177,14 @@ static struct device_damage find_damage(int control_fd, const struct table_plan 
 	if (!read_mappings(control_fd, plan, lowest, legs, devices))
 		return NOTHING;
 	for (unsigned device = DEVICES; device-- > lowest;) {
-		enum damage_kind kind = damage_of(control_fd, plan, devices, device);
+		struct device_damage found = finding(plan, damage_of(control_fd, plan, devices, device),
+						     device);
 
-		if (kind != DAMAGE_NONE)
-			return finding(plan, kind, device);
+		if (found.kind == DAMAGE_NONE && device == DEVICE_MIRROR && must_exist(plan, device) &&
+		    plan->size_bytes != 0)
+			device_node_inspect(NODE_DIR, devices[device].name, devices[device].number, &found);
+		if (found.kind != DAMAGE_NONE)
+			return found;
 	}
 	return NOTHING;
 }
@@ -253,7 +237,7 @@ static struct device_damage find_used(int control_fd, const struct table_plan *p
 		struct device_damage used = finding(plan, kind, device);
 
 		if (device != DEVICE_STANDBY &&
-		    find_user(control_fd, devices, device, used.user, sizeof(used.user)))
+		    find_user(control_fd, devices, device, used.text, sizeof(used.text)))
 			return used;
 	}
 	return NOTHING;
@@ -284,9 +268,10 @@ static struct device_damage inspect_standby(int control_fd, const struct table_p
 	found = find_used(control_fd, plan, devices, OBSTACLE_HELD);
 	if (found.kind == DAMAGE_NONE)
 		found = find_unprotected(plan, devices);
-	if (found.kind == DAMAGE_NONE && damage_of_node(plan->name, 0) == DAMAGE_FILE)
-		found = finding(plan, OBSTACLE_FILE, DEVICE_MIRROR);
-	return found;
+	if (found.kind != DAMAGE_NONE)
+		return found;
+	device_node_inspect(NODE_DIR, plan->name, 0, &found);
+	return found.kind == DAMAGE_FILE ? finding(plan, OBSTACLE_FILE, DEVICE_MIRROR) : NOTHING;
 }
 
 /* NAME exists without a table if the kernel has refused that, as it does while another program has claimed a device below. */

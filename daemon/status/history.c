@@ -307,7 +307,9 @@ static leg_set_t newly_lost_legs(const struct record *record, const struct statu
 static void follow_trouble(const struct history *history, struct record *record, struct status_mirror *mirror)
 {
 	struct status_trouble *trouble = &mirror->trouble;
-	const struct treatment treatment = {.delay_ns = managed_delay_ns(trouble->reason),
+	/* Damage to a device is no part of normal operation, and may be over before anybody can look at it. */
+	bool is_damaged = trouble->reason == REASON_DEVICES && mirror->state == MIRROR_FAILED;
+	const struct treatment treatment = {.delay_ns = is_damaged ? 0 : managed_delay_ns(trouble->reason),
 					    .is_startup = record->good == 0 && !mirror->active &&
 							  waits_for_cluster(trouble),
 					    .is_new_loss = newly_lost_legs(record, mirror) != 0};

@@ -14,6 +14,7 @@ port_tests = {
   'deep_copies': [],
   'defaults_file': [],
   'device_facts': ['dm_read_sole_target'],
+  'device_node': [],
   'disks': [],
   'extent_writes': [],
   'external_cluster': [],

@@ -95,7 +95,7 @@ static struct device_damage obstructed(const struct table_plan *plan)
 {
 	if (plan->remove != (obstacle_kind == OBSTACLE_OPEN))
 		return intact(plan);
-	return (struct device_damage){.kind = obstacle_kind, .device = MIRROR, .user = "is mounted on /mnt"};
+	return (struct device_damage){.kind = obstacle_kind, .device = MIRROR, .text = "is mounted on /mnt"};
 }
 
 static void assert_obstacle(struct small_cluster *cluster, enum damage_kind kind, enum mirror_state state,

@@ -95,6 +95,14 @@ static void short_troubles_are_everyday_business(void **state)
 	}
 }
 
+static void damaged_device_is_told_at_once(void **state)
+{
+	(void)state;
+	trouble(REASON_DEVICES, "data is missing", "activate it");
+	mirror.state = MIRROR_FAILED;
+	assert_said(1, "warning data: devices: data is missing. Next: activate it\n");
+}
+
 /* The label knows since when, also for a daemon that was started later. */
 static void leg_that_is_out_is_told_at_once(void **state)
 {
@@ -270,6 +278,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    STORY(begin_and_end_of_a_trouble),
 	    STORY(short_troubles_are_everyday_business),
+	    STORY(damaged_device_is_told_at_once),
 	    STORY(leg_that_is_out_is_told_at_once),
 	    STORY(trouble_of_the_node),
 	    STORY(writes_that_wait),

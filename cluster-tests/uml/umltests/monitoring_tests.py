@@ -29,8 +29,8 @@ CHANGES = {
     "dmsetup wipe_table data:logged": "data:logged has a table",
     "dmsetup wipe_table data:flush": "data:flush has a table",
     "dmsetup wipe_table data-leg1": "data-leg1 has a table",
-    "rm /dev/mapper/data": "data is missing",
-    "ln -sfn data-leg0 /dev/mapper/data": "leads to another device",
+    "rm /dev/mapper/data": "data is missing in /dev/mapper (/dev/mapper/data: ENOENT; expected block device",
+    "ln -sfn data-leg0 /dev/mapper/data": "leads to another device (/dev/mapper/data -> data-leg0: block device",
 }
 
 
@@ -79,6 +79,7 @@ def devices_are_changed(lab):
         expect_metrics(node, {FAILED: 1})
         mirror.activate(node)
         expect_serving()
+        expect_equal(f"{phrase!r} in the log", phrase in daemon.log(), True)
         node.shell(change)
         mirror.deactivate(node)
         expect_equal(f"the devices after `{change}` and deactivate", own_devices(node), [])

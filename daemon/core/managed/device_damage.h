@@ -11,9 +11,8 @@ enum damage_kind {
 	DAMAGE_RENAMED,
 	DAMAGE_DISPLACED, /* the device was removed or renamed, and another one has its name */
 	DAMAGE_TABLE,
-	DAMAGE_NODE,	   /* the device's file in /dev/mapper is missing */
-	DAMAGE_WRONG_NODE, /* that file has the number of another device */
-	DAMAGE_FILE,	   /* that file is no block device */
+	DAMAGE_NODE, /* the device's file in /dev/mapper is missing, or leads to another device */
+	DAMAGE_FILE, /* that file is no block device */
 
 	/* The mirror works with these, but a promotion, demotion or deactivation may not. */
 	OBSTACLE_FILE,	      /* as DAMAGE_FILE, on a standby */
@@ -25,7 +24,7 @@ enum damage_kind {
 struct device_damage {
 	enum damage_kind kind;
 	char device[MIRROR_NAME_BYTES + 16]; /* the name that the damaged device should have */
-	char user[160];			     /* of a device that is in use, as in "is mounted on /srv" */
+	char text[256]; /* for DAMAGE_NODE and a device that is in use, as in "is mounted on /srv" */
 };
 
 /*

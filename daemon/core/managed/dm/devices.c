@@ -812,15 +812,13 @@ const char *devices_damage_text(const struct devices *devices)
 	    [DAMAGE_RENAMED] = "was renamed by another program",
 	    [DAMAGE_DISPLACED] = "is now the name of a device that does not belong to this mirror",
 	    [DAMAGE_TABLE] = "has a table that another program has loaded",
-	    [DAMAGE_NODE] = "is missing in /dev/mapper",
-	    [DAMAGE_WRONG_NODE] = "has a file in /dev/mapper that leads to another device",
 	    [DAMAGE_FILE] = "has a regular file or a directory in the place of its device in /dev/mapper",
 	    [OBSTACLE_UNPROTECTED] = "is not protected against other programs",
 	};
 	enum damage_kind kind = devices->damage.kind;
 
-	if (kind == OBSTACLE_HELD || kind == OBSTACLE_OPEN)
-		return devices->damage.user;
+	if (kind == DAMAGE_NODE || kind == OBSTACLE_HELD || kind == OBSTACLE_OPEN)
+		return devices->damage.text;
 	return TEXTS[kind == OBSTACLE_FILE ? DAMAGE_FILE : kind];
 }
 
