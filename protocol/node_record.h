@@ -12,8 +12,9 @@
 #include "protocol/horizon.h"
 #include "protocol/node_set.h"
 
-#define RECORDED_DISKS	 (2 * LEGS)
-#define NODE_RECORDS_MAX 1024 /* the most mirrors whose local records a daemon loads */
+#define RECORDED_DISKS (2 * LEGS)
+#define NODE_RECORDS_MAX                                                                                     \
+	1024 /* a daemon loads so many records, and beyond that keeps none of an ended mirror */
 
 /*
  * A heartbeat normally carries the revision (stamp) of its node's local record of the mirror. This value is
@@ -87,6 +88,15 @@ struct node_record {
 		uint32_t disks;
 	} name;
 };
+
+/*
+ * True if `record` should make room for a new one rather than `other`, which may be NULL. Only the records of
+ * ended mirrors do, and first those that their node has not used for the longest time.
+ */
+static inline bool node_record_yields(const struct node_record *record, const struct node_record *other)
+{
+	return horizon_is_ended(&record->horizon) && (other == NULL || record->stamp <= other->stamp);
+}
 
 uint32_t node_record_hash_name(const char *name);
 

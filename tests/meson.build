@@ -78,6 +78,8 @@ if build_tests
     test('journal', find_program('cli/journal'), args: ctl, suite: 'unit', timeout: 120)
     test('unit-helpers', find_program('cli/unit-helpers'), args: ctl, suite: 'unit', timeout: 120)
     test('legs', find_program('cli/legs'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
+    heap_report = shared_module('heap_report', 'cli/heap_report.c', override_options: ['b_sanitize=none'])
+    test('daemon-memory', find_program('cli/memory'), args: [mirrorlogd, mirrorlogctl, heap_report], suite: 'unit', timeout: 300)
     test('notify', find_program('cli/notify'), args: [notify, daemon, ctl, 'Notify'], suite: ['unit', 'slow'],
       timeout: 600)
     test('sos', find_program('cli/notify'), args: [notify, daemon, ctl, 'Sos'], suite: 'slow', timeout: 600)

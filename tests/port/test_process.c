@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -391,6 +392,41 @@ static bool later_memory_is_lazy(void)
 	return memory != MAP_FAILED && status_kib("VmRSS:") - before_kib < 1024;
 }
 
+static void *allocate_and_wait(void *barrier)
+{
+	void *volatile memory = malloc(1);
+
+	free(memory);
+	pthread_barrier_wait(barrier);
+	return NULL;
+}
+
+/* Returns the size of the heap after that many threads have allocated at once, and have ended. */
+static size_t heap_after_threads(unsigned count)
+{
+	pthread_t threads[8];
+	pthread_barrier_t barrier;
+
+	pthread_barrier_init(&barrier, NULL, count);
+	for (unsigned i = 0; i < count; i++)
+		if (pthread_create(&threads[i], NULL, allocate_and_wait, &barrier) != 0)
+			abort();
+	for (unsigned i = 0; i < count; i++)
+		pthread_join(threads[i], NULL);
+	pthread_barrier_destroy(&barrier);
+	return mallinfo2().arena;
+}
+
+/* The heap grows in steps of this size, and no arena is smaller. */
+#define HEAP_STEP_BYTES ((size_t)132 * 1024)
+
+static bool threads_leave_no_heap(void)
+{
+	size_t before = heap_after_threads(2);
+
+	return heap_after_threads(8) < before + 2 * HEAP_STEP_BYTES;
+}
+
 /* In a child, because locked memory stays locked. */
 static int protect(void)
 {
@@ -400,6 +436,8 @@ static int protect(void)
 	process_protect();
 	if (!SANITIZED && (status_kib("VmLck:") <= 0 || !code_is_resident() || !later_memory_is_lazy()))
 		return 1;
+	if (!SANITIZED && !threads_leave_no_heap())
+		return 4;
 	if (!has_sys_resource())
 		return EXIT_SKIPPED;
 	fd = open("/proc/self/oom_score_adj", O_RDONLY);

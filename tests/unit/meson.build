@@ -16,6 +16,7 @@ unit_tests = {
   'external_frame': protocol_dep,
   'findings': core_dep,
   'external_leg_errors': lone_core_dep,
+  'external_memory': lone_core_dep,
   'external_nodes': lone_core_dep,
   'external_regions': lone_core_dep,
   'external_replica': core_dep,

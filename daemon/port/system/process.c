@@ -56,6 +56,8 @@ static void raise_descriptor_limit(void)
 void process_protect(void)
 {
 	(void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
+	/* glibc adds an arena whenever more threads allocate at once than ever before, and each keeps its free memory. */
+	(void)mallopt(M_ARENA_MAX, 1);
 	/* Two calls: with MCL_ONFAULT in the first one code would be read from the disk when it is first
 	 * used. */
 	if (mlockall(MCL_CURRENT) != 0 || mlockall(MCL_FUTURE | MCL_ONFAULT) != 0)

@@ -47,7 +47,7 @@ struct confirmation {
 /* The state of records.h. */
 struct records {
 	LIST_HEAD(, own_record) list;
-	unsigned unsent;
+	unsigned count, unsent;
 	uint64_t last_token;
 	uint64_t due_ns; /* no store begins earlier */
 };

@@ -48,11 +48,30 @@ static void send_soon(struct host *host, struct own_record *own)
 	own->is_unsent = true;
 }
 
+/* Forgets the record of one ended mirror, if there is one that nothing needs. Its file stays. */
+static void make_room(struct host *host)
+{
+	struct own_record *own, *victim = NULL;
+
+	LIST_FOREACH (own, &host->records.list, entry)
+		if (node_record_yields(&own->record, victim != NULL ? &victim->record : NULL) &&
+		    records_is_stored(own) && !own->is_unsent &&
+		    !replica_has_mirror(&host->replica, &own->record.mirror))
+			victim = own;
+	if (victim == NULL)
+		return;
+	LIST_REMOVE(victim, entry);
+	free(victim);
+	host->records.count--;
+}
+
 struct own_record *records_open(struct host *host, const struct uuid *mirror)
 {
 	struct own_record *own = find(host, mirror);
 
 	if (own == NULL) {
+		if (host->records.count++ >= NODE_RECORDS_MAX)
+			make_room(host);
 		own = memory_new(sizeof(*own));
 		own->record.mirror = *mirror;
 		own->unwritable_ns = NEVER_NS;
@@ -131,6 +150,10 @@ void records_learn(struct host *host, const struct node_record *other, bool is_r
 	struct own_record *own;
 
 	if (heard.generation == 0)
+		return;
+	/* Nodes that have forgotten different ended mirrors would otherwise teach them to each other for ever. */
+	if (horizon_is_ended(&heard) && host->records.count >= NODE_RECORDS_MAX &&
+	    find(host, &other->mirror) == NULL)
 		return;
 	own = records_open(host, &other->mirror);
 	/*

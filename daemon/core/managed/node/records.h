@@ -21,7 +21,8 @@ bool records_load(struct host *host, const uint8_t sector[SECTOR_BYTES], const s
 
 /*
  * Returns the record of the mirror that this node keeps on its local disk, and adds an empty one if there is
- * none. The result stays valid as long as `host`.
+ * none. That may displace the record of an ended mirror. So the result stays valid only until the next record is
+ * added, or for as long as replica_has_mirror() is true.
  */
 struct own_record *records_open(struct host *host, const struct uuid *mirror);
 const struct node_record *records_read(const struct own_record *own);

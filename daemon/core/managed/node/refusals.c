@@ -117,10 +117,21 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
 	refusals_note(host, &status, 0);
 }
 
+static bool has_ended(const struct host *host, const struct uuid *mirror)
+{
+	const struct node_record *own = records_of(host, host->config.node, mirror);
+
+	return own != NULL && horizon_is_ended(&own->horizon);
+}
+
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal)
 {
 	struct refusal *refusal;
 
+	if (horizon_is_ended(&record->horizon) && !has_ended(host, &record->mirror)) {
+		refusals_forget(host, &record->mirror, "");
+		return;
+	}
 	LIST_FOREACH (refusal, &host->refusals, entry) {
 		if (!uuid_equal(&refusal->status.mirror, &record->mirror))
 			continue;

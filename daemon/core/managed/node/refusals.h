@@ -35,7 +35,7 @@ void refusals_note_failure(struct host *host, const struct uuid *mirror, const c
  * Call this whenever a node has broadcast its record of a mirror's last epoch and disks. After a refused
  * activation, the status may say that the disks that were found have all of the mirror's writes. If `record`
  * shows a newer superblock than those disks had, that claim is outdated, so this function removes the refusal
- * from the status.
+ * from the status. So it does if `record` brings the news that the mirror has ended.
  */
 void refusals_check(struct host *host, const struct node_record *record, bool is_renewal);
 

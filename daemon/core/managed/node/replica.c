@@ -119,6 +119,11 @@ static struct mirror_reports *mirror_find(const struct replica *replica, const s
 	return NULL;
 }
 
+bool replica_has_mirror(const struct replica *replica, const struct uuid *mirror)
+{
+	return mirror_find(replica, mirror) != NULL;
+}
+
 struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid *mirror)
 {
 	struct mirror_reports *all = mirror_find(replica, mirror);
@@ -337,10 +342,24 @@ static struct record_remembered *find_remembered(const struct node_report *node,
 	return NULL;
 }
 
+/* A member does not say which records it forgets, so its rule is repeated here. */
+static struct record_remembered *find_forgotten(const struct node_report *node)
+{
+	struct record_remembered *victim = NULL;
+	struct remembered *one;
+
+	LIST_FOREACH (one, &node->remembered, entry)
+		if (node_record_yields(&one->report.record, victim != NULL ? &victim->record : NULL))
+			victim = &one->report;
+	return victim;
+}
+
 static void apply_remembered(struct node_report *node, const struct record_remembered *report)
 {
 	struct record_remembered *known = find_remembered(node, &report->record.mirror);
 
+	if (known == NULL && node->remembered_count >= NODE_RECORDS_MAX)
+		known = find_forgotten(node);
 	if (known != NULL) {
 		*known = *report;
 	} else if (node->remembered_count < REPORTED_MIRRORS_MAX) {

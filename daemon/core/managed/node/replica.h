@@ -118,6 +118,9 @@ struct node_report *replica_node(struct replica *replica, node_id_t node); /* NU
 struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid *mirror);
 void replica_mirror_end(const struct mirror_reports *reports);
 
+/* True if a member reports the mirror, or this daemon holds the result of replica_mirror(). */
+bool replica_has_mirror(const struct replica *replica, const struct uuid *mirror);
+
 /* The users that have not stopped. */
 static inline node_set_t replica_running(const struct mirror_reports *all)
 {
