@@ -235,24 +235,34 @@ static bool ring_fits(const struct corosync *corosync, const struct corosync_rin
 }
 
 /* If a ring stops at once, each node has received a random part of what is under way. */
+static void ring_break(struct corosync *corosync, struct corosync_ring *ring, uint64_t moment_ns)
+{
+	ring->broken = true;
+	ring->orders_until_ns = *corosync->user.now_ns + moment_ns;
+	MASK_FOREACH (node, corosync->user.nodes) {
+		struct corosync_node *self = &corosync->nodes[node];
+		size_t received = between(corosync, self->ring == ring ? self->delivered : 0, ring->count);
+
+		if (self->ring == ring)
+			self->received = moment_ns ? ring->count : received;
+	}
+}
+
 void corosync_break_rings(struct corosync *corosync, uint64_t moment_ns)
 {
 	struct corosync_ring *ring;
 
-	TAILQ_FOREACH (ring, &corosync->rings, link) {
-		if (ring->broken || ring_fits(corosync, ring))
-			continue;
-		ring->broken = true;
-		ring->orders_until_ns = *corosync->user.now_ns + moment_ns;
-		MASK_FOREACH (node, corosync->user.nodes) {
-			struct corosync_node *self = &corosync->nodes[node];
-			size_t received = between(corosync, self->ring == ring ? self->delivered : 0,
-						  ring->count);
+	TAILQ_FOREACH (ring, &corosync->rings, link)
+		if (!ring->broken && !ring_fits(corosync, ring))
+			ring_break(corosync, ring, moment_ns);
+}
 
-			if (self->ring == ring)
-				self->received = moment_ns ? ring->count : received;
-		}
-	}
+void corosync_lose_token(struct corosync *corosync)
+{
+	struct corosync_ring *ring;
+
+	TAILQ_FOREACH (ring, &corosync->rings, link)
+		ring_break(corosync, ring, 0);
 }
 
 /* The members of `nodes` that are in the same ring as this one. */
@@ -454,6 +464,26 @@ void corosync_run(struct corosync *corosync, struct corosync_step step)
 	case COROSYNC_ORDER: order_next(corosync, step); break;
 	case COROSYNC_DELIVER: deliver_next(corosync, step); break;
 	case COROSYNC_REFORM: reform_now(corosync); break;
+	}
+}
+
+void corosync_settle(struct corosync *corosync)
+{
+	if (corosync->reforming)
+		reform_now(corosync);
+	MASK_FOREACH (node, corosync->user.nodes) {
+		const struct corosync_node *self = &corosync->nodes[node];
+
+		while (!STAILQ_EMPTY(&self->outbox) &&
+		       can_order(corosync, self->ring, STAILQ_FIRST(&self->outbox)))
+			order_next(corosync, (struct corosync_step){COROSYNC_ORDER, node, self->run});
+	}
+	MASK_FOREACH (node, corosync->user.nodes) {
+		const struct corosync_node *self = &corosync->nodes[node];
+
+		while (self->ring && !self->ring->broken && self->delivered < self->ring->count)
+			deliver_next(corosync,
+				     (struct corosync_step){COROSYNC_DELIVER, node, self->ring->seq});
 	}
 }
 

@@ -77,9 +77,10 @@ struct corosync_user {
 	const uint64_t *now_ns;
 	struct random *random; /* NULL: nothing is delayed or lost by chance */
 	uint64_t stall_ns;     /* the longest extra wait of a message for its place in the order */
+	/* Without these two, steps take no time, and wait for corosync_settle(). */
 	uint64_t (*latency_ns)(void *context, uint64_t typical_ns);
 	void (*plan)(void *context, struct corosync_step step, uint64_t delay_ns);
-	/* These two must not call the model. */
+	/* Of the model, these two may call only corosync_send(). */
 	void (*view)(void *context, unsigned node, struct corosync_view view);
 	void (*frame)(void *context, unsigned node, struct corosync_frame frame);
 	/* Optional. `lost` has the nodes of the previous rings that the new one lacks. */
@@ -100,6 +101,8 @@ struct corosync {
 void corosync_init(struct corosync *corosync, const struct corosync_user *user);
 void corosync_fini(struct corosync *corosync);
 void corosync_run(struct corosync *corosync, struct corosync_step step);
+/* Forms the rings that are due, and then orders and delivers what has been sent so far. */
+void corosync_settle(struct corosync *corosync);
 
 /* These change the network, like an assignment to `side` or `expected_votes`. The rings follow with the two calls below. */
 void corosync_start(struct corosync *corosync, unsigned node);
@@ -108,6 +111,8 @@ void corosync_die(struct corosync *corosync, unsigned node); /* with its daemon 
 
 /* Breaks the rings that no longer fit the network. They order frames for another `moment_ns`. */
 void corosync_break_rings(struct corosync *corosync, uint64_t moment_ns);
+/* Breaks all rings. If they form again as they were, the daemons get the same views again. */
+void corosync_lose_token(struct corosync *corosync);
 /* New rings form after that time, unless they are due already. */
 void corosync_reform(struct corosync *corosync, uint64_t delay_ns);
 

@@ -7,16 +7,17 @@
 
 #include "common/memory.h"
 #include "daemon/core/timers.h"
+#include "tests/model/corosync.h"
 
 #define QUEUE_MAX 16
 #define FILES_MAX 4
-#define NODES_MAX 256
+#define NODES_MAX 256 /* in the node list */
+#define GROUP_MAX 3
 
 struct completion {
 	unsigned kind;
 	struct event event;
 	struct external_io_result result;
-	uint8_t frame[1024];
 };
 
 struct lone_core lone;
@@ -25,7 +26,9 @@ static struct {
 	struct external_config config;
 	struct completion queue[QUEUE_MAX];
 	struct external_file files[FILES_MAX];
-	size_t queued, file_count, view_size;
+	size_t queued, file_count;
+	struct corosync corosync;
+	uint64_t view; /* the last one that the core has seen; 0: none */
 	unsigned held;
 	node_id_t nodes[NODES_MAX];
 	struct external_status *status;
@@ -87,14 +90,12 @@ static bool has_writes(void *context, struct device_id device)
 
 static void send_frame(const uint8_t *bytes, size_t size_bytes)
 {
-	struct completion *completion = enqueue(FRAMES, EVENT_DELIVER, 0);
 	struct external_record record;
 	struct bytes_reader reader;
 
-	assert_true(port.view_size > 0 && size_bytes <= sizeof(completion->frame));
-	memcpy(completion->frame, bytes, size_bytes);
-	completion->event.deliver.node = 1;
-	completion->event.deliver.size = size_bytes;
+	assert_true(port.view != 0 && size_bytes <= 1024);
+	corosync_send(&port.corosync, 0, port.view, bytes, size_bytes);
+	(void)enqueue(FRAMES, EVENT_DELIVER, 0);
 	if (size_bytes > lone.largest_frame_bytes)
 		lone.largest_frame_bytes = size_bytes;
 	assert_int_equal(external_frame_open(&reader, bytes, size_bytes), 0);
@@ -210,15 +211,16 @@ static void complete(struct completion completion)
 	const struct external_examination examination = {.letters = letters_of(2)};
 	struct event event = completion.event;
 
-	if (event.type == EVENT_DELIVER)
-		event.deliver.bytes = completion.frame;
-	else if (event.type == EVENT_TABLE_IO)
+	if (event.type == EVENT_TABLE_IO)
 		event.table_io = &completion.result;
 	else if (event.type == EVENT_EXAMINED)
 		event.examined = &examination;
 	else if (event.type == EVENT_TARGETS)
 		event = (struct event){.type = EVENT_TARGETS, .targets = {lone.targets, lone.target_count}};
-	step(event);
+	if (event.type == EVENT_DELIVER)
+		corosync_settle(&port.corosync);
+	else
+		step(event);
 }
 
 void pass_ms(uint64_t ms)
@@ -257,6 +259,40 @@ void hold(unsigned kinds)
 	pass_ms(0);
 }
 
+/* --- corosync, which numbers the nodes from 0 --- */
+
+static void tell_view(void *, unsigned index, struct corosync_view view)
+{
+	if (index != 0)
+		return;
+	port.view = view.id;
+	step((struct event){.type = EVENT_VIEW,
+			    .view = {port.nodes, mask_count(view.members), view.quorate}});
+}
+
+static void tell_frame(void *, unsigned index, struct corosync_frame frame)
+{
+	if (index == 0)
+		step((struct event){.type = EVENT_DELIVER, .deliver = {1, frame.bytes, frame.size_bytes}});
+}
+
+/* All daemons but the core's own join the group. */
+static void restart_corosync(void)
+{
+	corosync_fini(&port.corosync);
+	corosync_init(&port.corosync, &(struct corosync_user){.nodes = mask_of(GROUP_MAX) - 1,
+							      .now_ns = &lone.now_ns,
+							      .view = tell_view,
+							      .frame = tell_frame});
+	for (unsigned index = 0; index < GROUP_MAX; index++) {
+		corosync_start(&port.corosync, index);
+		if (index != 0)
+			corosync_join(&port.corosync, index);
+	}
+	corosync_reform(&port.corosync, 0);
+	corosync_settle(&port.corosync);
+}
+
 /* --- the daemon --- */
 
 static leg_mask_t preloaded_legs(void *context, const struct target_layout *target)
@@ -291,7 +327,8 @@ static void replace_core(void)
 						  .preloaded_legs = preloaded_legs};
 
 	external_free(lone.core);
-	port.queued = port.view_size = 0;
+	port.queued = port.view = 0;
+	restart_corosync();
 	port.config.seed++;
 	lone.core = external_new(&port.config, &host);
 }
@@ -301,6 +338,7 @@ int lone_end(void **state)
 	(void)state;
 	external_free(lone.core);
 	external_status_free(port.status);
+	corosync_fini(&port.corosync);
 	free(port.hashes);
 	for (size_t i = 0; i < port.file_count; i++)
 		free(port.files[i].memory);
@@ -441,11 +479,20 @@ void nodes_are_listed(size_t count)
 
 void view_begins(size_t count, bool quorate)
 {
-	for (size_t i = port.queued; count != port.view_size && i > 0; i--)
-		if (port.queue[i - 1].kind == FRAMES)
-			(void)dequeue(i - 1);
-	port.view_size = count;
-	post((struct event){.type = EVENT_VIEW, .view = {port.nodes, count, quorate}});
+	assert_true(count <= GROUP_MAX);
+	if (count == 0)
+		corosync_stop(&port.corosync, 0);
+	for (unsigned index = 0; index < GROUP_MAX; index++) {
+		port.corosync.nodes[index].side = index < count;
+		port.corosync.nodes[index].expected_votes = quorate ? 1 : 2 * GROUP_MAX;
+	}
+	corosync_lose_token(&port.corosync);
+	corosync_run(&port.corosync, (struct corosync_step){.kind = COROSYNC_REFORM});
+	if (port.view == 0) {
+		corosync_join(&port.corosync, 0);
+		corosync_settle(&port.corosync);
+	}
+	pass_ms(0);
 }
 
 void view_is_restated(size_t count)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 lone_core_lib = static_library('lone_core', 'lone_core.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
-lone_core_dep = declare_dependency(link_with: lone_core_lib, dependencies: core_dep)
+lone_core_dep = declare_dependency(link_with: lone_core_lib, dependencies: [core_dep, corosync_model_dep])
 situation_lib = static_library('situation', 'situation.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
 unit_tests = {
   'adopted_disk': protocol_dep,
