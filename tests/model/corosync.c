@@ -97,8 +97,25 @@ static void deliver(struct corosync *corosync, unsigned node, size_t index, uint
 		break;
 	case MESSAGE_LEAVE: self->group &= ~mask_of(message->sender); break;
 	}
-	self->view = self->ring->seq << 32 | (index + 1);
+	self->view = message->id;
 	tell_view(corosync, node, self->view, self->group);
+}
+
+static void drop_messages(struct corosync_ring *ring)
+{
+	while (ring->count > 0)
+		free(ring->messages[--ring->count]);
+}
+
+/* A ring that works keeps its messages only until all its nodes have delivered them. */
+static void drop_delivered(struct corosync *corosync, struct corosync_ring *ring)
+{
+	MASK_FOREACH (node, ring->nodes)
+		if (ring->broken || corosync->nodes[node].delivered < ring->count)
+			return;
+	drop_messages(ring);
+	MASK_FOREACH (node, ring->nodes)
+		corosync->nodes[node].delivered = 0;
 }
 
 static void deliver_next(struct corosync *corosync, struct corosync_step step)
@@ -110,6 +127,7 @@ static void deliver_next(struct corosync *corosync, struct corosync_step step)
 		return;
 	self->delivered++;
 	deliver(corosync, step.node, index, self->ring->messages[index]->id);
+	drop_delivered(corosync, self->ring);
 }
 
 /* --- agreed order --- */
@@ -380,8 +398,7 @@ static void free_unused_rings(struct corosync *corosync)
 		if (is_used)
 			continue;
 		TAILQ_REMOVE(&corosync->rings, ring, link);
-		for (size_t i = 0; i < ring->count; i++)
-			free(ring->messages[i]);
+		drop_messages(ring);
 		free(ring->messages);
 		free(ring);
 	}
