@@ -122,10 +122,13 @@ void group_event(struct sim *sim, const struct sim_event *event)
 		group_watches_check(sim);
 }
 
+/* With one seed in five, a broken ring orders frames for up to 10 ms more. The clock serves as the random number. */
 void group_reform_soon(struct sim *sim, uint64_t delay_ns)
 {
+	bool has_moment = !sim->options.script && sim->options.seed % 5 == 4;
+
 	describe_network(sim);
-	corosync_break_rings(&sim->corosync, 0);
+	corosync_break_rings(&sim->corosync, has_moment ? sim->now_ns % (10 * MS) : 0);
 	corosync_reform(&sim->corosync, delay_ns);
 }
 
