@@ -131,6 +131,14 @@ struct mapping *mapper_mapping(unsigned index)
 	return mapping;
 }
 
+/* Only the helper removes devices here, so it knows which exist. */
+static unsigned index_of_existing(const char *name)
+{
+	if (!mapper_mapping(mapper_index(name))->exists)
+		errx(EXIT_FAILURE, "%s gets a command, but does not exist", name);
+	return mapper_index(name);
+}
+
 int mapper_start(unsigned index, enum kernel_command_type type, const struct kernel_table *table, uint64_t id)
 {
 	int error = kernel_command(mapper.kernel, (unsigned)mapper.devices->numbers[index], type, table, id);
@@ -313,7 +321,7 @@ static struct loaded_table table_of(const struct table_line *lines, size_t count
 /* The model has no persistent memory, so it ignores the table against hazard K17. */
 int device_load(const char *name, const struct table_line *lines, size_t count)
 {
-	const unsigned index = mapper_index(name);
+	const unsigned index = index_of_existing(name);
 	struct mapping *mapping = mapper_mapping(index);
 	const struct loaded_table table = table_of(lines, count);
 	int error;
@@ -381,6 +389,8 @@ int device_create(const char *name, const char *, struct device *ret_device)
 {
 	const unsigned index = mapper_index(name);
 
+	if (mapper_mapping(index)->exists)
+		return -EBUSY;
 	if (is_modelled(index))
 		mapper.devices->numbers[index] = kernel_device_create(mapper.kernel);
 	mapper.devices->mappings[index] = (struct mapping){.exists = true};
@@ -390,7 +400,7 @@ int device_create(const char *name, const char *, struct device *ret_device)
 
 int device_clear(const char *name)
 {
-	const unsigned index = mapper_index(name);
+	const unsigned index = index_of_existing(name);
 	struct mapping *mapping = mapper_mapping(index);
 
 	if (is_modelled(index) && mapping->inactive.exists)
@@ -401,15 +411,14 @@ int device_clear(const char *name)
 
 int device_switch(enum device_action action, const char *name, bool flush, bool)
 {
-	const unsigned index = mapper_index(name);
-	const struct kernel_device info = info_of(index);
+	const unsigned index = index_of_existing(name);
 	int error = 0;
 
 	if (!is_modelled(index))
 		swap_tables(mapper_mapping(index));
-	else if (action == DEVICE_SUSPEND && !info.suspended)
+	else if (action == DEVICE_SUSPEND)
 		error = mapper_command(index, flush ? KERNEL_SUSPEND : KERNEL_SUSPEND_NOFLUSH, nullptr);
-	else if (action == DEVICE_RESUME && (info.suspended || info.has_inactive))
+	else
 		error = mapper_command(index, flush ? KERNEL_RESUME : KERNEL_RESUME_NOFLUSH, nullptr);
 	(void)mapper_mapping(index);
 	return error;
@@ -425,7 +434,7 @@ void device_wait_for_sync_count(const char *name)
 /* The kernel model cannot defer a removal, so for its devices the helper waits until they are closed. */
 int device_remove(const char *name, bool deferred)
 {
-	const unsigned index = mapper_index(name);
+	const unsigned index = index_of_existing(name);
 
 	if (mapper_mapping(index)->has_counters)
 		errx(EXIT_FAILURE, "%s is removed with its write counters (hazard W5)", name);
@@ -441,7 +450,7 @@ int device_remove(const char *name, bool deferred)
 /* The steps send only @cancel_deferred_remove. */
 int device_message(const char *name, const char *, char **)
 {
-	mapper_mapping(mapper_index(name))->is_doomed = false;
+	mapper_mapping(index_of_existing(name))->is_doomed = false;
 	return 0;
 }
 
@@ -477,14 +486,12 @@ int sysfs_write_number(dev_t device, const char *name, uint64_t number)
 
 void write_counters_create(const char *name, const struct table_plan *)
 {
-	mapper_mapping(mapper_index(name))->has_counters = true;
+	mapper_mapping(index_of_existing(name))->has_counters = true;
 }
 
 void write_counters_delete(const char *name)
 {
-	if (!mapper_mapping(mapper_index(name))->exists)
-		errx(EXIT_FAILURE, "%s gets a message, but does not exist", name);
-	mapper_mapping(mapper_index(name))->has_counters = false;
+	mapper_mapping(index_of_existing(name))->has_counters = false;
 }
 
 void write_counters_take(const char *name, const struct table_plan *, struct route_runs *written)
@@ -514,7 +521,6 @@ bool cache_anchor_get(const struct table_plan *, bool allows_discards, struct ca
 void cache_anchor_expose(const struct cache_anchor *)
 {
 	mapper.devices->exposes_anchor = true;
-	mapper.devices->exposures++;
 }
 
 void cache_anchor_hide(const struct cache_anchor *)

@@ -27,7 +27,6 @@ struct mapping {
 struct mapper_devices {
 	int numbers[DEVICES]; /* -1: none. The program sets them to that at first */
 	struct mapping mappings[DEVICES];
-	unsigned exposures; /* of the anchor, so far */
 	bool exposes_anchor, anchor_allows_discards;
 };
 

@@ -5,7 +5,6 @@ port_test_lib = static_library('port_test', 'port_test.c', dependencies: [port_d
 port_test_dep = declare_dependency(link_with: port_test_lib, dependencies: [daemon_dep, cmocka_dep])
 # Each test, and the functions that it wraps. A test that defines all functions of a module replaces that module.
 port_tests = {
-  'apply': [],
   'block_device': [],
   'cache_anchor': [],
   'copy': [],
@@ -36,7 +35,6 @@ port_tests = {
   'query': [],
   'salvaged_reads': [],
   'shutdown_watch': [],
-  'stack': [],
   'state_files': ['opendir', 'crew_stop'],
   'survey': ['find_labels', 'find_open'],
   'table_files': [],
@@ -55,6 +53,9 @@ foreach name, wrapped : port_tests
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+
+test('stack', executable('test_port_stack', 'test_stack.c', dependencies: [mapper_dep, cmocka_dep], override_options: barely_optimized),
+  suite: 'unit', protocol: 'exitcode')
 
 executable('leg_operation', 'leg_operation.c', dependencies: port_dep)
 one_effect = executable('one_effect', 'one_effect.c', dependencies: daemon_dep)

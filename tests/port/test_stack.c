@@ -1,183 +1,92 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The order in which the table helper changes the devices above the legs, and their flag for stable pages. device.h is a fake. */
+/* The order in which the table helper changes the devices of a mirror, and what it leaves after an error. It runs on tests/model. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/sysmacros.h>
 
-#include "daemon/port/system/sysfs.h"
-#include "daemon/tables/cache_anchor.h"
+#include "daemon/tables/apply.h"
 #include "daemon/tables/failure.h"
 #include "daemon/tables/read_hold.h"
 #include "daemon/tables/shortcut.h"
 #include "daemon/tables/spread.h"
-#include "daemon/tables/stack.h"
-#include "daemon/tables/standby.h"
 #include "daemon/tables/suspend_timeout.h"
-#include "daemon/tables/write_counters.h"
+#include "tests/model/mapper.h"
 #include "tests/unit/runner.h"
 
-/* --- fakes --- */
+constexpr uint32_t REGIONS = 128;
+constexpr uint32_t REGION_SECTORS = 1024;
 
-/* The minor number of a device is its index. */
-#define MAJOR 254
-
-static struct fake {
-	struct device device;
-	struct table_line inactive;
-	unsigned below, below_inactive; /* a bit for each device in the table */
-	bool is_stable, is_doomed, refuses_tables, refuses_swap, has_error_target, has_counters, is_read_only;
-} fakes[DEVICES];
-
-static const struct device_number LEG_NUMBERS[LEGS] = {{MAJOR, 0}, {MAJOR, 1}};
+static struct mapper_devices devices;
+static struct mapping *const mappings = devices.mappings;
 static struct table_plan plan;
-static bool has_loop_devices, anchor_allows_discards, holds_reads;
-static unsigned exposures, flushed_suspends; /* the latter has a bit for each device */
+static bool holds_reads;
+static unsigned refused_swaps, exposed_resumes; /* a bit for each device */
 static char steps[1024];
 
-static unsigned index_of(const char *name)
-{
-	char known[DEVICE_NAME_BYTES];
+/* --- what tests/model/mapper.h needs --- */
 
-	for (unsigned index = 0; index < DEVICES; index++) {
-		device_name(plan.name, index, known);
-		if (strcmp(name, known) == 0)
-			return index;
-	}
-	fail_msg("%s is no device of the mirror", name);
-	return 0;
-}
-
-static void note(const char *action, const char *name)
+static void note(const char *action, unsigned index)
 {
+	char name[DEVICE_NAME_BYTES];
 	size_t used = strlen(steps);
 
+	device_name(plan.name, index, name);
 	(void)snprintf(steps + used, sizeof(steps) - used, "%s %s, ", action, name);
 }
 
-int device_identify(const char *name, const char *uuid, struct device_identity *ret_identity)
+/* As a daemon whose mirror is in sync. */
+static void reply(const struct kernel_output *out)
 {
-	(void)name, (void)uuid;
-	*ret_identity = (struct device_identity){.exists = false};
-	return 0;
+	const uint64_t values[2] = {out->send.type == ULOG_GET_REGION_SIZE  ? REGION_SECTORS
+				    : out->send.type == ULOG_GET_SYNC_COUNT ? REGIONS
+									    : 0};
+
+	kernel_reply(mapper.kernel, out->send.seq, 0, values,
+		     out->send.type == ULOG_GET_RESYNC_WORK ? 16
+		     : values[0] != 0			    ? 8
+							    : 0);
 }
 
-int device_read(const char *name, const char *uuid, struct device *ret_device)
+/* No command waits for time to pass. */
+static int run_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
 {
-	(void)uuid;
-	*ret_device = fakes[index_of(name)].device;
-	return 0;
-}
+	int error = mapper_start(index, type, table, 1);
+	bool has_ended = error != 0;
+	struct kernel_output out;
 
-int device_read_status(const char *name, struct table_line *ret_status)
-{
-	const struct table_line *line = &fakes[index_of(name)].device.line;
-	const char *first = strstr(line->parameters, "254:");
-
-	assert_non_null(first);
-	*ret_status = *line;
-	ret_status->parameters[0] = '\0';
-	if (!table_line_is_mirror(line))
-		return 0;
-	(void)snprintf(ret_status->parameters, sizeof(ret_status->parameters),
-		       "2 %.*s 254:99 1/1 1 AA 1 core", (int)strcspn(first, " "), first);
-	return 0;
-}
-
-int device_create(const char *name, const char *uuid, struct device *ret_device)
-{
-	unsigned index = index_of(name);
-
-	(void)uuid;
-	assert_false(fakes[index].device.exists);
-	*ret_device = fakes[index].device = (struct device){.exists = true, .number = {MAJOR, index}};
-	return 0;
-}
-
-int device_load(const char *name, const struct table_line *lines, size_t count)
-{
-	struct fake *fake = &fakes[index_of(name)];
-
-	if (fake->refuses_tables)
-		return failure_set(-EINVAL, "%s is refused", name);
-	note("load", name);
-	fake->below_inactive = 0;
-	for (size_t i = 0; i < count; i++)
-		for (const char *at = lines[i].parameters; (at = strstr(at, "254:")) != NULL; at++)
-			fake->below_inactive |= 1U << strtoul(at + 4, NULL, 10);
-	for (unsigned index = 0; index < DEVICES; index++)
-		assert_true(!(fake->below_inactive >> index & 1) ||
-			    (fakes[index].device.live && !fakes[index].is_doomed));
-	fake->has_error_target = false;
-	for (size_t i = 0; i < count; i++)
-		fake->has_error_target |= strcmp(lines[i].type, "error") == 0;
-	fake->inactive = lines[0];
-	fake->device.loaded = true;
-	return 0;
-}
-
-int device_switch(enum device_action action, const char *name, bool flush, bool internal)
-{
-	struct fake *fake = &fakes[index_of(name)];
-
-	(void)internal;
-	if (action == DEVICE_SUSPEND && flush)
-		flushed_suspends |= 1U << index_of(name);
-	note(action == DEVICE_SUSPEND ? "suspend" : "resume", name);
-	if (action == DEVICE_RESUME && fake->device.loaded && fake->refuses_swap) {
-		fake->device.loaded = false;
-		fake->device.suspended = true;
-		return failure_set(-EINVAL, "%s is refused", name);
+	for (kernel_run(mapper.kernel, 0); kernel_output(mapper.kernel, &out); kernel_run(mapper.kernel, 0)) {
+		if (out.type == KERNEL_SEND)
+			reply(&out);
+		if (out.type == KERNEL_COMMAND_DONE)
+			error = out.command.error;
+		has_ended |= out.type == KERNEL_COMMAND_DONE;
 	}
-	fake->device.suspended = action == DEVICE_SUSPEND;
-	if (action == DEVICE_SUSPEND || !fake->device.loaded)
-		return 0;
-	fake->device.live = true;
-	fake->device.loaded = fake->is_stable = false;
-	fake->device.line = fake->inactive;
-	fake->below = fake->below_inactive;
-	for (unsigned index = 0; index < DEVICES; index++)
-		fake->is_stable |= (fake->below >> index & 1) && fakes[index].is_stable;
-	return 0;
+	assert_true(has_ended);
+	mapper_forget_removed(mapper.kernel, &devices, (unsigned)devices.numbers[index]);
+	return error;
 }
 
-int device_clear(const char *name)
+int mapper_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
 {
-	fakes[index_of(name)].device.loaded = false;
-	fakes[index_of(name)].below_inactive = 0;
-	return 0;
-}
+	static const char *const actions[KERNEL_STATUS_INACTIVE + 1] = {[KERNEL_LOAD] = "load",
+									[KERNEL_SUSPEND_NOFLUSH] = "suspend",
+									[KERNEL_SUSPEND] = "flush",
+									[KERNEL_RESUME_NOFLUSH] = "resume",
+									[KERNEL_RESUME] = "resume",
+									[KERNEL_REMOVE] = "remove"};
+	const bool resumes = type == KERNEL_RESUME || type == KERNEL_RESUME_NOFLUSH;
 
-int device_set_read_only(struct device_number number, bool is_read_only)
-{
-	fakes[number.minor].is_read_only = is_read_only;
-	return 0;
-}
-
-int device_message(const char *name, const char *message, char **ret_response)
-{
-	(void)ret_response;
-	assert_string_equal(message, "@cancel_deferred_remove");
-	assert_true(fakes[index_of(name)].device.exists);
-	note("hold", name);
-	fakes[index_of(name)].is_doomed = false;
-	return 0;
-}
-
-int device_remove(const char *name, bool deferred)
-{
-	unsigned index = index_of(name);
-
-	note("remove", name);
-	assert_false(fakes[index].has_counters);
-	for (unsigned user = 0; user < DEVICES; user++)
-		if (fakes[user].below >> index & 1) {
-			assert_true(deferred);
-			fakes[index].is_doomed = true;
-			return 0;
-		}
-	fakes[index] = (struct fake){.below = 0};
-	return 0;
+	if (actions[type] != nullptr)
+		note(actions[type], index);
+	/* A leg would keep the refusal after its rebuild. */
+	assert_true(type != KERNEL_LOAD || index >= LEGS || devices.anchor_allows_discards);
+	/* The kernel would remove NAME:spread in the background, and the disks might still be busy on return. */
+	assert_false(type == KERNEL_REMOVE && index == DEVICE_READER && mappings[DEVICE_SPREAD].is_doomed);
+	exposed_resumes |= resumes && devices.exposes_anchor ? 1U << index : 0;
+	if (!resumes || !mappings[index].inactive.exists || !(refused_swaps >> index & 1))
+		return run_command(index, type, table);
+	assert_int_equal(run_command(index, KERNEL_SUSPEND_NOFLUSH, nullptr), 0);
+	assert_int_equal(run_command(index, KERNEL_CLEAR, nullptr), 0);
+	return -EINVAL;
 }
 
 int suspend_thread_start(struct suspend_thread *suspend, const struct device_spec *spec)
@@ -188,150 +97,85 @@ int suspend_thread_start(struct suspend_thread *suspend, const struct device_spe
 
 void suspend_thread_await_drain(struct suspend_thread *suspend, struct device_number device)
 {
-	if (suspend->spec == NULL)
+	if (suspend->spec == nullptr)
 		return;
-	assert_int_equal(device.minor, index_of(suspend->spec->name));
-	note("drain", suspend->spec->name);
+	assert_int_equal(device.minor, devices.numbers[mapper_index(suspend->spec->name)]);
+	note("drain", mapper_index(suspend->spec->name));
 }
 
 int suspend_thread_join(struct suspend_thread *suspend)
 {
-	if (suspend->spec != NULL)
-		note("join", suspend->spec->name);
+	if (suspend->spec != nullptr)
+		note("join", mapper_index(suspend->spec->name));
 	return 0;
 }
 
-bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
-{
-	assert_string_equal(name, "queue/stable_writes");
-	*ret_number = fakes[minor(device)].is_stable;
-	return major(device) == MAJOR;
-}
-
-/* Each write pauses the device's I/O. */
-int sysfs_write_number(dev_t device, const char *name, uint64_t number)
-{
-	assert_string_equal(name, "queue/stable_writes");
-	assert_int_not_equal(fakes[minor(device)].is_stable, number);
-	fakes[minor(device)].is_stable = number;
-	return 0;
-}
-
-bool cache_anchor_get(const struct table_plan *unused, bool allows_discards, struct cache_anchor *ret_anchor)
-{
-	(void)unused;
-	anchor_allows_discards = allows_discards;
-	ret_anchor->number = (struct device_number){MAJOR, DEVICE_ANCHOR};
-	table_line_linear(ret_anchor->number, 0, 8, &ret_anchor->line);
-	fakes[DEVICE_ANCHOR].device.live = has_loop_devices;
-	return has_loop_devices;
-}
-
-void cache_anchor_expose(const struct cache_anchor *anchor)
-{
-	(void)anchor;
-	exposures++;
-}
-
-void cache_anchor_hide(const struct cache_anchor *anchor)
-{
-	(void)anchor;
-}
-
-void suspend_timeout_start(struct suspend_timeout *timeout, unsigned ms, const struct device_number *draining)
-{
-	(void)timeout, (void)ms, (void)draining;
-}
-
-void suspend_timeout_stop(struct suspend_timeout *timeout)
-{
-	(void)timeout;
-}
-
-void write_counters_create(const char *name, const struct table_plan *unused)
-{
-	(void)unused;
-	fakes[index_of(name)].has_counters = true;
-}
-
-void write_counters_delete(const char *name)
-{
-	assert_true(fakes[index_of(name)].device.exists);
-	fakes[index_of(name)].has_counters = false;
-}
-
-void write_counters_take(const char *name, const struct table_plan *unused, struct route_runs *ret_written)
-{
-	(void)name, (void)unused, (void)ret_written;
-}
-
-int device_rename(const char *name, const char *new_name, bool internal)
-{
-	(void)internal;
-	fail_msg("%s is renamed to %s", name, new_name);
-	return 0;
-}
-
-bool device_has_node(const char *name, struct device_number number)
-{
-	(void)name, (void)number;
-	return true;
-}
-
-int device_make_node(const char *name, struct device_number number)
-{
-	(void)name, (void)number;
-	return 0;
-}
-
-bool read_hold_is_requested(void)
-{
-	return holds_reads;
-}
-
-void device_wait_for_sync_count(const char *name)
-{
-	(void)name;
-}
-
-void device_load_target_module(const char *target)
-{
-	(void)target;
-}
-
-void device_disable_udev_sync(void)
-{
-}
-
-void device_update_nodes(void)
-{
-}
+/* clang-format off */
+void suspend_timeout_start(struct suspend_timeout *, unsigned, const struct device_number *) {}
+void suspend_timeout_stop(struct suspend_timeout *) {}
+bool read_hold_is_requested(void) { return holds_reads; }
+/* clang-format on */
 
 /* --- steps --- */
 
-static void update(void)
+static void apply(int error)
 {
 	steps[0] = '\0';
-	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), 0);
+	exposed_resumes = 0;
+	assert_int_equal(apply_plan(&plan), error);
+	assert_false(devices.exposes_anchor);
 }
 
-/* Two legs in sync. Each later update is a reload. */
+static void update(void)
+{
+	apply(0);
+}
+
+static void stop(void)
+{
+	plan.suspended = true;
+	update();
+	plan.suspended = false;
+}
+
+/* A bit for each device. */
+static unsigned suspended_devices(void)
+{
+	unsigned suspended = 0;
+
+	for (unsigned index = 0; index < DEVICES; index++)
+		suspended |= mapper_info(mapper.kernel, devices.numbers[index]).suspended ? 1U << index : 0;
+	return suspended;
+}
+
+/* Two legs in sync. Each later update is a reload. A device that drops flushes must not stop a mirror that is running. */
 static void activate(bool has_anchor, leg_set_t preferred)
 {
-	memset(fakes, 0, sizeof(fakes));
-	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
-		fakes[leg].device = (struct device){.exists = true, .live = true, .number = LEG_NUMBERS[leg]};
-	has_loop_devices = has_anchor;
+	if (mapper.kernel != nullptr)
+		kernel_free(mapper.kernel);
+	devices = (struct mapper_devices){.anchor_allows_discards = true};
+	memset(devices.numbers, -1, sizeof(devices.numbers));
+	mapper = (struct mapper){.kernel = kernel_new(&(struct kernel_config){.version = 3,
+									      .first_luid = 1,
+									      .blocks_per_region = 1}),
+				 .devices = &devices,
+				 .plan = &plan,
+				 .lacks_loop = !has_anchor};
 	holds_reads = false;
+	refused_swaps = 0;
 	plan = (struct table_plan){.name = "m",
 				   .listed = FIRST_LEGS,
 				   .preferred = preferred,
-				   .size_bytes = 64 << 20,
-				   .region_bytes = 512 << 10,
+				   .size_bytes = (uint64_t)REGIONS * REGION_SECTORS * SECTOR_BYTES,
+				   .region_bytes = REGION_SECTORS * SECTOR_BYTES,
 				   .shortcut = true,
 				   .replace = true,
-				   .legs = {[2].state = LEG_OUT, [3].state = LEG_OUT}};
+				   .legs = {{.major = 8, .minor = 1},
+					    {.major = 8, .minor = 2},
+					    {.state = LEG_OUT},
+					    {.state = LEG_OUT}}};
 	update();
+	mapper.flush_gap = 1;
 }
 
 static void route_writes(void)
@@ -342,6 +186,43 @@ static void route_writes(void)
 
 	route.tables = plan;
 	assert_int_equal(shortcut_apply(&route), 0);
+}
+
+/* --- legs --- */
+
+/* The source dies while leg 2 joins, whose first table reads from it. The next plan suspends the source for a vote. */
+TEST(leg_without_a_table_does_not_block_the_next_plan)
+{
+	activate(true, 0);
+	mapper.refused = leg_bit(2);
+	plan.listed |= leg_bit(2);
+	apply(-ENOPKG);
+	assert_true(mappings[2].exists);
+	plan.listed = FIRST_LEGS;
+	plan.replace = false;
+	plan.legs[0].suspended = true;
+	update();
+	assert_int_equal(suspended_devices(), leg_bit(0));
+	assert_false(mappings[2].exists);
+}
+
+/* The anchor is exposed for NAME:logged only if the source lacks its own. */
+TEST(legs_of_release_0_7_get_the_anchor_with_a_reload_unless_their_disk_is_dead)
+{
+	for (unsigned dead = 0; dead < LEGS_MIN; dead++) {
+		activate(false, 0);
+		assert_false(mappings[DEVICE_LOGGED].live.has_tail);
+		mapper.lacks_loop = false;
+		mapper.refused = leg_bit(dead);
+		plan.replace = false;
+		update();
+		assert_string_equal(steps, "");
+		plan.replace = true;
+		update();
+		assert_true(mappings[!dead].live.has_tail && !mappings[dead].live.has_tail);
+		assert_true(leg_set_has(exposed_resumes, !dead));
+		assert_int_equal(exposed_resumes >> DEVICE_LOGGED & 1, dead == plan.source);
+	}
 }
 
 /* --- the order --- */
@@ -362,52 +243,50 @@ TEST(held_flushes_fail_only_when_no_old_table_takes_writes)
 	route_writes();
 	plan.fail_held = true;
 	update();
-	assert_non_null(strstr(steps, "join m:direct, suspend m:logged, suspend m:flush, resume m:logged, "));
-	assert_int_equal(flushed_suspends, 1U << DEVICE_DIRECT | 1U << DEVICE_LOGGED | 1U << DEVICE_FLUSH);
+	assert_non_null(strstr(steps, "flush m:direct, drain m:direct, suspend m:read, join m:direct, flush "
+				      "m:logged, flush m:flush, resume m:logged, "));
 }
 
 /* That reload has given the logged mirror its new table already, and writes may be waiting in it. */
 TEST(held_flushes_fail_without_a_second_suspend_of_a_stopped_mirror)
 {
 	activate(true, 0);
-	assert_int_equal(stack_suspend(&plan, FIRST_LEGS), 0);
+	stop();
 	plan.fail_held = true;
 	update();
 	assert_non_null(strstr(steps, "resume m:logged, "));
-	assert_null(strstr(steps, "suspend m:logged, "));
+	assert_null(strstr(steps, "flush m:logged, "));
 }
 
 TEST(flushes_go_to_a_mirror_of_their_own)
 {
 	activate(true, 0);
-	assert_true(table_line_equal(&fakes[DEVICE_FLUSH].device.line, &fakes[DEVICE_LOGGED].device.line));
-	assert_int_equal(fakes[DEVICE_MIRROR].below,
+	assert_true(table_line_equal(&mappings[DEVICE_FLUSH].live.line, &mappings[DEVICE_LOGGED].live.line));
+	assert_int_equal(mappings[DEVICE_MIRROR].live.below,
 			 1U << DEVICE_READER | 1U << DEVICE_ROUTE | 1U << DEVICE_FLUSH);
 }
 
 TEST(stop_suspends_flushes_before_the_logged_mirror)
 {
 	activate(true, 0);
-	steps[0] = '\0';
-	assert_int_equal(stack_suspend(&plan, FIRST_LEGS), 0);
+	stop();
 	assert_string_equal(steps, "suspend m:flush, suspend m:read, join m:flush, suspend m:logged, ");
 	update();
-	for (unsigned index = 0; index < DEVICES; index++)
-		assert_false(fakes[index].device.suspended);
+	assert_int_equal(suspended_devices(), 0);
 }
 
 /* A device without a table would complete each flush at once. */
 TEST(flushes_go_to_the_logged_mirror_until_a_reload_creates_their_own)
 {
 	activate(true, 0);
-	fakes[DEVICE_FLUSH] = (struct fake){.below = 0};
+	assert_int_equal(device_remove("m", false) | device_remove("m:flush", false), 0);
 	plan.replace = false;
 	plan.restack_s = 1;
 	update();
-	assert_true(fakes[DEVICE_MIRROR].below >> DEVICE_LOGGED & 1);
+	assert_true(mappings[DEVICE_MIRROR].live.below >> DEVICE_LOGGED & 1);
 	plan.replace = true;
 	update();
-	assert_true(fakes[DEVICE_MIRROR].below >> DEVICE_FLUSH & 1);
+	assert_true(mappings[DEVICE_MIRROR].live.below >> DEVICE_FLUSH & 1);
 }
 
 TEST(only_reads_of_the_source_continue_while_routed_writes_drain)
@@ -430,7 +309,7 @@ TEST(reads_of_the_only_leg_in_sync_continue_while_routed_writes_drain)
 	activate(true, 0);
 	plan.legs[1].state = LEG_OUT;
 	update();
-	assert_string_equal(fakes[DEVICE_READER].device.line.type, "linear");
+	assert_string_equal(mappings[DEVICE_READER].live.line.type, "linear");
 	route_writes();
 	update();
 	assert_non_null(strstr(steps, "suspend m:direct, drain m:direct, suspend m:read, join m:direct, "));
@@ -442,15 +321,14 @@ TEST(no_read_reaches_a_mirror_target_on_a_kernel_that_crashes_on_retries)
 		leg_set_t preferred;
 		unsigned device;
 	} rows[] = {{0, 0}, {1 << 1, 1}, {FIRST_LEGS, DEVICE_SPREAD}};
-	char target[32];
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		activate(true, rows[i].preferred);
 		plan.no_retries = true;
 		update();
-		assert_string_equal(fakes[DEVICE_READER].device.line.type, "linear");
-		(void)snprintf(target, sizeof(target), "%d:%u 0", MAJOR, rows[i].device);
-		assert_string_equal(fakes[DEVICE_READER].device.line.parameters, target);
+		assert_string_equal(mappings[DEVICE_READER].live.line.type, "linear");
+		assert_int_equal(mappings[DEVICE_READER].live.below,
+				 1U << rows[i].device | 1U << DEVICE_LOGGED);
 		route_writes();
 		update();
 		assert_int_equal(strstr(steps, "drain m:direct") != NULL, rows[i].device == plan.source);
@@ -460,21 +338,19 @@ TEST(no_read_reaches_a_mirror_target_on_a_kernel_that_crashes_on_retries)
 TEST(refused_table_suspends_nothing_and_keeps_its_message)
 {
 	activate(true, FIRST_LEGS);
-	fakes[DEVICE_READER].refuses_tables = true;
-	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), -EINVAL);
-	assert_string_equal(failure_text(), "m:read is refused");
-	for (unsigned index = 0; index < DEVICES; index++)
-		assert_false(fakes[index].device.suspended);
-	assert_true(fakes[DEVICE_SPREAD].is_doomed);
+	mapper.refused = 1U << DEVICE_READER;
+	apply(-ENOPKG);
+	assert_string_equal(failure_text(), "the module is missing");
+	assert_int_equal(suspended_devices(), 0);
+	assert_true(mappings[DEVICE_SPREAD].is_doomed);
 }
 
 TEST(flushes_continue_if_the_kernel_rejects_both_tables_at_the_swap)
 {
 	activate(true, 0);
-	fakes[DEVICE_LOGGED].refuses_swap = fakes[DEVICE_FLUSH].refuses_swap = true;
-	assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), -EINVAL);
-	for (unsigned index = 0; index < DEVICES; index++)
-		assert_false(fakes[index].device.suspended);
+	refused_swaps = 1U << DEVICE_LOGGED | 1U << DEVICE_FLUSH;
+	apply(-EINVAL);
+	assert_int_equal(suspended_devices(), 0);
 }
 
 TEST(no_reload_resumes_reads_after_a_rejection_even_if_it_fails)
@@ -483,18 +359,17 @@ TEST(no_reload_resumes_reads_after_a_rejection_even_if_it_fails)
 		activate(true, 0);
 		route_writes();
 		holds_reads = true;
-		fakes[DEVICE_LOGGED].refuses_swap = fails;
-		assert_int_equal(stack_update(&plan, FIRST_LEGS, LEG_NUMBERS), fails ? -EINVAL : -ECANCELED);
-		for (unsigned index = 0; index < DEVICES; index++)
-			assert_int_equal(fakes[index].device.suspended, index == DEVICE_READER);
+		refused_swaps = fails << DEVICE_LOGGED;
+		apply(fails ? -EINVAL : -ECANCELED);
+		assert_int_equal(suspended_devices(), 1U << DEVICE_READER);
 		/* Such a plan has suspended the rejected leg before it gets here. */
 		plan.replace = false;
 		update();
-		assert_false(fakes[DEVICE_READER].device.suspended);
+		assert_int_equal(suspended_devices(), 0);
 	}
 }
 
-/* The fake device_remove() fails the test if its device still has write counters (hazard W5). */
+/* The model ends the test if a device is removed with its write counters (hazard W5). */
 TEST(write_counters_are_deleted_before_their_device_is_replaced_or_removed)
 {
 	activate(true, 0);
@@ -502,9 +377,10 @@ TEST(write_counters_are_deleted_before_their_device_is_replaced_or_removed)
 	update();
 	route_writes();
 	assert_non_null(strstr(steps, "remove m:direct, "));
-	assert_true(fakes[DEVICE_DIRECT].has_counters);
-	assert_int_equal(stack_remove(&plan), 0);
-	assert_false(fakes[DEVICE_DIRECT].device.exists);
+	assert_true(mappings[DEVICE_DIRECT].has_counters);
+	plan.remove = true;
+	update();
+	assert_false(mappings[DEVICE_DIRECT].exists);
 }
 
 /* --- NAME:spread --- */
@@ -513,41 +389,42 @@ TEST(spread_device_is_held_only_during_a_plan)
 {
 	activate(true, FIRST_LEGS);
 	update();
-	assert_int_equal(fakes[DEVICE_SPREAD].below, FIRST_LEGS);
-	assert_true(fakes[DEVICE_READER].below >> DEVICE_SPREAD & 1);
-	assert_true(fakes[DEVICE_SPREAD].is_doomed);
-	steps[0] = '\0';
-	assert_int_equal(stack_remove(&plan), 0);
-	assert_string_equal(steps, "remove m, hold m:spread, remove m:route, remove m:read, remove m:spread, "
-				   "remove m:flush, remove m:logged, ");
+	assert_int_equal(mappings[DEVICE_SPREAD].live.below, FIRST_LEGS);
+	assert_true(mappings[DEVICE_READER].live.below >> DEVICE_SPREAD & 1);
+	assert_true(mappings[DEVICE_SPREAD].is_doomed);
+	plan.remove = true;
+	update();
+	assert_string_equal(steps, "remove m, remove m:route, remove m:read, remove m:flush, remove "
+				   "m:logged, remove m-leg0, remove m-leg1, ");
+	assert_false(mappings[DEVICE_SPREAD].exists);
 }
 
 TEST(source_is_read_if_the_spread_device_cannot_be_made)
 {
 	activate(true, 0);
-	assert_false(fakes[DEVICE_SPREAD].device.exists);
+	assert_false(mappings[DEVICE_SPREAD].exists);
 	plan.preferred = FIRST_LEGS;
-	fakes[DEVICE_SPREAD].refuses_tables = true;
+	mapper.refused = 1U << DEVICE_SPREAD;
 	update();
-	assert_string_equal(spread_failure(), "m:spread is refused");
-	assert_int_equal(fakes[DEVICE_READER].below, 1U << 0 | 1U << DEVICE_LOGGED);
-	assert_false(fakes[DEVICE_SPREAD].device.exists);
+	assert_string_equal(spread_failure(), "the module is missing");
+	assert_int_equal(mappings[DEVICE_READER].live.below, 1U << 0 | 1U << DEVICE_LOGGED);
+	assert_false(mappings[DEVICE_SPREAD].exists);
 }
 
 /* --- a standby --- */
 
 static void assert_protected(bool is_protected)
 {
-	unsigned held = fakes[DEVICE_STANDBY].below_inactive;
+	unsigned held = mappings[DEVICE_STANDBY].inactive.below;
 
-	assert_int_equal(fakes[DEVICE_STANDBY].device.exists, is_protected);
-	assert_false(fakes[DEVICE_STANDBY].device.live);
+	assert_int_equal(mappings[DEVICE_STANDBY].exists, is_protected);
+	assert_false(mappings[DEVICE_STANDBY].live.exists);
 	for (unsigned index = 0; index < DEVICES; index++)
-		held |= fakes[index].below;
+		held |= mappings[index].live.below;
 	for (unsigned index = 0; index < DEVICE_STANDBY; index++) {
-		if (!fakes[index].device.exists)
+		if (!mappings[index].exists)
 			continue;
-		assert_int_equal(fakes[index].is_read_only, is_protected);
+		assert_int_equal(mappings[index].is_read_only, is_protected);
 		assert_true(!is_protected || (held >> index & 1));
 	}
 }
@@ -558,46 +435,35 @@ static void change_role(bool is_standby)
 	plan.replace = false;
 	plan.restack_s = 1;
 	update();
-	standby_protect(&plan);
 }
 
 TEST(internal_devices_are_held_and_read_only_exactly_while_the_top_is_absent)
 {
 	activate(true, FIRST_LEGS);
 	route_writes();
-	standby_protect(&plan);
+	plan.standby = true;
+	update();
 	assert_protected(false);
 	change_role(true);
 	assert_protected(true);
 	change_role(false);
 	assert_protected(false);
 	change_role(true);
-	assert_int_equal(stack_remove(&plan), 0);
-	assert_false(fakes[DEVICE_STANDBY].device.exists);
+	plan.remove = true;
+	update();
+	assert_false(mappings[DEVICE_STANDBY].exists);
 }
 
-TEST(devices_that_cannot_be_held_are_still_made_read_only)
+TEST(devices_that_cannot_be_held_are_still_made_read_only_and_are_held_after_a_failed_plan)
 {
 	activate(true, 0);
-	fakes[DEVICE_STANDBY].refuses_tables = true;
+	mapper.refused = 1U << DEVICE_STANDBY;
 	change_role(true);
-	assert_true(fakes[DEVICE_READER].is_read_only && fakes[0].is_read_only);
-	fakes[DEVICE_STANDBY].refuses_tables = false;
-	standby_protect(&plan);
+	assert_true(mappings[DEVICE_READER].is_read_only && mappings[0].is_read_only);
+	mapper.refused = 1U << DEVICE_LOGGED;
+	plan.replace = true;
+	apply(-ENOPKG);
 	assert_protected(true);
-}
-
-/* --- the write cache flag --- */
-
-TEST(anchor_is_exposed_only_if_the_source_lacks_its_own)
-{
-	activate(true, 0);
-	exposures = 0;
-	update();
-	assert_int_equal(exposures, 1);
-	fakes[plan.source].device.has_tail = true;
-	update();
-	assert_int_equal(exposures, 1);
 }
 
 /* --- discards --- */
@@ -609,9 +475,13 @@ TEST(discards_are_refused_in_both_ways_unless_all_legs_are_in_sync)
 	activate(true, 0);
 	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
 		plan.legs[1].state = states[i];
+		plan.replace = false;
 		update();
-		assert_int_equal(anchor_allows_discards, states[i] == LEG_GOOD);
-		assert_int_equal(fakes[DEVICE_LOGGED].has_error_target, states[i] != LEG_GOOD);
+		assert_string_equal(mappings[1].live.line.type, states[i] == LEG_GOOD ? "linear" : "delay");
+		plan.replace = true;
+		update();
+		assert_int_equal(devices.anchor_allows_discards, states[i] == LEG_GOOD);
+		assert_int_equal(mappings[DEVICE_LOGGED].live.has_error_target, states[i] != LEG_GOOD);
 	}
 }
 
@@ -621,12 +491,12 @@ TEST(flag_is_set_by_an_activation_and_then_left_to_the_administrator)
 {
 	for (unsigned has_anchor = 0; has_anchor <= 1; has_anchor++) {
 		activate(has_anchor, 0);
-		assert_true(fakes[DEVICE_MIRROR].is_stable);
+		assert_true(mappings[DEVICE_MIRROR].has_stable_writes);
 		for (unsigned step = 0; step < 4; step++) {
-			fakes[DEVICE_MIRROR].is_stable = step < 2;
+			mappings[DEVICE_MIRROR].has_stable_writes = step < 2;
 			plan.restack_s = step % 2;
 			update();
-			assert_int_equal(fakes[DEVICE_MIRROR].is_stable, step < 2);
+			assert_int_equal(mappings[DEVICE_MIRROR].has_stable_writes, step < 2);
 		}
 	}
 }

@@ -51,6 +51,13 @@ static int remove_device(unsigned index)
 
 int mapper_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
 {
+	const struct kernel_device info = mapper_info(mapper.kernel, mapper.devices->numbers[index]);
+	const bool resumes = type == KERNEL_RESUME || type == KERNEL_RESUME_NOFLUSH;
+
+	/* A command that changes nothing takes no time. */
+	if ((resumes && !info.suspended && !info.has_inactive) ||
+	    ((type == KERNEL_SUSPEND || type == KERNEL_SUSPEND_NOFLUSH) && info.suspended))
+		return 0;
 	if (type == KERNEL_REMOVE)
 		return remove_device(index);
 	if (type == KERNEL_LOAD && index < LEGS && !table->linear->fails)
@@ -58,8 +65,7 @@ int mapper_command(unsigned index, enum kernel_command_type type, const struct k
 	work.helper->reloads |= type == KERNEL_LOAD && index == DEVICE_LOGGED;
 	if (type == KERNEL_LOAD && index == DEVICE_READER && work.plan->preferred != 0)
 		work.device->local_by = work.helper->daemon;
-	if ((type == KERNEL_RESUME || type == KERNEL_RESUME_NOFLUSH) && index == DEVICE_READER &&
-	    mapper_info(mapper.kernel, work.device->reader).suspended && !work.helper->is_doomed)
+	if (resumes && index == DEVICE_READER && info.suspended && !work.helper->is_doomed)
 		check_resumed_reads();
 	return helper_command(index, type, table);
 }
