@@ -49,6 +49,39 @@ static int remove_device(unsigned index)
 	return helper_command(index, KERNEL_REMOVE, nullptr);
 }
 
+static bool runs(int number)
+{
+	const struct kernel_device info = mapper_info(mapper.kernel, number);
+
+	return info.live && !info.suspended;
+}
+
+/*
+ * Check 22. Most breaches of these rules do harm only if a request falls between two commands, so the rules are checked themselves.
+ * The kernel's state decides, whatever a killed helper has left.
+ */
+static void check_order(unsigned index, enum kernel_command_type type, bool resumes)
+{
+	const struct sim_device *device = work.device;
+	const bool stops = (resumes || type == KERNEL_SUSPEND || type == KERNEL_SUSPEND_NOFLUSH) &&
+			   runs(device->mapper.numbers[index]);
+	const bool routes = runs(device->direct) && !mapper_info(mapper.kernel, device->direct).is_route;
+	const bool is_old = mapper_info(mapper.kernel, device->logged).has_inactive;
+	const char *breach = nullptr;
+
+	if (index == DEVICE_LOGGED && stops &&
+	    (routes || runs(device->reader) || (runs(device->flush) && !work.plan->fail_held)))
+		breach = "NAME:logged stops before the devices beside it (hazards K6, S1)";
+	if (index == DEVICE_FLUSH && stops && (type == KERNEL_SUSPEND || type == KERNEL_RESUME) &&
+	    (routes || (is_old && runs(device->logged))))
+		breach = "held flushes fail while an old table takes writes (hazard K31)";
+	if ((index == DEVICE_READER || index == DEVICE_FLUSH || index == DEVICE_DIRECT) && resumes &&
+	    is_old && work.helper->reloads)
+		breach = "a device resumes before NAME:logged has its new table (hazards K6, S1)";
+	if (breach != nullptr)
+		sim_fail(work.sim, 22, "node %u: %s", work.node->id, breach);
+}
+
 int mapper_command(unsigned index, enum kernel_command_type type, const struct kernel_table *table)
 {
 	const struct kernel_device info = mapper_info(mapper.kernel, mapper.devices->numbers[index]);
@@ -58,6 +91,7 @@ int mapper_command(unsigned index, enum kernel_command_type type, const struct k
 	if ((resumes && !info.suspended && !info.has_inactive) ||
 	    ((type == KERNEL_SUSPEND || type == KERNEL_SUSPEND_NOFLUSH) && info.suspended))
 		return 0;
+	check_order(index, type, resumes);
 	if (type == KERNEL_REMOVE)
 		return remove_device(index);
 	if (type == KERNEL_LOAD && index < LEGS && !table->linear->fails)
