@@ -282,6 +282,10 @@ void superblock_apply(struct superblock *superblock, const struct leg_change *ch
 struct superblock superblock_for_new_disk(const struct superblock *source, unsigned leg,
 					  const struct uuid *disk, uint64_t wall_s);
 
+/* Returns what `re-add` writes over `old`. It says that the disk is incomplete, in case the others are lost. */
+struct superblock superblock_for_returning_disk(const struct superblock *source, const struct superblock *old,
+						uint64_t wall_s);
+
 /* True if the superblock is the initial one of a new disk or a spare, from superblock_for_new_disk(). */
 bool superblock_is_of_new_disk(const struct superblock *superblock);
 

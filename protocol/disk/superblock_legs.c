@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "protocol/disk/ranking.h"
-#include "protocol/disk/superblock.h"
+#include "protocol/disk/superblock_v1.h"
 
 /* --- sets --- */
 
@@ -262,6 +262,47 @@ struct superblock superblock_for_new_disk(const struct superblock *source, unsig
 	superblock.legs[superblock.source].disk = source->legs[source->self].disk;
 	superblock.legs[superblock.source].since_s = source->legs[source->self].since_s;
 	superblock.legs[superblock.source].number = leg < superblock.source;
+	return superblock;
+}
+
+/* It is lower than that of the source, and higher than those of disks that left the mirror before this one. */
+static uint64_t returning_generation(const struct superblock *returning, const struct superblock *source)
+{
+	uint64_t generation = generation_decided(returning->generation), era = superblock_era(source);
+
+	if (!generation_has_epoch(generation) || generation < generation_decided(source->generation))
+		return generation;
+	/*
+	 * The conversion to format version 2 reached only this disk, and an older daemon then failed the
+	 * disk. So return a generation of version 1 below the source's last one, whose count is `era` or
+	 * `era` - 1.
+	 */
+	return (era > 2 ? era - 2 : 0) * GENERATION_NODES + 1;
+}
+
+struct superblock superblock_for_returning_disk(const struct superblock *source, const struct superblock *old,
+						uint64_t wall_s)
+{
+	struct superblock superblock = *source;
+	unsigned self = old->self;
+
+	superblock.generation = returning_generation(old, source);
+	superblock.self = self;
+	superblock.source = source->self;
+	/* Version 1 cannot list what has been added since the disk failed. */
+	if (!generation_has_epoch(superblock.generation) && !superblock_is_plain(source)) {
+		memcpy(superblock.legs, old->legs, sizeof(superblock.legs));
+		superblock.listed = old->listed;
+		superblock.source = leg_set_first(superblock.listed & ~leg_bit(self));
+	}
+	superblock.proposal = (struct leg_change){.wanted = false};
+	superblock.upkeep = (struct upkeep){.is_spare = false};
+	superblock.reservation = 0;
+	superblock.legs[superblock.source].state = LEG_GOOD;
+	superblock.legs[self].state = LEG_BUILDING;
+	superblock.legs[self].is_given_up = false;
+	superblock.legs[self].since_s = wall_s;
+	superblock.legs[self].since_epoch = generation_epoch(superblock.generation);
 	return superblock;
 }
 

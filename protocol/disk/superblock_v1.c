@@ -62,20 +62,6 @@ struct superblock superblock_converted(const struct superblock *superblock)
 	return first;
 }
 
-uint64_t superblock_returning_generation(const struct superblock *returning, const struct superblock *source)
-{
-	uint64_t generation = generation_decided(returning->generation), era = superblock_era(source);
-
-	if (!generation_has_epoch(generation) || generation < generation_decided(source->generation))
-		return generation;
-	/*
-	 * The conversion to format version 2 reached only this disk, and an older daemon then failed the
-	 * disk. So return a generation of version 1 below the source's last one, whose count is `era` or
-	 * `era` - 1.
-	 */
-	return (era > 2 ? era - 2 : 0) * GENERATION_NODES + 1;
-}
-
 /* --- comparing the superblocks of two disks --- */
 
 /*

@@ -41,12 +41,6 @@ uint64_t superblock_era(const struct superblock *superblock);
  */
 struct superblock superblock_converted(const struct superblock *superblock);
 
-/*
- * Returns the generation (sequence number) for the superblock that `re-add` writes to a failed disk. It is
- * lower than that of the source, and higher than those of disks that left the mirror before this one.
- */
-uint64_t superblock_returning_generation(const struct superblock *returning, const struct superblock *source);
-
 /* --- comparing the superblocks of two disks, where version 1 has nothing but the clock --- */
 
 /*

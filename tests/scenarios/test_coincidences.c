@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "protocol/disk/selection.h"
-#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/more_legs.h"
 #include "tests/unit/runner.h"
 
@@ -150,10 +149,7 @@ static void search_meets_re_add(size_t blocks, bool ends_after_join)
 	fail_leg(cluster, 1);
 	old = label_on_disk(cluster, 1);
 	label = label_on_disk(cluster, 0);
-	label.generation = superblock_returning_generation(&old, &label);
-	label.self = 1;
-	label.legs[1].state = LEG_BUILDING;
-	label.legs[1].since_epoch = generation_epoch(label.generation);
+	label = superblock_for_returning_disk(&label, &old, label.legs[1].since_s);
 	prepare_blocks(cluster, &label, blocks);
 	searches_wait(cluster, true);
 	command_begins(cluster, 3, &ACTIVATION);

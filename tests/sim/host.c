@@ -60,6 +60,11 @@ static void timer_arm(struct sim *sim, struct sim_node *node)
 	sim_plan(sim, SIM_TIMER, node->id, due_ns > sim->now_ns ? due_ns - sim->now_ns : US)->a = due_ns;
 }
 
+uint64_t host_wall_s(const struct sim *sim, unsigned number)
+{
+	return (uint64_t)(1700000000 + sim->nodes[number].clock_skew_s) + sim->now_ns / SECOND;
+}
+
 void host_step(struct sim *sim, unsigned number, struct event *event)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -69,7 +74,7 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 	setup_faults_inspect(sim, number, event);
 	discards_show(sim, node, event);
 	event->now_ns = sim->now_ns;
-	event->wall_s = (uint64_t)(1700000000 + node->clock_skew_s) + sim->now_ns / SECOND;
+	event->wall_s = host_wall_s(sim, number);
 	if (event->type == EVENT_VIEW || event->type == EVENT_COMMAND || event->type == EVENT_COMMAND_ENDED ||
 	    event->type == EVENT_NODE_DEAD)
 		request_rate_note_change(sim, 0);

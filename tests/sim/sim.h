@@ -925,6 +925,7 @@ void host_input_free(struct input *input);
 /* `channel_ns` keeps the order of inputs of one origin; NULL: none. */
 void host_post(struct sim *sim, unsigned node, struct input *input, uint64_t *channel_ns, uint64_t delay_ns);
 void host_step(struct sim *sim, unsigned node, struct event *event);
+uint64_t host_wall_s(const struct sim *sim, unsigned node);
 void host_input_event(struct sim *sim, struct sim_event *event);
 void host_timer(struct sim *sim, const struct sim_event *event);
 void host_reply(struct sim *sim, const struct sim_event *event);

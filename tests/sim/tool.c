@@ -12,7 +12,6 @@
 #include "common/disk_name.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"
-#include "protocol/disk/superblock_v1.h"
 #include "tests/sim/damage.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/model.h"
@@ -205,30 +204,6 @@ static struct sim_disk *choose_new_disk(struct sim *sim, const struct tool *tool
 	return NULL;
 }
 
-/* The superblock of the source, changed to say that the disk is not complete. */
-static void make_returning_label(struct superblock *label, const struct superblock *old)
-{
-	bool is_plain = superblock_is_plain(label);
-
-	label->generation = superblock_returning_generation(old, label);
-	label->source = label->self;
-	label->self = old->self;
-	/* Version 1 cannot list what has been added since the disk failed. */
-	if (!generation_has_epoch(label->generation) && !is_plain) {
-		memcpy(label->legs, old->legs, sizeof(label->legs));
-		label->listed = old->listed;
-		label->source = leg_set_first(label->listed & ~leg_bit(old->self));
-	}
-	label->legs[label->source].state = LEG_GOOD;
-	label->proposal = (struct leg_change){.wanted = false};
-	label->upkeep = (struct upkeep){.is_spare = false};
-	label->legs[old->self].disk = old->legs[old->self].disk;
-	label->legs[old->self].state = LEG_BUILDING;
-	label->legs[old->self].since_epoch = generation_epoch(label->generation);
-	label->legs[old->self].is_given_up = false;
-	label->reservation = 0;
-}
-
 /* A member that has failed or left since the drain may still have I/O in flight. */
 static bool is_drained(const struct tool *tool, const struct status_mirror *status)
 {
@@ -311,7 +286,7 @@ static bool choose_disk(struct sim *sim, struct tool *tool)
 	    may_be_overwritten(sim, &status.legs[tool->number], &old)) {
 		differences_disk_returns(sim, failed);
 		tool->disk = failed;
-		make_returning_label(&tool->label, &old);
+		tool->label = superblock_for_returning_disk(&tool->label, &old, host_wall_s(sim, tool->node));
 		return true;
 	}
 	/* The refusal of `re-add` advises `replace`. */

@@ -371,11 +371,11 @@ TEST(test_returning_disk_stays_below_the_source)
 	struct superblock first = superblock_converted(&old),
 			  old_source = sample_failed(V1_GENERATION + 64, 0, 1);
 
-	assert_int_equal(superblock_returning_generation(&proposal, &source), epoch(4));
-	assert_int_equal(superblock_returning_generation(&old, &source), V1_GENERATION);
-	assert_true(superblock_returning_generation(&first, &old_source) < old_source.generation);
+	assert_int_equal(superblock_for_returning_disk(&source, &proposal, 0).generation, epoch(4));
+	assert_int_equal(superblock_for_returning_disk(&source, &old, 0).generation, V1_GENERATION);
+	assert_true(superblock_for_returning_disk(&old_source, &first, 0).generation < old_source.generation);
 	source = superblock_converted(&old_source);
-	assert_true(superblock_returning_generation(&first, &source) < old_source.generation);
+	assert_true(superblock_for_returning_disk(&source, &first, 0).generation < old_source.generation);
 }
 
 /* Leg 0 has failed leg 1 at the time 1000. The other superblock is that of leg 1, beside a new disk for leg 0. */

@@ -138,12 +138,7 @@ static void re_add(struct disk *mirror, unsigned leg)
 	if (disk == NULL || superblocks_diverge(&disk->superblock, &label) ||
 	    generation_is_ahead(disk->superblock.generation, label.generation))
 		return;
-	label.generation = superblock_returning_generation(&disk->superblock, &label);
-	label.self = leg;
-	label.upkeep = (struct upkeep){.is_spare = false};
-	label.legs[leg].state = LEG_BUILDING;
-	label.legs[leg].is_given_up = false;
-	label.legs[leg].since_epoch = generation_epoch(label.generation);
+	label = superblock_for_returning_disk(&label, &disk->superblock, label.legs[leg].since_s);
 	*disk = (struct disk){label, mirror->decision, true};
 	if (below(6) != 0)
 		decide(mirror, change_of(mirror, leg_bit(leg), LEG_BUILDING), 1);

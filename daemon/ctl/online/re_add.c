@@ -12,7 +12,6 @@
 #include "daemon/ctl/online/legs.h"
 #include "daemon/ctl/outcome.h"
 #include "protocol/disk/selection.h"
-#include "protocol/disk/superblock_v1.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
 static const struct labelled_disk *find_returning(const struct arguments *arguments,
@@ -107,36 +106,11 @@ static bool write_returning(const struct disk *disk, const struct superblock *la
 	return good;
 }
 
-/* It says that the disk is not complete: if the other disks are lost, nobody takes it for a good one. */
-static struct superblock returning_label(const struct labelled_disk *disk, const struct superblock *mirror)
-{
-	struct superblock label = *mirror;
-	unsigned self = disk->label.self;
-
-	label.generation = superblock_returning_generation(&disk->label, mirror);
-	label.self = self;
-	label.source = mirror->self;
-	/* Version 1 cannot list what has been added since the disk failed. */
-	if (!generation_has_epoch(label.generation) && !superblock_is_plain(mirror)) {
-		memcpy(label.legs, disk->label.legs, sizeof(label.legs));
-		label.listed = disk->label.listed;
-		label.source = leg_set_first(label.listed & ~leg_bit(self));
-	}
-	label.proposal = (struct leg_change){.wanted = false};
-	label.upkeep = (struct upkeep){.is_spare = false};
-	label.reservation = 0;
-	label.legs[label.source].state = LEG_GOOD;
-	label.legs[self].state = LEG_BUILDING;
-	label.legs[self].is_given_up = false;
-	label.legs[self].since_s = (uint64_t)time(NULL);
-	label.legs[self].since_epoch = generation_epoch(label.generation);
-	return label;
-}
-
 static bool disk_renew(const struct arguments *arguments, const struct labelled_disk *labelled,
 		       const struct superblock *mirror)
 {
-	struct superblock label = returning_label(labelled, mirror);
+	struct superblock label = superblock_for_returning_disk(mirror, &labelled->label,
+								(uint64_t)time(NULL));
 	struct disk disk;
 	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 		    metadata_is_unchanged(&disk, labelled);
