@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "tests/unit/unit.h"
 
@@ -22,14 +23,14 @@ static void change_handles(atomic_uint *calls)
 	--*calls;
 }
 
-/* --- libcpg --- */
+/* --- libcpg; a handle is its descriptor, so one that is never finalized shows as a leak --- */
 
 cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t cpg_model, cpg_model_data_t *data,
 				void *context)
 {
 	assert_int_equal(cpg_model, CPG_MODEL_V1);
 	change_handles(&corosync.cpg_handle_calls);
-	*handle = 1;
+	*handle = (uint64_t)eventfd(0, EFD_CLOEXEC);
 	corosync.cpg = *(cpg_model_v1_data_t *)data;
 	corosync.cpg_context = context;
 	return CS_OK;
@@ -39,7 +40,7 @@ cs_error_t cpg_finalize(cpg_handle_t handle)
 {
 	const struct timespec pause = {.tv_nsec = 1000000};
 
-	(void)handle;
+	close((int)handle);
 	change_handles(&corosync.cpg_handle_calls);
 	corosync.finalizes++;
 	while (corosync.hangs)
@@ -56,8 +57,7 @@ cs_error_t cpg_context_get(cpg_handle_t handle, void **ret_context)
 
 cs_error_t cpg_fd_get(cpg_handle_t handle, int *ret_fd)
 {
-	(void)handle;
-	*ret_fd = eventfd(0, EFD_CLOEXEC);
+	*ret_fd = (int)handle;
 	return CS_OK;
 }
 
@@ -131,7 +131,7 @@ cs_error_t quorum_model_initialize(quorum_handle_t *handle, quorum_model_t quoru
 {
 	assert_int_equal(quorum_model, QUORUM_MODEL_V1);
 	change_handles(&corosync.quorum_handle_calls);
-	*handle = 1;
+	*handle = (uint64_t)eventfd(0, EFD_CLOEXEC);
 	*ret_type = QUORUM_SET;
 	corosync.quorum = *(quorum_model_v1_data_t *)data;
 	corosync.quorum_context = context;
@@ -140,7 +140,7 @@ cs_error_t quorum_model_initialize(quorum_handle_t *handle, quorum_model_t quoru
 
 cs_error_t quorum_finalize(quorum_handle_t handle)
 {
-	(void)handle;
+	close((int)handle);
 	return CS_OK;
 }
 

@@ -12,6 +12,7 @@ port_tests = {
   'crew': [],
   'deep_copies': [],
   'defaults_file': [],
+  'device': ['nanosleep'],
   'device_facts': ['dm_read_sole_target'],
   'device_node': [],
   'disks': [],
@@ -21,6 +22,7 @@ port_tests = {
   'external_trace': [],
   'fencer': [],
   'find': [],
+  'healer': [],
   'health': [],
   'health_events': ['open64', 'ioctl', 'qb_loop_poll_add', 'qb_loop_timer_add'],
   'io_lock': [],
@@ -36,6 +38,7 @@ port_tests = {
   'salvaged_reads': [],
   'shutdown_watch': [],
   'state_files': ['opendir', 'crew_stop'],
+  'supervisor': [],
   'survey': ['find_labels', 'find_open'],
   'table_files': [],
   'tables': [],
@@ -49,7 +52,7 @@ port_tests += have_corosync ? {'cpg': []} : {}
 port_tests += have_dlm ? {'dlm': []} : {}
 foreach name, wrapped : port_tests
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
-    dependencies: [port_test_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
+    dependencies: [port_test_dep, checked_exit_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach

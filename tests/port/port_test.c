@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -172,6 +173,15 @@ int port_test_teardown(void **state)
 	nftw(test->dir, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
 	free(test->events);
 	free(test);
+	return 0;
+}
+
+int port_test_reap(void **)
+{
+	const uint64_t deadline_ns = port_test_now_ns() + PORT_TEST_TIMEOUT_NS;
+
+	while (waitpid(-1, NULL, WNOHANG) >= 0 && port_test_now_ns() < deadline_ns)
+		(void)usleep(1000);
 	return 0;
 }
 

@@ -33,6 +33,9 @@ struct port_test {
 int port_test_setup(void **state);
 int port_test_teardown(void **state);
 
+/* A group teardown for programs whose helpers outlive their port: waits for all children to end. */
+int port_test_reap(void **state);
+
 /* Run the loop until at least so many events were seen since the setup; fails the test when they
  * do not come. More may have come: what several jobs finished while this thread did not run is
  * posted at once. */

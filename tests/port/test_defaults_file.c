@@ -142,5 +142,5 @@ int main(void)
 {
 	file = memfd_create("defaults", MFD_CLOEXEC);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", file);
-	return run_registered_tests();
+	return run_registered_tests() != 0 || close(file) != 0;
 }

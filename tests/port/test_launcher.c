@@ -144,6 +144,7 @@ static int teardown(void **state)
 
 TEST_SETUP(setup);
 TEST_TEARDOWN(teardown);
+GROUP_TEARDOWN(port_test_reap);
 
 TEST(helper_gets_arguments_input_and_lock)
 {

@@ -52,6 +52,8 @@ static int teardown(void **state)
 {
 	listener_watch_free(watch);
 	watch = NULL;
+	close(kernel_log);
+	kernel_log = -1;
 	return port_test_teardown(state);
 }
 

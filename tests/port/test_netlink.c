@@ -668,6 +668,12 @@ static void a_first_request_that_was_never_noted_is_repeated(void **state)
 	assert_int_equal(counts[5000 + queued], 0);
 	outstanding_former(outstanding, NULL, hand_count, counts);
 	assert_int_equal(counts[5000 + queued], 1);
+	/* However far ahead the next request is, a daemon has read only so many. */
+	memset(counts, 0, sizeof(counts));
+	outstanding_former(outstanding, &(uint32_t){queued + 100}, hand_count, counts);
+	outstanding_former(outstanding, &(uint32_t){queued + 102}, hand_count, counts);
+	for (uint32_t i = 0; i < 200; i++)
+		assert_int_equal(counts[5000 + queued + i], i < OUTSTANDING_READ_MAX || i == 100 || i == 101);
 	outstanding_close(outstanding);
 }
 

@@ -608,5 +608,5 @@ int main(void)
 	    PORT_TEST(test_route_is_locked_before_its_helper_starts),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, NULL, port_test_reap);
 }

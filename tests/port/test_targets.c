@@ -20,6 +20,7 @@
 
 TEST_SETUP(port_test_setup);
 TEST_TEARDOWN(port_test_teardown);
+GROUP_TEARDOWN(port_test_reap);
 
 #define POLLS_MAX 10000
 

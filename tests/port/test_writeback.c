@@ -372,6 +372,16 @@ TEST(slow_reads_cap_all_devices_on_their_mirror_until_they_end)
 	assert_limit(MIRROR, 140, true);
 }
 
+TEST(slow_reads_of_a_device_above_the_mirror_cap_nothing)
+{
+	daemon_starts();
+	assert_limit(VOLUME, INITIAL_MIB, true);
+	put_text(VOLUME, "inflight", "1 16");
+	put_text(VOLUME, "stat", "8 0 64 1024 100 0 204800 16000 0 0 0 0 0 0 0");
+	writeback_limits_follow_reads(&limits, 1000);
+	assert_limit(VOLUME, INITIAL_MIB, true);
+}
+
 TEST(cap_ends_with_the_daemon)
 {
 	daemon_starts();

@@ -92,7 +92,8 @@ if build_daemon
     program_tests += {'watchdog': port_dep}
   endif
   foreach name, dep : program_tests
-    test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep, checked_heap_dep],
-      override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
+    test(name, executable('test_' + name, 'test_@0@.c'.format(name),
+      dependencies: [dep, cmocka_dep, checked_heap_dep, checked_exit_dep], override_options: barely_optimized),
+      suite: 'unit', protocol: 'exitcode')
   endforeach
 endif

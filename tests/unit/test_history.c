@@ -184,12 +184,20 @@ static void copying_has_a_rate(void **state)
 				      : "");
 		assert_int_equal(mirror.copy_bytes_per_s, 20 * 1000);
 	}
+	/* The rate is an average over 10 to 20 s. */
+	assert_said(2, "");
+	assert_in_range(mirror.copy_bytes_per_s, 16 * 1000, 18 * 1000);
+	assert_said(18, "");
+	assert_int_equal(mirror.copy_bytes_per_s, 0);
+	mirror.dirty_regions++;
+	assert_said(1, "");
+	assert_int_equal(mirror.copy_bytes_per_s, 0);
 	mirror.dirty_regions = 0;
 	trouble(REASON_LEG_CHANGE, "leg 1 is about to become good", "");
 	assert_said(5, "");
 	mirror.state = MIRROR_GOOD;
 	trouble(REASON_NONE, "", "");
-	assert_said(1, "notice data: both legs are identical, after 36 s\n");
+	assert_said(1, "notice data: both legs are identical, after 57 s\n");
 	assert_int_equal(mirror.copy_bytes_per_s, 0);
 }
 

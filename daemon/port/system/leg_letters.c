@@ -33,7 +33,7 @@ int leg_letters_parse(const char *line, const struct target_layout *target, stru
 	struct leg_letters letters = {""};
 
 	*ret_letters = letters;
-	if (target->leg_count > TARGET_LEGS_MAX || *at++ != (char)('0' + target->leg_count))
+	if (*at++ != (char)('0' + target->leg_count))
 		return -ESTALE;
 	for (unsigned leg = 0; leg < target->leg_count; leg++) {
 		struct device_id device;
