@@ -1,271 +1,524 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What check-setup finds on a made-up host with one disk: kernel defects, endless queueing, and autoactivation. */
-#include <fcntl.h>
+/* Runs check-setup on each of the made-up hosts in setup_hosts, which also explains their notation. */
+#include <errno.h>
+#include <fnmatch.h>
 #include <glob.h>
+#include <libudev.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
+#include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/members.h"
-#include "daemon/ctl/setup/place.h"
+#include "daemon/ctl/commands.h"
 #include "daemon/ctl/setup/query.h"
 #include "daemon/ctl/setup/setup.h"
 #include "daemon/port/system/disk_queue.h"
+#include "daemon/port/system/dm_status.h"
 #include "daemon/port/system/kernel_modules.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 #include "tests/unit/runner.h"
 
-static const struct host {
-	const char *findings, *release;
-	const char *multipathd; /* a shell command in its place; NULL: the disk does not queue */
-	const char *path_timeout;
-	bool panics, has_large_sectors, is_nvme, lacks_switch, spreads_reads, has_bfq;
-	const char *symbols; /* NULL: the kernel does not list them */
-} HOSTS[] = {
-    {"", .release = "6.8.0"},
-    {"kernel-defect:hung-task ", "6.8.0", .panics = true},
-    {"kernel-defect:large-sectors ", "6.8.0", .has_large_sectors = true},
-    {"", "6.12.0", .panics = true, .has_large_sectors = true},
-    {"kernel-defect:misaligned-io ", .release = "6.18.1"},
-    {"kernel-defect:misaligned-io ", "6.12.0-264.el10",
-     .symbols = "0 T bio_split_io_at\n0 t list_next_page\t[dm_mod]\n0 t bio_next_page\t[dm_mod]\n"},
-    {"", .release = "7.2.6"},
-    {"", .release = "7.3.0"},
-    {"", .release = "5.17.15"},
-    {"", "6.1", .lacks_switch = true},
-    {"", "6.1", .spreads_reads = true},
-    {"kernel-module:module ", "6.1", .lacks_switch = true, .spreads_reads = true},
-    {"nvme-multipath:disk ", "6.1", .is_nvme = true},
-    {"path-timeout:disk ", "6.1", .path_timeout = "20"},
-    {"", "6.1", .path_timeout = "19"},
-    {"", "6.1", .path_timeout = "off"},
-    {"io-scheduler:sda ", "6.1", .has_bfq = true},
-    {"endless-queueing:disk ", "6.1", .multipathd = "echo map2/5 chk; echo map/on"},
-    {"endless-queueing:disk ", "6.1", .multipathd = "echo map/-"},
-    {"endless-queueing:disk ", "6.1", .multipathd = "exit 1"},
-    {"", "6.1", .multipathd = "echo map2/on; echo map/5 chk"},
-    {"", "6.1", .multipathd = "echo map/9 sec"},
-    {"", "6.1", .multipathd = "echo map/off"},
-    {"", "6.1", .multipathd = "echo timeout"},
-    {"", "6.1", .multipathd = "echo error -104 receiving packet; exit 1"},
-};
+constexpr unsigned MAJOR = 4095; /* no real device has it */
 
-static const struct host *host;
-static char findings[256], programs[] = "/tmp/setup-host-XXXXXX";
+static const char TABLE[] = {
+#embed "setup_hosts"
+    , '\0'};
 
-int uname(struct utsname *name)
+static struct json_object *texts, *named_edits;
+static const char *host; /* NULL: programs are real */
+static struct {
+	const char *key, *value;
+} facts[128];
+static size_t fact_count;
+static char transcript[1 << 16];
+
+/* --- texts, which last as long as the test --- */
+
+[[gnu::format(printf, 1, 2)]] static char *text(const char *format, ...)
 {
-	(void)snprintf(name->release, sizeof(name->release), "%s", host->release);
-	return 0;
-}
-
-FILE *fopen(const char *path, const char *mode)
-{
-	int fd;
-
-	if (strcmp(path, "/proc/kallsyms") == 0)
-		return host->symbols == NULL ? NULL
-					     : fmemopen((char *)host->symbols, strlen(host->symbols), "r");
-	fd = open(path, mode[0] == 'r' ? O_RDONLY : O_WRONLY | O_CREAT | O_TRUNC, 0600);
-	return fd < 0 ? NULL : fdopen(fd, mode);
-}
-
-const char *kernel_module_name(enum kernel_module module)
-{
-	(void)module;
-	return "module";
-}
-
-enum module_state kernel_module_state(const char *root, enum kernel_module module)
-{
-	(void)root;
-	return module == MODULE_SWITCH && host->lacks_switch ? MODULE_MISSING : MODULE_PRESENT;
-}
-
-bool sysfs_any_reads(const char *pattern, const char *text)
-{
-	return host->panics && strcmp(pattern, "/proc/sys/kernel/hung_task_panic") == 0 &&
-	       strcmp(text, "1") == 0;
-}
-
-bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
-{
-	(void)device;
-	return snprintf(ret_text, size, "%s", strcmp(name, "dm/uuid") == 0 ? "mirrorlogd-1" : "map") > 0;
-}
-
-bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
-{
-	(void)device, (void)name, (void)ret_number;
-	return false;
-}
-
-bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk))
-{
-	return match_fn(device);
-}
-
-void sysfs_visit_all(sysfs_visit_fn *visit, void *context)
-{
-	visit(context, 0);
-}
-
-void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, void *context)
-{
-	(void)device, (void)directory, (void)visit, (void)context;
-}
-
-void sysfs_visit_stack(dev_t device, sysfs_visit_fn *visit, void *context)
-{
-	visit(context, device);
-}
-
-bool sysfs_read_path(const char *path, char *ret_text, size_t size)
-{
-	(void)path;
-	return snprintf(ret_text, size, "%s", host->path_timeout) > 0;
-}
-
-int __wrap_glob64(const char *pattern, int flags, void *error_fn, glob_t *ret_paths);
-int __real_glob64(const char *pattern, int flags, void *error_fn, glob_t *ret_paths);
-
-int __wrap_glob64(const char *pattern, int flags, void *error_fn, glob_t *ret_paths)
-{
-	return __real_glob64(host->path_timeout != NULL && strstr(pattern, "iscsi") != NULL ? "/" : pattern,
-			     flags, error_fn, ret_paths);
-}
-
-bool sysfs_is_nvme_multipath(dev_t device)
-{
-	(void)device;
-	return host->is_nvme;
-}
-
-void disk_queues_visit(dev_t device, queue_visit_fn *visit, void *context)
-{
-	(void)device;
-	visit(context, "sda");
-}
-
-bool disk_queue_has_bfq(const char *queue)
-{
-	(void)queue;
-	return host->has_bfq;
-}
-
-bool multipath_is_map_uuid(const char *uuid)
-{
-	(void)uuid;
-	return false;
-}
-
-bool multipath_map_has_no_path(dev_t device)
-{
-	(void)device;
-	return false;
-}
-
-bool multipath_map_queues(dev_t device)
-{
-	(void)device;
-	return host->multipathd != NULL;
-}
-
-enum disk_role inventory_role(const struct found_mirror *mirror, const struct labelled_disk *disk)
-{
-	(void)mirror, (void)disk;
-	return ROLE_MEMBER;
-}
-
-const struct found_mirror *inventory_called(const struct found_disks *found, const char *name,
-					    const struct found_mirror *except)
-{
-	(void)found, (void)name, (void)except;
-	return NULL;
-}
-
-bool has_one_writer(const struct found_mirror *mirror)
-{
-	(void)mirror;
-	return false;
-}
-
-const char *report_format(const char *format, ...)
-{
-	static char text[512];
 	va_list arguments;
+	char *made;
 
 	va_start(arguments, format);
-	(void)vsnprintf(text, sizeof(text), format, arguments);
+	assert_true(vasprintf(&made, format, arguments) >= 0);
 	va_end(arguments);
-	return text;
+	struct json_object *kept = json_object_new_string(made);
+
+	free(made);
+	(void)json_object_array_add(texts, kept);
+	return (char *)json_object_get_string(kept);
 }
 
-void report_add(const char *code, enum health severity, const char *subject, const char *text,
-		const char *consequence, const char *help)
+/* Like strsep(), for a separator of several characters. */
+static char *cut(char **rest, const char *separator)
 {
-	size_t used = strlen(findings);
+	char *part = *rest, *end = part != NULL ? strstr(part, separator) : NULL;
 
-	(void)severity, (void)text, (void)consequence, (void)help;
-	(void)snprintf(findings + used, sizeof(findings) - used, "%s:%s ", code, subject);
+	*rest = end != NULL ? end + strlen(separator) : NULL;
+	if (end != NULL)
+		*end = '\0';
+	return part;
 }
 
-void report_unchecked(const char *code, const char *format, ...)
+#define FOR_PARTS(part, whole, separator)                                                                    \
+	for (char *part##_rest = text("%s", whole), *(part); ((part) = cut(&part##_rest, separator)) != NULL;)
+
+static char *replace_all(const char *whole, const char *old, const char *new)
 {
-	(void)code, (void)format;
+	static char result[sizeof(TABLE)];
+	char *end = result;
+
+	FOR_PARTS (part, whole, old)
+		end = stpcpy(stpcpy(end, part), part_rest != NULL ? new : "");
+	return text("%s", result);
 }
 
-static int make_programs(void **state)
+static void record(const char *line)
 {
-	(void)state;
-	if (mkdtemp(programs) == NULL || setenv("PROGRAMS", programs, 1) != 0 ||
-	    setenv("PATH", programs, 1) != 0)
-		return -1;
-	queries_begin();
-	return system(
-	    "cd \"$PROGRAMS\" && printf '#!/bin/sh\\neval \"$ANSWER\"' >multipathd && chmod +x multipathd && "
-	    "ln multipathd lvm");
+	(void)snprintf(transcript + strlen(transcript), sizeof(transcript) - strlen(transcript), "%s\n",
+		       line);
 }
 
-static int remove_programs(void **state)
+/* --- the host --- */
+
+static void read_host(void)
 {
-	(void)state;
-	return system("rm -r \"$PROGRAMS\"");
-}
+	char *plain = text("%s", host), *end = plain;
+	bool is_anchor = false;
 
-GROUP_SETUP(make_programs);
-GROUP_TEARDOWN(remove_programs);
-
-TEST(each_host_has_its_findings)
-{
-	static struct labelled_disk disk = {.major = 1, .path = "disk"};
-	const struct labelled_disk *disks[] = {&disk, NULL};
-	struct found_mirror mirror = {.disks = {disks, 1}, .current = &disk};
-	struct setup setup = {.found = {.mirrors = &mirror, .mirror_count = 1}, .fence_timeout_s = 60};
-
-	for (host = HOSTS; host < HOSTS + sizeof(HOSTS) / sizeof(HOSTS[0]); host++) {
-		findings[0] = '\0';
-		disk.traits.sector_bytes = host->has_large_sectors ? 4096 : 512;
-		disk.label.upkeep.settings.values[SETTING_SPREAD_READS] = host->spreads_reads;
-		assert_int_equal(setenv("ANSWER", host->multipathd != NULL ? host->multipathd : "", 1), 0);
-		check_kernel(&setup);
-		check_queueing(&setup);
-		assert_string_equal(findings, host->findings);
+	for (const char *at = host; *at != '\0'; at++)
+		if (*at == '%')
+			is_anchor = !is_anchor;
+		else if (!is_anchor)
+			*end++ = *at;
+	end[-1] = '\0';
+	fact_count = 0;
+	FOR_PARTS (line, plain, "\n") {
+		facts[fact_count].key = cut(&line, ": ");
+		facts[fact_count++].value = line;
 	}
 }
 
-TEST(null_in_a_list_of_lvm_is_skipped)
+/* NULL if the host lacks it. */
+static char *value_of(const char *key)
 {
-	static const char LVM[] = "test $1 = config && echo 'list=[null,\"vg\"]' || "
-				  "echo '{\"report\": [{\"lv\": [{\"vg_name\": \"vg\", "
-				  "\"vg_autoactivation\": \"1\", \"lv_autoactivation\": \"1\"}]}]}'";
-	struct setup setup = {.status = NULL};
+	for (size_t i = 0; i < fact_count; i++)
+		if (fnmatch(facts[i].key, key, 0) == 0)
+			return strcmp(facts[i].value, "-") != 0 ? replace_all(facts[i].value, "\\n", "\n")
+								: NULL;
+	return NULL;
+}
 
-	findings[0] = '\0';
-	assert_int_equal(setenv("ANSWER", LVM, 1), 0);
-	check_lvm(&setup);
-	json_object_put(setup.volume_groups);
-	assert_string_equal(findings, "autoactivation:vg ");
+static const char *text_of(const char *key)
+{
+	return value_of(key) != NULL ? value_of(key) : "";
+}
+
+static unsigned number_of(const char *key)
+{
+	return (unsigned)strtoul(text_of(key), NULL, 0);
+}
+
+static const char *key_of(dev_t device, const char *name)
+{
+	return text("%u/%s", minor(device), name);
+}
+
+static void visit_list(const char *key, sysfs_visit_fn *visit, void *context)
+{
+	FOR_PARTS (word, text_of(key), " ")
+		if (*word != '\0')
+			visit(context, makedev(MAJOR, (unsigned)strtoul(word, NULL, 10)));
+}
+
+static bool read_value(const char *key, char *ret_text, size_t size)
+{
+	return snprintf(ret_text, size, "%s", text_of(key)) > 0;
+}
+
+static char *expand_cib(char *cib)
+{
+	static const char *const SHORT_FORMS[][2] = {{"{", "<nvpair name='"},
+						     {"::", "' value='"},
+						     {"}", "'/>"},
+						     {"((", "<instance_attributes>"},
+						     {"))", "</instance_attributes>"},
+						     {"[[", "<meta_attributes>"},
+						     {"]]", "</meta_attributes>"}};
+
+	for (size_t i = 0; i < sizeof(SHORT_FORMS) / sizeof(SHORT_FORMS[0]); i++)
+		cib = replace_all(cib, SHORT_FORMS[i][0], SHORT_FORMS[i][1]);
+	return cib;
+}
+
+typeof(fopen64) __real_fopen64;
+typeof(glob64) __real_glob64;
+typeof(query_run) __real_query_run;
+typeof(stat64) __real_stat64;
+typeof(access) __real_access;
+typeof(program_is_installed) __real_program_is_installed;
+
+static void simulate(const char *command, const char *chains)
+{
+	char *input = text("%s", strstr(command, "--xml-file=") + strlen("--xml-file=")), line[8192];
+	FILE *cib = __real_fopen64(cut(&input, " "), "re"),
+	     *graph = __real_fopen64(strrchr(command, '=') + 1, "we");
+
+	while (fgets(line, sizeof(line), cib) != NULL)
+		record(line);
+	FOR_PARTS (chain, chains, ",") {
+		const char *style = *chain == '~' ? "dashed" : "bold", *previous = NULL;
+
+		FOR_PARTS (action, chain + (*chain == '~'), ">") {
+			if (previous != NULL)
+				fprintf(graph, "\"%s\" -> \"%s\" [ style = %s]\n", previous, action, style);
+			fprintf(graph, "\"%s\" [ style=%s color=\"green\"]\n", action, style);
+			previous = action;
+		}
+	}
+	assert_int_equal(fclose(cib) | fclose(graph), 0);
+}
+
+static void add_mirror(struct found_disks *found, const char *name)
+{
+#define OPTION_OF(constant, number, option, ...) [constant] = (option),
+	static const char *const OPTIONS[] = {SETTINGS(OPTION_OF)};
+	static const struct labelled_disk *lists[2][LEGS + 1];
+	const uint8_t number = (uint8_t)(found->mirror_count + 1);
+	struct found_mirror *mirror = &found->mirrors[found->mirror_count++];
+	struct superblock label = {.mirror = {{number}}, .slots = number_of(text("%s slots", name))};
+
+	*mirror = (struct found_mirror){.current = &found->searched[found->searched_count],
+					.disks = {memset(lists[number - 1], 0, sizeof(lists[0]))},
+					.missing = (leg_set_t)number_of(text("%s missing", name)),
+					.is_mapped = number_of(text("%s mapped", name)) != 0};
+	(void)snprintf(label.name, sizeof(label.name), "%s", name);
+	(void)snprintf(mirror->word, sizeof(mirror->word), "%s", name);
+	uuid_format(&label.mirror, mirror->uuid);
+	for (size_t i = 0; i < sizeof(OPTIONS) / sizeof(OPTIONS[0]); i++)
+		label.upkeep.settings.values[i] = number_of(text("%s %s", name,
+								 OPTIONS[i] != NULL ? OPTIONS[i] : ""));
+	label.upkeep.settings.values[SETTING_ONE_WRITER] = number_of(text("%s one-writer", name));
+	label.listed = 3;
+	label.legs[0].disk = (struct uuid){{number, 0}};
+	label.legs[1].disk = (struct uuid){{number, 1}};
+	label.legs[1].state = number_of(text("%s out", name)) != 0 ? LEG_OUT : LEG_GOOD;
+	FOR_PARTS (word, text_of(text("%s disks", name)), " ") {
+		struct labelled_disk *disk = &found->searched[found->searched_count++];
+
+		*disk = (struct labelled_disk){.major = value_of(text("%s/file", word)) != NULL ? 0 : MAJOR,
+					       .minor = (uint32_t)strtoul(word, NULL, 10),
+					       .traits.sector_bytes = number_of(text("%s/sector", word)),
+					       .verdict = SUPERBLOCK_GOOD,
+					       .label = label};
+		(void)snprintf(disk->path, sizeof(disk->path), "/dev/sd%s", word);
+		disk->label.self = mirror->disks.count != 0;
+		if (mirror->disks.count < 2)
+			mirror->legs[mirror->disks.count] = disk;
+		else
+			disk->label.legs[1].disk = (struct uuid){{number, 2}};
+		mirror->disks.items[mirror->disks.count++] = disk;
+	}
+}
+
+static bool take_inventory(struct found_disks *ret_found)
+{
+	static struct labelled_disk disks[2 * LEGS], other = {.path = "/dev/other"};
+	static const struct labelled_disk *others[] = {&other, NULL};
+	static struct found_mirror mirrors[2];
+
+	other.error = value_of("silent disk") != NULL ? -ETIMEDOUT : -EIO;
+	*ret_found = (struct found_disks){.mirrors = mirrors, .others = {others, 1}, .searched = disks};
+	FOR_PARTS (name, text_of("mirrors"), " ")
+		if (*name != '\0')
+			add_mirror(ret_found, name);
+	return *text_of("mirrors") != '\0';
+}
+
+static struct query run_program(const char *const *words, const char *environment_file)
+{
+	char *command = text("%s", words[0]), *rest, *output;
+	struct query query = {.status = QUERY_NOT_RUN};
+
+	while (*++words != NULL)
+		command = text("%s %s", command, *words);
+	record(environment_file != NULL ? text("%s with %s for %s.", command, environment_file,
+					       replace_all(getenv("MIRRORLOGD_PEERS"), "\n", ","))
+					: command);
+	rest = value_of(command);
+	if (rest != NULL)
+		query.status = (int)strtol(cut(&rest, " "), NULL, 10);
+	output = rest != NULL ? cut(&rest, " 2>") : text("%s", "");
+	if (after_prefix(command, "crm_simulate") != NULL)
+		simulate(command, output);
+	query.output = strdup(after_prefix(command, "cibadmin") != NULL ? expand_cib(output) : output);
+	query.errors = strdup(rest != NULL ? rest : "");
+	(void)snprintf(query.why, sizeof(query.why), "%s gave %d", cut(&command, " "), query.status);
+	return query;
+}
+
+/* --- what the linker replaces. A device stands on at most one other. --- */
+
+#define FAKE(type, name, ...)                                                                                \
+	typeof(name) __wrap_##name;                                                                          \
+	type __wrap_##name(__VA_ARGS__)
+
+// clang-format off
+static dev_t below(dev_t device) { return number_of(key_of(device, "on")); }
+FAKE(uid_t, geteuid) { return number_of("user"); }
+FAKE(int, uname, struct utsname *name) { return read_value("kernel", name->release, sizeof(name->release)) ? 0 : -1; }
+FAKE(int, access, const char *path, int mode) { return host == NULL ? __real_access(path, mode) : value_of(path) != NULL ? 0 : -1; }
+FAKE(int, glob64, const char *pattern, int, int (*)(const char *, int), glob64_t *ret_paths)
+	{ return __real_glob64(pattern, value_of(pattern) != NULL ? GLOB_NOCHECK : 0, NULL, ret_paths); }
+FAKE(int, stat64, const char *path, struct stat64 *ret_info)
+{
+	if (host == NULL)
+		return __real_stat64(path, ret_info);
+	*ret_info = (struct stat64){.st_mode = number_of(path) != 0 ? S_IFBLK : S_IFREG, .st_rdev = makedev(MAJOR, number_of(path))};
+	return __wrap_access(path, F_OK);
+}
+FAKE(FILE *, fopen64, const char *path, const char *mode)
+{
+	char *content = value_of(path);
+
+	if (strstr(path, "/fd/") != NULL)
+		return __real_fopen64(path, mode);
+	errno = ENOENT;
+	return content != NULL ? fmemopen(text("%s\n", content), strlen(content) + 1, "r") : NULL;
+}
+FAKE(struct udev_device *, udev_device_new_from_devnum, struct udev *, char, dev_t device)
+	{ return (struct udev_device *)value_of(key_of(device, "content")); }
+FAKE(const char *, udev_device_get_property_value, struct udev_device *entry, const char *) { return (const char *)entry; }
+FAKE(struct udev_device *, udev_device_unref, struct udev_device *) { return NULL; }
+FAKE(bool, inventory_take_quietly, const struct arguments *, struct found_disks *ret_found) { return take_inventory(ret_found); }
+FAKE(void, inventory_free, struct found_disks *) {}
+FAKE(struct answer, daemon_status, const char *)
+{
+	struct json_object *status = json_tokener_parse(text_of("status"));
+
+	return (struct answer){.status = status != NULL ? STATUS_GOOD : STATUS_FAILED, .object = status, .is_absent = status == NULL};
+}
+FAKE(struct query, query_run, const char *const *words, const char *file) { return run_program(words, file); }
+FAKE(bool, program_is_installed, const char *program)
+	{ return host == NULL ? __real_program_is_installed(program) : value_of(text("has %s", program)) != NULL; }
+FAKE(enum module_state, kernel_module_state, const char *, enum kernel_module module)
+	{ return (enum module_state)number_of(text("module %s", kernel_module_name(module))); }
+FAKE(int, dm_interface_version) { return -1; }
+FAKE(bool, dm_table_contains, dev_t device, const char *type, bool (*match_fn)(const char *))
+	{ return value_of(key_of(device, type)) != NULL && match_fn(value_of(key_of(device, type))); }
+FAKE(bool, multipath_map_queues, dev_t device) { return value_of(key_of(device, "queues")) != NULL; }
+FAKE(bool, multipath_map_has_no_path, dev_t device) { return value_of(key_of(device, "no path")) != NULL; }
+FAKE(void, disk_queues_visit, dev_t device, queue_visit_fn *visit, void *context) { visit(context, text("sd%u", minor(device))); }
+FAKE(bool, disk_queue_has_bfq, const char *queue) { return value_of(text("%s/bfq", queue)) != NULL; }
+FAKE(bool, sysfs_is_nvme_multipath, dev_t device) { return value_of(key_of(device, "nvme")) != NULL; }
+FAKE(bool, sysfs_any_reads, const char *path, const char *line) { return strcmp(text_of(path), line) == 0; }
+FAKE(bool, sysfs_read_path, const char *path, char *ret_text, size_t size) { return read_value(path, ret_text, size); }
+FAKE(bool, sysfs_read, dev_t device, const char *name, char *ret_text, size_t size)
+	{ return read_value(key_of(device, name), ret_text, size); }
+FAKE(bool, sysfs_read_number, dev_t device, const char *name, uint64_t *ret_number)
+	{ *ret_number = number_of(key_of(device, name)); return value_of(key_of(device, name)) != NULL; }
+FAKE(void, sysfs_visit, dev_t device, const char *directory, sysfs_visit_fn *visit, void *context)
+	{ visit_list(key_of(device, directory), visit, context); }
+FAKE(void, sysfs_visit_all, sysfs_visit_fn *visit, void *context) { visit_list("devices", visit, context); }
+FAKE(void, sysfs_visit_stack, dev_t device, sysfs_visit_fn *visit, void *context)
+	{ for (; minor(device) != 0; device = below(device)) visit(context, makedev(MAJOR, minor(device))); }
+FAKE(bool, sysfs_stack_matches, dev_t device, bool (*match_fn)(dev_t))
+	{ return minor(device) != 0 && (match_fn(device) || __wrap_sysfs_stack_matches(below(device), match_fn)); }
+// clang-format on
+
+/* --- rows --- */
+
+static void replace_first(const char *old, const char *new)
+{
+	const char *at = strstr(host, old);
+
+	if (at == NULL)
+		fail_msg("the host lacks `%s`", old);
+	else
+		host = text("%.*s%s%s", (int)(at - host), host, new, at + strlen(old));
+}
+
+static void apply(const char *edits)
+{
+	FOR_PARTS (edit, edits, " | ") {
+		if (*edit == '@') {
+			assert_non_null(member(named_edits, edit));
+			apply(member_text(named_edits, edit));
+		} else if (*edit == '%') {
+			const char *anchor = text("%s%%", cut(&edit, " "));
+
+			replace_first(anchor, text("%s%s", edit, anchor));
+		} else if (strstr(edit, " -> ") != NULL) {
+			const char *old = cut(&edit, " -> ");
+
+			replace_first(old, edit);
+		} else if (*edit != '\0') {
+			assert_non_null(strstr(edit, ": "));
+			host = text("%s\n%s", edit, host);
+		}
+	}
+}
+
+static const char *run_command(bool as_json, enum health *ret_health)
+{
+	static char output[1 << 15];
+	FILE *own = stdout;
+
+	stdout = fmemopen(output, sizeof(output), "w");
+	*ret_health = (enum health)command_check_setup(&(struct arguments){.json = as_json});
+	(void)fclose(stdout);
+	stdout = own;
+	return output;
+}
+
+/* A line for each result, which begins with its name in the table. */
+static char *list_results(void)
+{
+	enum health health, worst = HEALTH_OK;
+	struct json_object *all = json_tokener_parse(run_command(true, &health));
+	char *lines = text("\n");
+
+	for (size_t i = 0; i < array_count(member(all, "findings")); i++) {
+		struct json_object *each = json_object_array_get_idx(member(all, "findings"), i);
+		bool is_critical = strcmp(member_text(each, "severity"), "critical") == 0;
+
+		worst = is_critical || worst == HEALTH_CRITICAL ? HEALTH_CRITICAL : HEALTH_WARNING;
+		lines = text("%s%s%s:%s%s %s; %s; %s.\n", lines, is_critical ? "!" : "",
+			     member_text(each, "code"), member_text(each, "subject"),
+			     member_flag(each, "passing") ? "~" : "", member_text(each, "text"),
+			     member_text(each, "consequence"), member_text(each, "help"));
+	}
+	for (size_t i = 0; i < array_count(member(all, "unchecked")); i++) {
+		struct json_object *each = json_object_array_get_idx(member(all, "unchecked"), i);
+
+		lines = text("%s?%s %s.\n", lines, member_text(each, "code"), member_text(each, "text"));
+	}
+	if (member(all, "incomplete") != NULL) {
+		lines = text("%s%s .\n", lines, member_text(all, "incomplete"));
+		worst = worst == HEALTH_OK ? HEALTH_UNKNOWN : worst;
+	}
+	json_object_put(all);
+	assert_int_equal(health, worst);
+	if (value_of("text") != NULL)
+		record(replace_all(run_command(false, &health), "\n", "\\n"));
+	return lines;
+}
+
+/* Strikes the result out. */
+static bool take_result(char *results, char *expected)
+{
+	const char *name = cut(&expected, " "),
+		   *pattern = text("%s *%s*", name, expected != NULL ? expected : "");
+
+	for (char *line = results + 1; *line != '\0'; line = strchr(line, '\n') + 1)
+		if (fnmatch(pattern, text("%.*s", (int)strcspn(line, "\n"), line), 0) == 0) {
+			memmove(line, strchr(line, '\n') + 1, strlen(strchr(line, '\n')));
+			return true;
+		}
+	return false;
+}
+
+static bool has_results(const char *edits, const char *expected)
+{
+	const char *missing = "";
+
+	transcript[0] = '\0';
+	apply(edits);
+	read_host();
+	char *results = list_results();
+
+	FOR_PARTS (item,
+		   text("%s | %s | %s", expected + (*expected == ' '), text_of("usual 1"),
+			text_of("usual 2")),
+		   " | ")
+		if (*item == '+' || *item == '-' ? (strstr(transcript, item + 1) != NULL) != (*item == '+')
+						 : *item != '\0' && !take_result(results, text("%s", item)))
+			missing = text("%s\nmissing: %s", missing, item);
+	if (*missing == '\0' && results[1] == '\0')
+		return true;
+	print_error("ROW %s%s%s\n", edits, missing, results);
+	return false;
+}
+
+TEST(each_host_has_its_results)
+{
+	struct json_object *table_texts = texts = json_object_new_array();
+	const char *sound = "";
+	unsigned rows = 0, failures = 0;
+
+	named_edits = json_object_new_object();
+	FOR_PARTS (line, replace_all(replace_all(TABLE, "\n\t\t", " "), "\n\t", ""), "\n") {
+		char *edits = cut(&line, " =>");
+
+		if (*edits == '#' || *edits == '\0')
+			continue;
+		if (line == NULL) {
+			sound = text("%s%s\n", sound, edits);
+			continue;
+		}
+		char *definition = strstr(edits, " := ");
+
+		if (definition != NULL) {
+			const char *name = text("%.*s", (int)(definition - edits), edits);
+
+			edits = definition + strlen(" := ");
+			(void)json_object_object_add(named_edits, name, json_object_new_string(edits));
+		}
+		const char *common = strstr(edits, " >> ") != NULL ? cut(&edits, " >> ") : "";
+
+		FOR_PARTS (choice, edits, " || ") {
+			texts = json_object_new_array();
+			host = sound;
+			failures += !has_results(text("%s | %s", common, choice), line);
+			rows++;
+			json_object_put(texts);
+			texts = table_texts;
+		}
+	}
+	json_object_put(named_edits);
+	json_object_put(texts);
+	print_message("%u hosts\n", rows);
+	assert_true(rows > 0 && failures == 0);
+}
+
+TEST(a_real_program_gives_its_status_and_last_words)
+{
+	static const struct {
+		const char *words[4], *output, *why;
+		int status;
+	} RUNS[] = {
+	    {{"sh", "-c", "echo $LC_ALL; echo; exit 3"}, "C", "sh has ended with status 3: C", 3},
+	    {{"/bin/sh", "-c", "echo a; echo b >&2; echo c >&2"},
+	     "a",
+	     "/bin/sh has ended with status 0: c",
+	     0},
+	    {{"sh", "-c", "test /dev/stdin -ef /dev/null -a ! -e /dev/fd/3"},
+	     "",
+	     "sh has ended with status 0",
+	     0},
+	    {{"sh", "-c", "kill -9 $$"}, "", "sh has not answered", QUERY_NO_ANSWER},
+	    {{"no-such-program"}, "", "no-such-program is not installed", QUERY_NOT_RUN},
+	    {{"/etc/passwd"}, "", "/etc/passwd is not installed", QUERY_NOT_RUN},
+	    {{"/etc"}, "", "/etc is not installed", QUERY_NOT_RUN},
+	};
+
+	host = NULL;
+	assert_int_equal(unsetenv("LC_ALL") | setenv("PATH", "/nowhere", 1), 0);
+	assert_true(signal(SIGCHLD, SIG_IGN) != SIG_ERR);
+	queries_begin();
+	for (size_t i = 0; i < sizeof(RUNS) / sizeof(RUNS[0]); i++) {
+		struct query run = __real_query_run(RUNS[i].words, NULL);
+
+		assert_string_equal(run.why, RUNS[i].why);
+		assert_string_equal(run.output, RUNS[i].output);
+		assert_int_equal(run.status, RUNS[i].status);
+		query_free(&run);
+	}
 }
