@@ -372,12 +372,17 @@ TEST(slow_reads_cap_all_devices_on_their_mirror_until_they_end)
 	assert_limit(MIRROR, 140, true);
 }
 
-TEST(slow_reads_of_a_device_above_the_mirror_cap_nothing)
+TEST(only_measured_reads_of_the_mirror_itself_set_a_cap)
 {
 	daemon_starts();
 	assert_limit(VOLUME, INITIAL_MIB, true);
 	put_text(VOLUME, "inflight", "1 16");
 	put_text(VOLUME, "stat", "8 0 64 1024 100 0 204800 16000 0 0 0 0 0 0 0");
+	writeback_limits_follow_reads(&limits, 1000);
+	assert_limit(VOLUME, INITIAL_MIB, true);
+	reads_wait_for_writeback();
+	assert_limit(VOLUME, 2, true);
+	put_text(MIRROR, "stat", "");
 	writeback_limits_follow_reads(&limits, 1000);
 	assert_limit(VOLUME, INITIAL_MIB, true);
 }
