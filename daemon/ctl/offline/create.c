@@ -336,12 +336,12 @@ static bool is_still_blank(const struct new_disks *disks, unsigned leg, const st
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	struct superblock label = {.self = LEGS};
-	bool has_label = disk_read(&disks->items[leg], bytes, SUPERBLOCK_AREA_BYTES, 0) &&
-			 superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
+	bool is_read = disk_read(&disks->items[leg], bytes, SUPERBLOCK_AREA_BYTES, 0);
+	bool has_label = is_read && superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
 
 	free(bytes);
 	if (!has_label)
-		return true;
+		return is_read;
 	if (uuid_equal(&label.mirror, mirror) && label.self < disks->count)
 		return complain_of_one_disk(disks, leg, label.self);
 	return complain_of_writer(&disks->items[leg]);
