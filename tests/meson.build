@@ -68,6 +68,7 @@ if build_tests
     test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: ctl, env: check_invariants, suite: ['unit', 'slow'], timeout: 600)
     faulty_disk = shared_module('faulty_disk', 'cli/faulty_disk.c', include_directories: root_include, override_options: ['b_sanitize=none'])
     test('adoption', find_program('cli/adoption'), args: [ctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
+    test('failed-calls', find_program('cli/failed-calls'), args: [mirrorlogctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
     test('absence', find_program('cli/absence'), args: ctl, suite: 'unit')
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
     test('agents', find_program('cli/agents'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
