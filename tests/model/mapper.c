@@ -394,6 +394,7 @@ int device_create(const char *name, const char *, struct device *ret_device)
 	if (is_modelled(index))
 		mapper.devices->numbers[index] = kernel_device_create(mapper.kernel);
 	mapper.devices->mappings[index] = (struct mapping){.exists = true};
+	mapper.has_stale_nodes = true;
 	*ret_device = (struct device){.exists = true, .number = device_number_of(index)};
 	return 0;
 }
@@ -438,6 +439,7 @@ int device_remove(const char *name, bool deferred)
 
 	if (mapper_mapping(index)->has_counters)
 		errx(EXIT_FAILURE, "%s is removed with its write counters (hazard W5)", name);
+	mapper.has_stale_nodes = true;
 	if (is_modelled(index))
 		return mapper_command(index, KERNEL_REMOVE, nullptr);
 	if (!deferred && is_open(index))
@@ -445,6 +447,11 @@ int device_remove(const char *name, bool deferred)
 	mapper_mapping(index)->is_doomed = true;
 	(void)mapper_mapping(index);
 	return 0;
+}
+
+void device_update_nodes(void)
+{
+	mapper.has_stale_nodes = false;
 }
 
 /* The steps send only @cancel_deferred_remove. */
@@ -538,7 +545,6 @@ bool device_has_node(const char *, struct device_number) { return true; }
 void device_load_target_module(const char *) {}
 int device_make_node(const char *, struct device_number) { return 0; }
 int device_rename(const char *, const char *, bool) { abort(); }
-void device_update_nodes(void) {}
 const char *sysfs_device_name(dev_t, char[SYSFS_NAME_BYTES]) { return "sda"; }
 dev_t write_cache_find_gap_below(dev_t) { return mapper.flush_gap; }
 /* clang-format on */

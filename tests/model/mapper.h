@@ -38,6 +38,8 @@ extern struct mapper {
 	unsigned refused; /* a bit for the index of each device whose tables need a missing module */
 	bool lacks_loop;  /* there is no anchor, as with a mirror that release 0.7 has activated */
 	dev_t flush_gap;  /* a device below each disk that drops flushes; 0: none */
+	bool
+	    has_stale_nodes; /* libdevmapper has queued a change of /dev/mapper, which the helper's exit would lose */
 } mapper;
 
 /* Of the program: calls mapper_start() until the kernel takes the command, waits for its end, and returns its result. */

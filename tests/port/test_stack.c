@@ -123,6 +123,7 @@ static void apply(int error)
 	steps[0] = '\0';
 	exposed_resumes = 0;
 	assert_int_equal(apply_plan(&plan), error);
+	assert_false(mapper.has_stale_nodes);
 	assert_false(devices.exposes_anchor);
 }
 
@@ -186,6 +187,7 @@ static void route_writes(void)
 
 	route.tables = plan;
 	assert_int_equal(shortcut_apply(&route), 0);
+	assert_false(mapper.has_stale_nodes);
 }
 
 /* --- legs --- */

@@ -113,6 +113,49 @@ TEST(repeated_ctr_is_answered_while_the_source_has_failed)
 	writes(cluster, 1, 5);
 }
 
+/* The disks show that resync with the new header, before the node has a device. */
+TEST(next_incarnation_begins_with_a_full_resync_after_an_interrupted_reconnect)
+{
+	const struct control_request activation = command_for(CONTROL_ACTIVATE, MIRROR);
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t life;
+
+	activate(cluster, 1);
+	table_begins_to_reconnect(cluster, 1);
+	life = header_on_disk(cluster, 0, 1).life;
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, true);
+	pass_ms(cluster, 1000);
+	command_is_sent(cluster, 1, &activation);
+	while (header_on_disk(cluster, 0, 1).life == life || header_on_disk(cluster, 1, 1).life == life)
+		assert_true(command_takes_step(cluster, 1));
+	assert_false(has_device(cluster, 1));
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
+		assert_true(header_on_disk(cluster, leg, 1).reconnect_open);
+		for (region_t region = 0; region < CLUSTER_REGIONS; region++)
+			assert_true(dirty_on_disk(cluster, leg, 1, region));
+	}
+}
+
+TEST(unmarked_write_of_an_interrupted_reconnect_reaches_the_other_leg)
+{
+	for (int reboots = 0; reboots <= 1; reboots++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		activate(cluster, 1);
+		table_begins_to_reconnect(cluster, 1);
+		node_kill_daemon(cluster, 1);
+		*data_on_disk(cluster, 0, 40) = 0xdd;
+		node_start(cluster, 1, reboots);
+		activate(cluster, 1);
+		assert_int_equal(*data_read_by(cluster, 1, 40), 0xdd);
+		pass_ms(cluster, 60000);
+		assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+		assert_int_equal(*data_on_disk(cluster, 1, 40), 0xdd);
+		cluster_free(cluster);
+	}
+}
+
 static void source_is_lost_in_a_reconnect(struct small_cluster *cluster, bool reboots)
 {
 	activate(cluster, 1);

@@ -4,6 +4,7 @@
 #include "daemon/core/managed/mirror/activate.h"
 #include "daemon/core/managed/node/probes.h"
 #include "daemon/core/managed/mirror/own_standing.h"
+#include "daemon/core/managed/mirror/lifecycle.h"
 #include "tests/unit/situation.h"
 
 GROUP_TEARDOWN(situation_end);
@@ -297,5 +298,16 @@ TEST(node_has_no_standing_while_its_slot_is_not_in_use)
 
 		own_standing_update(mirror);
 		assert_int_equal(own_standing(mirror), STANDING_NONE);
+	}
+}
+
+TEST(consent_of_a_command_ends_with_its_answer)
+{
+	for (int error = 0; error >= -1; error--) {
+		given(PHASE_STOPPED, LACKS_1);
+		degraded_allow(here, CONSENT_COMMAND);
+		assert_null(degraded_lapse(here));
+		lifecycle_answer(mirror_of(here), error, "");
+		assert_true(says(degraded_lapse(here), "the command has ended"));
 	}
 }

@@ -129,3 +129,16 @@ TEST(the_kernel_is_not_given_a_region_that_the_daemon_restores)
 	assert_int_equal(lone.sent[XR_RESTORED], 1);
 	assert_int_equal(ask(1, ULOG_GET_RESYNC_WORK), 1);
 }
+
+/* Each report is a message to all nodes. */
+TEST(legs_are_reported_again_only_if_the_report_differs)
+{
+	lone_begin(NULL);
+	activate(1, SYNCED);
+	lone.sent[XR_LEGS] = 0;
+	for (unsigned i = 0; i < 3; i++) {
+		assert_int_equal(ask(1, ULOG_GET_SYNC_COUNT), REGIONS); /* the first full count is news */
+		pass_ms(60000);
+	}
+	assert_int_equal(lone.sent[XR_LEGS], 1);
+}

@@ -141,6 +141,46 @@ TEST(short_payload_is_malformed)
 	assert_int_equal(frame_next(&reader, &record), -EBADMSG);
 }
 
+/* The sizes are those of protocol/FORMATS, with empty texts. A zero field means the same as an absent one. */
+TEST(payload_may_end_after_each_optional_group_and_not_before_the_first)
+{
+	static const struct {
+		uint16_t number;
+		enum record_type type;
+		size_t sizes[4];
+	} CASES[] = {{2, RECORD_HEARTBEAT, {73, 121}},
+		     {4, RECORD_VISIBILITY, {49, 50, 58}},
+		     {5, RECORD_SURVIVOR, {26, 28}},
+		     {7, RECORD_ENDED, {32, 48}},
+		     {8, RECORD_RESERVATION, {56}},
+		     {9, RECORD_DRAINED, {25}},
+		     {11, RECORD_PROGRESS, {20, 21, 22, 23}},
+		     {14, RECORD_FROZEN, {24}},
+		     {15, RECORD_OPTIONS, {18}},
+		     {16, RECORD_OUTAGE, {22, 32}},
+		     {17, RECORD_LATENCY, {30, 31}},
+		     {19, RECORD_ROLE, {17}},
+		     {20, RECORD_INQUIRY, {50}}};
+
+	for (auto row = CASES; row < CASES + sizeof(CASES) / sizeof(*CASES); row++)
+		for (size_t size = 0, group = 0; group < 4 && row->sizes[group] != 0; size++) {
+			const bool is_whole = size == row->sizes[group];
+			struct frame_reader reader;
+			struct record record;
+			int result;
+
+			frame_begin(&frame);
+			frame_extension_write(&frame, &(struct frame_extension){.type = row->number,
+										.size_bytes = size});
+			reader = open_frame();
+			result = frame_next(&reader, &record);
+			if (is_whole ? result != 1 || record.type != row->type
+				     : group == 0 && result != -EBADMSG)
+				fail_msg("%s with %zu bytes: %d", record_name(row->type), size, result);
+			group += is_whole;
+		}
+}
+
 TEST(unknown_required_record_keeps_sender_incomplete)
 {
 	for (node_id_t node = 1; node <= 2; node++) {

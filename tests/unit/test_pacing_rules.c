@@ -2,7 +2,9 @@
 /* Background work happens only while it is needed, and each wait arms the timer itself. In a scenario, other timers would hide that. */
 #include "daemon/core/managed/mirror/own_standing.h"
 #include "daemon/core/managed/node/internal.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/service.h"
+#include "daemon/core/timers.h"
 #include "tests/unit/situation.h"
 
 GROUP_TEARDOWN(situation_end);
@@ -275,4 +277,25 @@ TEST(pause_between_swaps_doubles_until_the_route_has_rested)
 	pass_s(4);
 	assert_int_equal(route_grows(&traffic), PAUSES_MS[0] * NS_PER_MS);
 	traffic_fini(&traffic);
+}
+
+/* Progress makes all other nodes wait longer (LEG-CHANGES 6.4). */
+TEST(search_is_progress_only_in_a_ballot_that_it_has_delayed_for_a_limited_time)
+{
+	static const struct {
+		uint64_t taken_ns;
+		bool is_in_ballot, counts;
+	} CASES[] = {{PACE_MIN_NS - 1, true, false},
+		     {PACE_MIN_NS, true, true},
+		     {LEG_CHANGE_NS - 1, true, true},
+		     {LEG_CHANGE_NS, true, false},
+		     {PACE_MIN_NS, false, false}};
+
+	for (size_t i = 0; i < sizeof(CASES) / sizeof(*CASES); i++) {
+		given(PHASE_ACTIVE, 0);
+		progress_note_ballot(here, CASES[i].is_in_ballot, 0);
+		here->host->now_ns += CASES[i].taken_ns;
+		progress_note_search(here);
+		assert_int_equal(progress_record(here).count, CASES[i].counts);
+	}
 }
