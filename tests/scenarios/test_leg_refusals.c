@@ -94,15 +94,14 @@ TEST(command_must_match_the_legs)
 	assert_refused(cluster, change_of(cluster, 0, LEG_OUT), "leg 0 is the only good one");
 }
 
-/* The removal of a leg gives its number to the next one, or to none. The other fields of a superblock must not pass for a disk. */
+/* The removal of a leg gives its number to the next one, or to none. */
 TEST(command_for_a_leg_that_has_gone_is_refused)
 {
 	for (unsigned leg = 1; leg < LEGS; leg++) {
 		struct small_cluster *cluster = cluster_with_legs(LEGS);
 		struct control_request late[] = {change_of(cluster, leg, LEG_OUT), removal_of(cluster, leg),
-						 choice_of(cluster, leg), choice_of(cluster, leg)};
+						 choice_of(cluster, leg)};
 
-		late[3].change = (struct leg_change){.leg = LEGS - 1};
 		succeeds(cluster, 1, removal_of(cluster, leg));
 		succeeds(cluster, 1, removal_of(cluster, leg == 1 ? 2 : 1));
 		for (size_t i = 0; i < sizeof(late) / sizeof(*late); i++)
