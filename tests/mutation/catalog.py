@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The default tests of the suites unit and sim, divided into single seeds, stories, scenarios and cases of scripts."""
+"""The tests of the suites unit and sim, divided into single seeds, stories, scenarios and cases of scripts."""
 
 import fnmatch
 import json
@@ -14,6 +14,7 @@ from place import Refusal
 from programs import Build
 
 EARLY_SEEDS = 30  # of each simulator; they count as quick tests
+CASE_SECONDS = 60  # the timeout of one case of a script, which thus runs before the long scripts that cannot be divided
 WAITING = ("waiting", "serial")  # the stages of the tests that depend on the clock
 
 
@@ -57,7 +58,8 @@ def divided(build: Build, test: Test) -> Iterator[Test]:
             yield replace(test, name=f"{test.name}/{case}", environment={**test.environment, "TEST_FILTER": case})
     elif cases := script_cases(test.command):
         for case in cases:
-            yield replace(test, name=f"{test.name}/{case}", command=[*test.command, "-k", f"*.{case}"])
+            yield replace(test, name=f"{test.name}/{case}", command=[*test.command, "-k", f"*.{case}"],
+                          timeout=min(test.timeout, CASE_SECONDS))
     else:
         yield test
 
