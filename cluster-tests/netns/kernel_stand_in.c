@@ -63,7 +63,7 @@ struct stand_in {
 	uint64_t data_offset_bytes; /* on the disks */
 	uint64_t alarm_ns;	    /* when a suspend is interrupted; 0: never */
 	bool is_open;		    /* users have the mirror open, also between two requests */
-	int netlink, requests; /* sockets */
+	int netlink, requests;	    /* sockets */
 	uint32_t blocks_per_region;
 	uint64_t last_command;
 	struct job jobs[JOBS_MAX];
@@ -323,8 +323,7 @@ static void disk_request(struct stand_in *stand_in, const struct kernel_output *
 {
 	uint64_t block = (uint64_t)output->leg.region * stand_in->blocks_per_region + output->leg.block;
 
-	disk_io_add(stand_in->disks, output, stand_in->data_offset_bytes + block * IO_BLOCK_BYTES,
-		    now_ns());
+	disk_io_add(stand_in->disks, output, stand_in->data_offset_bytes + block * IO_BLOCK_BYTES, now_ns());
 }
 
 static void command_done(struct stand_in *stand_in, const struct kernel_output *output)
@@ -537,7 +536,9 @@ int main(int argc, char *argv[])
 	stand_in->disks = disk_io_open(argv[1], seed, delay_us * 1000);
 	stand_in->users = users_open(&users);
 	memset(stand_in->devices.numbers, -1, sizeof(stand_in->devices.numbers));
-	mapper = (struct mapper){.kernel = stand_in->kernel, .devices = &stand_in->devices, .plan = &stand_in->plan};
+	mapper = (struct mapper){.kernel = stand_in->kernel,
+				 .devices = &stand_in->devices,
+				 .plan = &stand_in->plan};
 	stand_in->netlink = wire_open();
 	stand_in->requests = socket_open(&stand_in_address, sizeof(stand_in_address));
 	while (true)

@@ -464,7 +464,8 @@ struct sim_device {
 	union {
 		struct mapper_devices mapper;
 		struct { /* names for its `numbers`, in the order of the DEVICES */
-			int legs[LEGS], zero, anchor, logged, flush, spread, reader, direct, route, standby, number;
+			int legs[LEGS], zero, anchor, logged, flush, spread, reader, direct, route, standby,
+			    number;
 		};
 	};
 	uint64_t
@@ -528,7 +529,8 @@ struct sim_device {
 	    lost_read_ns; /* since when reads have failed on the only leg, which is still broken; 0: none has */
 };
 
-static_assert(offsetof(struct sim_device, number) == offsetof(struct sim_device, mapper.numbers[DEVICE_MIRROR]));
+static_assert(offsetof(struct sim_device, number) ==
+	      offsetof(struct sim_device, mapper.numbers[DEVICE_MIRROR]));
 
 /* It has NAME, or is a standby. */
 static inline bool sim_has_devices(const struct sim_device *device)

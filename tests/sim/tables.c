@@ -424,8 +424,8 @@ static bool leg_runs(struct sim_node *node, const struct sim_device *device, uns
 {
 	struct kernel_device info = mapper_info(node->kernel, device->legs[leg]);
 
-	return mapper_info(node->kernel, device->logged).live && info.live && !info.suspended && !info.linear.fails &&
-	       info.linear.reads == info.linear.writes;
+	return mapper_info(node->kernel, device->logged).live && info.live && !info.suspended &&
+	       !info.linear.fails && info.linear.reads == info.linear.writes;
 }
 
 void tables_standing(struct sim *sim, unsigned number)
