@@ -23,11 +23,12 @@ if build_tests
   # The tests of the ports and of the programs link it.
   checked_heap_dep = []
   if get_option('b_sanitize') == 'none'
-    checked_heap_dep = declare_dependency(link_whole: static_library('checked_heap', 'unit/checked_heap.c'),
+    checked_heap_dep = declare_dependency(
+      link_whole: static_library('checked_heap', 'unit/checked_heap.c', include_directories: root_include),
       link_args: ['-fsanitize=address', cc.get_supported_link_arguments('-static-libasan')])
   endif
   # Finds leaked descriptors and child processes in the tests of the ports and of the programs.
-  checked_exit_dep = declare_dependency(link_whole: static_library('checked_exit', 'unit/checked_exit.c'))
+  checked_exit_dep = declare_dependency(link_whole: static_library('checked_exit', 'unit/checked_exit.c', include_directories: root_include))
   test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   test('manual', find_program('lint/manual'), args: [meson.project_source_root()], suite: ['unit', 'source'])
