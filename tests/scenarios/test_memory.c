@@ -67,6 +67,36 @@ TEST(mirror_that_was_used_is_forgotten_last)
 	assert_true(has_record(cluster, 2, 1, used));
 }
 
+TEST(record_stays_while_its_ended_mirror_is_held)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid held = mirror_number(0);
+	struct mirror_reports *reports;
+
+	destroy(cluster, 1, held);
+	reports = replica_mirror(&core_of(cluster, 1)->host.replica, &held);
+	for (unsigned i = 1; i < MIRRORS; i++)
+		mirror_is_destroyed(cluster, i);
+	assert_true(has_record(cluster, 1, 1, held));
+	replica_mirror_end(reports);
+	mirror_is_destroyed(cluster, MIRRORS);
+	assert_false(has_record(cluster, 1, 1, held));
+}
+
+TEST(full_node_learns_only_the_end_of_mirrors_that_it_knows)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const struct uuid known = label_on_disk(cluster, 0).mirror;
+
+	deactivate(cluster, 1);
+	deactivate(cluster, 2);
+	for (unsigned i = 0; i < MIRRORS; i++)
+		mirror_is_destroyed(cluster, i);
+	assert_false(has_record(cluster, 2, 2, mirror_number(MIRRORS - 1)));
+	destroy(cluster, 1, known);
+	assert_true(horizon_is_ended(&records_of(&core_of(cluster, 2)->host, 2, &known)->horizon));
+}
+
 TEST(nodes_that_have_forgotten_different_mirrors_come_to_rest)
 {
 	struct small_cluster *cluster = cluster_new(true);
