@@ -64,24 +64,32 @@ TEST(an_activation_that_waits_can_be_ended)
 	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 }
 
-/* The next daemon does not see the disks, and Pacemaker ends what may have begun. Later leg 1 fails. */
-TEST(a_deactivation_does_not_leave_a_header_that_others_wait_for)
+/* The next daemon does not see the disks, with or without quorum, and Pacemaker ends what may have begun. Later leg 1 fails. */
+TEST(no_node_waits_for_the_slot_of_an_interrupted_activation_that_is_cancelled)
 {
-	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
-	struct small_cluster *cluster = killed_while_it_activates();
+	for (int is_cut_off = 0; is_cut_off <= 1; is_cut_off++) {
+		struct small_cluster *cluster = killed_while_it_activates();
 
-	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
-		leg_fails(cluster, leg, 2, true);
-	node_start(cluster, 2, false);
-	pass_ms(cluster, 1000);
-	(void)command(cluster, 2, &end, NULL);
-	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
-		leg_fails(cluster, leg, 2, false);
-	pass_ms(cluster, 60000);
-	leg_fails(cluster, 1, NODE_NONE, true);
-	(void)ask(cluster, 1, ULOG_FLUSH, 9);
-	pass_ms(cluster, 60000);
-	assert_true(answer_of(cluster, 1).given);
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			leg_fails(cluster, leg, 2, true);
+		if (is_cut_off)
+			members_are(cluster, 0x5);
+		node_start(cluster, 2, false);
+		pass_ms(cluster, 1000);
+		deactivate(cluster, 2);
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			leg_fails(cluster, leg, 2, false);
+		assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
+		members_are(cluster, 0x7);
+		leg_fails(cluster, 1, NODE_NONE, true);
+		(void)ask(cluster, 1, ULOG_FLUSH, 9);
+		pass_ms(cluster, 10000);
+		assert_true(answer_of(cluster, 1).given);
+		assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+		activate(cluster, 2);
+		writes(cluster, 2, 9);
+		cluster_free(cluster);
+	}
 }
 
 /* Node 1 notes that it has taken over what node 3 had in the first mirror, and a disk of that one does not answer. */

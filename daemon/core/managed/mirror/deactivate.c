@@ -21,17 +21,16 @@
 
 /*
  * True if `deactivate` may cancel an activation that has no devices yet. A mirror inherited from the previous
- * daemon must load its slot first, because other nodes wait until that slot is released. On a host without a
- * cluster no other node waits, so the slot need not be loaded there if a problem blocks the activation.
+ * daemon must first load its slot, in order to release it. If a problem blocks that, the slot stays in use,
+ * and the other nodes take it over (metadata/departure.h).
  */
 static bool activation_can_be_cancelled(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	bool abandons_slot = context->host->config.alone && lifecycle_is_blocked(mirror);
 
 	return (phase_has(context, TRAIT_ACTIVATING) || context_is_active(context)) &&
 	       !context_devices_exist(context) &&
-	       (!context->inherited || context_is_in_use(context) || abandons_slot);
+	       (!context->inherited || context_is_in_use(context) || lifecycle_is_blocked(mirror));
 }
 
 static bool io_has_stopped(const struct context *context)
