@@ -122,26 +122,6 @@ static bool must_exist(const struct table_plan *plan, unsigned device)
 			     : device == DEVICE_MIRROR;
 }
 
-static enum damage_kind damage_of(int control_fd, const struct table_plan *plan,
-				  const struct mapping devices[DEVICES], unsigned device)
-{
-	const struct mapping *own = &devices[device];
-	char name[DEVICE_NAME_BYTES];
-	struct mapping other;
-
-	if (!must_exist(plan, device) && (device == DEVICE_MIRROR || !own->exists))
-		return DAMAGE_NONE;
-	if (!own->exists || !device_name_is_usual(plan->name, device, own->name)) {
-		device_name(plan->name, device, name);
-		if (read_mapping(control_fd, "", name, &other) && other.exists)
-			return DAMAGE_DISPLACED;
-		return own->exists ? DAMAGE_RENAMED : DAMAGE_REMOVED;
-	}
-	if (plan->size_bytes == 0)
-		return DAMAGE_NONE;
-	return has_own_table(plan, devices, device) ? DAMAGE_NONE : DAMAGE_TABLE;
-}
-
 static struct device_damage finding(const struct table_plan *plan, enum damage_kind kind, unsigned device)
 {
 	struct device_damage damage = {.kind = kind};
@@ -149,6 +129,31 @@ static struct device_damage finding(const struct table_plan *plan, enum damage_k
 
 	device_name(plan->name, device, name);
 	(void)snprintf(damage.device, sizeof(damage.device), "%.*s", (int)sizeof(damage.device) - 1, name);
+	return damage;
+}
+
+static struct device_damage damage_of(int control_fd, const struct table_plan *plan,
+				      const struct mapping devices[DEVICES], unsigned device)
+{
+	struct device_damage damage = finding(plan, DAMAGE_NONE, device);
+	const struct mapping *own = &devices[device];
+	char name[DEVICE_NAME_BYTES];
+	struct mapping other;
+
+	if (!must_exist(plan, device) && (device == DEVICE_MIRROR || !own->exists))
+		return damage;
+	if (!own->exists || !device_name_is_usual(plan->name, device, own->name)) {
+		device_name(plan->name, device, name);
+		if (read_mapping(control_fd, "", name, &other) && other.exists)
+			return finding(plan, DAMAGE_DISPLACED, device);
+		return finding(plan, own->exists ? DAMAGE_RENAMED : DAMAGE_REMOVED, device);
+	}
+	if (plan->size_bytes == 0)
+		return damage;
+	if (!has_own_table(plan, devices, device))
+		return finding(plan, DAMAGE_TABLE, device);
+	if (device == DEVICE_MIRROR)
+		device_node_inspect(NODE_DIR, own->name, own->number, &damage);
 	return damage;
 }
 
@@ -177,12 +182,8 @@ static struct device_damage find_damage(int control_fd, const struct table_plan 
 	if (!read_mappings(control_fd, plan, lowest, legs, devices))
 		return NOTHING;
 	for (unsigned device = DEVICES; device-- > lowest;) {
-		struct device_damage found = finding(plan, damage_of(control_fd, plan, devices, device),
-						     device);
+		struct device_damage found = damage_of(control_fd, plan, devices, device);
 
-		if (found.kind == DAMAGE_NONE && device == DEVICE_MIRROR && must_exist(plan, device) &&
-		    plan->size_bytes != 0)
-			device_node_inspect(NODE_DIR, devices[device].name, devices[device].number, &found);
 		if (found.kind != DAMAGE_NONE)
 			return found;
 	}

@@ -253,7 +253,7 @@ static uint64_t measure_rate(const struct history *history, struct record *recor
 /* --- the node and managed mirrors --- */
 
 /* Resync needs no help, and follow_legs() logs a leg that is out. */
-static uint64_t managed_delay_ns(enum status_reason reason)
+static uint64_t managed_delay_ns(enum status_reason reason, bool has_failed)
 {
 	switch (reason) {
 	case REASON_NONE:
@@ -262,6 +262,8 @@ static uint64_t managed_delay_ns(enum status_reason reason)
 	case REASON_LEG_OUT: return NEVER;
 	case REASON_JOINING:
 	case REASON_LEG_CHANGE: return LONG_DELAY_NS;
+	/* Damage to a device is no part of normal operation, and may be over before anybody can look. */
+	case REASON_DEVICES: return has_failed ? 0 : DELAY_NS;
 	default: return DELAY_NS;
 	}
 }
@@ -278,7 +280,7 @@ static bool waits_for_cluster(const struct status_trouble *trouble)
 static void follow_node(struct history *history, struct core_status *status)
 {
 	struct status_trouble *trouble = &status->trouble;
-	struct treatment treatment = {.delay_ns = managed_delay_ns(trouble->reason),
+	struct treatment treatment = {.delay_ns = managed_delay_ns(trouble->reason, false),
 				      .is_startup = waits_for_cluster(trouble)};
 
 	for (size_t i = 0; i < status->mirror_count; i++)
@@ -307,9 +309,8 @@ static leg_set_t newly_lost_legs(const struct record *record, const struct statu
 static void follow_trouble(const struct history *history, struct record *record, struct status_mirror *mirror)
 {
 	struct status_trouble *trouble = &mirror->trouble;
-	/* Damage to a device is no part of normal operation, and may be over before anybody can look at it. */
-	bool is_damaged = trouble->reason == REASON_DEVICES && mirror->state == MIRROR_FAILED;
-	const struct treatment treatment = {.delay_ns = is_damaged ? 0 : managed_delay_ns(trouble->reason),
+	const struct treatment treatment = {.delay_ns = managed_delay_ns(trouble->reason,
+									 mirror->state == MIRROR_FAILED),
 					    .is_startup = record->good == 0 && !mirror->active &&
 							  waits_for_cluster(trouble),
 					    .is_new_loss = newly_lost_legs(record, mirror) != 0};
