@@ -367,7 +367,7 @@ static void test_find_block_devices(void **state)
 
 	if (!loop_device_possible())
 		skip();
-	snprintf(name, sizeof(name), "test-%d", (int)getpid()); /* other tests run at the same time */
+	snprintf(name, sizeof(name), "test-%u", arc4random()); /* other tests run at the same time */
 	make_disk(lab, "c", name, 0x40, 0);
 	assert_int_equal(loop_device_make(lab->test, "disks/c", DISK_BYTES, &device), 0);
 	disks_close(lab->disks);

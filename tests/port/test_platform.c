@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -55,7 +56,7 @@ static int disk_setup(void **state)
 
 	port_test_setup(state);
 	assert_int_equal(loop_device_make(*state, "disk", DISK_BYTES, &disk), 0);
-	(void)snprintf(label.name, sizeof(label.name), "udev-%d", (int)getpid());
+	(void)snprintf(label.name, sizeof(label.name), "udev-%u", arc4random());
 	memset(label.mirror.bytes, 0x71, sizeof(label.mirror.bytes));
 	superblock_list_legs(&label, 2);
 	memset(label.legs[0].disk.bytes, 0x72, sizeof(label.legs[0].disk.bytes));
