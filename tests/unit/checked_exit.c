@@ -10,10 +10,17 @@
 
 static bool was_open[DESCRIPTORS];
 static pid_t first_process;
+static int exit_status;
+
+static void note_status(int status, void *)
+{
+	exit_status = status;
+}
 
 [[gnu::constructor]] static void note_descriptors(void)
 {
 	first_process = getpid();
+	(void)on_exit(note_status, nullptr);
 	for (int fd = 0; fd < DESCRIPTORS; fd++)
 		was_open[fd] = fcntl(fd, F_GETFD) >= 0;
 }
@@ -23,7 +30,7 @@ static pid_t first_process;
 	unsigned patience_ms = 5000; /* for a detached thread that is about to close its descriptors */
 	siginfo_t child;
 
-	if (getpid() != first_process)
+	if (getpid() != first_process || exit_status != 0)
 		return;
 	for (int fd = 0; fd < DESCRIPTORS; fd++)
 		while (!was_open[fd] && fcntl(fd, F_GETFD) >= 0) {
