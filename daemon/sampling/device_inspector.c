@@ -66,7 +66,7 @@ static leg_set_t mapped_legs(const struct mapping devices[DEVICES], unsigned dev
 	leg_set_t legs = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices[leg].exists && maps(&devices[device], devices[leg].number))
+		if (maps(&devices[device], devices[leg].number))
 			legs |= leg_bit(leg);
 	return legs;
 }
@@ -203,7 +203,7 @@ static void count_holder(void *context, dev_t holder)
 	struct holders *holders = context;
 
 	for (unsigned device = 0; device < DEVICES; device++)
-		if (holders->devices[device].exists && holders->devices[device].number == holder) {
+		if (holders->devices[device].number == holder) {
 			holders->own++;
 			return;
 		}

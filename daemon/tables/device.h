@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Operations on one device-mapper device (libdevmapper). Functions that return int return 0 or a negative errno,
- * and leave a message in failure.h.
+ * and leave a message in failure.h. After an error, device_read(), device_identify() and device_read_status() leave an empty result.
  */
 #ifndef DAEMON_TABLES_DEVICE_H
 #define DAEMON_TABLES_DEVICE_H

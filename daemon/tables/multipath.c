@@ -33,8 +33,7 @@ int multipath_fail_queued(const char *name, const char *other)
 	struct device map;
 	int error = device_read(name, NULL, &map);
 
-	if (error != 0 || strcmp(map.line.type, "multipath") != 0 ||
-	    !multipath_table_queues(map.line.parameters))
+	if (strcmp(map.line.type, "multipath") != 0 || !multipath_table_queues(map.line.parameters))
 		return error;
 	if (!has_no_path(&map))
 		return 0;

@@ -12,7 +12,7 @@ static int read_mirror_status(const char *name, struct table_line *ret_status)
 {
 	int error = device_read_status(name, ret_status);
 
-	if (error != 0 || !table_line_is_mirror(ret_status))
+	if (!table_line_is_mirror(ret_status))
 		*ret_status = (struct table_line){.sectors = 0};
 	return error == -ENXIO ? 0 : error;
 }
@@ -48,10 +48,10 @@ static int add_errors(const struct uuid *mirror, unsigned which, const struct de
 
 	device_uuid(mirror, which, uuid);
 	error = device_identify(NULL, uuid, &device);
-	if (error != 0 || !device.exists)
+	if (!device.exists)
 		return error;
 	error = device_read_status(device.name, &line);
-	if (error != 0 || !legs_status_parse(&line, &status))
+	if (!legs_status_parse(&line, &status))
 		return error == -ENXIO ? 0 : error;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		char letter = mirror_status_letter(&status, legs[leg]);
@@ -85,10 +85,10 @@ int query_health(const char *name)
 	device_name(name, DEVICE_LOGGED, logged);
 	error = device_identify(logged, NULL, &device);
 	/* An empty answer means that there is no such mirror. */
-	if (error != 0 || !device_logged_uuid_parse(device.uuid, &mirror))
+	if (!device_logged_uuid_parse(device.uuid, &mirror))
 		return error;
 	error = read_mirror_status(logged, &line);
-	if (error != 0 || !mirror_status_parse(line.parameters, &status))
+	if (!mirror_status_parse(line.parameters, &status))
 		return error;
 	device_name(name, DEVICE_READER, reader);
 	error = find_letters(&mirror, &status, legs, letters);

@@ -118,7 +118,7 @@ static int launch_helpers(void)
 
 int table_helper_main(char *argv[])
 {
-	int error = failure_set(-EINVAL, "unknown request");
+	int error;
 
 	(void)prctl(PR_SET_NAME, "mirror-tables"); /* else it is "exe" */
 	device_library_init();
@@ -138,7 +138,9 @@ int table_helper_main(char *argv[])
 		error = examine(argv[2]);
 	else if (strcmp(argv[1], LAUNCHER_ARGUMENT) == 0)
 		error = launch_helpers();
+	else
+		error = failure_set(-EINVAL, "unknown request");
 	if (error != 0)
-		printf("error %d %s\n", -error, failure_text());
+		printf("error %d %s\n", -error, *failure_text() != '\0' ? failure_text() : strerror(-error));
 	return error == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

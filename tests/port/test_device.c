@@ -11,22 +11,14 @@
 
 #include "daemon/tables/device.h"
 #include "daemon/tables/failure.h"
-#include "tests/unit/runner.h"
+#include "tests/unit/call_list.h"
 
-static char calls[256], directory[128];
+static char directory[128];
 static int task_type, task_errno, has_udev, pauses;
+static int read_only; /* negative: sysfs lacks it */
+static enum module_state module_state;
 static struct dm_info info;
 static dm_log_with_errno_fn log_fn;
-
-[[gnu::format(printf, 1, 2)]] static int note(const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	(void)vsnprintf(calls + strlen(calls), sizeof(calls) - strlen(calls), format, arguments);
-	va_end(arguments);
-	return 1;
-}
 
 /* clang-format off */
 struct dm_task *dm_task_create(int type) { task_type = type; return malloc(1); }
@@ -56,8 +48,12 @@ int dm_udev_get_sync_support(void) { return has_udev; }
 void dm_udev_set_sync_support(int sync_with_udev) { has_udev = sync_with_udev; }
 void dm_log_with_errno_init(dm_log_with_errno_fn fn) { log_fn = fn; }
 const char *dm_dir(void) { return directory; }
-int __wrap_nanosleep(const struct timespec *, struct timespec *);
-int __wrap_nanosleep(const struct timespec *, struct timespec *) { pauses++; return 0; }
+WRAP(int, nanosleep, const struct timespec *, struct timespec *) { pauses++; return 0; }
+WRAP(enum module_state, kernel_module_state, const char *, enum kernel_module) { return module_state; }
+WRAP(bool, sysfs_read_number, dev_t, const char *, uint64_t *ret_number) { *ret_number = read_only != 0; return read_only >= 0; }
+WRAP(int, open64, const char *path, int flags, mode_t mode)
+{ return __real_open64(strncmp(path, "/dev/dm-", 8) != 0 ? path : path[8] == '7' ? "/dev/null" : "", flags, mode); }
+WRAP(int, ioctl, int, unsigned long, const int *flag) { errno = task_errno; return note("ro=%d ", *flag) && errno != 0 ? -1 : 0; }
 /* clang-format on */
 
 void *dm_get_next_target(struct dm_task *, void *, uint64_t *start, uint64_t *length, char **target_type,
@@ -76,8 +72,7 @@ static void assert_task(int result, int error, int type, const char *expected)
 {
 	assert_int_equal(result, error);
 	assert_int_equal(task_type, type);
-	assert_string_equal(calls, expected);
-	calls[0] = '\0';
+	assert_calls(expected);
 }
 
 static int setup(void **state)
@@ -170,6 +165,18 @@ TEST(failures_have_their_errno_and_advice)
 	assert_true(device_remove("m", false) == -EBUSY && strstr(failure_text(), "m is in use") != NULL);
 	assert_true(device_switch(DEVICE_SUSPEND, "m", true, false) == -EBUSY &&
 		    strstr(failure_text(), "reboot") == NULL);
+	task_errno = EINVAL;
+	assert_true(device_remove("n", false) == -EINVAL && strstr(failure_text(), "n is in use") == NULL);
+	module_state = MODULE_MISSING;
+	line = (struct table_line){.type = "unknown"};
+	assert_int_equal(device_load("m", &line, 1), -EINVAL);
+	line = (struct table_line){.type = "delay"};
+	assert_true(device_load("m", &line, 1) == -ENOPKG &&
+		    strstr(failure_text(), "delay is missing") != NULL);
+	module_state = MODULE_INSTALLED;
+	assert_true(device_load("m", &line, 1) == -ENOPKG && strstr(failure_text(), "modprobe -v") != NULL);
+	module_state = MODULE_PRESENT;
+	assert_int_equal(device_load("m", &line, 1), -EINVAL);
 	task_errno = EINTR;
 	assert_true(device_switch(DEVICE_SUSPEND, "m", true, false) == -EINTR &&
 		    strstr(failure_text(), "reboot") != NULL);
@@ -177,6 +184,18 @@ TEST(failures_have_their_errno_and_advice)
 	log_fn(3, "", 0, 0, "an %s", "error");
 	log_fn(4, "", 0, 0, "a warning");
 	assert_string_equal(failure_text(), "an error");
+}
+
+TEST(read_only_flag_is_set_unless_it_is_known_to_be_right)
+{
+	const struct device_number number = {253, 7};
+
+	for (read_only = 1; read_only >= -1; read_only--)
+		assert_int_equal(device_set_read_only(number, true), 0);
+	task_errno = EACCES;
+	assert_int_equal(device_set_read_only(number, false), -EACCES);
+	assert_int_equal(device_set_read_only((struct device_number){253, 8}, true), -ENOENT);
+	assert_calls("ro=1 ro=1 ro=0 ");
 }
 
 /* A link to /dev/null, which is device 1:3, stands for the kernel's node. */

@@ -38,6 +38,7 @@ static void assert_finding(const struct port_test *test, const char *name, const
 
 TEST(a_missing_file_differs_from_a_dangling_link)
 {
+	assert_int_equal(inspect(*state, "control").kind, DAMAGE_NONE);
 	assert_finding(*state, "data", MISSING, ": ENOENT");
 	assert_int_equal(symlink("dm-4", port_test_path(*state, "data")), 0);
 	assert_finding(*state, "data", MISSING, " -> dm-4: ENOENT");
