@@ -77,6 +77,7 @@ if build_daemon
   program_tests = {
     'cluster_none': port_dep,
     'control_port': status_dep,
+    'external_commands': [daemon_dep, declare_dependency(link_args: '-Wl,--wrap=clock_gettime')],
     'history': status_dep,
     'kernel_defects': [disk_scan_dep, declare_dependency(link_args: '-Wl,--wrap=fopen64')],
     'kernel_modules': port_dep,
@@ -87,8 +88,8 @@ if build_daemon
     'setup_host': [ctl_dep, declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(setup_host_fakes))],
     'status_text': ctl_dep,
     'syslog_socket': port_dep,
+    'trace': daemon_dep,
     'trace_budget': daemon_dep,
-    'trace_replies': daemon_dep,
   }
   foreach name : ['incidents', 'monitor', 'monitor_advice', 'monitor_legs', 'released_names', 'status_legs']
     program_tests += {name: monitored_node_dep}
