@@ -69,11 +69,19 @@ if build_daemon
   monitored_node_dep = declare_dependency(dependencies: [ctl_dep, status_dep], link_with: static_library('monitored_node',
     'monitored_node.c', dependencies: [status_dep, cmocka_dep], override_options: barely_optimized))
   setup_host_fakes = [
-    'access', 'daemon_status', 'disk_queue_has_bfq', 'disk_queues_visit', 'dm_interface_version', 'dm_table_contains', 'fopen64',
-    'geteuid', 'glob64', 'inventory_free', 'inventory_take_quietly', 'kernel_module_state', 'multipath_map_has_no_path',
-    'multipath_map_queues', 'program_is_installed', 'query_run', 'stat64', 'sysfs_any_reads', 'sysfs_is_nvme_multipath',
-    'sysfs_read', 'sysfs_read_number', 'sysfs_read_path', 'sysfs_stack_matches', 'sysfs_visit', 'sysfs_visit_all',
-    'sysfs_visit_stack', 'udev_device_get_property_value', 'udev_device_new_from_devnum', 'udev_device_unref', 'uname']
+    'access', 'clock_gettime', 'daemon_status', 'disk_queue_has_bfq', 'disk_queues_visit', 'dm_interface_version',
+    'dm_table_contains', 'fopen64', 'geteuid', 'glob64', 'inventory_free', 'inventory_take_quietly', 'kernel_module_state',
+    'multipath_map_has_no_path', 'multipath_map_queues', 'program_is_installed', 'query_run', 'stat64', 'sysfs_any_reads',
+    'sysfs_is_nvme_multipath', 'sysfs_read', 'sysfs_read_number', 'sysfs_read_path', 'sysfs_stack_matches', 'sysfs_visit',
+    'sysfs_visit_all', 'sysfs_visit_stack', 'udev_device_get_property_value', 'udev_device_new_from_devnum', 'udev_device_unref',
+    'uname']
+  status_stories_fakes = [
+    'clock_gettime', 'cluster_departures', 'cluster_fencing_trouble', 'cluster_listed_nodes', 'cluster_new_node_id',
+    'core_forget_stale_paths', 'core_inspect_devices', 'core_refresh_spares', 'core_status_new', 'daemon_status', 'has_write_cache',
+    'holders_find_multipath', 'log_write', 'netlink_count', 'port_thread_start', 'pthread_timedjoin_np', 'pthread_tryjoin_np',
+    'readlink', 'records_look_up', 'send_failures_free', 'send_failures_new', 'send_failures_read', 'send_failures_save_position',
+    'service_manager_set_status', 'sleep', 'subscribers_update', 'sysfs_device_name', 'sysfs_read', 'sysfs_wwid', 'time',
+    'write_cache_find_gap_above', 'write_cache_find_gap_below']
   program_tests = {
     'cluster_none': port_dep,
     'control_port': status_dep,
@@ -86,6 +94,7 @@ if build_daemon
     'options': daemon_dep,
     'scsi_fencing': [ctl_dep, declare_dependency(sources: '../fakes/sgutils.c')],
     'setup_host': [ctl_dep, declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(setup_host_fakes))],
+    'status_stories': [ctl_dep, status_dep, declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(status_stories_fakes))],
     'status_text': ctl_dep,
     'syslog_socket': port_dep,
     'trace': daemon_dep,

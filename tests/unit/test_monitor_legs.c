@@ -51,24 +51,6 @@ TEST(read_error_is_a_warning_that_names_the_leg)
 	assert_contains(node_check(node, NULL), "Do NOT drop it");
 }
 
-TEST(unreadable_source_must_not_be_dropped)
-{
-	struct monitored_node *node = *state;
-
-	fail_leg(begin_resync(node), 0, LEG_ERROR_COPY);
-	node->tables[0].legs[0].mirror_sector = 2056;
-	assert_contains(node_check(node, NULL),
-			"CRITICAL: m failed: a copy from leg 0 (/dev/sda) failed at sector 4104. Resync has "
-			"stopped, and the volume keeps running on its first leg, as far as that leg works. "
-			"Next: do NOT drop leg 0");
-	assert_contains(node->printed, "rewrite the bad sector through the volume");
-	assert_contains(node->printed, "where it is sector 2056");
-	assert_contains(node->printed, "dmsetup load m --table");
-	assert_string_equal(node_member(node, "/logs/0/leg_states/0/sector"), "4104");
-	node->tables[0].legs[1].is_incomplete = false;
-	assert_contains(node_check(node, NULL), "do NOT drop leg 0");
-}
-
 TEST(failed_destination_is_to_be_replaced)
 {
 	struct monitored_node *node = *state;
@@ -83,17 +65,6 @@ TEST(failed_destination_is_to_be_replaced)
 			"_leg_copy_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 1\n");
 	assert_contains(node->printed, "_leg_incomplete{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 1\n");
 	assert_contains(node->printed, "_leg_write_failed{uuid=\"m-log\",leg=\"1\",device=\"/dev/sdb\"} 0\n");
-}
-
-TEST(failed_first_leg_is_dropped_only_for_a_complete_one)
-{
-	struct monitored_node *node = *state;
-
-	fail_leg(&node->tables[0], 0, LEG_ERROR_WRITE);
-	assert_contains(node_check(node, NULL), "a write or flush to leg 0 (/dev/sda) failed. Writes wait");
-	assert_contains(node->printed, "linear /dev/sdb 0");
-	(void)begin_resync(node);
-	assert_contains(node_check(node, NULL), "do NOT drop leg 0");
 }
 
 TEST(uncopied_table_refers_to_the_leader)

@@ -8,9 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/utsname.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "daemon/ctl/client/connection.h"
@@ -38,6 +40,7 @@ static struct {
 } facts[128];
 static size_t fact_count;
 static char transcript[1 << 16];
+static time_t skipped_s, skip_s; /* each reading of the clock skips that much more */
 
 /* --- texts, which last as long as the test --- */
 
@@ -163,6 +166,7 @@ typeof(glob64) __real_glob64;
 typeof(query_run) __real_query_run;
 typeof(stat64) __real_stat64;
 typeof(access) __real_access;
+typeof(clock_gettime) __real_clock_gettime;
 typeof(program_is_installed) __real_program_is_installed;
 
 static void simulate(const char *command, const char *chains)
@@ -272,6 +276,8 @@ static struct query run_program(const char *const *words, const char *environmen
 
 // clang-format off
 static dev_t below(dev_t device) { return number_of(key_of(device, "on")); }
+FAKE(int, clock_gettime, clockid_t clock, struct timespec *ret_now)
+	{ (void)__real_clock_gettime(clock, ret_now); ret_now->tv_sec += skipped_s += skip_s; return 0; }
 FAKE(uid_t, geteuid) { return number_of("user"); }
 FAKE(int, uname, struct utsname *name) { return read_value("kernel", name->release, sizeof(name->release)) ? 0 : -1; }
 FAKE(int, access, const char *path, int mode) { return host == NULL ? __real_access(path, mode) : value_of(path) != NULL ? 0 : -1; }
@@ -521,4 +527,33 @@ TEST(a_real_program_gives_its_status_and_last_words)
 		assert_int_equal(run.status, RUNS[i].status);
 		query_free(&run);
 	}
+}
+
+static void assert_no_answer(const char *program, const char *word)
+{
+	struct query run = __real_query_run((const char *[]){program, word, NULL}, NULL);
+
+	assert_int_equal(run.status, QUERY_NO_ANSWER);
+	assert_string_equal(run.output, "");
+	query_free(&run);
+}
+
+TEST(a_program_needs_time_and_descriptors)
+{
+	int spare = dup(STDIN_FILENO), status;
+	struct rlimit usual;
+
+	host = NULL;
+	assert_int_equal(close(spare) | getrlimit(RLIMIT_NOFILE, &usual) | setenv("PATH", "", 1), 0);
+	queries_begin();
+	assert_int_not_equal(*getenv("PATH"), ':'); /* that would be the working directory */
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)spare + 1, usual.rlim_max}), 0);
+	assert_no_answer("echo", "ran");
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+	skip_s = 10;
+	assert_no_answer("sleep", "20");
+	assert_true(wait(&status) > 0 && WIFSIGNALED(status));
+	skip_s = 0, skipped_s += 90;
+	assert_no_answer("echo", "ran");
+	assert_int_equal(wait(NULL), -1);
 }

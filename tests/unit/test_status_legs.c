@@ -27,34 +27,6 @@ static struct monitored_node *with_legs(void **state, unsigned count)
 	return node;
 }
 
-TEST_WITH(two_legs_get_no_new_members, node_set_up, node_tear_down)
-{
-	static const char *const KEYS[] = {"leg2_nodes", "leg3_nodes", "odd_regions", "index", "replaces"};
-	struct monitored_node *node = with_legs(state, 2);
-
-	for (size_t i = 0; i < sizeof(KEYS) / sizeof(KEYS[0]); i++)
-		assert_null(strstr(node_member(node, "/mirrors/0"), KEYS[i]));
-	assert_null(strstr(node_member(node, "/mirrors/0/legs"), "failed_by_error"));
-	assert_string_equal(node_member(node, "/mirrors/0/leg_wait_ms"), "[0,0]");
-	assert_string_equal(node_member(node, "/mirrors/0/leg1_nodes"), "[]");
-}
-
-TEST_WITH(third_leg_has_a_site_and_metrics, node_set_up, node_tear_down)
-{
-	struct monitored_node *node = with_legs(state, 3);
-
-	mirror.upkeep.settings.values[SETTING_LEG2_NODES] = 1 << 2;
-	mirror.legs[2].state = LEG_OUT;
-	mirror.legs[2].failed_by_error = true;
-	assert_contains(node_text(node), "/dev/a good, /dev/b good, /dev/c OUT");
-	assert_contains(node->printed, "sites: leg 2 with node 3\n");
-	assert_contains(node_metrics(node), "mirrorlogd_leg_up{mirror=\"data\",leg=\"2\"} 0\n");
-	assert_null(strstr(node->printed, "leg=\"3\""));
-	assert_string_equal(node_member(node, "/mirrors/0/legs/1/failed_by_error"), "false");
-	assert_string_equal(node_member(node, "/mirrors/0/legs/2/failed_by_error"), "true");
-	assert_null(strstr(node_member(node, "/mirrors/0"), "leg3_nodes"));
-}
-
 TEST_WITH(metrics_tell_a_rebuild_and_a_leg_without_a_disk_from_a_failure, node_set_up, node_tear_down)
 {
 	struct monitored_node *node = with_legs(state, 3);
@@ -118,30 +90,8 @@ TEST_WITH(slow_leg_is_named_and_stays_up, node_set_up, node_tear_down)
 	(void)node_events(node);
 	mirror.legs[1].heartbeat_ns *= 2;
 	assert_string_equal(node_events(node), "");
-}
-
-TEST_WITH(lagging_source_is_named_with_the_command_but_no_warning, node_set_up, node_tear_down)
-{
-	struct monitored_node *node = with_legs(state, 2);
-
-	assert_contains(node_text(node), "  the source is leg 0 on /dev/a\n");
-	assert_null(strstr(node->printed, "set-source"));
-	mirror.legs[0].lags = true;
-	mirror.legs[0].heartbeat_ns = 240000000;
-	mirror.legs[1].heartbeat_ns = 2000000;
-	assert_contains(node_text(node),
-			"leg 0 lags, perhaps because of its load: its heartbeats take 240 ms");
-	assert_contains(node->printed, "to read from leg 1 instead: mirrorlogctl set-source data 1\n");
-	assert_null(strstr(node->printed, "Next:"));
-	(void)node_check(node, NULL);
-	assert_int_equal(node->health, HEALTH_OK);
-	mirror.mismatched_regions = 1;
-	assert_null(strstr(node_text(node), "set-source"));
-	assert_contains(node->printed, "To accept the loss of the other copy: mirrorlogctl verify");
-	assert_contains(node->printed, "--repair, which keeps leg 0, the source");
-	mirror.verifying_node = 2;
-	assert_null(strstr(node_text(node), "--repair"));
-	assert_contains(node_check(node, NULL), "when the verify has ended");
+	mirror.upkeep.settings.values[SETTING_KEEP_SOURCE] = 1;
+	assert_contains(node_events(node), "\"change\"");
 }
 
 TEST_WITH(replacement_and_index_are_told, node_set_up, node_tear_down)
@@ -156,36 +106,6 @@ TEST_WITH(replacement_and_index_are_told, node_set_up, node_tear_down)
 	assert_contains(node_events(node), "\"change\"");
 	assert_string_equal(node_member(node, "/mirrors/0/legs/0/index"), "2");
 	assert_contains(node_text(node), "/dev/c good, /dev/b good ");
-}
-
-TEST_WITH(advice_follows_the_flaws, node_set_up, node_tear_down)
-{
-	struct monitored_node *node = with_legs(state, 3);
-
-	mirror.mismatched_regions = mirror.legs[2].odd_regions = 4;
-	assert_string_equal(node_member(node, "/mirrors/0/odd_regions"), "[0,0,4]");
-	assert_contains(node_text(node),
-			"leg 2 was outvoted in 4 regions\n  Next: mirrorlogctl verify data --repair\n");
-	mirror.legs[1].unreadable_bytes = 4096;
-	assert_contains(node_text(node), "leg 1 has 4 KiB of bad blocks");
-	assert_contains(node_check(node, NULL), "Next: mirrorlogctl replace data ");
-	mirror.legs[0].odd_bytes = 8192;
-	assert_contains(node_text(node), "leg 0 has 8 KiB of outvoted data, and applications read this leg");
-	assert_contains(node_check(node, NULL), "Next: mirrorlogctl verify data --repair");
-	mirror.is_damaged = true;
-	assert_contains(node_check(node, NULL), "Next: restore the file at offset 0");
-	assert_int_equal(node->health, HEALTH_WARNING);
-}
-
-TEST_WITH(verify_is_advised_only_with_two_legs_in_sync, node_set_up, node_tear_down)
-{
-	struct monitored_node *node = with_legs(state, 2);
-
-	mirror.unreadable_regions = 1;
-	assert_contains(node_text(node), "verify data --list");
-	mirror.legs[1].state = LEG_BUILDING;
-	assert_null(strstr(node_text(node), "--list"));
-	assert_null(strstr(node_check(node, NULL), "--list"));
 }
 
 TEST(proposal_names_numbers)
@@ -204,18 +124,4 @@ TEST(proposal_names_numbers)
 	assert_string_equal(proposal_text(&superblock, text), "leg 0 is removed, leg 2 goes out");
 	superblock.proposal = (struct leg_change){.wanted = true, .leg = 0, .state = LEG_BUILDING};
 	assert_string_equal(proposal_text(&superblock, text), "leg 3 joins");
-}
-
-TEST_WITH(failure_of_healing_replaces_its_promise, node_set_up, node_tear_down)
-{
-	struct monitored_node *node = with_legs(state, 2);
-
-	mirror.legs[1].state = LEG_OUT;
-	mirror.upkeep.failed_by_error = leg_bit(1);
-	mirror.upkeep.settings.values[SETTING_RE_ADD_AFTER] = 30;
-	assert_contains(node_text(node), "its disk is re-added");
-	(void)snprintf(mirror.healing_failures[HEAL_RE_ADD], STATUS_TEXT_BYTES, "it has failed");
-	assert_contains(node_text(node), "warning: it has failed\n");
-	assert_null(strstr(node->printed, "its disk is re-added"));
-	assert_contains(node_check(node, NULL), "; it has failed\n");
 }

@@ -139,20 +139,6 @@ static void disks_leave_a_row_that_is_too_wide(void **state)
 	assert_int_equal(unsetenv("COLUMNS"), 0);
 }
 
-static void wwids_follow_the_reason(void **state)
-{
-	(void)state;
-	assert_status("{" NODE ", 'mirrors': [{'name': 'data', 'state': 'degraded', 'reason': 'leg-out', "
-		      "'text': 'leg 1 is out', 'size_bytes': 1024, 'regions': 1, 'active_nodes': [1], "
-		      "'legs': [{'device': '/dev/sda', 'wwid': 'naa.a', 'state': 'good'}, "
-		      "{'device': '', 'wwid': 'naa.b', 'state': 'out'}]}]}",
-		      "node 1, quorate; daemons run on nodes 1 2 3\n"
-		      "MIRROR  STATE     SIZE   IN SYNC      LEGS                      ACTIVE ON\n"
-		      "data    DEGRADED  1 KiB  1 of 2 legs  /dev/sda good, leg 1 OUT  1\n"
-		      "  leg-out: leg 1 is out\n"
-		      "  leg 0: WWID naa.a, leg 1: WWID naa.b\n");
-}
-
 static void missing_disks_and_departed_nodes(void **state)
 {
 	(void)state;
@@ -174,37 +160,6 @@ static void missing_disks_and_departed_nodes(void **state)
 	    "node 1, quorate; daemons run on nodes 1\n"
 	    "MIRROR  STATE   SIZE   IN SYNC  LEGS                                   ACTIVE ON\n"
 	    "data    FAILED  1 KiB  unknown  /dev/sda good (errors), leg 1 MISSING  1\n");
-}
-
-static void node_without_mirrors(void **state)
-{
-	(void)state;
-	assert_status("{" NODE ", 'mirrors': []}", "node 1, quorate; daemons run on nodes 1 2 3\nno mirror "
-						   "is active on this node. Next: mirrorlogctl scan\n");
-	assert_status(
-	    "{'starting': true, 'reason': 'corosync', 'since_s': 1765980000, 'text': 'waiting for corosync', "
-	    "'help': 'start it', 'mirrors': []}",
-	    "mirrorlogd is starting\n"
-	    "corosync since 2025-12-17 14:00: waiting for corosync\n"
-	    "Next: start it\n");
-	assert_status("{'node': 1, 'alone': true, 'connected': true}",
-		      "no cluster: this host alone uses its mirrors\n"
-		      "no mirror is active on this node. Next: mirrorlogctl scan\n");
-}
-
-static void trouble_of_the_node(void **state)
-{
-	(void)state;
-	assert_status("{'node': 2, 'connected': true, 'quorate': false, 'members': [2], 'reason': 'quorum', "
-		      "'text': 'few nodes', 'copy_paused': true, 'copy_rate_bytes': 20971520}",
-		      "node 2, NO QUORUM; daemons run on nodes 2\n"
-		      "quorum: few nodes\n"
-		      "resync is paused on all nodes\n"
-		      "Next: mirrorlogctl copy resume\n"
-		      "resync is limited to 20 MiB a second for each mirror on each node\n"
-		      "no mirror is active on this node. Next: mirrorlogctl scan\n");
-	assert_status("{'node': 2, 'connected': false}",
-		      "node 2, NOT CONNECTED\nno mirror is active on this node. Next: mirrorlogctl scan\n");
 }
 
 static void assert_in_sync(const char *members, const char *expected)
@@ -244,19 +199,6 @@ static void what_is_left_to_copy(void **state)
 	assert_in_sync("'regions': 100, 'dirty_regions': 0, 'reason': 'fencing'", "unknown");
 }
 
-static void verify_and_long_waits_have_lines(void **state)
-{
-	(void)state;
-	assert_status(
-	    "{" NODE ", 'mirrors': [{'name': 'm', 'state': 'good', 'regions': 9, 'size_bytes': 512, "
-	    "'verifying': true, 'verified_regions': 4, 'different_regions': 1, 'oldest_wait_ms': 7900}]}",
-	    "node 1, quorate; daemons run on nodes 1 2 3\n"
-	    "MIRROR  STATE  SIZE       IN SYNC  LEGS  ACTIVE ON\n"
-	    "m       good   512 bytes  100 %          \n"
-	    "  I/O of this node has waited for 7 s\n"
-	    "  verify: 4 of 9 regions, 1 differ\n");
-}
-
 /* --- monitoring --- */
 
 static void assert_check_of(const char *name, const char *json, enum health health, const char *expected)
@@ -292,39 +234,6 @@ static void check_is_one_line(void **state)
 		     ", 'mirrors': [{'name': 'm', 'state': 'failed', 'oldest_wait_ms': 10000, " LEGS_GOOD
 		     "}]}",
 		     HEALTH_CRITICAL, "CRITICAL: m failed, I/O has waited for 10 s\n");
-}
-
-static void check_misses_a_mirror_that_it_is_told_of(void **state)
-{
-	(void)state;
-	assert_check_of("data", "{" NODE ", 'mirrors': [" GOOD "]}", HEALTH_OK, "OK: active mirrors: 1\n");
-	assert_check_of("other", "{" NODE ", 'mirrors': [" GOOD "]}", HEALTH_CRITICAL,
-			"CRITICAL: other is not active on this node. Next: pcs status, or without Pacemaker: "
-			"mirrorlogctl activate other\n");
-	assert_check_of("data", "{'starting': true, 'text': 'waiting for corosync', 'mirrors': []}",
-			HEALTH_CRITICAL,
-			"CRITICAL: data is not active on this node, because mirrorlogd is starting; waiting "
-			"for corosync\n");
-	assert_check_of("data", "{" NODE ", 'refused': [{'name': 'data', 'text': 'no disk'}]}",
-			HEALTH_CRITICAL,
-			"CRITICAL: data is not active on this node. Its activation was refused: no disk\n");
-	assert_check_of(
-	    "t", "{" NODE ", 'logs': [{'name': 't', 'state': 'joining'}]}", HEALTH_CRITICAL,
-	    "CRITICAL: the external table t is not resumed on this node. Next: dmsetup info -c\n");
-	/* Without a name, an activation is routine, although no disk is open yet. */
-	assert_check("{" NODE
-		     ", 'mirrors': [{'name': 'm', 'state': 'joining', 'legs': [{'fault': 'missing'}]}]}",
-		     HEALTH_OK, "OK: active mirrors: 0, joining: 1\n");
-}
-
-static void check_looks_at_the_cluster(void **state)
-{
-	(void)state;
-	assert_check("{'connected': true, 'quorate': false, 'text': 'few nodes'}", HEALTH_WARNING,
-		     "WARNING: few nodes\n");
-	assert_check("{'text': 'waiting for corosync'}", HEALTH_WARNING, "WARNING: waiting for corosync\n");
-	assert_check_of("data", "{" NODE ", 'records_unwritable': true, 'mirrors': [" GOOD "]}",
-			HEALTH_WARNING, "WARNING: " RECORDS_TEXT ". Next: " RECORDS_ADVICE "\n");
 }
 
 static void metrics_are_prometheus_text(void **state)
@@ -373,36 +282,6 @@ static void outage_names_the_leg_in_status_and_metrics(void **state)
 	assert_non_null(strstr(text, "\nmirrorlogd_leg_wait_seconds{mirror=\"m\",leg=\"1\"} 12.500\n"));
 	assert_non_null(strstr(text, " good (hung)"));
 	json_object_put(status);
-}
-
-static void check_is_critical_after_lost_writes(void **state)
-{
-	(void)state;
-	assert_check("{" NODE ", 'mirrors': [{'name': 'm', 'state': 'good', 'lost_writes_s': 9, " LEGS_GOOD
-		     "}]}",
-		     HEALTH_CRITICAL,
-		     "CRITICAL: m good; writes may have been lost with a disk's cache, or by failed fencing. "
-		     "Next: check the data, "
-		     "then: mirrorlogctl accept-loss m\n");
-}
-
-static void check_warns_of_a_mismatch(void **state)
-{
-	(void)state;
-	assert_check(
-	    "{" NODE ", 'mirrors': [{'name': 'm', 'state': 'good', 'mismatched_regions': 2, " LEGS_GOOD "}]}",
-	    HEALTH_WARNING,
-	    "WARNING: m good, verify found 2 differing regions. Next: mirrorlogctl verify m --repair\n");
-}
-
-static void check_warns_of_unreadable_regions(void **state)
-{
-	(void)state;
-	assert_check("{" NODE
-		     ", 'mirrors': [{'name': 'm', 'state': 'good', 'unreadable_regions': 1, " LEGS_GOOD "}]}",
-		     HEALTH_WARNING,
-		     "WARNING: m good, verify could read neither leg in 1 region. Next: mirrorlogctl verify "
-		     "m --list\n");
 }
 
 static void metrics_without_a_daemon(void **state)
@@ -481,42 +360,6 @@ static void events_go_on_with_the_next_daemon(void **state)
 
 /* --- sites --- */
 
-static void sites_follow_the_reason(void **state)
-{
-	struct json_object *status = parse(
-	    "{" NODE
-	    ", 'mirrors': [{'name': 'data', 'state': 'degraded', 'reason': 'leg-out', 'text': 'why', "
-	    "'leg0_nodes': [1, 3], 'leg1_nodes': [2], 'tie_leg': 1, 'local_reads': true, 'read_legs': [0], "
-	    "'read_reason': 'leg-change', " LEGS_GOOD "}]}");
-	FILE *out = print_begin();
-
-	(void)state;
-	status_text_print(out, status, NOON);
-	assert_non_null(strstr(print_end(out),
-			       "  leg-out: why\n"
-			       "  sites: leg 0 with nodes 1,3; leg 1 with node 2 (wins a tie)\n"
-			       "  this node reads leg 0 (leg-change)\n"));
-	json_object_put(status);
-}
-
-static void spread_reads_name_their_legs_or_their_failure(void **state)
-{
-	struct json_object *status =
-	    parse("{" NODE ", 'mirrors': [{'name': 'a', 'spread_reads': true, 'read_legs': [0, 1], "
-		  "'read_reason': 'spread', " LEGS_GOOD "}, {'name': 'b', 'spread_reads': true, "
-		  "'read_legs': [1], 'read_reason': 'source', 'spread_failure': 'why', " LEGS_GOOD "}]}");
-	FILE *out = print_begin();
-	const char *text;
-
-	(void)state;
-	status_text_print(out, status, NOON);
-	text = print_end(out);
-	assert_non_null(strstr(text, "  this node reads legs 0,1 (spread)\n"));
-	assert_non_null(strstr(text,
-			       "  this node reads leg 1 (source)\n  warning: reads are not spread: why\n"));
-	json_object_put(status);
-}
-
 static void assert_site(const char *first, const char *second, const char *expected)
 {
 	struct json_object *status;
@@ -549,25 +392,14 @@ int main(void)
 	    cmocka_unit_test(mirrors_are_listed_by_name),
 	    cmocka_unit_test(explanations_are_folded_but_no_command),
 	    cmocka_unit_test(disks_leave_a_row_that_is_too_wide),
-	    cmocka_unit_test(wwids_follow_the_reason),
-	    cmocka_unit_test(node_without_mirrors),
 	    cmocka_unit_test(missing_disks_and_departed_nodes),
-	    cmocka_unit_test(trouble_of_the_node),
 	    cmocka_unit_test(what_is_left_to_copy),
-	    cmocka_unit_test(verify_and_long_waits_have_lines),
 	    cmocka_unit_test(check_is_one_line),
-	    cmocka_unit_test(check_misses_a_mirror_that_it_is_told_of),
-	    cmocka_unit_test(check_looks_at_the_cluster),
 	    cmocka_unit_test(metrics_are_prometheus_text),
 	    cmocka_unit_test(outage_names_the_leg_in_status_and_metrics),
-	    cmocka_unit_test(check_is_critical_after_lost_writes),
-	    cmocka_unit_test(check_warns_of_a_mismatch),
-	    cmocka_unit_test(check_warns_of_unreadable_regions),
 	    cmocka_unit_test(metrics_without_a_daemon),
 	    cmocka_unit_test(events_begin_with_the_state),
 	    cmocka_unit_test(events_go_on_with_the_next_daemon),
-	    cmocka_unit_test(sites_follow_the_reason),
-	    cmocka_unit_test(spread_reads_name_their_legs_or_their_failure),
 	    cmocka_unit_test(data_outweighs_the_tie_in_check_site),
 	};
 
