@@ -60,8 +60,6 @@ static void expire(void *context)
 
 void copy_buffer_give(struct spare_buffer *spare, qb_loop_t *loop, struct copy_buffer buffer)
 {
-	if (buffer.bytes == NULL)
-		return;
 	copy_buffer_free_spare(spare);
 	*spare = (struct spare_buffer){.buffer = buffer, .loop = loop};
 	if (qb_loop_timer_add(loop, QB_LOOP_LOW, NS_PER_S, spare, expire, &spare->timer) != 0)

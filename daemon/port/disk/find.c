@@ -306,7 +306,7 @@ static bool file_look(const char *dir, const char *name, uint32_t number, struct
 	int length = snprintf(disk->path, sizeof(disk->path), "%s/%s", dir, name);
 
 	disk->minor = number;
-	return length > 0 && (size_t)length < sizeof(disk->path);
+	return (size_t)length < sizeof(disk->path);
 }
 
 static int is_visible(const struct dirent *entry)

@@ -43,9 +43,7 @@ static int probe_signatures(blkid_probe probe, char *ret_text)
 {
 	const char *type;
 
-	if (blkid_probe_enable_superblocks(probe, 1) != 0 ||
-	    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE) != 0 ||
-	    blkid_probe_enable_partitions(probe, 1) != 0 ||
+	if (blkid_probe_enable_partitions(probe, 1) != 0 ||
 	    blkid_probe_set_partitions_flags(probe, BLKID_PARTS_FORCE_GPT) != 0 ||
 	    blkid_do_fullprobe(probe) != 0)
 		return -ENOENT;
@@ -85,8 +83,7 @@ static int probe_label(blkid_probe probe, char *ret_text)
 {
 	const char *type = "", *uuid = "";
 
-	if (blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_UUID) != 0 ||
-	    blkid_do_fullprobe(probe) < 0)
+	if (blkid_do_fullprobe(probe) < 0)
 		return -EIO;
 	(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
 	(void)blkid_probe_lookup_value(probe, "UUID", &uuid, NULL);

@@ -20,8 +20,11 @@ enum {
 	STAT_FIELDS = 15
 };
 
-static bool parse_numbers(const char *text, uint32_t *ret_numbers, unsigned count)
+static bool read_numbers(dev_t device, const char *name, uint32_t *ret_numbers, unsigned count)
 {
+	char line[256], *text = line;
+
+	(void)sysfs_read(device, name, line, sizeof(line));
 	for (unsigned i = 0; i < count; i++) {
 		char *end;
 
@@ -33,41 +36,22 @@ static bool parse_numbers(const char *text, uint32_t *ret_numbers, unsigned coun
 	return true;
 }
 
-bool io_stats_parse(const char *text, struct io_counters *counters)
-{
-	uint32_t fields[STAT_FIELDS];
-
-	if (!parse_numbers(text, fields, STAT_FIELDS))
-		return false;
-	counters->queues[IO_READS].requests = fields[STAT_READS];
-	counters->queues[IO_READS].total_ms = fields[STAT_READS + STAT_TICKS];
-	counters->queues[IO_WRITES].requests = fields[STAT_WRITES] + fields[STAT_DISCARDS];
-	counters->queues[IO_WRITES].total_ms = fields[STAT_WRITES + STAT_TICKS] +
-					       fields[STAT_DISCARDS + STAT_TICKS];
-	return true;
-}
-
-static bool read_in_flight(dev_t device, uint32_t ret_counts[IO_DIRECTIONS])
-{
-	char text[32];
-
-	return sysfs_read(device, "inflight", text, sizeof(text)) &&
-	       parse_numbers(text, ret_counts, IO_DIRECTIONS);
-}
-
 /* These files take no lock of the queue, unlike those in queue/. */
 static struct io_counters read_counters(dev_t device)
 {
-	struct io_counters counters = {.open = false};
-	uint32_t in_flight[IO_DIRECTIONS];
-	char text[256];
+	uint32_t in_flight[IO_DIRECTIONS], fields[STAT_FIELDS];
 
-	if (!read_in_flight(device, in_flight))
-		return counters;
-	if (sysfs_read(device, "stat", text, sizeof(text)) && io_stats_parse(text, &counters))
-		for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++)
-			counters.queues[direction].in_flight = in_flight[direction];
-	return counters;
+	if (!read_numbers(device, "inflight", in_flight, IO_DIRECTIONS) ||
+	    !read_numbers(device, "stat", fields, STAT_FIELDS))
+		return (struct io_counters){};
+	return (struct io_counters){.queues[IO_READS] = {.in_flight = in_flight[IO_READS],
+							 .requests = fields[STAT_READS],
+							 .total_ms = fields[STAT_READS + STAT_TICKS]},
+				    .queues[IO_WRITES] = {.in_flight = in_flight[IO_WRITES],
+							  .requests = fields[STAT_WRITES] +
+								      fields[STAT_DISCARDS],
+							  .total_ms = fields[STAT_WRITES + STAT_TICKS] +
+								      fields[STAT_DISCARDS + STAT_TICKS]}};
 }
 
 static struct request_totals totals_at(const uint32_t *fields)
@@ -80,9 +64,8 @@ static struct request_totals totals_at(const uint32_t *fields)
 bool io_stats_read_totals(dev_t device, struct io_totals *ret_totals)
 {
 	uint32_t fields[STAT_FIELDS];
-	char text[256];
 
-	if (!sysfs_read(device, "stat", text, sizeof(text)) || !parse_numbers(text, fields, STAT_FIELDS))
+	if (!read_numbers(device, "stat", fields, STAT_FIELDS))
 		return false;
 	*ret_totals = (struct io_totals){.reads = totals_at(fields + STAT_READS),
 					 .writes = totals_at(fields + STAT_WRITES)};
@@ -93,9 +76,8 @@ bool io_stats_read_totals(dev_t device, struct io_totals *ret_totals)
 uint32_t io_stats_read_discards(dev_t device)
 {
 	uint32_t fields[STAT_FIELDS];
-	char text[256];
 
-	return sysfs_read(device, "stat", text, sizeof(text)) && parse_numbers(text, fields, STAT_FIELDS)
+	return read_numbers(device, "stat", fields, STAT_FIELDS)
 		   ? fields[STAT_DISCARDS] + fields[STAT_DISCARDS + STAT_TICKS]
 		   : 0;
 }
@@ -104,7 +86,7 @@ struct in_flight io_stats_in_flight(dev_t device)
 {
 	uint32_t counts[IO_DIRECTIONS] = {0};
 
-	(void)read_in_flight(device, counts);
+	(void)read_numbers(device, "inflight", counts, IO_DIRECTIONS);
 	return (struct in_flight){.has_reads = counts[IO_READS] > 0, .has_writes = counts[IO_WRITES] > 0};
 }
 

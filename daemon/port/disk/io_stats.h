@@ -25,7 +25,4 @@ uint32_t io_stats_read_discards(dev_t device);
 
 struct in_flight io_stats_in_flight(dev_t device);
 
-/* Adds the contents of the file `stat` to counters. Returns false if the text is malformed. */
-bool io_stats_parse(const char *text, struct io_counters *counters);
-
 #endif

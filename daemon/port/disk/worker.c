@@ -20,14 +20,11 @@ struct worker_hub {
 
 void worker_hub_post(struct worker_hub *hub, struct job *job)
 {
-	uint64_t one = 1;
-
 	pthread_mutex_lock(&hub->lock);
 	STAILQ_INSERT_TAIL(&hub->posted, job, entry);
 	pthread_mutex_unlock(&hub->lock);
 	/* EAGAIN means that the counter is full, and then the loop wakes anyway. */
-	while (write(hub->wake_fd, &one, sizeof(one)) < 0 && errno == EINTR)
-		;
+	(void)eventfd_write(hub->wake_fd, 1);
 }
 
 int worker_hub_fd(const struct worker_hub *hub)
@@ -54,8 +51,7 @@ static int32_t on_posted(int32_t fd, int32_t revents, void *context)
 	struct job *job;
 
 	(void)revents;
-	while (read(fd, &count, sizeof(count)) < 0 && errno == EINTR)
-		;
+	(void)eventfd_read(fd, &count);
 	while ((job = hub_take(hub)) != NULL)
 		job->finish_fn(job);
 	return 0;
@@ -68,7 +64,6 @@ int worker_hub_open(qb_loop_t *loop, struct worker_hub **ret_hub)
 
 	hub->loop = loop;
 	STAILQ_INIT(&hub->posted);
-	pthread_mutex_init(&hub->lock, NULL);
 	hub->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	error = hub->wake_fd < 0 ? -errno : 0;
 	/* High, because writes wait until their marks are durable. */
@@ -80,6 +75,7 @@ int worker_hub_open(qb_loop_t *loop, struct worker_hub **ret_hub)
 		free(hub);
 		return error;
 	}
+	pthread_mutex_init(&hub->lock, NULL);
 	*ret_hub = hub;
 	return 0;
 }
