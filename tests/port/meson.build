@@ -15,6 +15,8 @@ port_tests = {
   'device': ['ioctl', 'kernel_module_state', 'nanosleep', 'open64', 'sysfs_read_number'],
   'device_facts': ['dm_read_sole_target'],
   'device_node': [],
+  'disk_ports': ['crew_stop', 'find_labels', 'find_open', 'kernel_defect_warning', 'nanosleep', 'scsi_reservation_read',
+    'sysfs_sector_bytes', 'udev_state_read'],
   'disks': [],
   'extent_writes': [],
   'external_cluster': [],
@@ -45,16 +47,24 @@ port_tests = {
     'sigprocmask', 'sleep', 'sysfs_read_number', 'sysfs_write_number'],
   'tables': [],
   'targets': [],
-  'throttling': ['multipath_map_has_no_path'],
+  'throttling': ['multipath_map_has_no_path', 'usleep'],
   'worker': [],
   'writeback': [],
 }
 fakes = {'cpg': files('../fakes/corosync.c'), 'dlm': files('../fakes/dlm.c')}
 port_tests += have_corosync ? {'cpg': []} : {}
 port_tests += have_dlm ? {'dlm': []} : {}
+# See observed.h.
+observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd', 'flock', 'getrandom', 'log_write', 'mmap64', 'munmap',
+  'pthread_cond_destroy', 'pthread_cond_init', 'pthread_create', 'pthread_detach', 'pthread_join', 'pthread_mutex_destroy',
+  'pthread_mutex_init', 'pthread_mutex_lock', 'pthread_mutex_unlock', 'qb_loop_poll_add', 'qb_loop_poll_del', 'sem_destroy', 'sem_init']
+observed_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(observed),
+  link_whole: static_library('observed', 'observed.c', dependencies: [port_dep, cmocka_dep], override_options: barely_optimized))
+observed_tests = ['disk_ports', 'disks', 'external_disks', 'find', 'state_files']
 foreach name, wrapped : port_tests
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
-    dependencies: [port_test_dep, checked_exit_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
+    dependencies: [name in observed_tests ? observed_dep : [],
+      port_test_dep, checked_exit_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach

@@ -2,7 +2,9 @@
 /* Which lock files show that another daemon may still have I/O in flight to the disks of a mirror. */
 #include "tests/port/port_test.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -33,6 +35,22 @@ TEST(only_another_daemon_with_the_same_mirror_counts)
 		assert_int_equal(io_lock_mirror_is_foreign(&own), i == 2);
 		io_lock_give(&others[i], fd);
 	}
+}
+
+TEST(what_cannot_be_examined_counts_unless_it_is_missing)
+{
+	struct io_lock lock = lock_of(*state, 1, 1);
+	char long_path[PATH_MAX] = {};
+
+	assert_int_equal(symlink("none", port_test_path(*state, "io.8:16.link")), 0);
+	assert_true(io_lock_is_foreign(&lock));
+	lock.run_dir = "/dev/null";
+	assert_true(io_lock_is_foreign(&lock));
+	lock.run_dir = port_test_path(*state, "missing");
+	assert_false(io_lock_is_foreign(&lock));
+	assert_int_equal(io_lock_take(&lock), -ENOENT);
+	lock.run_dir = memset(long_path, '/', PATH_MAX - 1);
+	assert_int_equal(io_lock_take(&lock), -ENAMETOOLONG);
 }
 
 TEST(a_file_counts_while_it_is_held_and_is_then_removed)

@@ -5,7 +5,6 @@
 
 #include <fcntl.h>
 #include <malloc.h>
-#include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,23 +106,6 @@ TEST_WITH(disk_is_taken_only_after_udev, disk_setup, disk_teardown)
 	assert_int_equal(count_taken(*state), 0);
 	udev_process(UNCLAIMED);
 	assert_int_equal(count_taken(*state), 1);
-}
-
-static void *process_soon(void *unused)
-{
-	(void)usleep(200000);
-	udev_process(UNCLAIMED);
-	return unused;
-}
-
-TEST_WITH(search_waits_briefly_for_udev, disk_setup, disk_teardown)
-{
-	pthread_t thread;
-
-	write_file("/run/udev", "queue", "");
-	assert_int_equal(pthread_create(&thread, NULL, process_soon, NULL), 0);
-	assert_int_equal(count_taken(*state), 1);
-	assert_int_equal(pthread_join(thread, NULL), 0);
 }
 
 TEST_WITH(disk_without_an_event_is_taken, disk_setup, disk_teardown)

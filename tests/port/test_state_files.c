@@ -19,6 +19,7 @@
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/state_file.h"
 #include "daemon/state/state_files.h"
+#include "tests/port/observed.h"
 #include "tests/port/port_test.h"
 #include "tests/unit/runner.h"
 
@@ -210,6 +211,8 @@ TEST_WITH(a_debt_is_found_until_it_is_erased, port_test_setup, port_test_teardow
 	struct stored_state *stored;
 
 	assert_int_equal(state_file_write(test->dir, "resync.0000000000000005~", "x", 1), 0);
+	assert_int_equal(state_file_write(test->dir, "resync.000000000000000x", "x", 1), 0);
+	assert_int_equal(state_file_write(test->dir, "resync_0000000000000005", "x", 1), 0);
 	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
 	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
 						    .token = UINT64_MAX,
@@ -240,12 +243,15 @@ TEST_WITH(the_last_record_of_incidents_replaces_all_others, port_test_setup, por
 	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the first\"]"));
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[\"the second\"]"));
+	state_files_store_json(files, VERIFY_FILE, json_tokener_parse("[4]"));
 	state_files_store_json(files, INCIDENTS_FILE, json_tokener_parse("[3]"));
 	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT, .token = 3, .debt = {}});
 	port_test_run(test, 1);
 	stored = state_files_load(files, false);
 	assert_string_equal(json_object_to_json_string(stored->incidents), "[ 3 ]");
+	assert_string_equal(json_object_to_json_string(stored->verify), "[ 4 ]");
 	json_object_put(stored->incidents);
+	json_object_put(stored->verify);
 	free(stored);
 	close_patiently(files);
 }
@@ -286,11 +292,65 @@ TEST_WITH(incidents_that_could_not_be_written_are_due_again, port_test_setup, po
 	assert_int_equal(mkdir(port_test_path(test, INCIDENTS_FILE ".new"), 0700), 0);
 	assert_int_equal(state_files_open(&test->config, test->dir, &files), 0);
 	store_incidents_and_wait(test, files);
+	state_files_store_json(files, VERIFY_FILE, json_object_new_array());
 	assert_false(state_files_incidents_are_due(files, before_ns + 29 * NS_PER_S));
 	assert_true(state_files_incidents_are_due(files, clock_ns(CLOCK_BOOTTIME) + 30 * NS_PER_S));
 	assert_int_equal(rmdir(port_test_path(test, INCIDENTS_FILE ".new")), 0);
 	store_incidents_and_wait(test, files);
 	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
+	close_patiently(files);
+}
+
+TEST_WITH(failures_are_reported_once, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct state_files *files = NULL;
+
+	for (int i = 0; i < 2; i++) {
+		fail_call(i == 0 ? "eventfd" : "crew_start", 0, EMFILE);
+		assert_int_equal(state_files_open(&test->config, test->dir, &files), -EMFILE);
+	}
+	state_files_close(files);
+	assert_false(state_files_incidents_are_due(files, UINT64_MAX));
+	(void)journal_take();
+	files = store_in(test, "/dev/null");
+	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
+						    .token = 3,
+						    .debt = {"b", &(struct noted_legs){}}});
+	fail_call("crew_start", 0, EMFILE);
+	free(state_files_load(files, false));
+	port_test_run(test, 2);
+	close_patiently(files);
+	assert_journal(
+	    "warning: /dev/null could not be read in time, so this node starts without its records; "
+	    "warning: cannot write /dev/null/" FILE_NAME ": Not a directory");
+	files = store_in(test, test->dir);
+	port_test_run(test, 3);
+	close_patiently(files);
+	assert_journal("");
+}
+
+TEST_WITH(a_short_record_or_a_link_is_not_live, port_test_setup, port_test_teardown)
+{
+	struct port_test *test = *state;
+	struct state_files *files = store_in(test, test->dir);
+
+	port_test_run(test, 1);
+	for (int step = 0; step < 3; step++) {
+		const char *path = port_test_path(test, FILE_NAME);
+		struct stored_state *stored;
+
+		assert_int_equal(step < 2
+				     ? truncate(path, step == 0 ? SECTOR_BYTES + (off_t)sizeof(NAMES) - 1 : 9)
+				     : unlink(path) + symlink("other", path),
+				 0);
+		stored = state_files_load(files, false);
+		assert_int_equal(stored->record_count, 1);
+		assert_int_equal(stored->records->is_live, step == 0);
+		assert_int_equal(stored->records->written_s != 0, step == 0);
+		assert_string_equal(stored->records->names.legs[1].text, "");
+		free(stored);
+	}
 	close_patiently(files);
 }
 
@@ -318,6 +378,8 @@ TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, 
 
 	(void)snprintf(dir, sizeof(dir), "%s", test->dir);
 	assert_int_equal(state_file_write(dir, "resync.0000000000000005", "x", 1), 0);
+	assert_int_equal(state_file_write(dir, INCIDENTS_FILE, "[]", 2), 0);
+	assert_int_equal(state_file_write(dir, VERIFY_FILE, "[]", 2), 0);
 	assert_int_equal(state_files_open(&test->config, dir, &files), 0);
 	pthread_mutex_lock(&directory_hangs);
 	stored = state_files_load(files, true);

@@ -57,7 +57,7 @@ static struct survey survey_among(struct uuid fingerprint, const struct labelled
 TEST(a_disk_is_found_by_its_start_if_no_disk_has_its_wwid)
 {
 	assert_true(SURVEY("", EXT4, DISK(FREE, "", XFS), DISK(BUSY, "", EXT4)).is_in_use);
-	assert_true(SURVEY("naa.1", EXT4, DISK(BUSY, "eui.1", EXT4)).is_in_use);
+	assert_true(SURVEY("naa.1", EXT4, DISK(BUSY, "eui.1", EXT4), DISK(FREE, "", EXT4)).is_in_use);
 	assert_int_equal(SURVEY("", EXT4, DISK(BUSY, "", XFS)).misfit, MISFIT_MISSING);
 }
 

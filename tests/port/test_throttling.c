@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/mount.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "daemon/port/disk/throttling.h"
 #include "tests/unit/runner.h"
@@ -43,6 +44,17 @@ static void put(const char *queue, const char *name, const char *text)
 	assert_non_null(file);
 	assert_true(fprintf(file, "%s\n", text) > 0);
 	assert_int_equal(fclose(file), 0);
+}
+
+static const char *next_stat; /* of sda, after a pause */
+
+typeof(usleep) __wrap_usleep;
+int __wrap_usleep(useconds_t)
+{
+	if (next_stat != NULL)
+		put("sda", "stat", next_stat);
+	next_stat = NULL;
+	return 0;
 }
 
 static void assert_latency(const char *queue, const char *expected)
@@ -135,6 +147,18 @@ TEST(values_of_the_administrator_stay)
 	assert_latency("sda", "0");
 	assert_true(throttling_apply(&throttling));
 	assert_latency("sda", "75000");
+	assert_true(mirror_is_active());
+	put("sda", "queue/wbt_lat_usec", "9000");
+	assert_true(throttling_apply(&throttling));
+	assert_latency("sda", "9000");
+}
+
+TEST(a_value_is_changed_only_after_it_was_noted)
+{
+	throttling.run_dir = "/sys/missing";
+	assert_true(mirror_is_active());
+	assert_int_equal(state_of("sda"), QUEUE_UNCHANGEABLE);
+	assert_latency("sda", "2000");
 }
 
 TEST(a_hanging_disk_is_changed_only_when_it_answers)
@@ -143,9 +167,13 @@ TEST(a_hanging_disk_is_changed_only_when_it_answers)
 	assert_false(mirror_is_active());
 	assert_latency("sda", "2000");
 	assert_latency("dm-2", "0");
-	put("sda", "stat", IDLE);
+	next_stat = IDLE;
 	assert_true(mirror_is_active());
 	put("sda", "stat", HUNG);
+	next_stat = "9 0 0 0 10 0 0 0 1 0 0";
+	assert_true(throttling_apply(&throttling));
+	next_stat = HUNG;
+	assert_true(mirror_is_active());
 	assert_false(throttling_apply(&throttling));
 	put("sda", "stat", IDLE);
 	put("sda", "device/state", "blocked");

@@ -197,6 +197,13 @@ TEST(new_device_with_an_old_number_is_limited)
 	assert_limit(VOLUME, INITIAL_MIB, true);
 }
 
+TEST(device_that_has_just_gone_is_no_error)
+{
+	assert_int_equal(unlink(path_of(VOLUME, "bdi/max_bytes")), 0);
+	daemon_starts();
+	assert_int_equal(limits.error, 0);
+}
+
 TEST(kernel_without_strict_limits_is_left_alone)
 {
 	assert_int_equal(unlink(path_of(MIRROR, "bdi/strict_limit")), 0);
