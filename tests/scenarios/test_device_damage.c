@@ -113,6 +113,22 @@ static void assert_obstacle(struct small_cluster *cluster, enum damage_kind kind
 	core_status_free(status);
 }
 
+TEST(each_kind_of_damage_has_its_text)
+{
+	static const char *const TEXTS[] =
+	    {[DAMAGE_REMOVED] = "data was removed by another program",
+	     [DAMAGE_RENAMED] = "data was renamed by another program",
+	     [DAMAGE_DISPLACED] = "data is now the name of a device that does not belong to this mirror",
+	     [DAMAGE_TABLE] = "data has a table that another program has loaded",
+	     [DAMAGE_NODE] = "data is mounted on /mnt",
+	     [DAMAGE_FILE] =
+		 "data has a regular file or a directory in the place of its device in /dev/mapper"};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	for (enum damage_kind kind = DAMAGE_REMOVED; kind < OBSTACLE_FILE; kind++)
+		assert_obstacle(cluster, kind, MIRROR_FAILED, TEXTS[kind]);
+}
+
 /* Pacemaker would stop a mirror that has failed, and fence the node because a device is in use. */
 TEST(obstacles_of_a_standby_are_named_but_fail_nothing)
 {
@@ -149,6 +165,19 @@ TEST(a_blocked_demotion_or_deactivation_names_the_user_of_the_device)
 		core_status_free(status);
 		cluster_free(cluster);
 	}
+}
+
+TEST(a_failed_table_change_fails_the_mirror_and_names_an_obstacle)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	only_stop_plans_work(cluster, 1);
+	requests_fail(cluster, 1);
+	pass_ms(cluster, 100);
+	obstacle_kind = OBSTACLE_HELD;
+	core_inspect_devices(core_of(cluster, 1), NULL, obstructed);
+	assert_int_equal(status_on(cluster, 1).state, MIRROR_FAILED);
+	assert_contains(status_on(cluster, 1).trouble.text, "or address. data is mounted on /mnt");
 }
 
 TEST(a_failed_leg_comes_before_an_obstacle_that_blocks_nothing_yet)

@@ -100,6 +100,26 @@ TEST(empty_or_truncated_note_stands_for_all_regions)
 	}
 }
 
+TEST(regions_of_a_note_beyond_the_mirror_are_ignored)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+	struct stored_note *note = note_of(cluster, 1);
+	struct region_set regions = REGION_SET_EMPTY;
+	struct bytes_writer writer;
+	uint64_t count;
+
+	node_stop_daemon(cluster, 1);
+	region_set_add_range(&regions, CLUSTER_REGIONS - 1, UINT64_C(2) * CLUSTER_REGIONS);
+	bytes_writer_init_borrowed(&writer, note->bytes + 8, sizeof(note->bytes) - 8);
+	region_set_serialize(&regions, &writer);
+	region_set_fini(&regions);
+	note->size = 8 + writer.size;
+	start_daemon(cluster);
+	count = lose_cache_of_leg_1(cluster);
+	assert_in_range(count, 1, CLUSTER_REGIONS - 1);
+	assert_int_equal(status_on(cluster, 1).own_dirty_regions, count);
+}
+
 /* Release 0.2 does not remove the note. */
 TEST(note_of_an_earlier_activation_stands_for_all_regions)
 {

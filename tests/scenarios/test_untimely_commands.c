@@ -270,3 +270,33 @@ TEST(a_deactivation_waits_for_a_copy_in_flight)
 		cluster_free(cluster);
 	}
 }
+
+TEST(confirm_dead_of_an_id_without_a_slot_is_refused_and_a_second_one_supersedes_the_first)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = NODE_NONE};
+
+	activate(cluster, 1);
+	activate(cluster, 3);
+	assert_int_equal(command(cluster, 1, &confirm, NULL), -ENOENT);
+	confirm.node = 0x0a000001;
+	assert_int_equal(command(cluster, 1, &confirm, NULL), -ENOENT);
+	node_kill_daemon(cluster, 3);
+	confirm.node = 3;
+	command_begins(cluster, 1, &confirm);
+	assert_false(command_is_answered(cluster, 1));
+	assert_int_equal(command(cluster, 1, &confirm, NULL), -ECANCELED); /* the answer to the first */
+}
+
+TEST(end_of_a_mirror_is_not_recorded_while_a_node_uses_it)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct superblock label = label_on_disk(cluster, 0);
+	struct control_request ended = {.type = CONTROL_ENDED};
+
+	uuid_format(&label.mirror, ended.name);
+	activate(cluster, 2);
+	assert_int_equal(command(cluster, 1, &ended, NULL), 0);
+	deactivate(cluster, 2);
+	activate(cluster, 1);
+}

@@ -5,7 +5,8 @@ situation_lib = static_library('situation', 'situation.c', dependencies: [core_d
 unit_tests = {
   'adopted_disk': protocol_dep,
   'area': protocol_dep,
-  'bytes': common_dep,
+  'bytes': [common_dep, declare_dependency(link_args: '-Wl,--wrap=realloc')],
+  'comparisons': core_dep,
   'constructor': protocol_dep,
   'disk_fit': protocol_dep,
   'disk_health': core_dep,
@@ -33,6 +34,7 @@ unit_tests = {
   'merge': protocol_dep,
   'mirror_target': protocol_dep,
   'node_set': protocol_dep,
+  'node_record': protocol_dep,
   'printable': common_dep,
   'rate': common_dep,
   'region_set': common_dep,

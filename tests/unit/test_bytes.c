@@ -159,6 +159,31 @@ static void test_memory_short(void **state)
 	bytes_writer_fini(&writer);
 }
 
+void *__real_realloc(void *memory, size_t size_bytes);
+void *__wrap_realloc(void *memory, size_t size_bytes);
+void *__wrap_realloc(void *memory, size_t size_bytes)
+{
+	return size_bytes > 1 << 30 ? NULL : __real_realloc(memory, size_bytes);
+}
+
+static void test_failed_allocation_keeps_the_bytes(void **state)
+{
+	(void)state;
+	struct bytes_writer writer;
+
+	bytes_writer_init(&writer);
+	bytes_write_u32(&writer, 7);
+	bytes_write_zeroes(&writer, 1 << 30);
+	bytes_write_u16(&writer, 1);
+	bytes_write_u32(&writer, 1);
+	bytes_write_u64(&writer, 1);
+	bytes_write_span(&writer, "x", 1);
+	assert_true(writer.failed);
+	assert_int_equal(bytes_writer_size(&writer), 4);
+	assert_int_equal(bytes_get_u32(writer.bytes), 7);
+	bytes_writer_fini(&writer);
+}
+
 static void test_growth(void **state)
 {
 	(void)state;
@@ -177,10 +202,15 @@ static void test_growth(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_round_trip),	    cmocka_unit_test(test_overrun),
-	    cmocka_unit_test(test_borrowed_memory), cmocka_unit_test(test_varint_round_trip),
-	    cmocka_unit_test(test_varint_refused),  cmocka_unit_test(test_clear),
-	    cmocka_unit_test(test_memory_short),    cmocka_unit_test(test_growth),
+	    cmocka_unit_test(test_round_trip),
+	    cmocka_unit_test(test_overrun),
+	    cmocka_unit_test(test_borrowed_memory),
+	    cmocka_unit_test(test_varint_round_trip),
+	    cmocka_unit_test(test_varint_refused),
+	    cmocka_unit_test(test_clear),
+	    cmocka_unit_test(test_memory_short),
+	    cmocka_unit_test(test_growth),
+	    cmocka_unit_test(test_failed_allocation_keeps_the_bytes),
 	};
 
 	return cmocka_run_group_tests_name("bytes", tests, NULL, NULL);

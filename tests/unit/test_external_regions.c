@@ -215,6 +215,17 @@ TEST(a_failed_table_forgets_nosync_and_its_last_activation)
 	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 4), 0);
 }
 
+TEST(a_read_of_an_uncopied_region_is_no_waiting_write)
+{
+	lone_begin(NULL);
+	hold(IO(COPY));
+	activate(1, UNSYNCED);
+	assert_int_equal(ask_about(1, ULOG_IN_SYNC, 3), 0);
+	pass_ms(10);
+	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_NONE);
+	assert_int_equal(table_status(1)->wait_ns, 0);
+}
+
 TEST(sync_applies_only_to_the_first_resume)
 {
 	lone_begin(NULL);

@@ -2,6 +2,7 @@
 /* What a node concludes about its legs from their speed and errors, what its devices then do, and what its status says. */
 #include <errno.h>
 
+#include "daemon/core/managed/metadata/voted_legs.h"
 #include "daemon/core/managed/mirror/halt.h"
 #include "daemon/core/managed/node/internal.h"
 #include "daemon/core/managed/status.h"
@@ -190,6 +191,24 @@ TEST(deactivation_blames_the_group_only_during_a_ballot)
 	}
 }
 
+TEST(node_without_corosync_blames_no_other)
+{
+	given(PHASE_ACTIVE, NO_QUORUM | PEER_ABSENT | PEER_IN_USE);
+	assert_int_equal(status_now().trouble.reason, REASON_QUORUM);
+	(void)replica_view(&here->host->replica, NULL, 0);
+	assert_int_equal(status_now().trouble.reason, REASON_COROSYNC);
+}
+
+TEST(failed_leg_names_the_node_that_took_it_out_and_is_not_failing_any_more)
+{
+	given(PHASE_ACTIVE, OUT_1);
+	here->disks->legs[1].failed_by = PEER;
+	assert_true(says(status_now().legs[1].out_text, "is out: node 3 took it out"));
+	assert_int_equal(status_now().legs[1].fault, LEG_FAULT_NONE);
+	given(PHASE_ACTIVE, 0)->superblock.upkeep.failed_by_error = leg_bit(1);
+	assert_false(status_now().legs[1].failed_by_error);
+}
+
 TEST(cause_of_a_failure_comes_from_the_node_that_requested_it)
 {
 	for (node_id_t requester = 1; requester <= PEER; requester += PEER - 1) {
@@ -226,5 +245,42 @@ TEST(only_the_first_cause_is_kept_and_only_for_a_leg_that_is_lost)
 		assert_string_equal(outage_hearsay(memory, 1)->text,
 				    facts == OUT_1 ? "node 3 reports: error" : "");
 		outage_free(memory);
+	}
+}
+
+/* --- ballots and growth --- */
+
+static bool objects_to(unsigned facts, uint64_t rival)
+{
+	given(PHASE_ACTIVE, facts);
+	here->voted_legs->proven = ALL_LEGS;
+	here->disks->legs[1].health.cache = CACHE_LOST;
+	node_uses(PEER, MEMBER_CAN_LEAD, rival, 0);
+	return participant_objection(here, &mirror_of(here)->ballot).wanted;
+}
+
+TEST(node_objects_only_to_a_ballot_that_keeps_nothing_but_its_lost_cache)
+{
+	assert_true(objects_to(0, generation_of_ballot(EPOCH, 1, leg_bit(1), PEER)));
+	assert_false(objects_to(0, generation_of_ballot(EPOCH, 1, FIRST_LEGS, PEER)));
+	assert_false(objects_to(0, EPOCH));
+	assert_false(objects_to(VERSION_1, GENERATION_FIRST_EPOCH));
+}
+
+TEST(cancelled_grow_is_undecided_once_it_was_requested)
+{
+	for (unsigned is_requested = 0; is_requested <= 1; is_requested++) {
+		struct grow *grow = &mirror_of(given(PHASE_ACTIVE, 0))->grow;
+		const struct effect *effect = NULL;
+
+		assert_null(grow_start(grow, &(struct control_request){.type = CONTROL_GROW}, 1));
+		if (is_requested)
+			(void)grow_schedule(grow, context_regions(here) + 1);
+		grow_cancel(grow, "why");
+		assert_int_equal(count_effects(EFFECT_ANSWER), 1);
+		for (effect = here->host->effects.items; effect->type != EFFECT_ANSWER;)
+			effect++;
+		assert_int_equal(effect->answer.error, -ECANCELED);
+		assert_int_equal(effect->answer.result.code, is_requested ? RESULT_UNDECIDED : RESULT_NONE);
 	}
 }

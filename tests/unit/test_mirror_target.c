@@ -137,3 +137,35 @@ TEST(malformed_lines_are_rejected)
 	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++)
 		assert_false(mirror_target_parse(lines[i], &target));
 }
+
+/* Without any one of its parts, each of which ends at a `|`. */
+static void assert_each_part_is_needed(const char *parts, bool is_line)
+{
+	struct mirror_target target;
+	bool is_whole = false;
+
+	for (unsigned omitted = 0; !is_whole; omitted++) {
+		char text[256] = "", *end = text;
+		unsigned part = 0;
+
+		for (const char *at = parts; *at != '\0'; at++)
+			if (*at == '|')
+				part++;
+			else if (part != omitted)
+				*end++ = *at;
+		is_whole = omitted == part;
+		if ((is_line ? mirror_target_parse(text, &target) : round_trip("m", text, &target)) !=
+		    is_whole)
+			fail_msg("wrong verdict on '%s'", text);
+	}
+}
+
+TEST(each_part_of_a_line_is_needed)
+{
+	assert_each_part_is_needed("target |253|:|7| |0| |8| active| running |m| |" PARAMETERS "|", true);
+	assert_each_part_is_needed("userspace |3| |id| clustered-core 8 2| |8|:|1| |0| |8|:|2| |0|", false);
+	assert_false(round_trip("m", "userspace 3 id clustered-core 8 " TWO_LEGS "x",
+				&(struct mirror_target){0}));
+	assert_false(round_trip("m", "userspace 3 id clustered-core 8 " TWO_LEGS " x",
+				&(struct mirror_target){0}));
+}

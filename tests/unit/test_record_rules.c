@@ -133,6 +133,26 @@ TEST(disks_are_discarded_only_by_a_current_record_that_knows_them)
 	assert_false(evidence_is_discarded(here));
 }
 
+TEST(full_node_learns_of_any_mirror_but_an_unknown_one_that_has_ended)
+{
+	struct host *host = given(PHASE_FINDING, 0)->host;
+	const struct horizon live = {.generation = EPOCH};
+	struct node_record other = {.horizon = HORIZON_ENDED};
+
+	for (uint32_t number = 1000; host->records.count < NODE_RECORDS_MAX; number++) {
+		bytes_put_u32(other.mirror.bytes, number);
+		records_learn(host, &other, false);
+		assert_non_null(records_of(host, SELF, &other.mirror));
+	}
+	other.mirror = (struct uuid){{99}};
+	records_learn(host, &other, false);
+	assert_null(records_of(host, SELF, &other.mirror));
+	records_learn(host, &(struct node_record){.mirror = other.mirror, .horizon = live}, false);
+	assert_non_null(records_of(host, SELF, &other.mirror));
+	records_learn(host, &other, false);
+	assert_true(horizon_is_ended(&records_of(host, SELF, &other.mirror)->horizon));
+}
+
 /* --- the safe start --- */
 
 /* Searches once a second until the start is decided. */

@@ -348,3 +348,20 @@ TEST(test_converted_disk_that_is_rebuilding_is_not_new)
 	superblock.legs[1].state = LEG_BUILDING;
 	assert_false(superblock_is_of_new_disk(&superblock));
 }
+
+TEST(returning_disk_keeps_its_own_list_only_if_version_1_cannot_hold_the_present_one)
+{
+	for (unsigned version = 1; version <= 2; version++)
+		for (unsigned legs = 2; legs <= 3; legs++) {
+			struct superblock source = sample_with_legs(epoch(5), legs), result;
+			struct superblock old = sample_superblock(version == 1 ? V1_GENERATION : epoch(2));
+			const struct superblock *listing = version == 1 && legs == 3 ? &old : &source;
+
+			old.self = 1;
+			source.legs[0].disk.bytes[1] = 9; /* it was replaced meanwhile */
+			source.legs[1].state = LEG_OUT;
+			result = superblock_for_returning_disk(&source, &old, 1);
+			assert_int_equal(result.listed, listing->listed);
+			assert_true(uuid_equal(&result.legs[0].disk, &listing->legs[0].disk));
+		}
+}

@@ -74,6 +74,39 @@ static void test_runs_must_ascend_within_the_mirror(void **state)
 							      .runs.count = ROUTE_RUNS_MAX + 1}));
 }
 
+#define ROUTES_WITH(assignment)                                                                              \
+	(route = (struct route_plan){.tables = GOOD}, route.assignment, route_plan_is_valid(&route))
+
+static void test_route_needs_running_tables(void **state)
+{
+	struct route_plan route;
+
+	(void)state;
+	assert_true(ROUTES_WITH(is_first = true));
+	assert_false(ROUTES_WITH(tables.source = 2));
+	assert_false(ROUTES_WITH(tables.remove = true));
+	assert_false(ROUTES_WITH(tables.stop = true));
+	assert_false(ROUTES_WITH(tables.size_bytes = 0));
+	assert_false(ROUTES_WITH(tables.region_bytes = 0));
+}
+
+static void test_route_result_ends_at_a_bad_line(void **state)
+{
+	static const char *const texts[] = {"ok clean\n0 2\n",	    "ok clean\n0 2\n3 1",
+					    "ok clean\n0 2\n3 0\n", "ok clean\n0 2\n4294967296 1\n",
+					    "ok clean\n0 2\n2 1\n", "ok clean\n0 2\n3 4294967293\n"};
+	struct route_result result;
+	char text[ROUTE_TEXT_BYTES];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		route_result_parse(texts[i], &result);
+		route_runs_append(&result.written, (struct window){2, 3});
+		route_result_format(&result, text);
+		assert_string_equal(text, "ok clean\n0 5\n");
+	}
+}
+
 static void test_longest_route_result(void **state)
 {
 	struct route_result result = {.is_clean = true}, parsed;
@@ -100,6 +133,8 @@ int main(void)
 	    cmocka_unit_test(test_fields_must_be_in_range),
 	    cmocka_unit_test(test_removal_and_stop_need_only_a_name),
 	    cmocka_unit_test(test_runs_must_ascend_within_the_mirror),
+	    cmocka_unit_test(test_route_needs_running_tables),
+	    cmocka_unit_test(test_route_result_ends_at_a_bad_line),
 	    cmocka_unit_test(test_longest_route_result),
 	};
 
