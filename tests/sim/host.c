@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/model/transcript.h"
 #include "tests/sim/causes.h"
 #include "tests/sim/areas.h"
 #include "tests/sim/machines.h"
@@ -79,6 +80,7 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 	    event->type == EVENT_NODE_DEAD)
 		request_rate_note_change(sim, 0);
 	core_step(node->core, event, &effects);
+	transcribe_managed_step(node->core, number, sim->now_ns, &effects);
 	perform_all(sim, number, &effects);
 	if (node->daemon == daemon)
 		timer_arm(sim, node);

@@ -8,6 +8,7 @@
 #include "common/memory.h"
 #include "daemon/core/timers.h"
 #include "tests/model/corosync.h"
+#include "tests/model/transcript.h"
 
 #define QUEUE_MAX 16
 #define FILES_MAX 4
@@ -156,6 +157,7 @@ static void take_reply(const struct effect *effect)
 static void perform(void *context, const struct effect *effect)
 {
 	(void)context;
+	transcribe_effect(effect);
 	lone.effects[effect->type]++;
 	switch (effect->type) {
 	case EFFECT_REPLY:
@@ -192,6 +194,7 @@ static void step(struct event event)
 {
 	event.now_ns = lone.now_ns;
 	external_step(lone.core, &event);
+	transcribe_external_step(lone.core, port.config.node, lone.now_ns);
 }
 
 static struct leg_letters letters_of(unsigned leg_count)

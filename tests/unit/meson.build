@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-lone_core_lib = static_library('lone_core', 'lone_core.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
+lone_core_lib = static_library('lone_core', 'lone_core.c', link_with: transcript_lib, dependencies: [core_dep, cmocka_dep],
+  override_options: barely_optimized)
 lone_core_dep = declare_dependency(link_with: lone_core_lib, dependencies: [core_dep, corosync_model_dep])
 situation_lib = static_library('situation', 'situation.c', dependencies: [core_dep, cmocka_dep], override_options: barely_optimized)
 unit_tests = {
@@ -33,8 +34,8 @@ unit_tests = {
   'log_legs': protocol_dep,
   'merge': protocol_dep,
   'mirror_target': protocol_dep,
-  'node_set': protocol_dep,
   'node_record': protocol_dep,
+  'node_set': protocol_dep,
   'printable': common_dep,
   'rate': common_dep,
   'region_set': common_dep,
@@ -63,8 +64,12 @@ if json_dep.found()
   unit_tests += {'control': control_dep, 'settings': control_dep}
 endif
 foreach name, dep : unit_tests
-  test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep], override_options: barely_optimized),
-    suite: ['unit', 'leaks'], protocol: 'exitcode')
+  program = executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep], override_options: barely_optimized)
+  test(name, program, suite: ['unit', 'leaks'], protocol: 'exitcode')
+  if name in ['external_devices', 'external_leg_errors', 'external_nodes', 'external_regions', 'external_resize', 'external_samples',
+      'external_tables']
+    transcribed += program
+  endif
 endforeach
 
 if build_daemon

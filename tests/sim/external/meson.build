@@ -10,7 +10,7 @@ external_world_lib = static_library('external_world',
   '../../../daemon/status/external_entries.c',
   '../../../daemon/status/external_failures.c',
   '../../../daemon/status/external_legs.c',
-  dependencies: [core_dep, corosync_model_dep, kernel_model_dep])
+  link_with: transcript_lib, dependencies: [core_dep, corosync_model_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
   dependencies: [core_dep, corosync_model_dep, kernel_model_dep])
 
@@ -40,8 +40,10 @@ external_scenario_dep = declare_dependency(dependencies: [external_world_dep, cm
 foreach name : ['access', 'busy_region', 'debts', 'failed_copy', 'failed_flush', 'failed_legs', 'fencing', 'formats', 'found', 'lenient',
   'misfits', 'operation', 'power_cut', 'reads', 'recovery', 'preloaded', 'keep_log', 'requests', 'tenure', 'unstored_sync',
   'widening', 'wrong_tables']
-  test('external ' + name, executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name),
-    dependencies: external_scenario_dep, override_options: barely_optimized), suite: ['unit', 'leaks'], protocol: 'exitcode')
+  program = executable('test_external_' + name, 'scenarios/test_@0@.c'.format(name), dependencies: external_scenario_dep,
+    override_options: barely_optimized)
+  test('external ' + name, program, suite: ['unit', 'leaks'], protocol: 'exitcode')
+  transcribed += name in ['access', 'reads', 'widening'] ? [] : [program] # those take long
 endforeach
 advice_test = executable('test_external_advice', 'advice/commands.c', 'advice/explore.c', 'advice/phrases.c',
   'advice/reader.c', 'advice/situations.c', c_args: '-Wno-missing-field-initializers', dependencies: external_scenario_dep)
