@@ -4,6 +4,7 @@
  * file status_stories. To renew that file, run this program with RENEW=FILE, and read the differences.
  */
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/sysmacros.h>
@@ -312,6 +313,21 @@ FAKE(struct answer, daemon_status, const char *)
 	return answer;
 }
 // clang-format on
+
+typeof(readlink) __real_readlink;
+
+TEST(a_real_link_also_ends_with_the_name_of_its_device)
+{
+	char target[512] = "", path[600];
+	glob_t links;
+
+	if (glob("/sys/dev/block/*:*", 0, NULL, &links) != 0)
+		skip();
+	assert_true(__real_readlink(links.gl_pathv[0], target, sizeof(target) - 1) > 0);
+	globfree(&links);
+	(void)snprintf(path, sizeof(path), "/sys/class/block%s/dev", strrchr(target, '/'));
+	assert_int_equal(access(path, R_OK), 0);
+}
 
 /* --- steps --- */
 
