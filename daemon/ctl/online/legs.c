@@ -138,7 +138,7 @@ static enum exit_status complain_no_leg(const struct arguments *arguments, const
 {
 	const char *name = arguments->words[0], *word = arguments->words[1];
 	const struct labelled_disk *disk = inventory_disk(found, word);
-	bool has_label = disk != NULL && is_leg(disk) && inventory_selects(found, disk, arguments->identity);
+	bool has_label = is_leg(disk) && inventory_selects(found, disk, arguments->identity);
 	const struct leg *leg = has_label ? former_leg(found, legs, disk) : NULL;
 
 	if (has_label && leg == NULL)

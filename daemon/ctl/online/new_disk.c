@@ -57,7 +57,7 @@ static bool is_no_other_leg(const struct arguments *arguments, const struct foun
 
 bool new_disk_is_unused(const struct labelled_disk *disk, const struct superblock *mirror)
 {
-	return disk != NULL && is_leg(disk) && uuid_equal(&disk->label.mirror, &mirror->mirror) &&
+	return is_leg(disk) && uuid_equal(&disk->label.mirror, &mirror->mirror) &&
 	       superblock_is_of_new_disk(&disk->label) && !superblock_has_disk(mirror, leg_uuid(disk)) &&
 	       !(mirror->proposal.wanted && uuid_equal(leg_uuid(disk), &mirror->proposal.disk));
 }
