@@ -15,6 +15,7 @@ port_tests = {
   'device': ['ioctl', 'kernel_module_state', 'nanosleep', 'open64', 'sysfs_read_number'],
   'device_facts': ['dm_read_sole_target'],
   'device_node': [],
+  'disk_attributes': ['dm_status_matches', 'dm_table_has_only', 'ioctl', 'sysfs_write_number'],
   'disk_ports': ['crew_stop', 'find_labels', 'find_open', 'kernel_defect_warning', 'nanosleep', 'scsi_reservation_read',
     'sysfs_sector_bytes', 'udev_state_read'],
   'disks': [],
@@ -50,6 +51,7 @@ port_tests = {
   'throttling': ['multipath_map_has_no_path', 'usleep'],
   'worker': [],
   'writeback': [],
+  'writeback_watch': ['clock_gettime', 'crew_submit'],
 }
 fakes = {'cpg': files('../fakes/corosync.c'), 'dlm': files('../fakes/dlm.c')}
 port_tests += have_corosync ? {'cpg': []} : {}
@@ -60,7 +62,7 @@ observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd',
   'pthread_mutex_init', 'pthread_mutex_lock', 'pthread_mutex_unlock', 'qb_loop_poll_add', 'qb_loop_poll_del', 'sem_destroy', 'sem_init']
 observed_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(observed),
   link_whole: static_library('observed', 'observed.c', dependencies: [port_dep, cmocka_dep], override_options: barely_optimized))
-observed_tests = ['disk_ports', 'disks', 'external_disks', 'find', 'state_files']
+observed_tests = ['disk_attributes', 'disk_ports', 'disks', 'external_disks', 'find', 'state_files', 'writeback_watch']
 foreach name, wrapped : port_tests
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
     dependencies: [name in observed_tests ? observed_dep : [],

@@ -2,7 +2,9 @@
 #include "tests/port/observed.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <pthread.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -10,12 +12,15 @@
 #include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/log.h"
+#include "tests/port/port_test.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the journal and the failure */
 static char journal[16384];
@@ -160,4 +165,44 @@ static void check_exit(int status, void *)
 [[gnu::constructor]] static void register_check(void)
 {
 	(void)on_exit(check_exit, nullptr);
+}
+
+/* Creates the directories too. */
+static void put(const char *minor, const char *file_name, const char *prefix, const char *value)
+{
+	char path[PATH_MAX];
+	FILE *file;
+
+	(void)snprintf(path, sizeof(path), "/sys/dev/block/8:%s/%s", minor, file_name);
+	for (char *slash = strchr(path, ':'); (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
+		*slash = '\0';
+		(void)mkdir(path, 0700);
+	}
+	file = fopen(path, "we");
+	assert_non_null(file);
+	assert_true(fprintf(file, "%s%s\n", prefix, value) > 0 && fclose(file) == 0);
+}
+
+void sysfs_replace(const char *files)
+{
+	char device[8], word[128], text[128], link[160];
+	int length;
+
+	if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+		exit(EXIT_SKIPPED);
+	assert_int_equal(mount("none", "/sys/dev/block", "tmpfs", 0, NULL), 0);
+	for (; *files != '\0'; files += length + (files[length] == ',')) {
+		if (sscanf(files, "%7[0-9]>%7[0-9]%n", device, word, &length) == 2) {
+			(void)snprintf(link, sizeof(link), "slaves/%s/dev", word);
+			put(device, link, "8:", word);
+			(void)snprintf(link, sizeof(link), "holders/%s/dev", device);
+			put(word, link, "8:", device);
+		} else {
+			assert_int_equal(sscanf(files, "%7[0-9]/%127[^=]=%127[^,]%n", device, word, text,
+						&length),
+					 3);
+			put(device, word, "", text);
+		}
+		put(device, "dev", "8:", device);
+	}
 }

@@ -24,4 +24,10 @@ const char *journal_take(void);
 void fail_call(const char *name, int spared, int error);
 bool call_fails(const char *name);
 
+/*
+ * Replaces /sys/dev/block in a mount namespace. `files` is a list with commas: "1/ro=0" is a file of the device 8:1, and "2>1" means
+ * that 8:2 lies on 8:1.
+ */
+void sysfs_replace(const char *files);
+
 #endif

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which of the devices that show a label is the disk: told by a /sys/class/block of our own, in a mount namespace, over
  * two loop devices. */
+#include "tests/port/observed.h"
 #include "tests/port/port_test.h"
 
+#include <errno.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,14 +109,6 @@ static void assert_found(const char *path, bool in_mirror)
 		assert_int_equal(disks[0].in_mirror, in_mirror);
 	}
 	find_free(disks, count);
-}
-
-static void test_disk(void **state)
-{
-	(void)state;
-	device_make("sda", &with_label);
-	device_make("sdb", &blank);
-	assert_found("/dev/sda", false);
 }
 
 static void test_devices_that_are_no_disks(void **state)
@@ -242,6 +236,72 @@ static void test_leg_on_a_striped_array(void **state)
 	assert_found("/dev/md1", false);
 }
 
+static const char *listed(struct find_request request)
+{
+	struct labelled_disk *disks;
+	size_t count;
+
+	assert_int_equal(find_labels(&request, &disks, &count), 0);
+	for (const struct labelled_disk *disk = disks; disk < disks + count; disk++)
+		note("%s %s%s%s%s%s", disk->path + strlen("/dev/"), strerrorname_np(-disk->error),
+		     disk->verdict == SUPERBLOCK_GOOD ? " good" : "", disk->start_hash != 0 ? " hashed" : "",
+		     disk->is_blank_leg ? " blank leg" : "", disk->bytes != NULL ? " bytes" : "");
+	find_free(disks, count);
+	return journal_take();
+}
+
+#define assert_listed(expected, ...) assert_string_equal(listed((struct find_request){__VA_ARGS__}), expected)
+
+static void test_what_each_request_lists(void **)
+{
+	device_make("sda", &with_label);
+	device_make("sdb", &blank);
+	device_make("sdc", &blank);
+	mapper_make("dm-0", "data-leg0", LEG_UUID, &with_label);
+	text_write("dm-0", "size", "8\n");
+	partition_make("dm-0", "dm-0p1", &with_label);
+	mapper_make("dm-1", "data", "mirrorlogd-x", &with_label);
+	partition_make("dm-1", "dm-1p1", &with_label);
+	lies_on("dm-0", "sdb");
+	lies_on("dm-1", "dm-0");
+	text_write("dm-0p1", "partition", "1\n"); /* it begins at sector 0 */
+	assert_listed("sda 0 good", .with_md_members = true);
+	assert_listed("sda 0 good bytes", .wanted = &(struct find_wanted){.name = "data"}, .wanted_count = 1);
+	assert_listed("sda 0 good; sdb 0 blank leg", .with_blank_legs = true);
+	assert_listed("sda 0 good hashed; sdb 0 blank leg; sdc 0", .with_all = true);
+	for (char name[] = "dm-2"; name[3] <= '4'; name[3]++) {
+		mapper_make(name, name, "LVM-x", &with_label);
+		text_write(name, "size", name[3] == '3' ? "8192\n" : "8\n");
+		lies_on(name, "sda");
+	}
+	assert_listed("mapper/dm-2 0 good hashed; mapper/dm-3 0 good hashed; mapper/dm-4 0 good hashed; "
+		      "sdb 0 blank leg; sdc 0",
+		      .with_all = true);
+}
+
+static void test_failed_calls(void **)
+{
+	static const int gone[] = {ENXIO, ENODEV, ENOMEDIUM};
+	static const char *const calls[] = {"block_device_open", "block_device_buffer", "pthread_create"};
+
+	device_make("sda", &with_label);
+	for (unsigned i = 0; i < 3; i++) {
+		fail_call("block_device_open", 0, gone[i]);
+		assert_listed("", .with_all = false);
+		fail_call(calls[i], 0, ENOMEM);
+		assert_listed("sda ENOMEM", .with_all = true);
+	}
+	/* A floppy disk and a CD-ROM are not even opened. */
+	for (unsigned i = 0; i < 2; i++) {
+		fail_call("block_device_open", 0, EIO);
+		text_write("sda", "dev", i == 0 ? "2:0\n" : "11:0\n");
+		assert_listed("", .with_all = true);
+	}
+	fail_call(NULL, 0, 0);
+	assert_int_equal(find_labels(&(struct find_request){.disks_dir = CLASS "/none"}, NULL, NULL),
+			 -ENOENT);
+}
+
 /* --- around each test --- */
 
 static int host_begin(void **state)
@@ -293,7 +353,8 @@ static int devices_free(void **state)
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-	    TEST(test_disk),
+	    TEST(test_what_each_request_lists),
+	    TEST(test_failed_calls),
 	    TEST(test_devices_that_are_no_disks),
 	    TEST(test_name_with_a_slash),
 	    TEST(test_multipath),
