@@ -37,18 +37,6 @@ bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *
 
 /* --- writing --- */
 
-/* The block may hold a superblock of node 32. */
-static bool write_signature(const struct disk *disk, const struct uuid *mirror)
-{
-	uint8_t *block = disk_buffer(BLOCK_BYTES);
-	bool good = disk_read(disk, block, BLOCK_BYTES, SIGNATURE_BLOCK_OFFSET);
-
-	signature_encode(mirror, block + SIGNATURE_IN_BLOCK);
-	good = good && disk_write(disk, block, BLOCK_BYTES, SIGNATURE_BLOCK_OFFSET);
-	free(block);
-	return good;
-}
-
 /* mirrorlogctl writes as node 1. In version 1 the generation selects the block. */
 static uint64_t offset_of(const struct superblock *superblock)
 {
@@ -63,8 +51,7 @@ bool metadata_write_label(const struct disk *disk, const struct superblock *labe
 	bool good;
 
 	superblock_encode(label, block);
-	good = disk_write(disk, block, BLOCK_BYTES, offset_of(label)) &&
-	       (!disk->has_signature || write_signature(disk, &label->mirror)) && disk_flush(disk);
+	good = disk_write(disk, block, BLOCK_BYTES, offset_of(label)) && disk_flush(disk);
 	free(block);
 	return good;
 }

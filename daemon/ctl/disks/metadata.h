@@ -21,11 +21,11 @@ bool metadata_is_as_found(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const stru
 
 /* --- writing --- */
 
-/* Also writes the member signature, if disk->has_signature is set. */
+/* Writes one block, and leaves the other superblocks as they are. */
 bool metadata_write_label(const struct disk *disk, const struct superblock *label);
 
 /* Make this the only superblock; one of version 2 goes into both blocks of node 1. The heartbeat sectors stay if `heartbeats` is
- * the superblock area as it was just read; NULL clears them. */
+ * the superblock area as it was just read; NULL clears them. The member signature is written if disk->has_signature is set. */
 bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats);
 
 /* Clear everything but the label. */
