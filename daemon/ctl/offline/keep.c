@@ -123,15 +123,14 @@ static bool clear_slots(const struct disk *disk, const struct superblock *label)
 {
 	uint8_t *bytes = disk_buffer(slots_end_bytes(label));
 	struct slot_header first = {.state = SLOT_EMPTY};
-	struct slots slots = {0};
-	bool good;
+	bool good = disk_read_metadata(disk, bytes, slots_end_bytes(label), 0);
+	struct slots slots;
 
-	if (disk_read_metadata(disk, bytes, slots_end_bytes(label), 0))
-		slots_decode(label, bytes, &slots);
+	slots_decode(label, bytes, &slots);
 	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		(void)loss_alarm_merge(&first.alarm, slots.nodes[i].alarm);
 	slot_header_encode(&first, 1, bytes);
-	good = metadata_clear_slots(disk, label) &&
+	good = good && metadata_clear_slots(disk, label) &&
 	       (first.alarm.raised_s == 0 ||
 		disk_write(disk, bytes, BLOCK_BYTES, superblock_header_offset(1)));
 	free(bytes);
