@@ -118,8 +118,7 @@ static bool bitmap_count(const struct disk *disk, const struct superblock *label
 
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < regions && good; i++) {
 		good = disk_read_metadata(disk, block, BLOCK_BYTES, offset + i * BLOCK_BYTES);
-		if (good)
-			slot_bits_decode(block, i, regions, &set);
+		slot_bits_decode(block, i, regions, &set);
 	}
 	*ret_count = region_set_count(&set);
 	region_set_fini(&set);
@@ -127,15 +126,11 @@ static bool bitmap_count(const struct disk *disk, const struct superblock *label
 	return good;
 }
 
-static const char *use_text(const struct slot_header headers[SLOTS_MAX], node_id_t node)
+static const char *use_text(const struct slots *slots, node_id_t node)
 {
-	const struct slot_header *header = &headers[node - 1];
-
-	if (header->state == SLOT_IN_USE && header->life == 0)
-		return "damaged";
-	if (slot_is_in_use(headers, node))
-		return "in use";
-	return header->state == SLOT_IN_USE ? "taken over" : header->state == SLOT_LEFT ? "left" : "empty";
+	if (slot_is_in_use(slots->nodes, node))
+		return slots->is_damaged[node - 1] ? "damaged" : "in use";
+	return slots->nodes[node - 1].state == SLOT_IN_USE ? "taken over" : "left";
 }
 
 static bool read_slots(const struct disk *disk, struct examination *examination)
@@ -153,7 +148,7 @@ static bool read_slots(const struct disk *disk, struct examination *examination)
 
 		if (headers[node - 1].state == SLOT_EMPTY)
 			continue;
-		slot->state = use_text(headers, node);
+		slot->state = use_text(&slots, node);
 		slot->reconnect_open = headers[node - 1].reconnect_open;
 		slot->locked = headers[node - 1].lock.count;
 		if (slot->locked > superblock_regions(label)) /* an unreadable header */
