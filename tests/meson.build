@@ -92,6 +92,9 @@ if build_tests
     test('interface', find_program('cli/interface'), args: [daemon, ctl], env: check_invariants,
       suite: 'unit', timeout: 120)
     subdir('port')
+    if have_corosync and host_machine.endian() == 'little'
+      subdir('offline')
+    endif
     test('durability', find_program('cli/durability'), args: [one_effect, faulty_disk, daemon, ctl], suite: ['unit', 'slow'],
       timeout: 600)
   endif

@@ -26,8 +26,7 @@ static bool find_member(const char *name, uint32_t *ret_node)
 		return false;
 	result = cpg_iteration_initialize(handle, CPG_ITERATION_ALL, NULL, &iteration);
 	while (result == CS_OK && (result = cpg_iteration_next(iteration, &member)) == CS_OK)
-		if (member.group.length >= strlen(group) &&
-		    strnlen(member.group.value, member.group.length) == strlen(group) &&
+		if (strnlen(member.group.value, member.group.length) == strlen(group) &&
 		    memcmp(member.group.value, group, strlen(group)) == 0)
 			*ret_node = member.nodeid;
 	(void)cpg_finalize(handle); /* ends the iteration too */

@@ -29,7 +29,7 @@ static bool find_md_trailer(const struct disk *disk, const struct contents *cont
 	size = MIN(PIECE_BYTES, (end - first) / BLOCK_BYTES * BLOCK_BYTES);
 	piece = disk_buffer(size);
 	good = sectors_read(disk, piece, size, first, &bad);
-	for (size_t at = 0; good && at < size; at += BLOCK_BYTES)
+	for (size_t at = 0; at < size; at += BLOCK_BYTES)
 		if (md_trailer_decode(piece + at, first + at, &found))
 			*trailer = found;
 	free(piece);
