@@ -189,7 +189,7 @@ static struct json_object *line_answer(struct client *client, const char *line, 
 		log_write(LOG_DEBUG, "mirrorlogctl asks: %.*s", (int)size, line);
 	status = control->source.status_new(control->config.sink.context);
 	if (status == NULL)
-		return answer_error(why, RESULT(RESULT_NONE));
+		return answer_error("out of memory", RESULT(RESULT_NONE));
 	answer = request_answer(client, &request, status);
 	core_status_free(status);
 	return answer;
