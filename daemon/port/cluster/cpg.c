@@ -483,16 +483,16 @@ node_id_t cpg_port_new_id(const struct cpg_port *cpg)
 /* A process that has ended, or that can do nothing but end. */
 static bool process_is_gone(uint32_t pid)
 {
-	char path[32], text[512] = "", state = 'X';
+	char path[32], text[512] = "";
 	unsigned flags = 0;
 	const char *end;
 
 	(void)snprintf(path, sizeof(path), "/proc/%u/stat", pid);
 	(void)file_read(path, text, sizeof(text) - 1);
 	end = strrchr(text, ')'); /* the name may hold anything */
-	if (end == NULL || sscanf(end + 1, " %c %*d %*d %*d %*d %*d %u", &state, &flags) != 2)
+	if (end == NULL || sscanf(end + 1, " %*c %*d %*d %*d %*d %*d %u", &flags) != 1)
 		return true;
-	return state == 'Z' || state == 'X' || (flags & PROCESS_EXITING) != 0;
+	return (flags & PROCESS_EXITING) != 0; /* a zombie keeps the flag */
 }
 
 /* Another process of this node; 0: none. */
